@@ -1,6 +1,6 @@
 /**
- * Checks a history that kvtest did not record itself. The command line and the matchers both go through here, so
- * that a file has one verdict.
+ * Checks a history that kvtest did not record itself. The command line and the matchers both go
+ * through here, so that a file has one verdict.
  */
 
 import type { ConsistencyName } from "./consistency/models.js";
@@ -12,7 +12,13 @@ import { type Problem, type ReadHistory, readHistory, type ReadOptions } from ".
 import { suggestModel } from "./history/suggest-model.js";
 import { transactionsOf } from "./history/transactions.js";
 import type { LevelName } from "./isolation/levels.js";
-import { CLAIM_NAMES, type ClaimName, judgeHistory, type JudgeOptions, type RunVerdict } from "./judge.js";
+import {
+  CLAIM_NAMES,
+  type ClaimName,
+  judgeHistory,
+  type JudgeOptions,
+  type RunVerdict,
+} from "./judge.js";
 import type { ModelName } from "./model/models.js";
 import type { Verdict } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
@@ -24,8 +30,13 @@ import { readRunRecord } from "./run/run-record.js";
 type Expected = ClaimName | ConsistencyName | LevelName;
 
 /** The options of `kvtest check`. By default the history must have what its workload promises. */
-export interface CheckOptions extends Partial<Omit<JudgeOptions, "workload">>, Pick<ReadOptions, "map" | "mapRecord"> {
-  /** What must hold, such as "causal" or ["fresh", "converges"]. It replaces `claims` and `consistency`. */
+export interface CheckOptions
+  extends Partial<Omit<JudgeOptions, "workload">>,
+    Pick<ReadOptions, "map" | "mapRecord"> {
+  /**
+   * What must hold, such as "causal" or ["fresh", "converges"]. It replaces `claims` and
+   * `consistency`.
+   */
   readonly expect?: Expected | readonly Expected[];
   /** The workload and its options. What is left out is taken from the history. */
   readonly workload?: WorkloadChoice;
@@ -51,7 +62,9 @@ export class HistoryError extends Error {
   readonly problems: readonly Problem[];
 
   constructor(problems: readonly Problem[]) {
-    const lines = problems.map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`));
+    const lines = problems.map(({ line, message }) =>
+      line === 0 ? message : `line ${line}: ${message}`,
+    );
     super(`invalid history:\n${lines.join("\n")}`);
     this.problems = problems;
   }
@@ -60,27 +73,50 @@ export class HistoryError extends Error {
 /** The text or the bytes of a file, the objects that its lines would hold, or paired operations. */
 type GivenHistory = string | Uint8Array | Iterable<object> | History | ReadHistory;
 
-/** Reads text, bytes or a list of events. Paired operations are taken as they are. @throws HistoryError */
+/**
+ * Reads text, bytes or a list of events. Paired operations are taken as they are.
+ * @throws HistoryError
+ */
 export function loadHistory(given: GivenHistory, options: CheckOptions = {}): ReadHistory {
   if (typeof given === "string" || given instanceof Uint8Array) {
     const { map, mapRecord, model, workload: { name } = {} } = options;
     const workload = name === "list-append" || name === "rw-register" ? name : undefined;
-    const read = readHistory(given, { map, mapRecord, workload, keepResults: typeof model === "object" });
+    const read = readHistory(given, {
+      map,
+      mapRecord,
+      workload,
+      keepResults: typeof model === "object",
+    });
     if (!read.ok) throw new HistoryError(read.problems);
     return read;
   }
   // Callers in JavaScript may pass anything.
   if (typeof given !== "object" || given === null) throw refuseInput();
-  if (Symbol.iterator in given)
+  if (Symbol.iterator in given) {
     return loadHistory(Array.from(given, (event) => JSON.stringify(event)).join("\n"), options);
+  }
   if ("ok" in given && "history" in given) return given;
   if (!("operations" in given && "faults" in given)) throw refuseInput();
-  const unread = { format: "json", transactions: null, hasRealTime: true, truncated: false } as const;
-  return { ok: true, ...unread, history: given, notes: [], doubts: [], test: { startsEmpty: true } };
+  const unread = {
+    format: "json",
+    transactions: null,
+    hasRealTime: true,
+    truncated: false,
+  } as const;
+  return {
+    ok: true,
+    ...unread,
+    history: given,
+    notes: [],
+    doubts: [],
+    test: { startsEmpty: true },
+  };
 }
 
 const refuseInput = (): HistoryError =>
-  new HistoryError([{ line: 0, message: "expected text, bytes, a list of events, or the result of pairEvents" }]);
+  new HistoryError([
+    { line: 0, message: "expected text, bytes, a list of events, or the result of pairEvents" },
+  ]);
 
 /** The operations that the options select, with their initial values. */
 export function selectOperations(history: History, options: CheckOptions): History {
@@ -88,26 +124,36 @@ export function selectOperations(history: History, options: CheckOptions): Histo
   const init = separateInit(history, options);
   const rest = init?.rest ?? history;
   const selected =
-    keys === undefined ? rest : withChanges(rest, ({ key }) => (key !== null && keys.includes(key) ? {} : null));
+    keys === undefined
+      ? rest
+      : withChanges(rest, ({ key }) => (key !== null && keys.includes(key) ? {} : null));
   const initial = options.initial ?? init?.initial;
   return initial === undefined ? selected : withInitial(selected, initial);
 }
 
-/** The rows of a first operation `init`, and the history to check with them. null unless the objects are rows with values. */
-function separateInit(history: History, { model }: CheckOptions): { initial: Initial; rest: History } | null {
+/**
+ * The rows of a first operation `init`, and the history to check with them. null unless the objects
+ * are rows with values.
+ */
+function separateInit(
+  history: History,
+  { model }: CheckOptions,
+): { initial: Initial; rest: History } | null {
   const values = typeof model === "object" ? null : findInitialRows(columnsOf(history));
   if (values === null) return null;
   const initial = { kind: "by key", values } as const;
   if (transactionsOf(history)?.workload === "rw-register") return { initial, rest: history };
   const rest = withChanges(history, (_, row) => (row === 0 ? null : {}));
   const hasRows = ["register", "cas-register", "kv"].includes(suggestModel(rest) ?? "");
-  return hasRows && rest.operations.every(({ f, key }) => key !== null || f === "scan") ? { initial, rest } : null;
+  return hasRows && rest.operations.every(({ f, key }) => key !== null || f === "scan")
+    ? { initial, rest }
+    : null;
 }
 
 /**
- * Checks a history as `kvtest check` does: finds its workload, decides what that promises, and makes sure that the verdict
- * does not depend on anything that the file leaves open. If it does, the verdict is unknown and names the option that
- * settles it.
+ * Checks a history as `kvtest check` does: finds its workload, decides what that promises, and
+ * makes sure that the verdict does not depend on anything that the file leaves open. If it does,
+ * the verdict is unknown and names the option that settles it.
  *
  * @example
  * const { verdict } = checkHistory(readFileSync("history.jsonl"), { expect: "causal" });
@@ -115,7 +161,8 @@ function separateInit(history: History, { model }: CheckOptions): { initial: Ini
  */
 export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): CheckedHistory {
   const read = loadHistory(given, asked);
-  const options = asked.expect === undefined ? asked : applyExpected(read, asked, [asked.expect].flat());
+  const options =
+    asked.expect === undefined ? asked : applyExpected(read, asked, [asked.expect].flat());
   const workload = chooseWorkload(read, options);
   const { availability = read.test.availability, consistency } = options;
   const registerClaim = consistency === undefined ? "linearizable" : "consistency";
@@ -130,9 +177,14 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   // Where the states of the replicas were not recorded, the final reads stand for them.
   const { finalReads } = columnsOf(read.history);
   const hasFinalReads =
-    finalReads.size > 0 || workload?.name === "eventual-set" || workload?.name === "eventual-counter";
+    finalReads.size > 0 ||
+    workload?.name === "eventual-set" ||
+    workload?.name === "eventual-counter";
   const usesFinalReads =
-    hasFinalReads && claims.includes("converges") && record === null && read.history.dumps === undefined;
+    hasFinalReads &&
+    claims.includes("converges") &&
+    record === null &&
+    read.history.dumps === undefined;
   const judge = (reading: History, onlyClaims = false): Judged => {
     const history = selectOperations(reading, options);
     const verdict = judgeHistory(history, {
@@ -153,38 +205,58 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const first = judge(read.history);
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
   const isStartKnown =
-    hasInit || options.initial !== undefined || read.test.startsEmpty === true || typeof options.model === "object";
+    hasInit ||
+    options.initial !== undefined ||
+    read.test.startsEmpty === true ||
+    typeof options.model === "object";
   const doubts = [
     ...read.doubts,
     ...(options.model === undefined && read.doubts.length > 0 ? [NAMED_LOCKS] : []),
     ...(isStartKnown ? [] : [doubtInitial(proofOf(first.verdict))]),
   ];
-  const resolve = { invalid: confirmViolation, valid: confirmValid, unknown: () => first }[first.verdict.status];
+  const resolve = { invalid: confirmViolation, valid: confirmValid, unknown: () => first }[
+    first.verdict.status
+  ];
   const judged = resolve(first, { history: read.history, doubts, judge });
   const { model = "auto" } = options;
   let builtIn: ModelName | null = null;
-  if (workload === null && typeof model !== "object") builtIn = model === "auto" ? suggestModel(first.history) : model;
+  if (workload === null && typeof model !== "object") {
+    builtIn = model === "auto" ? suggestModel(first.history) : model;
+  }
 
   for (const doubt of judged.verdict.status === "unknown" ? [] : doubts) {
     const because = doubt.affects?.(proofOf(judged.verdict), builtIn) ?? null;
     if (because !== null) throw new HistoryError([{ line: 0, message: because }]);
   }
-  const isDetected = workload === null && options.workload?.name === undefined && options.model === undefined;
-  const { history, verdict, notes } = isDetected && options.claims === undefined ? allowLag(judged, read) : judged;
+  const isDetected =
+    workload === null && options.workload?.name === undefined && options.model === undefined;
+  const { history, verdict, notes } =
+    isDetected && options.claims === undefined ? allowLag(judged, read) : judged;
   const assumed = hasInit ? ["the first operation, init, gives the initial rows"] : [];
   return { history, workload, verdict, notes: [...read.notes, ...assumed, ...notes] };
 }
 
 const isClaim = (name: string): name is ClaimName => CLAIM_NAMES.some((claim) => claim === name);
 
-/** Any name that is no claim is a consistency model, or an isolation level if the history has transactions. */
-function applyExpected(read: ReadHistory, options: CheckOptions, names: readonly Expected[]): CheckOptions {
+/**
+ * Any name that is no claim is a consistency model, or an isolation level if the history has
+ * transactions.
+ */
+function applyExpected(
+  read: ReadHistory,
+  options: CheckOptions,
+  names: readonly Expected[],
+): CheckOptions {
   const models = names.filter((name) => !isClaim(name));
   const claims = names.filter(isClaim);
   if (models.length === 0) return { ...options, claims };
   return chooseWorkload(read, options) === null
     ? { ...options, claims: [...claims, "consistency"], consistency: models }
-    : { ...options, claims: [...claims, "isolation"], workload: { ...options.workload, consistency: models } };
+    : {
+        ...options,
+        claims: [...claims, "isolation"],
+        workload: { ...options.workload, consistency: models },
+      };
 }
 
 type Judged = Omit<CheckedHistory, "workload">;
@@ -206,23 +278,29 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
   let current = history;
   for (const doubt of doubts) {
     const reading =
-      doubt.lenient?.(current, (one) => (one === history ? first : judge(one, true)).verdict.verdicts) ?? null;
+      doubt.lenient?.(
+        current,
+        (one) => (one === history ? first : judge(one, true)).verdict.verdicts,
+      ) ?? null;
     if (reading === null) continue;
     if (reading.isOpen === true) return leaveOpen(judged, doubt, reading.because);
     const other = judge(reading.history, true);
     if (reading.isRemote === true) {
-      if (other.verdict.because !== judged.verdict.because)
+      if (other.verdict.because !== judged.verdict.because) {
         judged = { ...judged, notes: [...judged.notes, reading.because] };
+      }
       continue;
     }
-    if (other.verdict.status !== "invalid")
+    if (other.verdict.status !== "invalid") {
       return leaveOpen({ ...judge(reading.history), notes: judged.notes }, doubt, reading.because);
+    }
     current = reading.history;
-    if (other.verdict.because !== judged.verdict.because)
+    if (other.verdict.because !== judged.verdict.because) {
       judged = {
         ...judge(current),
         notes: [...judged.notes, `${reading.because}; the violation above remains in any case`],
       };
+    }
   }
   return judged;
 }
@@ -233,7 +311,9 @@ function confirmValid(first: Judged, { history, doubts, judge }: Readings): Judg
     const reading = doubt.strict?.(current) ?? null;
     if (reading === null) continue;
     current = reading.history;
-    if (judge(current, true).verdict.status !== "valid") return leaveOpen(first, doubt, reading.because);
+    if (judge(current, true).verdict.status !== "valid") {
+      return leaveOpen(first, doubt, reading.because);
+    }
   }
   return first;
 }
@@ -243,8 +323,9 @@ function leaveOpen(judged: Judged, { refuses }: Doubt, because: string): Judged 
   if (refuses) throw new HistoryError([{ line: 0, message: because }]);
   const { claims } = judged.verdict;
   const verdicts = judged.verdict.verdicts.flatMap((verdict): Verdict<unknown>[] => {
-    if (verdict.checker === claims[0])
+    if (verdict.checker === claims[0]) {
       return [{ status: "unknown", checker: verdict.checker, because, witness: [], details: null }];
+    }
     // What the other checkers found rests on the same reading.
     return verdict.checker === "statistics" ? [verdict] : [];
   });
@@ -252,17 +333,21 @@ function leaveOpen(judged: Judged, { refuses }: Doubt, because: string): Judged 
 }
 
 /**
- * Counters and sets have the same operations whether or not reads may lag behind. Maelstrom's may, and it marks the final
- * reads, but not in its logs.
+ * Counters and sets have the same operations whether or not reads may lag behind. Maelstrom's may,
+ * and it marks the final reads, but not in its logs.
  */
 function allowLag(judged: Judged, { format }: ReadHistory): Judged {
   const { history, verdict, notes } = judged;
   const { names, keys } = columnsOf(history);
-  if (verdict.status !== "invalid" || keys.length > 0 || names.toSorted().join() !== "add,read") return judged;
+  if (verdict.status !== "invalid" || keys.length > 0 || names.toSorted().join() !== "add,read") {
+    return judged;
+  }
   const name = (["eventual-counter", "eventual-set"] as const).find(
     (one) => checkWorkload(history, { name: one }).status === "valid",
   );
   if (name === undefined) return judged;
   const because = `reads lag behind, but end with the right value: add --workload ${name} if they may, or --model ${name.replace("eventual-", "")} if not`;
-  return format === "log" ? leaveOpen(judged, { refuses: false }, because) : { ...judged, notes: [...notes, because] };
+  return format === "log"
+    ? leaveOpen(judged, { refuses: false }, because)
+    : { ...judged, notes: [...notes, because] };
 }

@@ -1,9 +1,9 @@
 /**
  * Decides which isolation levels a history of transactions has.
  *
- * Every level is decided completely (`isolation/README.md`): `invalid` comes with a minimal set of transactions that
- * contradict it, `valid` with a commit order that explains every read, and `unknown` means that the step budget ran
- * out.
+ * Every level is decided completely (`isolation/README.md`): `invalid` comes with a minimal set of
+ * transactions that contradict it, `valid` with a commit order that explains every read, and
+ * `unknown` means that the step budget ran out.
  */
 
 import type { RemainingSteps } from "./base/minimize.js";
@@ -21,7 +21,12 @@ import { type Committed, restrict, withoutMissedRows } from "./isolation/committ
 import { decide, decideAll } from "./isolation/decide.js";
 import type { Decision } from "./isolation/decision.js";
 import { derive } from "./isolation/derivation.js";
-import { type Certificate, emptyDetails, type IsolationDetails, type LostAppends } from "./isolation/details.js";
+import {
+  type Certificate,
+  emptyDetails,
+  type IsolationDetails,
+  type LostAppends,
+} from "./isolation/details.js";
 import { txnsOf } from "./isolation/inferred-anomaly.js";
 import { countLostAppends } from "./isolation/lost-appends.js";
 import {
@@ -47,16 +52,28 @@ export interface IsolationOptions {
   readonly workload: TransactionWorkload;
   /** Levels claimed, by any of their names. Default: strict-serializable. */
   readonly consistency?: readonly string[];
-  /** Steps that the search may take for each level. Default: a billion for a claim, up to a minute, and fewer for others. */
+  /**
+   * Steps that the search may take for each level. Default: a billion for a claim, up to a minute,
+   * and fewer for others.
+   */
   readonly stepsMax?: number;
-  /** Nobody reads which other levels hold, so those that take long are left undecided. Default: false. */
+  /**
+   * Nobody reads which other levels hold, so those that take long are left undecided. Default:
+   * false.
+   */
   readonly isBrief?: boolean;
 }
 
 const STEPS_MAX = 1e9;
-/** For levels that say nothing about a claim, which should not take much longer than reading the history. */
+/**
+ * For levels that say nothing about a claim, which should not take much longer than reading the
+ * history.
+ */
 const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
-/** The one budget for finding and minimizing all counterexamples: enough for any short one, and a part of one more pass. */
+/**
+ * The one budget for finding and minimizing all counterexamples: enough for any short one, and a
+ * part of one more pass.
+ */
 const explainStepsMax = (committed: Committed): number => 4e7 + countPassSteps(committed) / 4;
 /** What a search for an order of commits costs for each micro-operation, even if it is easy. */
 const PASS_STEPS = 100;
@@ -69,7 +86,10 @@ const PASS_STEPS = 100;
  * checkIsolation(fromOperations(history.operations, workload), { workload, consistency: ["snapshot-isolation"] });
  * @throws RangeError if the history was read for another workload, or for a level that `levelProblems` refuses
  */
-export const checkIsolation = (history: TxnHistory, options: IsolationOptions): Verdict<IsolationDetails> => {
+export const checkIsolation = (
+  history: TxnHistory,
+  options: IsolationOptions,
+): Verdict<IsolationDetails> => {
   const { workload, consistency = ["strict-serializable"] } = options;
   if (history.workload !== workload) {
     throw new RangeError(`the history was read as ${history.workload}, not as ${workload}`);
@@ -101,21 +121,35 @@ export const checkIsolation = (history: TxnHistory, options: IsolationOptions): 
     workload === "list-append"
       ? { ...empty, lostAppends: countLostAppends(separated.history, observed.writers) }
       : empty;
-  if (observed.committed.txns === 0) return unknown("no transaction committed: there was nothing to check", counted);
+  if (observed.committed.txns === 0) {
+    return unknown("no transaction committed: there was nothing to check", counted);
+  }
   return verdict(separated.history, observed, claimed, counted, options);
 };
 
-/** Without invocations and times, the order of a file says nothing about real time: it may list session after session. */
-const levelsShownBy = ({ txns, txnInvoked, txnCompletedTime, predicates }: TxnHistory): readonly Level[] => {
+/**
+ * Without invocations and times, the order of a file says nothing about real time: it may list
+ * session after session.
+ */
+const levelsShownBy = ({
+  txns,
+  txnInvoked,
+  txnCompletedTime,
+  predicates,
+}: TxnHistory): readonly Level[] => {
   const isUntimed =
     txns > 0 &&
-    txnInvoked.every((event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0]);
+    txnInvoked.every(
+      (event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0],
+    );
   return listLevels(predicates.size > 0).filter(({ order }) => !isUntimed || order !== "realtime");
 };
 
 /** The weakest first. */
 const listLevels = (hasPredicates: boolean): readonly Level[] =>
-  LEVELS.flatMap((level) => (hasPredicates && level.name === "serializable" ? [REPEATABLE_READ, level] : level));
+  LEVELS.flatMap((level) =>
+    hasPredicates && level.name === "serializable" ? [REPEATABLE_READ, level] : level,
+  );
 
 const levelOf = (name: string, hasPredicates = false): readonly Level[] => {
   const named = levelNamed(name, hasPredicates);
@@ -180,7 +214,9 @@ const verdict = (
   const types = findings.types.filter((type) => claimed.some((level) => forbids(level, type)));
   const counts: { [type: string]: number } = {};
   const tolerated: { [type: string]: number } = {};
-  for (const type of findings.types) (types.includes(type) ? counts : tolerated)[type] = findings.counts.get(type)!;
+  for (const type of findings.types) {
+    (types.includes(type) ? counts : tolerated)[type] = findings.counts.get(type)!;
+  }
   const candidates = [...candidatesOf(history, writers, findings, types)];
   // Levels that allow reading a key twice with different results still forbid missing an own write.
   if (!types.includes("internal") && claimed.some((level) => forbids(level, "G1a"))) {
@@ -194,7 +230,11 @@ const verdict = (
   const isForbidden = (level: Level): boolean => broken.some((one) => implies(one, level));
   const weakest = not.toSorted((a, b) => Number(isForbidden(b)) - Number(isForbidden(a)));
   const explaining = { left: explainStepsMax(committed) };
-  for (const { part, level } of findContradictions(observed, { decisions, weakest, broken }, explaining)) {
+  for (const { part, level } of findContradictions(
+    observed,
+    { decisions, weakest, broken },
+    explaining,
+  )) {
     const { type, txns, explain } = describeContradiction(history, { part, level }, explaining);
     const into = isForbidden(level) ? counts : tolerated;
     into[type] = (into[type] ?? 0) + 1;
@@ -205,7 +245,8 @@ const verdict = (
   const open = claimed.filter((level) => decisions.get(level)!.kind === "unknown");
   const status = toValidity({ isViolated: broken.length > 0, isUndecided: open.length > 0 });
   const strongest = strongestOf(those("holds"));
-  const names = (levels: readonly Level[]): readonly string[] => levels.map(({ name }) => name).sort();
+  const names = (levels: readonly Level[]): readonly string[] =>
+    levels.map(({ name }) => name).sort();
   const anomalyTypes = Object.keys(counts).sort();
   // The clearest first.
   const found = new Set([...anomalies.map(({ type }) => type), ...anomalyTypes]);
@@ -220,7 +261,9 @@ const verdict = (
     because: because + describeLostAppends(empty.lostAppends),
     witness: status === "invalid" ? eventsOf(history, txns) : [],
     ...(empty.lostAppends !== undefined &&
-      empty.lostAppends.judged > 0 && { lostWrites: { count: empty.lostAppends.lost, possibly: 0 } }),
+      empty.lostAppends.judged > 0 && {
+        lostWrites: { count: empty.lostAppends.lost, possibly: 0 },
+      }),
     details: {
       ...empty,
       decided: true,
@@ -244,18 +287,25 @@ const describeLostAppends = (found: LostAppends | undefined): string =>
     ? ""
     : `; ${found.lost} of ${found.judged} acknowledged appends ${found.lost === 1 ? "is" : "are"} missing in the last reads`;
 
-/** Violations that single reads prove. They have no transactions, because the findings contain these. */
+/**
+ * Violations that single reads prove. They have no transactions, because the findings contain
+ * these.
+ */
 const knownViolations = ({ findings, missedOwnWrites }: Observed): ReadonlyMap<Level, Decision> => {
   const known = new Map<Level, Decision>();
   const violate = (name: string): void => {
     for (const level of levelOf(name)) known.set(level, { kind: "violated", txns: [] });
   };
   if (missedOwnWrites.types.length > 0) violate("read-committed");
-  for (const type of findings.types) if (FORBIDDEN_FROM[type] !== undefined) violate(FORBIDDEN_FROM[type]);
+  for (const type of findings.types) {
+    if (FORBIDDEN_FROM[type] !== undefined) violate(FORBIDDEN_FROM[type]);
+  }
   return known;
 };
 
-/** Committed transactions that contradict a level. Without any one of them, the others would not. */
+/**
+ * Committed transactions that contradict a level. Without any one of them, the others would not.
+ */
 interface Contradiction {
   readonly part: Committed;
   /** The weakest level that they contradict, or one of several. */
@@ -266,20 +316,32 @@ interface Contradiction {
 const violates = (part: Committed, level: Level, budget: RemainingSteps): boolean =>
   budget.left > 0 && decide(part, level, budget.left / 4, budget).kind === "violated";
 
-const minimizePart = (whole: Committed, txns: readonly number[], level: Level, budget: RemainingSteps): Committed =>
+const minimizePart = (
+  whole: Committed,
+  txns: readonly number[],
+  level: Level,
+  budget: RemainingSteps,
+): Committed =>
   restrict(
     whole,
     minimalTransactions(whole, txns, (some) => violates(some, level, budget), budget),
   );
 
-/** One contradiction for each of the weakest violated levels, then further disjoint ones for the violated claims. */
+/**
+ * One contradiction for each of the weakest violated levels, then further disjoint ones for the
+ * violated claims.
+ */
 const findContradictions = (
   { committed, findings }: Observed,
   {
     decisions,
     weakest,
     broken,
-  }: { decisions: ReadonlyMap<Level, Decision>; weakest: readonly Level[]; broken: readonly Level[] },
+  }: {
+    decisions: ReadonlyMap<Level, Decision>;
+    weakest: readonly Level[];
+    broken: readonly Level[];
+  },
   budget: RemainingSteps,
 ): readonly Contradiction[] => {
   const found: Contradiction[] = [];
@@ -287,14 +349,16 @@ const findContradictions = (
   const reserve = budget.left / 2;
   const add = (whole: Committed, txns: readonly number[], level: Level): void => {
     // A proof that goes through many possible writers is too expensive to repeat.
-    if (whole.alternatives !== null && txns.length > WRITERS_MAX)
+    if (whole.alternatives !== null && txns.length > WRITERS_MAX) {
       return void found.push({ part: restrict(whole, txns), level });
+    }
     const part = minimizePart(whole, txns, level, budget);
     const weaker = listLevels(whole.readStep !== null).find(
       (one) => implies(level, one) && violates(part, one, budget),
     );
-    if (weaker === undefined && whole.alternatives === null && budget.left > reserve)
+    if (weaker === undefined && whole.alternatives === null && budget.left > reserve) {
       throw new Error(`${level.name} was refuted without a proof`);
+    }
     found.push({ part, level: weaker ?? level });
   };
   for (const level of weakest) {
@@ -302,10 +366,14 @@ const findContradictions = (
     // Proven by single reads.
     if (decision.kind !== "violated" || decision.txns.length === 0) continue;
     const isShown = ({ part, level: other }: Contradiction): boolean =>
-      part.alternatives !== null && part.txns > WRITERS_MAX ? implies(level, other) : violates(part, level, budget);
+      part.alternatives !== null && part.txns > WRITERS_MAX
+        ? implies(level, other)
+        : violates(part, level, budget);
     if (budget.left > 0 && !found.some(isShown)) add(committed, decision.txns, level);
   }
-  const explained = new Set(PROVED_BY_READS.flatMap((type) => findings.samples.get(type) ?? []).flatMap(txnsOf));
+  const explained = new Set(
+    PROVED_BY_READS.flatMap((type) => findings.samples.get(type) ?? []).flatMap(txnsOf),
+  );
   for (const level of broken) {
     while (found.length < CONTRADICTIONS_MAX && budget.left - countPassSteps(committed) > reserve) {
       for (const { part } of found) for (const txn of part.id) explained.add(txn);
@@ -332,7 +400,8 @@ const describeContradiction = (
   const part = level === REPEATABLE_READ ? withoutMissedRows(whole) : whole;
   // Of several choices of writers, the likeliest is explained.
   const likeliest = { ...part, alternatives: null };
-  const core = part.alternatives === null ? part : minimizePart(likeliest, [...part.id.keys()], level, budget);
+  const core =
+    part.alternatives === null ? part : minimizePart(likeliest, [...part.id.keys()], level, budget);
   // A derivation tries both orders of all versions, which only a minimal part can afford.
   const derivation = budget.left > 0 || core.txns <= WRITERS_MAX ? derive(core, level) : null;
   const txns = [...part.id, ...findWitnesses(history, core, derivation)];
@@ -351,10 +420,16 @@ const certificateOf = (
   const level = strongest.at(-1);
   const decision = level === undefined ? undefined : decisions.get(level);
   if (level === undefined || decision?.kind !== "holds") return null;
-  const replayed = decision.replayed === level || replay(decision.chosen ?? committed, level, decision.events);
-  if (replayed === false) throw new Error(`the order found for ${level.name} does not explain the history`);
+  const replayed =
+    decision.replayed === level || replay(decision.chosen ?? committed, level, decision.events);
+  if (replayed === false) {
+    throw new Error(`the order found for ${level.name} does not explain the history`);
+  }
   const transactions = committed.txns;
-  const commits = transactions > COMMITS_SHOWN_MAX ? null : [...decision.events].filter((event) => (event & 1) === 1);
+  const commits =
+    transactions > COMMITS_SHOWN_MAX
+      ? null
+      : [...decision.events].filter((event) => (event & 1) === 1);
   return {
     level: level.name,
     replayed: replayed === true,

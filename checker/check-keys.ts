@@ -18,11 +18,18 @@ import { ScannedKeys } from "./linearizability/scanned-keys.js";
 import { effective, isRegisterModel, splitIntoParts } from "./linearizability/split.js";
 
 /** The checks of all parts. Those that need no search are already decided. */
-export function createKeyChecks(model: Model<unknown>, history: History, initial?: Json): KeyCheck[] {
+export function createKeyChecks(
+  model: Model<unknown>,
+  history: History,
+  initial?: Json,
+): KeyCheck[] {
   const name = WITH_INITIAL.find((one) => one === builtInName(model));
   // A built-in model with an initial value has a state that is JSON.
   const given =
-    initial ?? (name === undefined || model.init === createModel(name).init ? undefined : (model.init as Json));
+    initial ??
+    (name === undefined || model.init === createModel(name).init
+      ? undefined
+      : (model.init as Json));
   const modelOf = (key: string | null): Model<unknown> => {
     const held = name === undefined ? undefined : (given ?? columnsOf(history).initial.get(key));
     return name === undefined || held === undefined ? model : createModel(name, held);
@@ -31,20 +38,32 @@ export function createKeyChecks(model: Model<unknown>, history: History, initial
   const splitObject = () => splitIntoParts(model, effective(history, model));
   const checkObject = (key: string | null, operations: readonly Operation[]): KeyCheck => {
     const own = modelOf(key);
-    return (name === "kv" ? checkAsRegister(own, operations) : null) ?? new ObjectKey(own, key, operations);
+    return (
+      (name === "kv" ? checkAsRegister(own, operations) : null) ??
+      new ObjectKey(own, key, operations)
+    );
   };
   if (!isRegisterModel(model)) {
     return splitObject().map(({ key, operations }) => {
       if (name !== "kv" || !operations.some(isScan)) return checkObject(key, operations);
-      const singles = Array.from(projectToKeys(operations, rows), ([one, ofKey]) => checkObject(one, ofKey));
+      const singles = Array.from(projectToKeys(operations, rows), ([one, ofKey]) =>
+        checkObject(one, ofKey),
+      );
       // The state of the key-value model is JSON.
-      return new ScannedKeys(createScannedKv(operations, modelOf as (key: string) => Model, rows), operations, singles);
+      return new ScannedKeys(
+        createScannedKv(operations, modelOf as (key: string) => Model, rows),
+        operations,
+        singles,
+      );
     });
   }
   const columns = columnsOf(history);
   const cas = columns.names.indexOf("cas");
-  const hasRefusals = cas !== -1 && columns.result.some((code, row) => code === FALSE && columns.f[row] === cas);
-  const parts = new Map((hasRefusals ? splitObject() : []).map(({ key, operations }) => [key, operations]));
+  const hasRefusals =
+    cas !== -1 && columns.result.some((code, row) => code === FALSE && columns.f[row] === cas);
+  const parts = new Map(
+    (hasRefusals ? splitObject() : []).map(({ key, operations }) => [key, operations]),
+  );
   return registersIn(columns, given).map((register) => {
     const operations = parts.get(register.key) ?? [];
     const check = new RegisterKey(register);
@@ -57,16 +76,26 @@ export function createKeyChecks(model: Model<unknown>, history: History, initial
 /** Objects that may begin with another value for each key. */
 const WITH_INITIAL = ["register", "cas-register", "kv", "counter", "semaphore"] as const;
 
-/** A key of a key-value store that is only read and replaced is a register, which has faster algorithms. Otherwise null. */
+/**
+ * A key of a key-value store that is only read and replaced is a register, which has faster
+ * algorithms. Otherwise null.
+ */
 function checkAsRegister(model: Model<unknown>, operations: readonly Operation[]): KeyCheck | null {
   // The state of the key-value model is JSON.
   const initial = model.init as Json;
   const isAccess = (op: Operation): boolean =>
-    isGet(op) || (isPut(op) ? valueOf(op) !== "" : op.f === "cas" && !isRefused(op) && !casPair(op)!.includes(""));
+    isGet(op) ||
+    (isPut(op)
+      ? valueOf(op) !== ""
+      : op.f === "cas" && !isRefused(op) && !casPair(op)!.includes(""));
   if (initial === "" || !operations.every(isAccess)) return null;
   const accesses = operations.map((op) => {
-    if (isGet(op)) return copyOperation(op, { f: "read", result: op.result === "" ? null : op.result });
-    return isPut(op) ? copyOperation(op, { f: "write", value: valueOf(op), result: valueOf(op) }) : op;
+    if (isGet(op)) {
+      return copyOperation(op, { f: "read", result: op.result === "" ? null : op.result });
+    }
+    return isPut(op)
+      ? copyOperation(op, { f: "write", value: valueOf(op), result: valueOf(op) })
+      : op;
   });
   return new RegisterKey(registersIn(columnsFrom(accesses), initial)[0]!);
 }

@@ -1,13 +1,14 @@
 /**
  * Checks whether a history is linearizable (Herlihy and Wing, 1990).
  *
- * The object is split into independent parts, usually its keys, and each is decided on its own. Parts with distinct
- * values are decided in one pass, the others by search. The searches take turns with growing budgets, so that a hard key
- * does not hide a violation in another one.
+ * The object is split into independent parts, usually its keys, and each is decided on its own.
+ * Parts with distinct values are decided in one pass, the others by search. The searches take turns
+ * with growing budgets, so that a hard key does not hide a violation in another one.
  *
- * Sound: `invalid` is a proof. Complete up to `stepsMax`; beyond it the verdict is `unknown`. The budget counts steps
- * instead of seconds, so the same history gets the same verdict on every machine. Whether the history contains enough
- * operations to be a test is checked in `run/vacuity.ts`.
+ * Sound: `invalid` is a proof. Complete up to `stepsMax`; beyond it the verdict is `unknown`. The
+ * budget counts steps instead of seconds, so the same history gets the same verdict on every
+ * machine. Whether the history contains enough operations to be a test is checked in
+ * `run/vacuity.ts`.
  */
 
 import type { History } from "./history/operation.js";
@@ -32,16 +33,21 @@ export interface LinearizableOptions extends ModelChoice {
   readonly stepsMax?: number;
   /** Whether to look for counterexamples. Default: true. */
   readonly explain?: boolean;
-  /** Called as soon as a violation is proven, if the search for its counterexample may take a noticeable time. */
+  /**
+   * Called as soon as a violation is proven, if the search for its counterexample may take a
+   * noticeable time.
+   */
   readonly onViolation?: () => void;
   /** Whether to list a legal order of each valid key, in `details.orders`. Default: false. */
   readonly order?: boolean;
 }
 
 /**
- * Decides linearizability (Herlihy and Wing 1990, section 2.2). `unknown` if the step budget runs out.
+ * Decides linearizability (Herlihy and Wing 1990, section 2.2). `unknown` if the step budget runs
+ * out.
  *
- * @throws ModelError if a user's model throws, changes a state, breaks one of its declarations, or does not get its results
+ * @throws ModelError if a user's model throws, changes a state, breaks one of its declarations, or
+ * does not get its results
  * @example
  * const { status, because } = checkLinearizable(history, { model: casRegister });
  */
@@ -51,17 +57,21 @@ export function checkLinearizable(
 ): Verdict<LinearizabilityDetails> {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const chosen = choose(history, options);
-  if (chosen.kind === "none")
+  if (chosen.kind === "none") {
     return mergeResults({ model: chosen.name, results: [], stepsMax, problem: chosen.because });
+  }
   const { model } = chosen;
-  const search = (one: typeof model) => searchKeys(createKeyChecks(one, history, options.initial), stepsMax);
+  const search = (one: typeof model) =>
+    searchKeys(createKeyChecks(one, history, options.initial), stepsMax);
   const { checks, abandoned } = search(model);
   if (hasViolation(checks)) {
     requireUseOfResults(model, history);
     requireResults(model, history, (other) => hasViolation(search(other).checks));
   }
   const explainedMax = options.explain === false ? 0 : EXPLAINED_MAX;
-  const explained = new Set(checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax));
+  const explained = new Set(
+    checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax),
+  );
   const budget = createExplainBudget(checks);
   if (explained.size > 0 && countWork(checks) > NOTICEABLE_STEPS) options.onViolation?.();
   const results = checks.map((check) => ({
@@ -69,10 +79,16 @@ export function checkLinearizable(
     ...(options.order === true && check.answer === "valid" && { order: check.findOrder(stepsMax) }),
     counterexample: explained.has(check) && budget.left > 0 ? check.explain(budget) : null,
   }));
-  return mergeResults({ model: model.name, results: [...results, ...abandoned], stepsMax, problem: null });
+  return mergeResults({
+    model: model.name,
+    results: [...results, ...abandoned],
+    stepsMax,
+    problem: null,
+  });
 }
 
-const hasViolation = (checks: readonly KeyCheck[]): boolean => checks.some(({ answer }) => answer === "invalid");
+const hasViolation = (checks: readonly KeyCheck[]): boolean =>
+  checks.some(({ answer }) => answer === "invalid");
 
 /** After a verdict that took less work, the counterexample follows at once. */
 const NOTICEABLE_STEPS = 100_000;
@@ -80,18 +96,23 @@ const NOTICEABLE_STEPS = 100_000;
 const SHARED_STEPS = 2_000_000;
 
 /**
- * Keys that are still open after their turns are searched one at a time, until one is invalid. A search may hold a gigabyte, so
- * one that exceeds its budget is removed from `checks`, and only its result is kept.
+ * Keys that are still open after their turns are searched one at a time, until one is invalid. A
+ * search may hold a gigabyte, so one that exceeds its budget is removed from `checks`, and only its
+ * result is kept.
  */
-function searchKeys(checks: KeyCheck[], stepsMax: number): { checks: KeyCheck[]; abandoned: KeyResult[] } {
+function searchKeys(
+  checks: KeyCheck[],
+  stepsMax: number,
+): { checks: KeyCheck[]; abandoned: KeyResult[] } {
   searchInTurn(checks, Math.min(SHARED_STEPS, stepsMax));
   const abandoned: KeyResult[] = [];
   let isInvalid = hasViolation(checks);
   for (let i = 0; i < checks.length && !isInvalid; i++) {
     const check = checks[i]!;
     if (!check.isOpen) continue;
-    for (let round = ROUND_STEPS; check.isOpen && check.steps < stepsMax; round *= 10)
+    for (let round = ROUND_STEPS; check.isOpen && check.steps < stepsMax; round *= 10) {
       check.search(Math.min(round, stepsMax - check.steps));
+    }
     isInvalid = check.answer === "invalid";
     if (check.answer !== "unknown") continue;
     abandoned.push(check.result);
@@ -111,7 +132,8 @@ function searchInTurn(checks: readonly KeyCheck[], stepsMax: number): void {
       check.search(Math.min(round, stepsMax - spent));
       spent += check.steps - before;
     }
-    // One invalid key makes the history invalid. The other keys had the same budget so far; hard ones stay unknown.
+    // One invalid key makes the history invalid. The other keys had the same budget so far; hard
+    // ones stay unknown.
     if (hasViolation(checks)) break;
     open = open.filter(({ isOpen }) => isOpen);
   }

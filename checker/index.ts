@@ -1,21 +1,42 @@
 export type { Json } from "./base/json.js";
-export { type CheckedHistory, checkHistory, type CheckOptions, HistoryError } from "./check-history.js";
+export {
+  type CheckedHistory,
+  checkHistory,
+  type CheckOptions,
+  HistoryError,
+} from "./check-history.js";
 export { checkIsolation, type IsolationOptions } from "./check-isolation.js";
 export { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
 export { checkConsistency } from "./consistency/check.js";
-export { CONSISTENCY_NAMES, type ConsistencyName, parseConsistencyName } from "./consistency/models.js";
+export {
+  CONSISTENCY_NAMES,
+  type ConsistencyName,
+  parseConsistencyName,
+} from "./consistency/models.js";
 export { checkSequential } from "./consistency/sequential.js";
 export { checkSession } from "./consistency/session.js";
 export { checkStrongest, strongestConsistency } from "./consistency/strongest.js";
 export { drawAnomalyText } from "./counterexample/anomaly-text.js";
 export { drawCounterexample } from "./counterexample/picture.js";
-export { type OpEvent, type FaultEvent, type RunEvent, type HistoryEvent, isOpEvent } from "./history/event.js";
+export {
+  type OpEvent,
+  type FaultEvent,
+  type RunEvent,
+  type HistoryEvent,
+  isOpEvent,
+} from "./history/event.js";
 export type { Problem } from "./history/problems.js";
 export { type Initial, withInitial } from "./history/initial.js";
 export type { RecordFunction } from "./history/mapping.js";
 export type { Operation, History } from "./history/operation.js";
 export { pairEvents, Pairing } from "./history/pair.js";
-export { HistoryReader, type ReadHistory, readHistory, type ReadOptions, type ReadResult } from "./history/reader.js";
+export {
+  HistoryReader,
+  type ReadHistory,
+  readHistory,
+  type ReadOptions,
+  type ReadResult,
+} from "./history/reader.js";
 export { fromOperations } from "./history/transactions.js";
 export type { IsolationDetails } from "./isolation/details.js";
 export {
@@ -36,7 +57,12 @@ export type { Signature, Signatures } from "./model/signatures.js";
 export { type ModelSpec, type NondeterministicModelSpec, defineModel } from "./model/user.js";
 export type { ConvergenceDetails } from "./run/convergence-details.js";
 export { checkConvergence, checkDurability } from "./run/convergence.js";
-export type { Figures, KindFigures, Latency, PerformanceDetails } from "./run/performance-details.js";
+export type {
+  Figures,
+  KindFigures,
+  Latency,
+  PerformanceDetails,
+} from "./run/performance-details.js";
 export { checkPerformance, measurePerformance } from "./run/performance.js";
 export { checkVacuity } from "./run/vacuity.js";
 export type { StalenessDetails } from "./staleness/details.js";

@@ -1,8 +1,9 @@
 /**
  * Decides whether a history is a pass. Every command, matcher and page gets its verdict from here.
  *
- * A pass needs positive evidence: something was expected, every expectation holds, reads and writes succeeded, and in a run
- * of kvtest the faults took effect, the nodes survived, and the database worked until the end. Missing evidence is unknown.
+ * A pass needs positive evidence: something was expected, every expectation holds, reads and writes
+ * succeeded, and in a run of kvtest the faults took effect, the nodes survived, and the database
+ * worked until the end. Missing evidence is unknown.
  */
 
 import { isObject } from "./base/json.js";
@@ -20,7 +21,13 @@ import { checkProtocol } from "./run/protocol.js";
 import { checkStaleness } from "./staleness/staleness.js";
 import { checkVacuity } from "./run/vacuity.js";
 import { checkIntact } from "./shapes.js";
-import { type LostWrites, SEVERITY, type Validity, type Verdict, worstValidity } from "./verdict.js";
+import {
+  type LostWrites,
+  SEVERITY,
+  type Validity,
+  type Verdict,
+  worstValidity,
+} from "./verdict.js";
 import {
   checkWorkload,
   checkerForWorkload,
@@ -53,7 +60,10 @@ export type ClaimName = (typeof CLAIM_NAMES)[number];
 /** Decides one property of a history. */
 export interface Checker {
   readonly name: string;
-  /** `found`: the results of the built-in checkers. If it throws, the verdict is unknown and has the stack trace. */
+  /**
+   * `found`: the results of the built-in checkers. If it throws, the verdict is unknown and has the
+   * stack trace.
+   */
   check(history: History, found: Pick<RunVerdict, "verdicts" | "lostWrites">): CheckerResult;
 }
 
@@ -63,25 +73,39 @@ export type CheckerResult = Pick<Verdict, "status" | "because"> &
 
 /** What is expected of a history, and how much work the checkers may do. */
 export interface JudgeOptions {
-  /** The workload that produced the history; it selects the checkers. Default: registers with read, write and cas. */
+  /**
+   * The workload that produced the history; it selects the checkers. Default: registers with read,
+   * write and cas.
+   */
   readonly workload?: CheckableWorkload;
   readonly claims: readonly ClaimName[];
-  /** Models claimed by "consistency", by any of their names. Default: linearizable. Registers only. */
+  /**
+   * Models claimed by "consistency", by any of their names. Default: linearizable. Registers only.
+   */
   readonly consistency?: readonly string[];
   /** Further checkers, all of which must find the history valid. */
   readonly checkers?: readonly Checker[];
   /** Accept histories without ok reads, ok writes or effective faults. Default: false. */
   readonly allowVacuous?: boolean;
-  /** The history is from a run of kvtest, so it must record the end of the run. Default: if it records any of it. */
+  /**
+   * The history is from a run of kvtest, so it must record the end of the run. Default: if it
+   * records any of it.
+   */
   readonly isRun?: boolean;
-  /** Also claim `converges` if the run found nodes that serve no clients but answer reads. Default: true. */
+  /**
+   * Also claim `converges` if the run found nodes that serve no clients but answer reads. Default:
+   * true.
+   */
   readonly convergesIfReadable?: boolean;
   /**
-   * Kinds of faults that destroy synced data, and that the database does not promise to survive. After one of them, a violation
-   * of `claims` gives `unknown`. Default: none.
+   * Kinds of faults that destroy synced data, and that the database does not promise to survive.
+   * After one of them, a violation of `claims` gives `unknown`. Default: none.
    */
   readonly unpromised?: readonly ("damage" | "wipe")[];
-  /** The database orders writes by time even if it is not linearizable, so that more lost writes can be proven. Default: false. */
+  /**
+   * The database orders writes by time even if it is not linearizable, so that more lost writes can
+   * be proven. Default: false.
+   */
   readonly latestWriteWins?: boolean;
   /** The minimum share of successful operations, 0..1, for the claim "available". */
   readonly availability?: number;
@@ -89,7 +113,9 @@ export interface JudgeOptions {
   readonly stepsMax?: number;
   /** Sequential specification of the object. Default: detected from the operation names. */
   readonly model?: LinearizableOptions["model"];
-  /** Checkers to run in addition to those of the claims, for information. Default: all that apply. */
+  /**
+   * Checkers to run in addition to those of the claims, for information. Default: all that apply.
+   */
   readonly informational?: readonly string[];
   /** Measure latency, throughput and availability, too. Default: true. */
   readonly statistics?: boolean;
@@ -97,7 +123,10 @@ export interface JudgeOptions {
   readonly knownVerdicts?: { readonly [checker: string]: Verdict<unknown> };
 }
 
-/** `verdict.json`: the worst verdict of the claimed checkers. Verdicts of other checkers are informational. */
+/**
+ * `verdict.json`: the worst verdict of the claimed checkers. Verdicts of other checkers are
+ * informational.
+ */
 export interface RunVerdict {
   readonly format: 1;
   readonly status: Validity;
@@ -111,9 +140,13 @@ export interface RunVerdict {
 }
 
 /** Whether it decides that the database was tested, and not what the database guarantees. */
-export const isEvidence = ({ role }: Pick<Verdict<unknown>, "role">): boolean => role === "evidence";
+export const isEvidence = ({ role }: Pick<Verdict<unknown>, "role">): boolean =>
+  role === "evidence";
 
-/** `of` returns the cached verdict of another checker. null: the checker does not apply to this history. */
+/**
+ * `of` returns the cached verdict of another checker. null: the checker does not apply to this
+ * history.
+ */
 type Check = (
   history: History,
   options: JudgeOptions,
@@ -121,8 +154,9 @@ type Check = (
 ) => Verdict<unknown> | null;
 
 /**
- * Step budget for finding the strongest consistency if nobody claims one, for a history of this length. Sequential consistency
- * of repeated values is decided early or not at all, and its search would take most of the time of a check.
+ * Step budget for finding the strongest consistency if nobody claims one, for a history of this
+ * length. Sequential consistency of repeated values is decided early or not at all, and its search
+ * would take most of the time of a check.
  */
 const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
 
@@ -161,7 +195,11 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
     const chosen = model === "auto" ? undefined : model;
     const given = typeof chosen === "string" ? createModel(chosen) : chosen;
 
-    return checkVacuity(history, record === null ? undefined : { ...record, plannedFaults: record.faults }, given);
+    return checkVacuity(
+      history,
+      record === null ? undefined : { ...record, plannedFaults: record.faults },
+      given,
+    );
   },
 };
 
@@ -172,7 +210,8 @@ const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
     claims.includes("protocol")
       ? null
       : checkConvergence(history, { isWeak: !latestWriteWins && !claims.includes("linearizable") }),
-  durable: (_, { claims }, of) => (claims.includes("durable") ? checkDurability(of("converges")) : null),
+  durable: (_, { claims }, of) =>
+    claims.includes("durable") ? checkDurability(of("converges")) : null,
   intact: checkIntact,
   robust: (history) => {
     const record = readRunRecord(history);
@@ -193,26 +232,39 @@ function checkersFor(workload: CheckableWorkload | undefined): { readonly [name:
 }
 
 /**
- * Runs the checkers on paired operations and applies the rule for a pass. Never throws: a checker that does gives `unknown`.
- * `checkHistory` also reads the history and detects the options.
+ * Runs the checkers on paired operations and applies the rule for a pass. Never throws: a checker
+ * that does gives `unknown`. `checkHistory` also reads the history and detects the options.
  */
 export function judgeHistory(history: History, options: JudgeOptions): RunVerdict {
   const { informational, checkers: ownCheckers = [] } = options;
   const checkers = checkersFor(options.workload);
   const of = rememberVerdicts(history, options);
-  // A checker of the user replaces a built-in one of the same name, unless that decides whether the database was tested.
-  const replaced = ownCheckers.map(({ name }) => name).filter((name) => !Object.hasOwn(EVIDENCE_CHECKERS, name));
+  // A checker of the user replaces a built-in one of the same name, unless that decides whether the
+  // database was tested.
+  const replaced = ownCheckers
+    .map(({ name }) => name)
+    .filter((name) => !Object.hasOwn(EVIDENCE_CHECKERS, name));
   const required = listRequired(history, options, of).filter((claim) => !replaced.includes(claim));
   // The count of lost writes is among the details of convergence.
   const needed = required.includes("durable") ? [...required, "converges"] : required;
   const answered = Object.keys(checkers)
-    .filter((name) => informational === undefined || informational.includes(name) || needed.includes(name))
+    .filter(
+      (name) =>
+        informational === undefined || informational.includes(name) || needed.includes(name),
+    )
     .flatMap((name) => (replaced.includes(name) ? [] : (of(name) ?? [])))
-    .map((verdict) => (required.includes(verdict.checker) ? locateViolation(verdict, history, options) : verdict));
+    .map((verdict) =>
+      required.includes(verdict.checker) ? locateViolation(verdict, history, options) : verdict,
+    );
   // A claim without a checker must not pass silently.
   const unanswered = required
     .filter((claim) => !answered.some(({ checker }) => checker === claim))
-    .map((claim) => undecided(claim, `no checker for ${options.workload?.name ?? "registers"} decides this claim`));
+    .map((claim) =>
+      undecided(
+        claim,
+        `no checker for ${options.workload?.name ?? "registers"} decides this claim`,
+      ),
+    );
   const { excused, excuse } = excuseDestruction(
     history,
     options,
@@ -232,33 +284,54 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   ];
   const deciding = verdicts.filter(({ checker }) => claims.includes(checker));
   const status = worstValidity(deciding);
-  return { format: 1, status, because: summarizeReasons(deciding), claims, verdicts, lostWrites: found.lostWrites };
+  return {
+    format: 1,
+    status,
+    because: summarizeReasons(deciding),
+    claims,
+    verdicts,
+    lostWrites: found.lostWrites,
+  };
 }
 
 /** Returns a function that runs each built-in checker at most once. */
 function rememberVerdicts(history: History, options: JudgeOptions): Parameters<Check>[2] {
   const checkers = checkersFor(options.workload);
-  const answers = new Map<string, Verdict<unknown> | null>(Object.entries(options.knownVerdicts ?? {}));
+  const answers = new Map<string, Verdict<unknown> | null>(
+    Object.entries(options.knownVerdicts ?? {}),
+  );
   const of = (name: string): Verdict<unknown> | null => {
-    if (!answers.has(name))
+    if (!answers.has(name)) {
       answers.set(
         name,
         runChecker(name, () => checkers[name]?.(history, options, of) ?? null),
       );
+    }
     return answers.get(name)!;
   };
   return of;
 }
 
-/** The checkers whose verdicts count: those of the claims, and those that every history of this kind must satisfy. */
-function listRequired(history: History, options: JudgeOptions, of: Parameters<Check>[2]): readonly string[] {
+/**
+ * The checkers whose verdicts count: those of the claims, and those that every history of this kind
+ * must satisfy.
+ */
+function listRequired(
+  history: History,
+  options: JudgeOptions,
+  of: Parameters<Check>[2],
+): readonly string[] {
   const { claims, convergesIfReadable = true, allowVacuous = false } = options;
-  const isAdded = convergesIfReadable && readRunRecord(history)?.waits.some(({ addsClaim }) => addsClaim) === true;
+  const isAdded =
+    convergesIfReadable &&
+    readRunRecord(history)?.waits.some(({ addsClaim }) => addsClaim) === true;
   // Such a run is no pass in any case, and what it did not get to is no further reason.
   const { endedEarly = false } = (of("completed")?.details ?? {}) as Partial<CompletionDetails>;
   return [
     ...new Set([...claims, ...(isAdded ? ["converges"] : [])]),
-    ...["intact", "robust", "survived", "recovered", "completed"].filter((name) => of(name) !== null),
+    ...["intact", "robust", "survived", "recovered", "completed"].filter(
+      (name) => of(name) !== null,
+    ),
     // Of a history without operations everything holds, which says nothing.
     ...(endedEarly || (allowVacuous && columnsOf(history).count > 0) ? [] : ["not-vacuous"]),
   ];
@@ -272,13 +345,23 @@ const undecided = (checker: string, because: string): Verdict<null> => ({
   details: null,
 });
 
-/** After a fault that destroyed data which the database does not promise to keep, violations no longer count. `excuse` says so. */
-function excuseDestruction(history: History, options: JudgeOptions, required: readonly Verdict<unknown>[]) {
+/**
+ * After a fault that destroyed data which the database does not promise to keep, violations no
+ * longer count. `excuse` says so.
+ */
+function excuseDestruction(
+  history: History,
+  options: JudgeOptions,
+  required: readonly Verdict<unknown>[],
+) {
   const destroyed = findDestruction(history, options);
   // The witness of a crash is its event.
   const isEarlier = (verdict: Verdict<unknown>): boolean =>
     isEvidence(verdict) && verdict.witness.some((index) => index < destroyed!.index);
-  const excused = destroyed === undefined ? [] : required.filter((one) => one.status === "invalid" && !isEarlier(one));
+  const excused =
+    destroyed === undefined
+      ? []
+      : required.filter((one) => one.status === "invalid" && !isEarlier(one));
   if (destroyed === undefined || excused.length === 0) return { excused: [], excuse: [] };
   const because =
     `fault ${destroyed.fault} (${destroyed.f}) changed files, which the database does not promise to survive; ` +
@@ -287,7 +370,11 @@ function excuseDestruction(history: History, options: JudgeOptions, required: re
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
 }
 
-const runOwnChecker = (checker: Checker, history: History, found: Parameters<Checker["check"]>[1]): Verdict<unknown> =>
+const runOwnChecker = (
+  checker: Checker,
+  history: History,
+  found: Parameters<Checker["check"]>[1],
+): Verdict<unknown> =>
   runChecker(checker.name, () => ({
     witness: [],
     details: null,
@@ -317,21 +404,32 @@ function narrowOptions(options: JudgeOptions, claims: readonly ClaimName[]): Jud
 }
 
 /** For the checker of a workload, finds out after how many trials the history was still valid. */
-function locateViolation(verdict: Verdict<unknown>, history: History, options: JudgeOptions): Verdict<unknown> {
+function locateViolation(
+  verdict: Verdict<unknown>,
+  history: History,
+  options: JudgeOptions,
+): Verdict<unknown> {
   const claim = WORKLOAD_CHECKERS.find((name) => name === verdict.checker);
   const { trials = [], readsBack = false } = readRunRecord(history) ?? {};
-  if (verdict.status !== "invalid" || claim === undefined || !readsBack || trials.length === 0) return verdict;
+  if (verdict.status !== "invalid" || claim === undefined || !readsBack || trials.length === 0) {
+    return verdict;
+  }
   const check = (count: number) =>
-    rememberVerdicts(cutHistory(history, trials[count]!.to), narrowOptions(options, [claim]))(claim);
+    rememberVerdicts(
+      cutHistory(history, trials[count]!.to),
+      narrowOptions(options, [claim]),
+    )(claim);
   const heldForTrials = countWhile(trials.length - 1, (count) => check(count)?.status === "valid");
   // If the trial after those is undecided, it is not known to be the one that broke the property.
-  const isNextInvalid = heldForTrials === trials.length - 1 || check(heldForTrials)?.status === "invalid";
+  const isNextInvalid =
+    heldForTrials === trials.length - 1 || check(heldForTrials)?.status === "invalid";
   return isNextInvalid ? { ...verdict, heldForTrials } : verdict;
 }
 
 /**
- * The first violation that the beginning of a run proves, whatever follows; null if a quick check finds none. `isSettled`: it ends
- * with a read-back of replicas at rest. Otherwise the checkers that rely on final reads are left out.
+ * The first violation that the beginning of a run proves, whatever follows; null if a quick check
+ * finds none. `isSettled`: it ends with a read-back of replicas at rest. Otherwise the checkers
+ * that rely on final reads are left out.
  */
 export function findEarlyViolation(
   history: History,
@@ -339,26 +437,37 @@ export function findEarlyViolation(
   isSettled: boolean,
 ): Verdict<unknown> | null {
   const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
-  const needsFinalReads = (claim: string): boolean => CHECKERS_OF_FINAL_STATE.some((name) => name === claim);
-  const claims = options.claims.filter((claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)));
+  const needsFinalReads = (claim: string): boolean =>
+    CHECKERS_OF_FINAL_STATE.some((name) => name === claim);
+  const claims = options.claims.filter(
+    (claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)),
+  );
   const judged = judgeHistory(history, narrowOptions(options, claims));
   const isFinding = ({ checker, status }: Verdict<unknown>): boolean =>
-    status === "invalid" && judged.claims.includes(checker) && claims.some((claim) => claim === checker);
+    status === "invalid" &&
+    judged.claims.includes(checker) &&
+    claims.some((claim) => claim === checker);
   return judged.verdicts.find(isFinding) ?? null;
 }
 
 /** A power failure destroys nothing that was synced. */
 const findDestruction = ({ faults }: History, { unpromised = [], claims }: JudgeOptions) =>
   faults.find(({ f, fault, phase, value }) => {
-    if (phase !== "begin" || claims.length === 0 || !unpromised.some((kind) => kind === f)) return false;
+    if (phase !== "begin" || claims.length === 0 || !unpromised.some((kind) => kind === f)) {
+      return false;
+    }
     const { damage } = isObject(value) ? value : {};
-    const isDone = !faults.some((event) => event.fault === fault && isObject(event.value) && "nothing" in event.value);
+    const isDone = !faults.some(
+      (event) => event.fault === fault && isObject(event.value) && "nothing" in event.value,
+    );
     return isDone && !(isObject(damage) && damage["kind"] === "lose-unsynced");
   });
 
 /** A checker in JavaScript may return anything, and only "valid" may count as a pass. */
 function requireResult(result: CheckerResult): CheckerResult {
-  if (result instanceof Promise) throw new TypeError("it is async, but a checker must return its result");
+  if (result instanceof Promise) {
+    throw new TypeError("it is async, but a checker must return its result");
+  }
   if (Object.hasOwn(SEVERITY, result?.status) && typeof result.because === "string") return result;
   throw new TypeError(
     `it returned ${JSON.stringify(result)} (expected { status: "valid", "invalid" or "unknown", because: text })`,
@@ -380,9 +489,16 @@ export const linearizable = (
 });
 
 /** The verdict if nothing is expected: everything holds of nothing, so it is no pass. */
-function reportObservations({ verdicts, lostWrites }: Pick<RunVerdict, "verdicts" | "lostWrites">): Verdict<null> {
-  const violated = verdicts.filter(({ status, checker }) => status === "invalid" && checker in SUMMARIES);
-  const others = verdicts.filter(({ status, checker }) => status === "invalid" && checker !== "consistency");
+function reportObservations({
+  verdicts,
+  lostWrites,
+}: Pick<RunVerdict, "verdicts" | "lostWrites">): Verdict<null> {
+  const violated = verdicts.filter(
+    ({ status, checker }) => status === "invalid" && checker in SUMMARIES,
+  );
+  const others = verdicts.filter(
+    ({ status, checker }) => status === "invalid" && checker !== "consistency",
+  );
   const names = (violated.length > 0 ? violated : others).map(describeVerdict);
   const observed = `${names.join(", ") || "no violation"}; lost writes: ${describeLostWrites(lostWrites)}`;
   const because = `the database promises nothing in this test, so say what you expect with --expect. Observed: ${observed}.`;
@@ -400,7 +516,10 @@ function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
   }
   // After a violation, missing evidence no longer matters.
   const shown = deciding
-    .filter((verdict) => verdict.status === status || (verdict.status === "unknown" && !isEvidence(verdict)))
+    .filter(
+      (verdict) =>
+        verdict.status === status || (verdict.status === "unknown" && !isEvidence(verdict)),
+    )
     .toSorted((a, b) => SEVERITY[b.status] - SEVERITY[a.status]);
   const reasons = shown.map((one) =>
     one.role === undefined ? `${describeVerdict(one)}: ${one.because}` : one.because,
@@ -412,7 +531,9 @@ const joinSentences = (texts: readonly string[]): string =>
   texts.map((text, i) => (i === texts.length - 1 ? text : text.replace(/\.$/, ""))).join("; ");
 
 /** Short descriptions of verdicts. Checkers without an entry are described by their names. */
-const SUMMARIES: { readonly [checker: string]: { readonly invalid: string; readonly unknown?: string } } = {
+const SUMMARIES: {
+  readonly [checker: string]: { readonly invalid: string; readonly unknown?: string };
+} = {
   linearizable: { invalid: "not linearizable", unknown: "unknown whether linearizable" },
   intact: { invalid: "changed data" },
   robust: { invalid: "a key or value broke a node" },
@@ -432,11 +553,13 @@ export function listProperties({ checker, details }: Verdict<unknown>): readonly
   return [checker];
 }
 
-export const nameProperty = (verdict: Verdict<unknown>): string => listProperties(verdict).join(", ");
+export const nameProperty = (verdict: Verdict<unknown>): string =>
+  listProperties(verdict).join(", ");
 
 /** Like `nameProperty`, without the claimed models that hold. */
 export const nameViolatedProperty = (verdict: Verdict<unknown>): string =>
-  (verdict.details as { readonly broken?: readonly string[] } | null)?.broken?.join(", ") || nameProperty(verdict);
+  (verdict.details as { readonly broken?: readonly string[] } | null)?.broken?.join(", ") ||
+  nameProperty(verdict);
 
 /** A few words, such as "not linearizable". */
 export function describeVerdict(verdict: Verdict<unknown>): string {
@@ -448,7 +571,10 @@ export function describeVerdict(verdict: Verdict<unknown>): string {
   return summary?.unknown ?? `unknown whether "${nameProperty(verdict)}" holds`;
 }
 
-/** A checker that throws has a bug. Its verdict is then unknown, never valid, and the other checkers still run. */
+/**
+ * A checker that throws has a bug. Its verdict is then unknown, never valid, and the other checkers
+ * still run.
+ */
 function runChecker(name: string, check: () => Verdict<unknown> | null): Verdict<unknown> | null {
   try {
     return check();
@@ -464,4 +590,7 @@ function runChecker(name: string, check: () => Verdict<unknown> | null): Verdict
 export const listModelMistakes = ({ status, verdicts }: RunVerdict): readonly string[] =>
   status !== "unknown"
     ? []
-    : verdicts.flatMap(({ details }) => (details as { readonly mistakeOfModel?: string } | null)?.mistakeOfModel ?? []);
+    : verdicts.flatMap(
+        ({ details }) =>
+          (details as { readonly mistakeOfModel?: string } | null)?.mistakeOfModel ?? [],
+      );

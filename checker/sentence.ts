@@ -1,11 +1,18 @@
-/** Sentences in parts, so that a page can link the clients, nodes, keys and faults that they name. */
+/**
+ * Sentences in parts, so that a page can link the clients, nodes, keys and faults that they name.
+ */
 
 import { capital } from "./base/text.js";
 import type { Json } from "./history/event.js";
 
 /** Part of a sentence: text, or the name of something in the run. */
 export type Phrase =
-  string | { readonly kind: "client" | "node" | "key" | "fault"; readonly id: string; readonly text: string };
+  | string
+  | {
+      readonly kind: "client" | "node" | "key" | "fault";
+      readonly id: string;
+      readonly text: string;
+    };
 export type Sentence = readonly Phrase[];
 
 export const sentenceText = (sentence: Sentence): string =>
@@ -24,7 +31,11 @@ const KEY_LENGTH_MAX = 40;
 /** `rest`: what follows the key in the phrase, such as its value. */
 export function keyPhrase(key: Json, rest = ""): Phrase {
   const id = typeof key === "string" ? key : JSON.stringify(key);
-  return { kind: "key", id, text: (id.length > KEY_LENGTH_MAX ? `${id.slice(0, KEY_LENGTH_MAX - 1)}…` : id) + rest };
+  return {
+    kind: "key",
+    id,
+    text: (id.length > KEY_LENGTH_MAX ? `${id.slice(0, KEY_LENGTH_MAX - 1)}…` : id) + rest,
+  };
 }
 
 /** Capitalizes the first word, unless it is a name such as n2, and adds the full stop. */
@@ -39,4 +50,6 @@ export function finishSentence([first = "", ...rest]: Sentence): Sentence {
 }
 
 export const joinSentences = (...sentences: readonly Sentence[]): Sentence =>
-  sentences.filter(({ length }) => length > 0).flatMap((sentence, i) => (i === 0 ? sentence : [" ", ...sentence]));
+  sentences
+    .filter(({ length }) => length > 0)
+    .flatMap((sentence, i) => (i === 0 ? sentence : [" ", ...sentence]));

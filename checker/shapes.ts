@@ -1,6 +1,7 @@
 /**
- * The shapes of the keys and values that an external database gets in place of the short keys and small numbers of a register
- * history, and the check that they come back unchanged. The name of a key decides its shape.
+ * The shapes of the keys and values that an external database gets in place of the short keys and
+ * small numbers of a register history, and the check that they come back unchanged. The name of a
+ * key decides its shape.
  */
 
 import { isObject, type Json } from "./base/json.js";
@@ -58,7 +59,10 @@ export type ShapeName = keyof typeof SHAPES;
 // The keys of the object above.
 export const SHAPE_NAMES = Object.keys(SHAPES) as readonly ShapeName[];
 
-/** The shape of a key in a run that uses these shapes. Null: it is sent as it is, like at least a fifth of all keys. */
+/**
+ * The shape of a key in a run that uses these shapes. Null: it is sent as it is, like at least a
+ * fifth of all keys.
+ */
 export function findShape(key: string, used: readonly string[]): ShapeName | null {
   const name = SHAPE_NAMES[uniformIndex(draw(0, 0, key), 1.25 * SHAPE_NAMES.length)];
   if (name === undefined || !used.includes(name)) return null;
@@ -67,10 +71,13 @@ export function findShape(key: string, used: readonly string[]): ShapeName | nul
 }
 
 /**
- * Invalid if the database returned something that it was never sent, before the run or for a key whose values have a shape. The
- * history has a text in place of such a value. No consistency model allows it. Null: it did not happen.
+ * Invalid if the database returned something that it was never sent, before the run or for a key
+ * whose values have a shape. The history has a text in place of such a value. No consistency model
+ * allows it. Null: it did not happen.
  */
-export function checkIntact(history: History): Verdict<{ readonly shapes: readonly string[] }> | null {
+export function checkIntact(
+  history: History,
+): Verdict<{ readonly shapes: readonly string[] }> | null {
   const { shapes = [], changed = [] } = readRunRecord(history) ?? {};
   const found = new Map(changed.map(({ what, why }) => [what, why]));
   const witness: number[] = [];
@@ -81,12 +88,21 @@ export function checkIntact(history: History): Verdict<{ readonly shapes: readon
     found.set(name, `${node} returned ${key} ${value} (#${invoked})`);
     witness.push(invoked);
   };
-  for (const op of shapes.length === 0 ? [] : history.operations)
+  for (const op of shapes.length === 0 ? [] : history.operations) {
     if (op.f === "read" && op.key !== null) inspect(op, op.key, op.result);
-  for (const dump of history.dumps ?? [])
-    for (const [key, held] of Object.entries(isObject(dump.result) ? dump.result : {}))
+  }
+  for (const dump of history.dumps ?? []) {
+    for (const [key, held] of Object.entries(isObject(dump.result) ? dump.result : {})) {
       inspect(dump, key, [held].flat()[0]);
+    }
+  }
   if (found.size === 0) return null;
   const because = `${[...found].map(([name, why]) => `${name}: ${why}`).join("; ")}.`;
-  return { checker: "intact", status: "invalid", because, witness, details: { shapes: [...found.keys()] } };
+  return {
+    checker: "intact",
+    status: "invalid",
+    because,
+    witness,
+    details: { shapes: [...found.keys()] },
+  };
 }

@@ -2,7 +2,10 @@
 
 import type { Json } from "./history/event.js";
 
-/** Combined verdicts take the highest severity: unknown never hides invalid and never counts as valid. */
+/**
+ * Combined verdicts take the highest severity: unknown never hides invalid and never counts as
+ * valid.
+ */
 export const SEVERITY = { valid: 0, unknown: 1, invalid: 2 } as const;
 /** valid, invalid (with a proof) or unknown. All are truthy: compare with "valid". */
 export type Validity = keyof typeof SEVERITY;
@@ -14,29 +17,43 @@ export interface Verdict<Details = Json> {
   readonly checker: string;
   /** One sentence for people. `#12` refers to the event with index 12. */
   readonly because: string;
-  /** Indexes of the events that prove an invalid verdict, which always has some. Empty when valid. */
+  /**
+   * Indexes of the events that prove an invalid verdict, which always has some. Empty when valid.
+   */
   readonly witness: readonly number[];
   /** The invocations that `because` is about, if the witness has more. */
   readonly example?: readonly number[];
   /** Findings of the checker as JSON of bounded size: counts, counterexamples, samples. */
   readonly details: Details;
   /**
-   * evidence: it decides whether the database was tested, and not what it guarantees. limit: it compares a measurement with a bound.
-   * Absent: it decides a property of the database.
+   * evidence: it decides whether the database was tested, and not what it guarantees. limit: it
+   * compares a measurement with a bound. Absent: it decides a property of the database.
    */
   readonly role?: "evidence" | "limit";
-  /** Of an invalid verdict: the number of trials, from the first one on, after which the property still held. Absent: not known. */
+  /**
+   * Of an invalid verdict: the number of trials, from the first one on, after which the property
+   * still held. Absent: not known.
+   */
   readonly heldForTrials?: number;
-  /** The acknowledged writes that this checker found missing. Absent: it does not measure that, or could not. */
+  /**
+   * The acknowledged writes that this checker found missing. Absent: it does not measure that, or
+   * could not.
+   */
   readonly lostWrites?: LostWrites;
-  /** For data that cannot be read between the trials: for each lost write, the last operation that showed it. */
+  /**
+   * For data that cannot be read between the trials: for each lost write, the last operation that
+   * showed it.
+   */
   readonly lastSeen?: readonly number[];
 }
 
 export interface LostWrites {
   /** Acknowledged writes that are proven to be missing at the end. */
   readonly count: number;
-  /** Further ones that later reads did not show, and that were then overwritten: lost, or hidden by stale reads. */
+  /**
+   * Further ones that later reads did not show, and that were then overwritten: lost, or hidden by
+   * stale reads.
+   */
   readonly possibly: number;
 }
 
@@ -46,21 +63,30 @@ export const hasThrown = ({ details }: Verdict<unknown>): boolean =>
 
 export const worstValidity = (verdicts: Iterable<{ readonly status: Validity }>): Validity => {
   let answer: Validity = "valid";
-  for (const verdict of verdicts) if (SEVERITY[verdict.status] > SEVERITY[answer]) answer = verdict.status;
+  for (const verdict of verdicts) {
+    if (SEVERITY[verdict.status] > SEVERITY[answer]) answer = verdict.status;
+  }
   return answer;
 };
 
 /**
- * The details of a built-in checker; null if it did not run or has thrown. Only for verdicts that this process has created:
- * those from a file need validation.
+ * The details of a built-in checker; null if it did not run or has thrown. Only for verdicts that
+ * this process has created: those from a file need validation.
  */
 export function findDetails(verdicts: readonly Verdict<unknown>[], name: string): object | null {
   const verdict = verdicts.find(({ checker }) => checker === name);
-  return verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object" ? null : verdict.details;
+  return verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object"
+    ? null
+    : verdict.details;
 }
 
-/** The status of a check. A violation is a proof, so it counts even if something else is undecided. */
-export function toValidity(found: { readonly isViolated: boolean; readonly isUndecided: boolean }): Validity {
+/**
+ * The status of a check. A violation is a proof, so it counts even if something else is undecided.
+ */
+export function toValidity(found: {
+  readonly isViolated: boolean;
+  readonly isUndecided: boolean;
+}): Validity {
   if (found.isViolated) return "invalid";
   return found.isUndecided ? "unknown" : "valid";
 }

@@ -1,4 +1,7 @@
-/** Everything that kvtest knows about a kind of fault. Each kind is one record in `faults/`, listed in `fault.ts`. */
+/**
+ * Everything that kvtest knows about a kind of fault. Each kind is one record in `faults/`, listed
+ * in `fault.ts`.
+ */
 
 import type * as z from "zod";
 import type { Begin, InjectionContext } from "./inject/injection-context.js";
@@ -19,12 +22,20 @@ export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
   /** What the parameters of drawn faults are limited to, because the system supports only this. */
   limitParams?(support: FaultSupport): FaultParams;
 
-  /** Parses what a statement names before its parameters, such as `n1,n2` in `kill n1,n2 signal=term`. */
+  /**
+   * Parses what a statement names before its parameters, such as `n1,n2` in
+   * `kill n1,n2 signal=term`.
+   */
   readonly parseSubject: (subject: string, options: StatementOptions) => object;
-  /** Parses the parameters of a statement into fields. `flap=100ms/50ms` calls `flap` with two texts. */
+  /**
+   * Parses the parameters of a statement into fields. `flap=100ms/50ms` calls `flap` with two
+   * texts.
+   */
   readonly words?: { readonly [word: string]: (...texts: string[]) => object };
   /** Other statements for faults of this kind, by their first word. */
-  readonly shorthands?: { readonly [verb: string]: (subject: string, options: StatementOptions) => object };
+  readonly shorthands?: {
+    readonly [verb: string]: (subject: string, options: StatementOptions) => object;
+  };
   /** A statement that ends faults of this kind, like `heal`. */
   readonly endVerb?: string;
   /** Faults of this kind are never reverted, so a statement needs no duration. */
@@ -34,7 +45,10 @@ export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
   readonly params?: readonly Param[];
   /** Draws whom a fault hits, and how hard. Absent: faults of this kind are not drawn. */
   draw?(context: DrawContext): Values<F>;
-  /** Draws the fields with which a fault hits this client instead of nodes. Absent: drawn faults never do. */
+  /**
+   * Draws the fields with which a fault hits this client instead of nodes. Absent: drawn faults
+   * never do.
+   */
   aimAtClient?(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Partial<Values<F>>;
   /** Faults of this kind take their nodes down. */
   readonly stopsNodes?: true;
@@ -67,11 +81,16 @@ export interface DrawContext extends Draws {
   readonly stopped: NodeSelector;
   /** Whether a crash hits all nodes at once. Default: it hits at most a minority. */
   readonly stopsAll?: boolean;
-  /** The shapes that partitions have in turn. There must be at least one, and enough nodes for each. */
+  /**
+   * The shapes that partitions have in turn. There must be at least one, and enough nodes for each.
+   */
   readonly shapes: readonly PartitionShape[];
   /** The nodes of each data centre, for the shape `datacenter`. */
   readonly datacenters?: readonly (readonly NodeName[])[];
-  /** The node that all traffic between nodes goes through, such as a fixed leader. Every partition then cuts one of its links. */
+  /**
+   * The node that all traffic between nodes goes through, such as a fixed leader. Every partition
+   * then cuts one of its links.
+   */
   readonly hub?: NodeName;
 }
 

@@ -1,4 +1,7 @@
-/** The names of the kinds of faults. They have a file of their own, so that `kvtest check` can use them without loading any fault. */
+/**
+ * The names of the kinds of faults. They have a file of their own, so that `kvtest check` can use
+ * them without loading any fault.
+ */
 
 export const BUILT_IN_KINDS = [
   "partition",

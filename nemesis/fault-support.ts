@@ -1,7 +1,15 @@
 /** The faults that a system supports, as plain data. It can be stated before the system exists. */
 
 import type { FaultKind } from "./fault-kinds.js";
-import type { CutMode, Distribution, PacketEffects, System, Damage, DiskFailure, Signal } from "./system.js";
+import type {
+  CutMode,
+  Distribution,
+  PacketEffects,
+  System,
+  Damage,
+  DiskFailure,
+  Signal,
+} from "./system.js";
 
 /** Limits on the options of faults. An absent list allows every value, unless it says otherwise. */
 export interface FaultLimits {
@@ -23,7 +31,10 @@ export interface FaultLimits {
 
 /** Which faults can be injected, and with which options. */
 export interface FaultSupport extends FaultLimits {
-  /** Built-in kinds that can be injected and undone on every node, at least with their default options. */
+  /**
+   * Built-in kinds that can be injected and undone on every node, at least with their default
+   * options.
+   */
   readonly kinds: readonly FaultKind[];
   /** The kinds that can hit a single client. Absent: none. */
   readonly clientKinds?: readonly FaultKind[];
@@ -51,4 +62,6 @@ export function describeLimits(system: System): FaultLimits {
 
 /** Undefined stands for all values. */
 const intersect = <T>(lists: readonly (readonly T[] | undefined)[]): readonly T[] | undefined =>
-  lists.find((list) => list !== undefined)?.filter((value) => lists.every((list) => list?.includes(value) ?? true));
+  lists
+    .find((list) => list !== undefined)
+    ?.filter((value) => lists.every((list) => list?.includes(value) ?? true));

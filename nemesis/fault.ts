@@ -1,8 +1,8 @@
 /**
  * Faults as plain data, so that a schedule can be printed, saved, replayed and shrunk.
  *
- * A fault may name targets that are known only when it begins ("leader"). `Injector.inject` resolves them and returns
- * what was actually done.
+ * A fault may name targets that are known only when it begins ("leader"). `Injector.inject`
+ * resolves them and returns what was actually done.
  */
 
 import type { FaultDefinition } from "./fault-definition.js";
@@ -50,12 +50,13 @@ const DEFINITIONS = {
 export const definitionOf = (kind: FaultKind): FaultDefinition => DEFINITIONS[kind];
 
 /** The parameters of faults for `--set`, and the kinds that have them. */
-export const FAULT_PARAMS: ReadonlyMap<string, Param & { readonly kinds: readonly FaultKind[] }> = new Map(
-  FAULT_KINDS.flatMap((kind) => definitionOf(kind).params ?? []).map((param) => [
-    param.name,
-    { ...param, kinds: FAULT_KINDS.filter((kind) => definitionOf(kind).params?.includes(param)) },
-  ]),
-);
+export const FAULT_PARAMS: ReadonlyMap<string, Param & { readonly kinds: readonly FaultKind[] }> =
+  new Map(
+    FAULT_KINDS.flatMap((kind) => definitionOf(kind).params ?? []).map((param) => [
+      param.name,
+      { ...param, kinds: FAULT_KINDS.filter((kind) => definitionOf(kind).params?.includes(param)) },
+    ]),
+  );
 
 type Fields = { readonly [kind in FaultKind]: (typeof DEFINITIONS)[kind]["fields"] };
 
@@ -86,9 +87,15 @@ export interface TimedFault {
   /** Milliseconds after the first operation. */
   readonly atMs: number;
   readonly forMs: number;
-  /** Waits from `atMs` on until the leader has changed, or a write has been acknowledged; `forMs` counts from then. */
+  /**
+   * Waits from `atMs` on until the leader has changed, or a write has been acknowledged; `forMs`
+   * counts from then.
+   */
   readonly after?: (typeof TRIGGERS)[number];
-  /** Begins after this wait even without the event. The wait then counts as part of `forMs`, so the fault ends on time. */
+  /**
+   * Begins after this wait even without the event. The wait then counts as part of `forMs`, so the
+   * fault ends on time.
+   */
   readonly withinMs?: number;
   readonly fault: Fault;
 }

@@ -20,8 +20,9 @@ export interface HealResult {
 }
 
 /**
- * Applies every open entry of the journal, latest first, continues after errors and marks successful entries as done.
- * Idempotent. Killed nodes stay down, because only their owner knows how to start them.
+ * Applies every open entry of the journal, latest first, continues after errors and marks
+ * successful entries as done. Idempotent. Killed nodes stay down, because only their owner knows
+ * how to start them.
  *
  * Returns null while the process that wrote the journal is still running: it undoes its own faults.
  */
@@ -61,7 +62,9 @@ const formatPids = (processes: readonly ProcessId[]): string =>
 
 async function applyUndo(undo: Undo): Promise<string> {
   const description = describeUndo(undo);
-  if (undo.undo === "continue") return `${description}${await forEachAlive(undo.processes, continueGroup)}`;
+  if (undo.undo === "continue") {
+    return `${description}${await forEachAlive(undo.processes, continueGroup)}`;
+  }
   if (undo.undo === "end") {
     const gone = await forEachAlive(undo.processes, killProcess);
     // Zombies count as ended.
@@ -74,7 +77,9 @@ async function applyUndo(undo: Undo): Promise<string> {
     restoreFile(undo.path, undo.copy);
     return description;
   }
-  if (undo.undo === "firewall") return (await removeFilters()) ? description : `${description}: already gone`;
+  if (undo.undo === "firewall") {
+    return (await removeFilters()) ? description : `${description}: already gone`;
+  }
   return (await closeSharedDevice(undo.device)) ? description : `${description}: already gone`;
 }
 
@@ -112,8 +117,9 @@ async function isPidInUse(pid: number): Promise<boolean> {
 async function killProcess(target: ProcessId): Promise<void> {
   const leads = (await readProcess(target.pid))?.pgid === target.pid;
   process.kill(leads ? -target.pid : target.pid, "SIGKILL");
-  if ((await poll(2_000, async () => ((await isAlive(target)) ? null : true))) === null)
+  if ((await poll(2_000, async () => ((await isAlive(target)) ? null : true))) === null) {
     throw new Error(`process ${target.pid} is still running`);
+  }
 }
 
 /** Returns false if there are none. */

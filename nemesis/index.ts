@@ -1,10 +1,11 @@
 /**
- * Public entry point `kvtest/nemesis`: injects faults into process groups and the network between them, and undoes
- * them.
+ * Public entry point `kvtest/nemesis`: injects faults into process groups and the network between
+ * them, and undoes them.
  *
- * Faults are data (`fault.ts`). `drawFaults` draws some, `validateSchedule` and `readScript` read a schedule of them,
- * `runSchedule` runs it against a system. `createInjector` injects single faults. `createProcessGroupTarget` turns any
- * process group into a target, `openLinks` puts controllable links between TCP servers.
+ * Faults are data (`fault.ts`). `drawFaults` draws some, `validateSchedule` and `readScript` read a
+ * schedule of them, `runSchedule` runs it against a system. `createInjector` injects single faults.
+ * `createProcessGroupTarget` turns any process group into a target, `openLinks` puts controllable
+ * links between TCP servers.
  */
 
 export { type Fault, FAULT_KINDS, type FaultKind, type TimedFault } from "./fault.js";
@@ -22,7 +23,12 @@ export type { Address } from "./network/endpoint.js";
 export { openLinks } from "./network/links.js";
 export { type Namespaces, openNamespaces, explainNoNamespaces } from "./network/namespaces.js";
 export type { Links, LinksOptions } from "./network/relay.js";
-export { runSchedule, type ScheduleEvent, type RunScheduleOptions, type ScheduleResult } from "./run-schedule.js";
+export {
+  runSchedule,
+  type ScheduleEvent,
+  type RunScheduleOptions,
+  type ScheduleResult,
+} from "./run-schedule.js";
 export { completeGrudge, bridge, type Grudge, isolate } from "./schedule/grudge.js";
 export { drawFaults, type DrawOptions } from "./schedule/draw-faults.js";
 export { readScript } from "./schedule/script.js";

@@ -1,9 +1,10 @@
 /**
- * Runs a schedule against a system: injects every fault at its time, undoes it at its end, and reverts everything at
- * the end.
+ * Runs a schedule against a system: injects every fault at its time, undoes it at its end, and
+ * reverts everything at the end.
  *
- * Every begin event is followed by an end event with evidence of the fault's effect. However the run ends, no link
- * stays cut and no node stays stopped or down, or the result names it in `broken`.
+ * Every begin event is followed by an end event with evidence of the fault's effect. However the
+ * run ends, no link stays cut and no node stays stopped or down, or the result names it in
+ * `broken`.
  */
 
 import { setMaxListeners } from "node:events";
@@ -15,9 +16,10 @@ import { REAL_TIME, type Time } from "./time.js";
 import { errorMessage } from "../checker/base/text.js";
 
 /**
- * Each fault has a begin and an end event. `value` at begin: what is actually done, with `after` if it followed its event; at
- * end: `{ effective, evidence }`, plus `errors` if the undo failed. A fault that stops nodes, or a custom one, begins before it acts.
- * `nothing` says why a fault was not done: at begin, or at end if that turned out later, as for damage that finds no file.
+ * Each fault has a begin and an end event. `value` at begin: what is actually done, with `after` if
+ * it followed its event; at end: `{ effective, evidence }`, plus `errors` if the undo failed. A
+ * fault that stops nodes, or a custom one, begins before it acts. `nothing` says why a fault was
+ * not done: at begin, or at end if that turned out later, as for damage that finds no file.
  */
 export interface ScheduleEvent {
   /** Id of the scheduled fault. */
@@ -31,9 +33,15 @@ export interface ScheduleEvent {
 export interface RunScheduleOptions {
   readonly schedule: readonly TimedFault[];
   readonly system: System;
-  /** Called for every event in order of time. If it throws, the schedule ends and everything is reverted. */
+  /**
+   * Called for every event in order of time. If it throws, the schedule ends and everything is
+   * reverted.
+   */
   readonly onEvent: (event: ScheduleEvent) => void;
-  /** Registers the function that must be called whenever a write is acknowledged. Needed for faults with `after: "write"`. */
+  /**
+   * Registers the function that must be called whenever a write is acknowledged. Needed for faults
+   * with `after: "write"`.
+   */
   readonly watchWrites?: (onWrite: () => void) => void;
   /** Aborting ends all active faults immediately and starts no more. */
   readonly signal?: AbortSignal;
@@ -46,7 +54,10 @@ export interface RunScheduleOptions {
 export interface FaultOutcome {
   readonly id: string;
   readonly f: string;
-  /** False if the fault was never injected, because the run ended before or injection was impossible. */
+  /**
+   * False if the fault was never injected, because the run ended before or injection was
+   * impossible.
+   */
   readonly begun: boolean;
   readonly effective: boolean;
   readonly evidence: string;
@@ -63,7 +74,8 @@ export interface ScheduleResult {
 }
 
 /**
- * Injects each fault at its time, and reverts it. Resolves when all are reverted; what could not be is in `broken`.
+ * Injects each fault at its time, and reverts it. Resolves when all are reverted; what could not be
+ * is in `broken`.
  *
  * @throws the error that `onEvent` threw, after everything is reverted
  * @example
@@ -76,7 +88,8 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   const startMs = options.startedAt ?? time.nowMs();
   const injector = new Injector(system, options.injector);
   const stop = new AbortController();
-  const ended = options.signal === undefined ? stop.signal : AbortSignal.any([options.signal, stop.signal]);
+  const ended =
+    options.signal === undefined ? stop.signal : AbortSignal.any([options.signal, stop.signal]);
   // Every scheduled fault adds a listener.
   setMaxListeners(0, ended);
   const errors: string[] = [];
@@ -106,12 +119,15 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   };
 
   const removals = new Map(
-    schedule.filter(({ fault }) => fault.f === "remove").map((one) => [one, new AbortController()] as const),
+    schedule
+      .filter(({ fault }) => fault.f === "remove")
+      .map((one) => [one, new AbortController()] as const),
   );
 
   /**
-   * A database may take seconds to change its members. Nodes that go down meanwhile could leave it without a majority for good,
-   * which the schedule did not ask for. Resolves with a removal that should have ended before `atMs`, and has not by `untilMs`.
+   * A database may take seconds to change its members. Nodes that go down meanwhile could leave it
+   * without a majority for good, which the schedule did not ask for. Resolves with a removal that
+   * should have ended before `atMs`, and has not by `untilMs`.
    */
   const findOverdueRemoval = async (atMs: number, untilMs: number): Promise<string | null> => {
     for (const [removal, { signal }] of removals) {
@@ -122,34 +138,73 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     return null;
   };
 
-  const run = async ({ id, atMs, forMs, after, withinMs, fault }: TimedFault): Promise<FaultOutcome> => {
+  const run = async ({
+    id,
+    atMs,
+    forMs,
+    after,
+    withinMs,
+    fault,
+  }: TimedFault): Promise<FaultOutcome> => {
     const f = nameFault(fault);
-    const notBegun = (evidence: string): FaultOutcome => ({ id, f, begun: false, effective: false, evidence });
+    const notBegun = (evidence: string): FaultOutcome => ({
+      id,
+      f,
+      begun: false,
+      effective: false,
+      evidence,
+    });
     let hasBegun = false;
     let hasFollowed = false;
     const begin = (value: FaultDetails): void => {
-      if (!hasBegun) emit({ id, f, phase: "begin", value: { ...value, ...(hasFollowed && after && { after }) } });
+      if (!hasBegun) {
+        emit({
+          id,
+          f,
+          phase: "begin",
+          value: { ...value, ...(hasFollowed && after && { after }) },
+        });
+      }
       hasBegun = true;
     };
     const reject = (why: string, mayHaveChanged = false): FaultOutcome => {
       const isLate = hasBegun && !mayHaveChanged;
       begin({ nothing: why });
-      emit({ id, f, phase: "end", value: { effective: false, evidence: why, ...(isLate && { nothing: why }) } });
+      emit({
+        id,
+        f,
+        phase: "end",
+        value: { effective: false, evidence: why, ...(isLate && { nothing: why }) },
+      });
       return notBegun(why);
     };
-    if (!(await sleepUntil(startMs + atMs, ended, time))) return notBegun("the run ended before the fault began");
+    if (!(await sleepUntil(startMs + atMs, ended, time))) {
+      return notBegun("the run ended before the fault began");
+    }
     if (removals.size > 0 && definitionOf(fault.f).stopsNodes === true) {
       const overdue = await findOverdueRemoval(atMs, atMs + forMs);
-      if (overdue !== null) return reject(`skipped: the change of members ${overdue} has not ended`);
+      if (overdue !== null) {
+        return reject(`skipped: the change of members ${overdue} has not ended`);
+      }
     }
     if (after !== undefined) {
       const { isReported, what, missed } = {
-        election: { isReported: system.leader !== undefined, what: "its leader", missed: "the leader did not change" },
-        write: { isReported: options.watchWrites !== undefined, what: "writes", missed: "no write was acknowledged" },
+        election: {
+          isReported: system.leader !== undefined,
+          what: "its leader",
+          missed: "the leader did not change",
+        },
+        write: {
+          isReported: options.watchWrites !== undefined,
+          what: "writes",
+          missed: "no write was acknowledged",
+        },
       }[after];
       if (!isReported) return reject(`unsupported: the system does not report ${what}`);
       const untilMs = startMs + atMs + (withinMs ?? Infinity);
-      hasFollowed = await (after === "write" ? waitForWrite(untilMs) : waitForNewLeader(system, untilMs, ended, time));
+      hasFollowed = await (after === "write"
+        ? waitForWrite(untilMs)
+        : waitForNewLeader(system, untilMs, ended, time));
       if (ended.aborted) return notBegun(`${missed} before the run ended`);
     }
     const beganMs = after === undefined || withinMs !== undefined ? startMs + atMs : time.nowMs();
@@ -165,14 +220,22 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       (error: unknown) => [errorMessage(error)],
     );
     errors.push(...failed.map((message) => `${id} ${f}: ${message}`));
-    const evidence = await injected
-      .evidence()
-      .catch((error: unknown) => ({ effective: false, evidence: `no evidence: ${errorMessage(error)}` }));
-    emit({ id, f, phase: "end", value: { ...evidence, ...(failed.length > 0 ? { errors: failed } : {}) } });
+    const evidence = await injected.evidence().catch((error: unknown) => ({
+      effective: false,
+      evidence: `no evidence: ${errorMessage(error)}`,
+    }));
+    emit({
+      id,
+      f,
+      phase: "end",
+      value: { ...evidence, ...(failed.length > 0 ? { errors: failed } : {}) },
+    });
     return { id, f, begun: true, ...evidence };
   };
 
-  const outcomes = await Promise.all(schedule.map((one) => run(one).finally(() => removals.get(one)?.abort())));
+  const outcomes = await Promise.all(
+    schedule.map((one) => run(one).finally(() => removals.get(one)?.abort())),
+  );
   const broken = (await injector.revertAll()).map(errorMessage);
   if (thrown.length > 0) throw thrown[0];
   return { outcomes, errors, broken };
@@ -182,10 +245,19 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
 const POLL_INTERVAL_MS = 20;
 
 /** True when the leader has changed; false when the time was over or the signal aborted first. */
-async function waitForNewLeader(system: System, untilMs: number, ended: AbortSignal, time: Time): Promise<boolean> {
-  const readLeader = async (): Promise<string | null> => (await system.leader?.().catch(() => null)) ?? null;
+async function waitForNewLeader(
+  system: System,
+  untilMs: number,
+  ended: AbortSignal,
+  time: Time,
+): Promise<boolean> {
+  const readLeader = async (): Promise<string | null> =>
+    (await system.leader?.().catch(() => null)) ?? null;
   let before = await readLeader();
-  while (time.nowMs() < untilMs && (await sleepUntil(time.nowMs() + POLL_INTERVAL_MS, ended, time))) {
+  while (
+    time.nowMs() < untilMs &&
+    (await sleepUntil(time.nowMs() + POLL_INTERVAL_MS, ended, time))
+  ) {
     const now = await readLeader();
     if (before !== null && now !== null && now !== before) return true;
     // The leader was unknown at first: compare with the first one that is reported.

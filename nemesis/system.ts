@@ -1,6 +1,6 @@
 /**
- * What a system under test offers to the nemesis. Every capability is an optional method; a missing method disables the
- * faults that need it.
+ * What a system under test offers to the nemesis. Every capability is an optional method; a missing
+ * method disables the faults that need it.
  */
 
 import type { JsonObject } from "../checker/base/json.js";
@@ -8,13 +8,18 @@ import type { JsonObject } from "../checker/base/json.js";
 /** Such as n1. */
 export type NodeName = string;
 
-/** Node names become names of files, folders and network devices, so a schedule or configuration with others is rejected. */
+/**
+ * Node names become names of files, folders and network devices, so a schedule or configuration
+ * with others is rejected.
+ */
 export const NODE_NAME = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,62}$/;
 
 /** The client end of every link that clients use. Never the name of a node. */
 export const CLIENTS = "clients";
 
-/** One client as the target of a fault, by its number in the history. No node can have such a name. */
+/**
+ * One client as the target of a fault, by its number in the history. No node can have such a name.
+ */
 export const nameClient = (number: number): string => `client:${number}`;
 
 export const CLIENT_NAME = /^client:(?:0|[1-9]\d{0,4})$/;
@@ -40,9 +45,9 @@ export const CUT_MODES = ["drop", "reset"] as const;
 export type CutMode = (typeof CUT_MODES)[number];
 
 /**
- * Distribution of the delay of a chunk of bytes, in ms. constant: `latencyMs`. uniform: `latencyMs` ± `jitterMs`.
- * normal: mean `latencyMs`, standard deviation `jitterMs`, never below 0. exponential, pareto (Lomax, shape 3):
- * `latencyMs` plus a long-tailed part with mean `jitterMs`.
+ * Distribution of the delay of a chunk of bytes, in ms. constant: `latencyMs`. uniform: `latencyMs`
+ * ± `jitterMs`. normal: mean `latencyMs`, standard deviation `jitterMs`, never below 0.
+ * exponential, pareto (Lomax, shape 3): `latencyMs` plus a long-tailed part with mean `jitterMs`.
  */
 export const DISTRIBUTIONS = ["constant", "uniform", "normal", "exponential", "pareto"] as const;
 export type Distribution = (typeof DISTRIBUTIONS)[number];
@@ -63,13 +68,19 @@ export interface Target {
   terminate?(): Promise<void>;
   /** Resolves when the node is ready. */
   start?(): Promise<void>;
-  /** For this time it is correct if the node exits or does not start. A later call with the same reason replaces it. */
+  /**
+   * For this time it is correct if the node exits or does not start. A later call with the same
+   * reason replaces it.
+   */
   allowExit?(reason: string, forMs: number): void;
   pause?(): Promise<void>;
   resume?(): Promise<void>;
   /** Process state as reported by the operating system; evidence for process faults. */
   state?(): Promise<"running" | "stopped" | "gone">;
-  /** Current processes, with start times so that they can be identified after a crash of the harness. */
+  /**
+   * Current processes, with start times so that they can be identified after a crash of the
+   * harness.
+   */
   processes?(): Promise<readonly ProcessId[]>;
   /** Leaves the node this share of a CPU, between 0 and 1; null removes the limit. */
   starve?(cpuShare: number | null): Promise<void>;
@@ -81,7 +92,10 @@ export interface Target {
   readClock?(): Promise<number>;
   /** Failures that `setDisk` supports. Default: all. */
   readonly diskFailures?: readonly DiskFailure["kind"][];
-  /** Makes the node's disk misbehave; null ends it. A slow disk must stay slow when the node is restarted. */
+  /**
+   * Makes the node's disk misbehave; null ends it. A slow disk must stay slow when the node is
+   * restarted.
+   */
   setDisk?(failure: DiskFailure | null): Promise<void>;
   /** Number of disk calls affected so far. It may include those of other kinds of failure. */
   diskHits?(kind: DiskFailure["kind"]): Promise<number>;
@@ -93,7 +107,10 @@ export interface Target {
   wipe?(): Promise<number>;
 }
 
-/** A process and its start time (field 22 of /proc/PID/stat), because the kernel reuses process numbers. */
+/**
+ * A process and its start time (field 22 of /proc/PID/stat), because the kernel reuses process
+ * numbers.
+ */
 export interface ProcessId {
   readonly pid: number;
   readonly startTicks: number;
@@ -112,12 +129,18 @@ export interface DamageResult {
   readonly restore: () => Promise<void>;
 }
 
-/** Counters of one directed link since it was opened. Optional counters are absent if the network cannot count them. */
+/**
+ * Counters of one directed link since it was opened. Optional counters are absent if the network
+ * cannot count them.
+ */
 export interface LinkCounters {
   readonly from: NodeName;
   readonly to: NodeName;
   readonly passedBytes: number;
-  /** Bytes that arrived while the link was cut. They are held until the heal, or dropped if the connection ends. */
+  /**
+   * Bytes that arrived while the link was cut. They are held until the heal, or dropped if the
+   * connection ends.
+   */
   readonly heldBytes: number;
   /** Connections attempted while the link was cut. */
   readonly heldConnections: number;
@@ -164,7 +187,10 @@ export interface Network {
 export interface BypassWatch {
   /** Idempotent. */
   stop(): void;
-  /** Why the nodes were not separated so far, or why that cannot be confirmed; null: they were. Never rejects. */
+  /**
+   * Why the nodes were not separated so far, or why that cannot be confirmed; null: they were.
+   * Never rejects.
+   */
   explain(): Promise<string | null>;
 }
 
@@ -190,7 +216,10 @@ export interface System {
   add?(node: NodeName): Promise<void>;
   /** Current members as reported by the system. */
   members?(): Promise<readonly NodeName[]>;
-  /** Runs maintenance such as compaction on this node. Resolves to what it did; null: there was nothing to do. */
+  /**
+   * Runs maintenance such as compaction on this node. Resolves to what it did; null: there was
+   * nothing to do.
+   */
   maintain?(node: NodeName): Promise<string | null>;
   /** Makes this node the leader through the system's own interface; resolves when it leads. */
   promote?(node: NodeName): Promise<void>;
@@ -203,7 +232,10 @@ export type FaultDetails = JsonObject;
 export interface FaultEvidence {
   readonly effective: boolean;
   readonly evidence: string;
-  /** The system went around the fault, or may have. Other faults of its kind do not make up for that. Default: false. */
+  /**
+   * The system went around the fault, or may have. Other faults of its kind do not make up for
+   * that. Default: false.
+   */
   readonly bypassed?: boolean;
   /** It could not be undone, so the run had no time without it. */
   readonly stuck?: boolean;
@@ -225,8 +257,8 @@ export type InjectionResult =
   | { readonly kind: "failed"; readonly why: string };
 
 /**
- * A fault of your own. It is drawn like the others, on one node at a time; a schedule names it as `custom NAME n1`. If kvtest is
- * killed, it cannot revert it.
+ * A fault of your own. It is drawn like the others, on one node at a time; a schedule names it as
+ * `custom NAME n1`. If kvtest is killed, it cannot revert it.
  *
  * @example
  * const flush: CustomFault = {
@@ -239,7 +271,9 @@ export type InjectionResult =
  */
 export interface CustomFault {
   readonly name: string;
-  /** `addressOf`: where a node listens, past any partition. `system`: what the other faults act on. */
+  /**
+   * `addressOf`: where a node listens, past any partition. `system`: what the other faults act on.
+   */
   inject(context: {
     readonly nodes: readonly NodeName[];
     readonly addressOf: (node: NodeName) => { readonly host: string; readonly port: number };
@@ -265,7 +299,11 @@ export type Damage =
 export type DiskFailure =
   | { readonly kind: "full" }
   | { readonly kind: "read-only" }
-  | { readonly kind: "errors"; readonly on: "read" | "write" | "fsync"; readonly probability?: number }
+  | {
+      readonly kind: "errors";
+      readonly on: "read" | "write" | "fsync";
+      readonly probability?: number;
+    }
   | { readonly kind: "slow"; readonly on: "write" | "fsync"; readonly delayMs: number };
 
 export type Signal = "SIGKILL" | "SIGTERM";

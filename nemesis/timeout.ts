@@ -15,9 +15,13 @@ export async function withTimeout<T>(boundMs: number, what: string, work: Promis
   }
 }
 
-export const sleep = (ms: number, time: Time): Promise<void> => new Promise((resolve) => void time.after(ms, resolve));
+export const sleep = (ms: number, time: Time): Promise<void> =>
+  new Promise((resolve) => void time.after(ms, resolve));
 
-/** Calls `question` every `everyMs` until it returns something other than null; returns null after `boundMs`. */
+/**
+ * Calls `question` every `everyMs` until it returns something other than null; returns null after
+ * `boundMs`.
+ */
 export async function poll<T>(
   boundMs: number,
   question: () => Promise<T | null>,
@@ -32,8 +36,14 @@ export async function poll<T>(
   }
 }
 
-/** Resolves to true at `timeMs`, which may be infinite, or to false as soon as the signal aborts. */
-export function sleepUntil(timeMs: number, signal: AbortSignal, time: Time = REAL_TIME): Promise<boolean> {
+/**
+ * Resolves to true at `timeMs`, which may be infinite, or to false as soon as the signal aborts.
+ */
+export function sleepUntil(
+  timeMs: number,
+  signal: AbortSignal,
+  time: Time = REAL_TIME,
+): Promise<boolean> {
   return new Promise((resolve) => {
     if (signal.aborted) {
       resolve(false);
@@ -45,7 +55,8 @@ export function sleepUntil(timeMs: number, signal: AbortSignal, time: Time = REA
       resolve(isOver);
     };
     const aborted = (): void => done(false);
-    const cancel = timeMs === Infinity ? () => undefined : time.after(timeMs - time.nowMs(), () => done(true));
+    const cancel =
+      timeMs === Infinity ? () => undefined : time.after(timeMs - time.nowMs(), () => done(true));
     signal.addEventListener("abort", aborted);
   });
 }

@@ -1,5 +1,6 @@
-// Builds all JavaScript of the package: its programs and exports, the script of the report, and the programs for remote hosts.
-// The compiler only checks types and writes declarations. `--modules` also writes every module by itself, for benchmarks.
+// Builds all JavaScript of the package: its programs and exports, the script of the report, and the
+// programs for remote hosts. The compiler only checks types and writes declarations. `--modules`
+// also writes every module by itself, for benchmarks.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -42,7 +43,10 @@ const ENTRY_POINTS = [
   "src/vitest",
   "src/worker",
 ];
-/** Packages that most commands load. They are bundled, because opening their hundreds of files takes longer than most commands. */
+/**
+ * Packages that most commands load. They are bundled, because opening their hundreds of files takes
+ * longer than most commands.
+ */
 const BUNDLED = ["commander", "execa", "pino", "vega", "vega-lite", "yaml", "zod"];
 const manifest = JSON.parse(readFileSync(fromRoot("package.json"), "utf8"));
 const EXTERNAL = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }).filter(
@@ -86,9 +90,10 @@ const listFiles = (folder) =>
   readdirSync(fromRoot(folder), { recursive: true }).map((name) => `${folder}/${String(name)}`);
 const isOutput = (file) => outputs.some(({ path }) => path === fromRoot(file));
 const SOURCES = ["checker", "nemesis", "src"];
-for (const file of ["chunks", ...SOURCES].flatMap((folder) => listFiles(`dist/${folder}`)))
+for (const file of ["chunks", ...SOURCES].flatMap((folder) => listFiles(`dist/${folder}`))) {
   if (/(?<!\.bundle)\.js(\.map)?$/.test(file) && !isOutput(file)) rmSync(fromRoot(file));
-if (process.argv.includes("--modules"))
+}
+if (process.argv.includes("--modules")) {
   await build({
     entryPoints: SOURCES.flatMap(listFiles)
       .filter((file) => file.endsWith(".ts") && !isOutput(`dist/${file.replace(/ts$/, "js")}`))
@@ -99,16 +104,21 @@ if (process.argv.includes("--modules"))
     target: "node20",
     logLevel: "warning",
   });
+}
 
-// The help of an option is part of its type. Editors show it as hover text only if it is a comment too.
+// The help of an option is part of its type. Editors show it as hover text only if it is a comment
+// too.
 for (const file of listFiles("dist/src").filter((name) => name.endsWith(".d.ts"))) {
   const text = readFileSync(fromRoot(file), "utf8");
-  const field = /(?<!\*\/\n)^( +)((?:readonly )?[\w"-]+: (?:import\("[^"]+"\)\.)?Option<"(.+?)", )/gm;
+  const field =
+    /(?<!\*\/\n)^( +)((?:readonly )?[\w"-]+: (?:import\("[^"]+"\)\.)?Option<"(.+?)", )/gm;
   if (field.test(text)) writeFileSync(fromRoot(file), text.replaceAll(field, "$1/** $3 */\n$1$2"));
 }
 
 // The licenses of bundled packages require their text in every copy.
-const packages = [...bundled].flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? []);
+const packages = [...bundled].flatMap(
+  (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
+);
 const licenses = [...new Set(packages)].toSorted().flatMap((directory) =>
   readdirSync(fromRoot(directory))
     .filter((name) => /^licen[cs]e/i.test(name))
@@ -119,10 +129,11 @@ const licenses = [...new Set(packages)].toSorted().flatMap((directory) =>
 );
 writeFileSync(fromRoot("dist/THIRD-PARTY-LICENSES.txt"), licenses.join(`\n${"-".repeat(80)}\n\n`));
 
-// Each program is one file, so that it can be copied to a host without its packages. Some of them are CommonJS.
+// Each program is one file, so that it can be copied to a host without its packages. Some of them
+// are CommonJS.
 await build({
-  entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map((name) =>
-    fromRoot(`src/${name}.ts`),
+  entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map(
+    (name) => fromRoot(`src/${name}.ts`),
   ),
   outdir: fromRoot("dist/host/src"),
   outbase: fromRoot("src"),

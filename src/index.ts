@@ -31,7 +31,12 @@ export type { Endpoint } from "./core/endpoint.js";
 export type { HttpRequest, HttpTemplate } from "./database/templates/http.js";
 export type { ReplyPattern } from "./database/templates/template.js";
 export type { MicroOp } from "../checker/base/micro-op.js";
-export { defineConfig, type SuiteDefinition, type SuiteOptions, type TestDefinition } from "./config/suite.js";
+export {
+  defineConfig,
+  type SuiteDefinition,
+  type SuiteOptions,
+  type TestDefinition,
+} from "./config/suite.js";
 export type { RunConfig } from "./core/test-spec.js";
 export type { TestOptions } from "./config/options.js";
 export type { CustomOperation } from "./database/database-client.js";

@@ -1,12 +1,15 @@
 /**
- * An option is one zod schema, next to the code that uses it. Its flag, its field in YAML, its type and hover text, its help and its
- * validation derive from that. Every schema accepts a typed value, and the same as text.
+ * An option is one zod schema, next to the code that uses it. Its flag, its field in YAML, its type
+ * and hover text, its help and its validation derive from that. Every schema accepts a typed value,
+ * and the same as text.
  */
 
 import * as z from "zod";
 import { invalidValue, toKebabCase } from "../checker/base/text.js";
 
-/** `Help` is part of the type, so that the build can copy it into the declarations as hover text. */
+/**
+ * `Help` is part of the type, so that the build can copy it into the declarations as hover text.
+ */
 export interface Option<Help extends string = string, Input = unknown, Value = unknown>
   extends z.ZodType<Value, Input> {
   readonly description?: Help;
@@ -14,22 +17,32 @@ export interface Option<Help extends string = string, Input = unknown, Value = u
 
 /** By name in camel case: `timeLimit` is `time-limit` on the command line. */
 export type Options = { readonly [name: string]: Option };
-export type Inputs<Shape extends Options> = { readonly [name in keyof Shape]?: z.input<Shape[name]> };
-export type Values<Shape extends Options> = { readonly [name in keyof Shape]: z.output<Shape[name]> };
+export type Inputs<Shape extends Options> = {
+  readonly [name in keyof Shape]?: z.input<Shape[name]>;
+};
+export type Values<Shape extends Options> = {
+  readonly [name in keyof Shape]: z.output<Shape[name]>;
+};
 /** Values that have not been validated, by name. */
 export type Given = { readonly [name: string]: unknown };
 
 export interface OptionMeta {
   /** Stands for the value in help, such as `<n>`. Empty: the flag has no value. */
   readonly placeholder?: string;
-  /** Repeating the flag extends its value: a "list" has commas, and the values of "pairs" stay apart. */
+  /**
+   * Repeating the flag extends its value: a "list" has commas, and the values of "pairs" stay
+   * apart.
+   */
   readonly form?: "list" | "pairs";
   readonly default?: string | number | boolean;
   /** The section of the short help that shows it. Absent: it is shown on request. */
   readonly group?: "Test:" | "Faults:" | "Cluster:";
   /** Another name on the command line. */
   readonly alias?: string;
-  /** The values that `kvtest campaign` draws from; null: the default. No promise may depend on them. Absent: not drawn. */
+  /**
+   * The values that `kvtest campaign` draws from; null: the default. No promise may depend on them.
+   * Absent: not drawn.
+   */
   readonly drawn?: readonly (string | null)[];
 }
 
@@ -62,11 +75,14 @@ export const formatValue = (value: unknown): string =>
 export const findOption = (shape: Options, written: string): string | undefined =>
   Object.hasOwn(shape, written)
     ? written
-    : Object.keys(shape).find((name) => [toKebabCase(name), readMeta(shape[name]!).alias].includes(written));
+    : Object.keys(shape).find((name) =>
+        [toKebabCase(name), readMeta(shape[name]!).alias].includes(written),
+      );
 
 /**
- * Validates the values of these options, and ignores other names. An invalid value adds a problem and is replaced by the default, so
- * that validation can go on. `prefix`: what precedes a name on the command line.
+ * Validates the values of these options, and ignores other names. An invalid value adds a problem
+ * and is replaced by the default, so that validation can go on. `prefix`: what precedes a name on
+ * the command line.
  */
 export function readOptions<Shape extends Options>(
   shape: Shape,
@@ -78,7 +94,9 @@ export function readOptions<Shape extends Options>(
     const value = given[name] ?? given[toKebabCase(name)];
     const parsed = schema.safeParse(value);
     if (parsed.success) return [name, parsed.data];
-    problems.push(invalidValue(prefix + toKebabCase(name), formatValue(value), parsed.error.issues[0]!.message));
+    problems.push(
+      invalidValue(prefix + toKebabCase(name), formatValue(value), parsed.error.issues[0]!.message),
+    );
     return [name, schema.parse(undefined)];
   });
   return Object.fromEntries(entries) as Values<Shape>; // each was parsed by its schema
@@ -92,7 +110,10 @@ export const parseValue = <Value>(
   problems: string[],
 ): Value | undefined => readOptions({ "": schema.optional() }, { "": text }, problems, flag)[""];
 
-/** Like `readOptions`, for `--set`. Other names are problems too. `owner`: such as "the workload bank". */
+/**
+ * Like `readOptions`, for `--set`. Other names are problems too. `owner`: such as "the workload
+ * bank".
+ */
 export function readSettings<Shape extends Options>(
   shape: Shape,
   given: Given,
@@ -100,15 +121,20 @@ export function readSettings<Shape extends Options>(
   { owner, prefix = "" }: { readonly owner: string; readonly prefix?: string },
 ): Values<Shape> {
   const names = Object.keys(shape).map((name) => prefix + toKebabCase(name));
-  for (const [name, value] of Object.entries(given))
+  for (const [name, value] of Object.entries(given)) {
     if (value !== undefined && findOption(shape, name) === undefined) {
-      const expected = names.length === 0 ? `${owner} has no settings` : `${owner} has ${names.join(", ")}`;
+      const expected =
+        names.length === 0 ? `${owner} has no settings` : `${owner} has ${names.join(", ")}`;
       problems.push(invalidValue("--set", `${prefix}${name}=${formatValue(value)}`, expected));
     }
+  }
   return readOptions(shape, given, problems, `--set ${prefix}`);
 }
 
-/** A database, workload or fault that has a name and options. Call it to get the value. @throws RangeError for invalid options */
+/**
+ * A database, workload or fault that has a name and options. Call it to get the value.
+ * @throws RangeError for invalid options
+ */
 export interface Preset<Shape extends Options, T> {
   (options?: Inputs<Shape>): T;
   readonly options: Shape;
@@ -137,11 +163,18 @@ export function createPreset<Shape extends Options, T extends object>(
 export const markPresetCall = <T extends object>(value: T, name: string, given: Given): T =>
   Object.defineProperty(value, CALL, { value: { name, given } });
 
-/** The name and the options of the preset that returned this value, which another process can repeat. */
-export const findPresetCall = (value: unknown): { readonly name: string; readonly given: Given } | undefined =>
+/**
+ * The name and the options of the preset that returned this value, which another process can
+ * repeat.
+ */
+export const findPresetCall = (
+  value: unknown,
+): { readonly name: string; readonly given: Given } | undefined =>
   typeof value === "object" && value !== null ? Reflect.get(value, CALL) : undefined;
 
-/** `parse`: from the text of the value; undefined: it is invalid. `Input`: how a program writes it. */
+/**
+ * `parse`: from the text of the value; undefined: it is invalid. `Input`: how a program writes it.
+ */
 export const defineType = <Input, Value>(
   placeholder: string,
   expected: string | ((text: string) => string),
@@ -177,11 +210,21 @@ export const decimal = (bounds: Bounds) =>
   );
 
 /** "5" or "5 %", as a share of 1. */
-export const PERCENT = defineType<number | `${number}%`, number>("<percent>", "0 to 100 percent", (text) =>
-  text === "" ? undefined : within(Number(text.replace(/(?<=\d) *%$/, "")) / 100, { min: 0, max: 1 }),
+export const PERCENT = defineType<number | `${number}%`, number>(
+  "<percent>",
+  "0 to 100 percent",
+  (text) =>
+    text === ""
+      ? undefined
+      : within(Number(text.replace(/(?<=\d) *%$/, "")) / 100, { min: 0, max: 1 }),
 );
 
-const MS_PER_UNIT: { readonly [unit: string]: number } = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 };
+const MS_PER_UNIT: { readonly [unit: string]: number } = {
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
+};
 
 export type Duration = number | `${number}${"ms" | "s" | "m" | "h"}`;
 export type Range<End extends string | number> = End | `${End}..${End}`;
@@ -196,8 +239,14 @@ function toMilliseconds(text: string, unit: string): number {
 export const duration = ({ min, max }: Bounds, unit: "s" | "ms") =>
   defineType<Duration, number>(
     `<${unit}>`,
-    unit === "s" ? `${min} to ${max} seconds, such as 15, 1500ms or 2m` : `${min} to ${max} ms, such as 500 or 2s`,
-    (text) => within(toMilliseconds(text, unit), { min: min * MS_PER_UNIT[unit]!, max: max * MS_PER_UNIT[unit]! }),
+    unit === "s"
+      ? `${min} to ${max} seconds, such as 15, 1500ms or 2m`
+      : `${min} to ${max} ms, such as 500 or 2s`,
+    (text) =>
+      within(toMilliseconds(text, unit), {
+        min: min * MS_PER_UNIT[unit]!,
+        max: max * MS_PER_UNIT[unit]!,
+      }),
   );
 
 function toRange(low: number, high: number, bounds: Bounds): readonly [number, number] | undefined {
@@ -209,7 +258,10 @@ function toRange(low: number, high: number, bounds: Bounds): readonly [number, n
 const describeBounds = ({ min, max }: Bounds): string =>
   max === Number.MAX_VALUE ? `of at least ${min}` : `from ${min} to ${max}`;
 
-/** "5..200" or "200ms..2s", in ms. In "1..2s" both are seconds. A single time means a range of length 0. */
+/**
+ * "5..200" or "200ms..2s", in ms. In "1..2s" both are seconds. A single time means a range of
+ * length 0.
+ */
 export const timeRange = (bounds: Bounds) =>
   defineType<Range<Duration>, readonly [number, number]>(
     "<min..max>",
@@ -217,7 +269,9 @@ export const timeRange = (bounds: Bounds) =>
     (text) => {
       const [low = "", high = low, ...more] = text.split("..");
       const unit = /(ms|s|m|h)$/.exec(high)?.[1] ?? "ms";
-      return more.length > 0 ? undefined : toRange(toMilliseconds(low, unit), toMilliseconds(high, "ms"), bounds);
+      return more.length > 0
+        ? undefined
+        : toRange(toMilliseconds(low, unit), toMilliseconds(high, "ms"), bounds);
     },
   );
 
@@ -244,19 +298,26 @@ export const choice = <const Word extends string>(among: readonly Word[]) =>
 const TRUTHS: ReadonlyMap<string, boolean> = new Map(
   Object.entries({ on: true, true: true, off: false, false: false }),
 );
-export const ON_OFF = defineType<boolean, boolean>("<on|off>", "one of on, off", (text) => TRUTHS.get(text));
+export const ON_OFF = defineType<boolean, boolean>("<on|off>", "one of on, off", (text) =>
+  TRUTHS.get(text),
+);
 /** A flag without a value. */
 export const SWITCH = z.boolean("expected true or false").meta({ placeholder: "" });
 
 /** Also accepts a word such as "off", which becomes null. */
-export const orWord = <const Word extends string, Input, Value>(word: Word, other: z.ZodType<Value, Input>) =>
+export const orWord = <const Word extends string, Input, Value>(
+  word: Word,
+  other: z.ZodType<Value, Input>,
+) =>
   defineType<Input | Word, Value | null>(
     readMeta(other).placeholder!.replace(">", `|${word}>`),
     (text) => `${other.safeParse(text).error?.issues[0]?.message}, or "${word}"`,
     (text) => (text === word ? null : other.safeParse(text).data),
   );
 
-const splitList = (text: string): string[] => [...new Set(text.split(",").map((part) => part.trim()))];
+const splitList = (text: string): string[] => [
+  ...new Set(text.split(",").map((part) => part.trim())),
+];
 
 export const someOf = <const Word extends string>(among: readonly Word[], note = "") =>
   defineType<Word | readonly Word[], readonly Word[]>(
@@ -272,10 +333,13 @@ export const someOf = <const Word extends string>(among: readonly Word[], note =
   ).meta({ placeholder: "<names>", form: "list" });
 
 /** For values whose meaning depends on other options. The code that uses them validates them. */
-export const text = <Input = string>() => defineType<Input, string>("<text>", "a text", (given) => given);
+export const text = <Input = string>() =>
+  defineType<Input, string>("<text>", "a text", (given) => given);
 
 export const list = <Input = string | readonly string[]>() =>
-  defineType<Input, readonly string[]>("", "a list", (given) => given.split(",").map((part) => part.trim())).meta({
+  defineType<Input, readonly string[]>("", "a list", (given) =>
+    given.split(",").map((part) => part.trim()),
+  ).meta({
     form: "list",
   });
 

@@ -1,15 +1,28 @@
-/** The entry point `kvtest/vitest`. Importing it adds matchers for histories to the `expect` of vitest. */
+/**
+ * The entry point `kvtest/vitest`. Importing it adds matchers for histories to the `expect` of
+ * vitest.
+ */
 
 import { expect } from "vitest";
 import { type MatcherOptions, matchers } from "./batch/ci/matchers.js";
 
-export { type HistoryLike, toHistory, type MatcherOptions, type MatcherResult, matchers } from "./batch/ci/matchers.js";
+export {
+  type HistoryLike,
+  toHistory,
+  type MatcherOptions,
+  type MatcherResult,
+  matchers,
+} from "./batch/ci/matchers.js";
 
 /** Makes it a type error to check a promise. */
-type NotPromise<T> = T extends Promise<unknown> ? "an await is missing, as in expect(await runTest(test))" : unknown;
+type NotPromise<T> =
+  T extends Promise<unknown> ? "an await is missing, as in expect(await runTest(test))" : unknown;
 
 interface HistoryMatchers<R> {
-  /** Expects a valid result of `runTest`, or a history with what `kvtest check` requires of its kind. */
+  /**
+   * Expects a valid result of `runTest`, or a history with what `kvtest check` requires of its
+   * kind.
+   */
   toBeValid(this: NotPromise<R>, options?: MatcherOptions): R;
   /** Expects a linearizable history. An unknown verdict fails, also with `.not`. */
   toBeLinearizable(options?: MatcherOptions): R;

@@ -3,7 +3,12 @@
 import { errorMessage } from "../checker/base/text.js";
 import { NodeStartError } from "./cluster/node.js";
 import { runTest } from "./config/run-test.js";
-import { type MessageFromWorker, type MessageToWorker, unpackTest, type WorkerJob } from "./config/worker.js";
+import {
+  type MessageFromWorker,
+  type MessageToWorker,
+  unpackTest,
+  type WorkerJob,
+} from "./config/worker.js";
 import type { PickTrial } from "./core/trial.js";
 import { isUsageError } from "./core/usage-error.js";
 import { isForeignError } from "./database/foreign-code.js";
@@ -25,7 +30,10 @@ process.on("uncaughtException", (error) => {
 // The other process has ended, perhaps by SIGKILL.
 process.on("disconnect", () => process.exit());
 
-async function work({ test, options, evaluation, keepsCluster }: WorkerJob, picksTrials: boolean): Promise<void> {
+async function work(
+  { test, options, evaluation, keepsCluster }: WorkerJob,
+  picksTrials: boolean,
+): Promise<void> {
   aborted = new AbortController();
   const { signal } = aborted;
   const planned = await unpackTest(test);
@@ -55,10 +63,9 @@ function send(message: MessageFromWorker, onSent?: () => void): void {
 }
 
 const observer = Object.fromEntries(
-  (["phase", "fault", "violation", "clientError", "warning", "note", "progress"] as const).map((name) => [
-    name,
-    (...args: readonly unknown[]) => send({ kind: "event", name, args }),
-  ]),
+  (["phase", "fault", "violation", "clientError", "warning", "note", "progress"] as const).map(
+    (name) => [name, (...args: readonly unknown[]) => send({ kind: "event", name, args })],
+  ),
 );
 
 const pickTrial: PickTrial = (trials) =>

@@ -20,9 +20,13 @@ test("the checkers can be bundled for browsers and check a history without Node"
     target: "es2023",
   });
   const code = outputFiles[0]?.text ?? "";
-  const kilobytes = { raw: Math.round(code.length / 1024), gzip: Math.floor(gzipSync(code).length / 1024) };
+  const kilobytes = {
+    raw: Math.round(code.length / 1024),
+    gzip: Math.floor(gzipSync(code).length / 1024),
+  };
   console.log("kvtest/checker in a browser, KB:", kilobytes);
-  // Pages load this in a worker. A fifth of it decides isolation levels, and 4 KB are for Maelstrom's workloads.
+  // Pages load this in a worker. A fifth of it decides isolation levels, and 4 KB are for
+  // Maelstrom's workloads.
   expect(kilobytes.gzip).toBeLessThan(160);
   const lines = [
     { process: 0, type: "invoke", f: "write", key: "a", value: 1 },
@@ -58,16 +62,25 @@ test("the built package exports the checkers, the nemesis and the harness", asyn
 });
 
 test("every export has a docstring", () => {
-  const files = ["checker", "nemesis", "src"].map((part) => join(repoRoot, "dist", part, "index.d.ts"));
-  const program = ts.createProgram(files, { module: ts.ModuleKind.NodeNext, noLib: true, types: [] });
+  const files = ["checker", "nemesis", "src"].map((part) =>
+    join(repoRoot, "dist", part, "index.d.ts"),
+  );
+  const program = ts.createProgram(files, {
+    module: ts.ModuleKind.NodeNext,
+    noLib: true,
+    types: [],
+  });
   const checker = program.getTypeChecker();
   const all = files.flatMap((file) =>
     checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!),
   );
-  const hasDocstring = (symbol: ts.Symbol): boolean => symbol.getDocumentationComment(checker).length > 0;
+  const hasDocstring = (symbol: ts.Symbol): boolean =>
+    symbol.getDocumentationComment(checker).length > 0;
   console.log("exports:", all.length);
   expect(all.length).toBeGreaterThan(100);
   // The comment of `export * as gen` belongs to no symbol.
-  const bare = all.filter((symbol) => symbol.name !== "gen" && !hasDocstring(checker.getAliasedSymbol(symbol)));
+  const bare = all.filter(
+    (symbol) => symbol.name !== "gen" && !hasDocstring(checker.getAliasedSymbol(symbol)),
+  );
   expect(bare.map(({ name }) => name)).toEqual([]);
 });

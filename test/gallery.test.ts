@@ -1,4 +1,7 @@
-/** `runs/gallery` keeps one small run per kind of known violation; every version of the checkers must find them again. */
+/**
+ * `runs/gallery` keeps one small run per kind of known violation; every version of the checkers
+ * must find them again.
+ */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,25 +38,36 @@ test.each(names)("%s is found again, and its counterexample stays small", async 
   const now = JSON.parse(checked.stdout) as RunVerdict;
   const then = JSON.parse(readFileSync(join(dir, "verdict.json"), "utf8")) as RunVerdict;
   expect(outline(now)).toMatchObject(outline(then));
-  const details = (checker: string): unknown => now.verdicts.find((verdict) => verdict.checker === checker)?.details;
+  const details = (checker: string): unknown =>
+    now.verdicts.find((verdict) => verdict.checker === checker)?.details;
   const isolation = details("isolation") as IsolationDetails | undefined;
   if (isolation !== undefined) {
-    const was = then.verdicts.find(({ checker }) => checker === "isolation")?.details as IsolationDetails;
+    const was = then.verdicts.find(({ checker }) => checker === "isolation")
+      ?.details as IsolationDetails;
     expect(isolation.anomalyTypes).toEqual(was.anomalyTypes);
     expect(isolation.anomalies[0]?.transactions.length).toBeLessThanOrEqual(5);
     return;
   }
   const linearizable = details("linearizable") as LinearizabilityDetails | undefined;
-  if (linearizable !== undefined) expect(linearizable.counterexamples[0]?.operations.length).toBeLessThanOrEqual(5);
+  if (linearizable !== undefined) {
+    expect(linearizable.counterexamples[0]?.operations.length).toBeLessThanOrEqual(5);
+  }
 });
 
-test.each(names)("the README has the picture of %s, and a command that describes a test", async (name) => {
-  const readme = readFileSync(join(gallery, "README.md"), "utf8");
-  const { command } = JSON.parse(readFileSync(join(gallery, name, "config.json"), "utf8")) as { command: string };
-  expect(readme).toContain(`(${name}/counterexample.png)\n\n\`\`\`sh\n${command}\n`);
-  const parser = runCommand();
-  expect(parser.parseOptions(split(command).slice(3)).unknown).toEqual([]);
-  const flags = parser.opts<{ db?: string }>();
-  // The README says that this one cannot be repeated.
-  if (flags.db !== "zookeeper") requirePlan(withOptions(await requireDatabase(flags.db), readTestFlags(flags)));
-});
+test.each(names)(
+  "the README has the picture of %s, and a command that describes a test",
+  async (name) => {
+    const readme = readFileSync(join(gallery, "README.md"), "utf8");
+    const { command } = JSON.parse(readFileSync(join(gallery, name, "config.json"), "utf8")) as {
+      command: string;
+    };
+    expect(readme).toContain(`(${name}/counterexample.png)\n\n\`\`\`sh\n${command}\n`);
+    const parser = runCommand();
+    expect(parser.parseOptions(split(command).slice(3)).unknown).toEqual([]);
+    const flags = parser.opts<{ db?: string }>();
+    // The README says that this one cannot be repeated.
+    if (flags.db !== "zookeeper") {
+      requirePlan(withOptions(await requireDatabase(flags.db), readTestFlags(flags)));
+    }
+  },
+);

@@ -9,8 +9,8 @@ export const isSoakRun = process.env["SOAK"] !== undefined;
 export const rounds = (all: number): number => Math.ceil(all * share);
 
 /**
- * The seed of a randomised test: TEST_SEED, or a new one in soak runs, which is printed. Other runs use a fixed seed, so
- * that a failure in CI is caused by the change that is tested.
+ * The seed of a randomised test: TEST_SEED, or a new one in soak runs, which is printed. Other runs
+ * use a fixed seed, so that a failure in CI is caused by the change that is tested.
  */
 export function chooseSeed(what: string): number {
   const given = process.env["TEST_SEED"];

@@ -1,4 +1,7 @@
-/** `npm run test:system`: real databases, browsers, hosts, containers, faults on real processes, and all random rounds. */
+/**
+ * `npm run test:system`: real databases, browsers, hosts, containers, faults on real processes, and
+ * all random rounds.
+ */
 
 import { defineConfig } from "vitest/config";
 import { UNIT_TESTS } from "./unit.config.js";
@@ -12,7 +15,9 @@ export default defineConfig({
     maxWorkers: 3,
     teardownTimeout: 60_000,
     projects: [
-      { test: { ...SHARED_OPTIONS, name: "all rounds", include: UNIT_TESTS, env: { ROUNDS: "1" } } },
+      {
+        test: { ...SHARED_OPTIONS, name: "all rounds", include: UNIT_TESTS, env: { ROUNDS: "1" } },
+      },
       {
         test: {
           ...SHARED_OPTIONS,
@@ -23,7 +28,8 @@ export default defineConfig({
         },
       },
       {
-        // Several clusters at once, most of which wait. After the other tests, which they would slow down.
+        // Several clusters at once, most of which wait. After the other tests, which they would
+        // slow down.
         test: {
           ...SHARED_OPTIONS,
           name: "broken stores",

@@ -17,7 +17,10 @@ const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as
   readonly dependencies: Record<string, string>;
   readonly devDependencies: Record<string, string>;
 };
-const everyPackage = [...Object.keys(manifest.dependencies), ...Object.keys(manifest.devDependencies)];
+const everyPackage = [
+  ...Object.keys(manifest.dependencies),
+  ...Object.keys(manifest.devDependencies),
+];
 
 /** Text files of the project, without data such as histories and lock files. */
 const TEXT_FILES = /\.(ts|mts|mjs|js|json|md|yml|yaml|txt|css|html|sh)$|(^|\/)\.?[\w-]+$/;
@@ -32,7 +35,9 @@ const repository = (folder = ""): readonly Source[] =>
     const path = folder + entry.name;
     if (IGNORED.includes(entry.name) || DATA.test(path)) return [];
     if (entry.isDirectory()) return repository(`${path}/`);
-    return entry.isFile() && TEXT_FILES.test(path) ? [{ path, text: readFileSync(join(root, path), "utf8") }] : [];
+    return entry.isFile() && TEXT_FILES.test(path)
+      ? [{ path, text: readFileSync(join(root, path), "utf8") }]
+      : [];
   });
 
 /** The examples are a project of their own, as a user would have it. */
@@ -174,7 +179,9 @@ describe("the rules", () => {
     ] as const) {
       expect(violations(path, `import { x } from "${name}";`), path).toEqual([]);
     }
-    expect(violations("checker/x.ts", `// import "node:fs";\nconst s = 'import "node:fs"';`)).toEqual([]);
+    expect(
+      violations("checker/x.ts", `// import "node:fs";\nconst s = 'import "node:fs"';`),
+    ).toEqual([]);
   });
 
   test("reject imports of the replica program, also in tests", () => {
@@ -192,14 +199,21 @@ describe("the rules", () => {
       "src/run/x.ts: imports left-pad, which is not among the dependencies",
     ]);
     expect(violations("src/run/x.ts", `import "axe-core";`)).toHaveLength(1);
-    expect(violations("test/x.test.ts", `import "fast-check"; import "zod"; import "node:fs";`)).toEqual([]);
+    expect(
+      violations("test/x.test.ts", `import "fast-check"; import "zod"; import "node:fs";`),
+    ).toEqual([]);
     expect(violations("test/x.test.ts", `import "@scope/name/x";`)).toEqual([
       "test/x.test.ts: imports @scope/name, which is not among the devdependencies",
     ]);
   });
 
   test("reject file names without meaning, and unexpected index files", () => {
-    for (const path of ["src/run/util.ts", "src/run/types.ts", "checker/common/x.ts", "test/helpers.ts"]) {
+    for (const path of [
+      "src/run/util.ts",
+      "src/run/types.ts",
+      "checker/common/x.ts",
+      "test/helpers.ts",
+    ]) {
       expect(violations(path, "")).toHaveLength(1);
     }
     expect(violations("src/run/index.ts", "")).toHaveLength(1);
@@ -207,12 +221,22 @@ describe("the rules", () => {
   });
 
   test("reject printing outside of src/cli", () => {
-    for (const text of [`console.log("x");`, `process.stdout.write("x");`, `const { write } = process.stderr;`]) {
-      for (const path of ["checker/x.ts", "nemesis/x.ts", "src/run/x.ts", "src/reference/server/node.ts"]) {
+    for (const text of [
+      `console.log("x");`,
+      `process.stdout.write("x");`,
+      `const { write } = process.stderr;`,
+    ]) {
+      for (const path of [
+        "checker/x.ts",
+        "nemesis/x.ts",
+        "src/run/x.ts",
+        "src/reference/server/node.ts",
+      ]) {
         expect(violations(path, text)).toEqual([expect.stringContaining("only src/cli does")]);
       }
-      for (const path of ["src/cli/x.ts", "src/reference/server/main.ts", "test/x.test.ts"])
+      for (const path of ["src/cli/x.ts", "src/reference/server/main.ts", "test/x.test.ts"]) {
         expect(violations(path, text)).toEqual([]);
+      }
     }
     expect(violations("src/run/x.ts", `// console.log("x")`)).toEqual([]);
   });
@@ -226,13 +250,25 @@ describe("the rules", () => {
   });
 
   test("reject skipped tests without a reason", () => {
-    for (const name of ["test.only", "describe.only", "it.only", "test.concurrent.only", "test.skip", "test.todo"]) {
+    for (const name of [
+      "test.only",
+      "describe.only",
+      "it.only",
+      "test.concurrent.only",
+      "test.skip",
+      "test.todo",
+    ]) {
       expect(violations("test/x.system.ts", call(name))).toHaveLength(1);
     }
-    expect(violations("test/x.system.ts", `// needs a second machine\n${call("test.skip")}`)).toEqual([]);
+    expect(
+      violations("test/x.system.ts", `// needs a second machine\n${call("test.skip")}`),
+    ).toEqual([]);
     expect(violations("test/x.system.ts", call("test.skipIf(true)"))).toEqual([]);
-    for (const name of ["test.skipIf(true)", "describe.runIf(false)"])
-      expect(violations("test/x.test.ts", call(name))).toEqual([expect.stringContaining("*.system.ts")]);
+    for (const name of ["test.skipIf(true)", "describe.runIf(false)"]) {
+      expect(violations("test/x.test.ts", call(name))).toEqual([
+        expect.stringContaining("*.system.ts"),
+      ]);
+    }
     expect(violations("test/x.test.ts", `fc.only(); array.skip();`)).toEqual([]);
   });
 
@@ -252,13 +288,20 @@ describe("the rules", () => {
         expect(violations(path, text), place).not.toEqual([]);
       }
     }
-    for (const fine of ["http://127.0.0.1:80/x", "./work/x", "/tmp/kvtest", "1.10.2.3", "~/home/x"]) {
+    for (const fine of [
+      "http://127.0.0.1:80/x",
+      "./work/x",
+      "/tmp/kvtest",
+      "1.10.2.3",
+      "~/home/x",
+    ]) {
       expect(violations("README.md", `see ${fine} there`)).toEqual([]);
     }
   });
 
   test("reject broken links in text, images and HTML, but not in code", () => {
-    const markdown = '[a](x.md) ![b](y/z.png#top) <img src="w.svg"> [c](https://example.org) [d](#here) `[e](v.md)`';
+    const markdown =
+      '[a](x.md) ![b](y/z.png#top) <img src="w.svg"> [c](https://example.org) [d](#here) `[e](v.md)`';
     expect(violations("src/README.md", `${markdown}\n\`\`\`\n[f](u.md)\n\`\`\`\n`)).toEqual([
       "src/README.md: broken link: x.md",
       "src/README.md: broken link: y/z.png#top",
@@ -270,7 +313,9 @@ describe("the rules", () => {
   });
 
   test("reject outdated names, in code and in prose", () => {
-    expect(violations("src/run/x.ts", "const grip = 1;")).toEqual(['src/run/x.ts:1: "grip": write injection context']);
+    expect(violations("src/run/x.ts", "const grip = 1;")).toEqual([
+      'src/run/x.ts:1: "grip": write injection context',
+    ]);
     expect(violations("src/x/README.md", "The clerk moves a range.")).toHaveLength(1);
     expect(violations("src/run/x.ts", "gripping();")).toEqual([]);
   });

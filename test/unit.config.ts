@@ -1,4 +1,7 @@
-/** Pure code only: no processes, no files. Mutation testing runs these tests, and system and soak runs repeat them with all rounds. */
+/**
+ * Pure code only: no processes, no files. Mutation testing runs these tests, and system and soak
+ * runs repeat them with all rounds.
+ */
 
 import { defineConfig } from "vitest/config";
 
@@ -13,5 +16,11 @@ export const UNIT_TESTS = [
 ];
 
 export default defineConfig({
-  test: { include: UNIT_TESTS, maxWorkers: 2, pool: "threads", isolate: false, testTimeout: 600_000 },
+  test: {
+    include: UNIT_TESTS,
+    maxWorkers: 2,
+    pool: "threads",
+    isolate: false,
+    testTimeout: 600_000,
+  },
 });

@@ -1,6 +1,7 @@
 /** JSON values: their type, type guards, parsing and equality. */
 
-export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
+export type Json =
+  null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 export type JsonObject = { readonly [name: string]: Json };
 
 export function isObject(json: unknown): json is JsonObject {
@@ -28,7 +29,11 @@ export function parseJson(text: string): unknown {
 /** Deep equality. The order of an object's fields does not matter. */
 export function sameJson(a: Json, b: Json): boolean {
   if (a === b) return true;
-  if (isArray(a)) return isArray(b) && a.length === b.length && a.every((item, i) => sameJson(item, b[i] ?? null));
+  if (isArray(a)) {
+    return (
+      isArray(b) && a.length === b.length && a.every((item, i) => sameJson(item, b[i] ?? null))
+    );
+  }
   if (!isObject(a) || !isObject(b)) return false;
   const names = Object.keys(a);
   return (

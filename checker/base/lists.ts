@@ -1,7 +1,15 @@
 /** Binary search, and lists and counts in maps. */
 
-/** Number of entries of an ascending list that are less than `bound`. Searches only from `low` to `high` - 1. */
-export function countBelow(ascending: ArrayLike<number>, bound: number, low = 0, high = ascending.length): number {
+/**
+ * Number of entries of an ascending list that are less than `bound`. Searches only from `low` to
+ * `high` - 1.
+ */
+export function countBelow(
+  ascending: ArrayLike<number>,
+  bound: number,
+  low = 0,
+  high = ascending.length,
+): number {
   let from = low;
   let to = high;
   while (from < to) {
@@ -16,7 +24,10 @@ export function countBelow(ascending: ArrayLike<number>, bound: number, low = 0,
 export const countAtMost = (ascending: ArrayLike<number>, bound: number): number =>
   countWhile(ascending.length, (i) => ascending[i]! <= bound);
 
-/** The first of 0 .. count - 1 for which the condition does not hold. It must not hold for any later one either. */
+/**
+ * The first of 0 .. count - 1 for which the condition does not hold. It must not hold for any later
+ * one either.
+ */
 export function countWhile(count: number, holds: (i: number) => boolean): number {
   let from = 0;
   let to = count;

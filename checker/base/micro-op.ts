@@ -3,9 +3,9 @@
 import { isArray, type Json, type JsonObject, sameJson } from "./json.js";
 
 /**
- * One operation of a transaction. A key that was never written is null, which counts as an empty list for `append`,
- * `include` and `pop`, and as 0 for `add`. An operation on a value of the wrong type (appending to a number) makes the
- * whole transaction fail with `mismatch`.
+ * One operation of a transaction. A key that was never written is null, which counts as an empty
+ * list for `append`, `include` and `pop`, and as 0 for `add`. An operation on a value of the wrong
+ * type (appending to a number) makes the whole transaction fail with `mismatch`.
  */
 export type MicroOp =
   /** Reads the key. */
@@ -13,7 +13,9 @@ export type MicroOp =
   | readonly ["w", key: string, value: Json]
   /** Appends an element to a list. */
   | readonly ["append", key: string, element: Json]
-  /** Appends an element to a list unless the list already contains it: a read followed by a write. */
+  /**
+   * Appends an element to a list unless the list already contains it: a read followed by a write.
+   */
   | readonly ["include", key: string, element: Json]
   /** Adds to a number. If the sum is below `min`, the whole transaction fails with `mismatch`. */
   | readonly ["add", key: string, delta: number]
@@ -25,11 +27,18 @@ export type MicroOp =
   /** Reads the keys that exist from `from` up to, but without, `to`. */
   | readonly ["scan", from: string, to: string];
 
-/** In the reply, `r` has the value read, `pop` the element removed (null: none), and `scan` the values by key. */
+/**
+ * In the reply, `r` has the value read, `pop` the element removed (null: none), and `scan` the
+ * values by key.
+ */
 export type DoneMicroOp = MicroOp | readonly ["r" | "pop" | "scan", key: string, found: Json];
 
 type MicroOpResult =
-  | { readonly ok: true; readonly done: DoneMicroOp; readonly write: { readonly value: Json } | null }
+  | {
+      readonly ok: true;
+      readonly done: DoneMicroOp;
+      readonly write: { readonly value: Json } | null;
+    }
   /** Why the operation cannot be applied. */
   | { readonly ok: false; readonly why: string };
 
@@ -59,16 +68,24 @@ export function runMicroOp(op: MicroOp, seen: Json): MicroOpResult {
   }
 }
 
-/** Runs a whole transaction on a state that does not change meanwhile. Returns why it fails, if it does. */
+/**
+ * Runs a whole transaction on a state that does not change meanwhile. Returns why it fails, if it
+ * does.
+ */
 export function runMicroOps(
   ops: readonly MicroOp[],
   state: { keys(): Iterable<string>; valueOf(key: string): Json },
-): { readonly results: readonly DoneMicroOp[]; readonly writes: ReadonlyMap<string, Json> } | string {
+):
+  | { readonly results: readonly DoneMicroOp[]; readonly writes: ReadonlyMap<string, Json> }
+  | string {
   const results: DoneMicroOp[] = [];
   const writes = new Map<string, Json>();
   const read = (key: string): Json => (writes.has(key) ? writes.get(key)! : state.valueOf(key));
   for (const op of ops) {
-    const ran = runMicroOp(op, op[0] === "scan" ? scanRows(op, [state.keys(), writes.keys()], read) : read(op[1]));
+    const ran = runMicroOp(
+      op,
+      op[0] === "scan" ? scanRows(op, [state.keys(), writes.keys()], read) : read(op[1]),
+    );
     if (!ran.ok) return ran.why;
     if (ran.write !== null) writes.set(op[1], ran.write.value);
     results.push(ran.done);
@@ -77,19 +94,29 @@ export function runMicroOps(
 }
 
 /** The result of a scan. `keys`: all that may exist. */
-export function scanRows(op: Op<"scan">, keys: readonly Iterable<string>[], read: (key: string) => Json): JsonObject {
+export function scanRows(
+  op: Op<"scan">,
+  keys: readonly Iterable<string>[],
+  read: (key: string) => Json,
+): JsonObject {
   const found: string[] = [];
-  for (const some of keys) for (const key of some) if (isInRange(op, key) && read(key) !== null) found.push(key);
+  for (const some of keys) {
+    for (const key of some) if (isInRange(op, key) && read(key) !== null) found.push(key);
+  }
   return Object.fromEntries(found.sort().map((key) => [key, read(key)]));
 }
 
-export const isInRange = ([, from, to]: Op<"scan">, key: string): boolean => from <= key && key < to;
+export const isInRange = ([, from, to]: Op<"scan">, key: string): boolean =>
+  from <= key && key < to;
 
 export const isWrite = ([f]: MicroOp): boolean => f !== "r" && f !== "scan";
 
 export const isReadOnlyTxn = (ops: readonly MicroOp[]): boolean => !ops.some(isWrite);
 
-/** Whether the result depends on the current value. Such an operation takes two steps: a read, then a write. */
+/**
+ * Whether the result depends on the current value. Such an operation takes two steps: a read, then
+ * a write.
+ */
 export function isReadThenWrite([f]: MicroOp): boolean {
   return f === "add" || f === "pop" || f === "include" || f === "delete";
 }
@@ -111,9 +138,13 @@ function include(op: Op<"include">, seen: Json): MicroOpResult {
 
 function add(op: Op<"add">, seen: Json): MicroOpResult {
   const [, key, delta, min] = op;
-  if (seen !== null && typeof seen !== "number") return { ok: false, why: notA("a number", key, seen) };
+  if (seen !== null && typeof seen !== "number") {
+    return { ok: false, why: notA("a number", key, seen) };
+  }
   const sum = (seen ?? 0) + delta;
-  if (min !== undefined && sum < min) return { ok: false, why: `${key} would become ${sum}, less than ${min}` };
+  if (min !== undefined && sum < min) {
+    return { ok: false, why: `${key} would become ${sum}, less than ${min}` };
+  }
   return { ok: true, done: op, write: { value: sum } };
 }
 

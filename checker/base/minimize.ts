@@ -1,4 +1,6 @@
-/** Delta debugging (Zeller and Hildebrandt, Simplifying and isolating failure-inducing input, 2002). */
+/**
+ * Delta debugging (Zeller and Hildebrandt, Simplifying and isolating failure-inducing input, 2002).
+ */
 
 /** A budget that several searches share. */
 export interface RemainingSteps {
@@ -6,9 +8,10 @@ export interface RemainingSteps {
 }
 
 /**
- * Removes smaller and smaller pieces of a list, until no single item can be removed. `keep` returns the rest if it suffices,
- * perhaps without further items that are useless without the removed ones, and otherwise null. Once `budget` is used up,
- * which is for `keep` to count, the result is what is left by then.
+ * Removes smaller and smaller pieces of a list, until no single item can be removed. `keep` returns
+ * the rest if it suffices, perhaps without further items that are useless without the removed ones,
+ * and otherwise null. Once `budget` is used up, which is for `keep` to count, the result is what is
+ * left by then.
  */
 export function minimize<Item>(
   items: readonly Item[],

@@ -1,8 +1,9 @@
 /**
  * Random numbers as a hash of (seed, index, label) instead of a stream.
  *
- * The same arguments always give the same number, so a combinator can ask several children and use one answer. A new
- * draw with its own label changes no other draw, so old seeds keep their meaning after unrelated edits.
+ * The same arguments always give the same number, so a combinator can ask several children and use
+ * one answer. A new draw with its own label changes no other draw, so old seeds keep their meaning
+ * after unrelated edits.
  */
 
 import { countAtMost } from "./lists.js";
@@ -11,8 +12,9 @@ const TWO_32 = 4294967296;
 
 /** Uniform in [0, 1) with 53 random bits. Seed and index: safe integers. */
 export function draw(seed: number, index: number, label: string): number {
-  // Two 32-bit lanes, because with one lane two of 100,000 draws would probably collide. Every step is a bijection of
-  // its lane, so different indexes with the same seed and label never collide within a lane.
+  // Two 32-bit lanes, because with one lane two of 100,000 draws would probably collide. Every step
+  // is a bijection of its lane, so different indexes with the same seed and label never collide
+  // within a lane.
   let a = 0x2545f491;
   let b = 0x6a09e667;
   const absorb = (word: number): void => {
@@ -32,7 +34,10 @@ export function draw(seed: number, index: number, label: string): number {
   return ((a >>> 0) * 2097152 + (b >>> 11)) / 9007199254740992;
 }
 
-/** The finalizer of MurmurHash3 (Appleby): each input bit flips each output bit with probability of about 1/2. */
+/**
+ * The finalizer of MurmurHash3 (Appleby): each input bit flips each output bit with probability of
+ * about 1/2.
+ */
 function finalize(word: number): number {
   let h = word ^ (word >>> 16);
   h = Math.imul(h, 0x85ebca6b);
@@ -49,12 +54,17 @@ export const deriveSeed = (seed: number, index: number, label: string): number =
 export const uniformIndex = (u: number, n: number): number => Math.min(Math.floor(u * n), n - 1);
 
 /**
- * Returns a function that maps a uniform draw to 0 .. n-1, index i with probability proportional to 1 / (i + 1)^skew
- * (Zipf's law; skew 0: uniform). Builds a table of n cumulative weights: create the function once and reuse it.
+ * Returns a function that maps a uniform draw to 0 .. n-1, index i with probability proportional to
+ * 1 / (i + 1)^skew (Zipf's law; skew 0: uniform). Builds a table of n cumulative weights: create
+ * the function once and reuse it.
  */
 export function zipf(n: number, skew: number): (u: number) => number {
-  if (!Number.isSafeInteger(n) || n < 1) throw new RangeError(`zipf: n is ${n}, expected a positive integer`);
-  if (!(skew >= 0) || !Number.isFinite(skew)) throw new RangeError(`zipf: skew is ${skew}, expected a number >= 0`);
+  if (!Number.isSafeInteger(n) || n < 1) {
+    throw new RangeError(`zipf: n is ${n}, expected a positive integer`);
+  }
+  if (!(skew >= 0) || !Number.isFinite(skew)) {
+    throw new RangeError(`zipf: skew is ${skew}, expected a number >= 0`);
+  }
   if (skew === 0 || n === 1) return (u) => uniformIndex(u, n);
   const cumulative = new Float64Array(n);
   let sum = 0;

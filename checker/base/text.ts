@@ -9,19 +9,31 @@ export const formatCount = (count: number, noun: string, plural = `${noun}s`): s
   `${formatNumber(count)} ${count === 1 ? noun : plural}`;
 
 /** `writeQuorum` -> `write-quorum`. */
-export const toKebabCase = (name: string): string => name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
+export const toKebabCase = (name: string): string =>
+  name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
 /** `a, b and c`. */
 export const formatList = (items: readonly string[], last: "and" | "or" = "and"): string =>
-  items.length < 2 ? (items[0] ?? "") : `${items.slice(0, -1).join(", ")} ${last} ${items.at(-1) ?? ""}`;
+  items.length < 2
+    ? (items[0] ?? "")
+    : `${items.slice(0, -1).join(", ")} ${last} ${items.at(-1) ?? ""}`;
 
 /** The message of anything that was thrown. */
-export const errorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export const errorMessage = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error);
 
-/** Aligns the cells of each column. Returns one line per row. A row may have fewer cells than the others. */
-export function formatTable(rows: readonly (readonly string[])[], align: "left" | "right" = "left"): readonly string[] {
+/**
+ * Aligns the cells of each column. Returns one line per row. A row may have fewer cells than the
+ * others.
+ */
+export function formatTable(
+  rows: readonly (readonly string[])[],
+  align: "left" | "right" = "left",
+): readonly string[] {
   const columns = Math.max(0, ...rows.map((row) => row.length));
-  const widths = Array.from({ length: columns }, (_, i) => Math.max(...rows.map((row) => row[i]?.length ?? 0)));
+  const widths = Array.from({ length: columns }, (_, i) =>
+    Math.max(...rows.map((row) => row[i]?.length ?? 0)),
+  );
   return rows.map((row) =>
     row
       .map((cell, i) => (align === "left" ? cell.padEnd(widths[i]!) : cell.padStart(widths[i]!)))

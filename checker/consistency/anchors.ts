@@ -1,14 +1,19 @@
 /**
- * Estimates when each write took effect in real time. Searches for an order try writes in this order first.
+ * Estimates when each write took effect in real time. Searches for an order try writes in this
+ * order first.
  *
- * For a linearizable history the estimates are a linearization (Gibbons and Korach 1997, section 3: the zones of a value's
- * operations), so the first order succeeds. Otherwise they are only a heuristic.
+ * For a linearizable history the estimates are a linearization (Gibbons and Korach 1997, section 3:
+ * the zones of a value's operations), so the first order succeeds. Otherwise they are only a
+ * heuristic.
  */
 
 import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
 import { countWhile } from "../base/lists.js";
 
-/** Writes chained by cas, with the earliest completion (f) and latest invocation (s) of all operations on their values. */
+/**
+ * Writes chained by cas, with the earliest completion (f) and latest invocation (s) of all
+ * operations on their values.
+ */
 interface Chain {
   readonly writes: number[];
   /** Per write: the latest invocation of operations on the earlier values of the chain. */
@@ -38,7 +43,9 @@ export const computeAnchors = (programs: Programs): Float64Array => {
   const anchors = new Float64Array(count);
   for (const chains of byKey) placeChains(chains, anchors);
   for (const [node, write] of source.entries()) {
-    if (to[node] === NONE) anchors[node] = Math.max(begun[node]!, write > INITIAL_VALUE ? anchors[write]! : 0);
+    if (to[node] === NONE) {
+      anchors[node] = Math.max(begun[node]!, write > INITIAL_VALUE ? anchors[write]! : 0);
+    }
   }
   return anchors;
 };
@@ -47,7 +54,12 @@ const chainFrom = (
   root: number,
   { next, f, s }: { readonly next: Int32Array; readonly f: Float64Array; readonly s: Float64Array },
 ): Chain => {
-  const chain: Chain = { writes: [], since: [], f: Number.POSITIVE_INFINITY, s: Number.NEGATIVE_INFINITY };
+  const chain: Chain = {
+    writes: [],
+    since: [],
+    f: Number.POSITIVE_INFINITY,
+    s: Number.NEGATIVE_INFINITY,
+  };
   for (let node = root; node !== NONE; node = next[node]!) {
     chain.writes.push(node);
     chain.since.push(chain.s);
@@ -57,7 +69,10 @@ const chainFrom = (
   return chain;
 };
 
-/** Chains with f < s certainly held their values from f to s and start at f. The others go to an instant outside these. */
+/**
+ * Chains with f < s certainly held their values from f to s and start at f. The others go to an
+ * instant outside these.
+ */
 const placeChains = (chains: readonly Chain[], anchors: Float64Array): void => {
   const forward = chains.filter(({ f, s }) => f < s).sort((a, b) => a.f - b.f);
   for (const { f, writes, since } of forward) {

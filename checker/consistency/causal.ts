@@ -1,7 +1,7 @@
 /**
- * Checks causal consistency (CC) and causal convergence (CCv) by bad patterns, for histories in which every value
- * identifies its write. Bouajjani, Enea, Guerraoui and Hamza, POPL 2017. As in AWDIT (PLDI 2025), only the last visible
- * write of each session to a key is compared.
+ * Checks causal consistency (CC) and causal convergence (CCv) by bad patterns, for histories in
+ * which every value identifies its write. Bouajjani, Enea, Guerraoui and Hamza, POPL 2017. As in
+ * AWDIT (PLDI 2025), only the last visible write of each session to a key is compared.
  */
 
 import { addEdge, sortTopologically } from "./cycle.js";
@@ -15,13 +15,23 @@ import {
   OUT_OF_BUDGET,
   listCycleSteps,
 } from "./finding.js";
-import { type Clock, computeCausalOrder, forEachLastVisible, type WriteClocks, visitReads } from "./past.js";
+import {
+  type Clock,
+  computeCausalOrder,
+  forEachLastVisible,
+  type WriteClocks,
+  visitReads,
+} from "./past.js";
 import { FROM_INITIAL, type Sessions, collectSessionWrites } from "./sessions.js";
-import { createCausalCycleViolation, describeGivenStep, eventReference } from "./session-guarantees.js";
+import {
+  createCausalCycleViolation,
+  describeGivenStep,
+  eventReference,
+} from "./session-guarantees.js";
 
 /**
- * CC: the causal order has no cycle, and no read returns a value that was overwritten in its causal past. Keeps a clock per
- * write, which takes writes times sessions of memory.
+ * CC: the causal order has no cycle, and no read returns a value that was overwritten in its causal
+ * past. Keeps a clock per write, which takes writes times sessions of memory.
  */
 export const checkCausal = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);

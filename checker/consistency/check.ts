@@ -27,7 +27,11 @@ export const checkConsistency = (
   return { ...checkModel(history, named.model, options), checker: named.model };
 };
 
-const checkModel = (history: History, model: ConsistencyName, options: ConsistencyOptions): Verdict<unknown> => {
+const checkModel = (
+  history: History,
+  model: ConsistencyName,
+  options: ConsistencyOptions,
+): Verdict<unknown> => {
   if (model === "linearizable") return checkLinearizable(history, options);
   if (model === "sequential") return checkSequential(history, options);
   if (model === "regular" || model === "safe") return checkWeakRegister(history, model);

@@ -1,4 +1,6 @@
-/** Reduces a history that is not sequentially consistent to a small part that has no order either. */
+/**
+ * Reduces a history that is not sequentially consistent to a small part that has no order either.
+ */
 
 import type { EdgeList } from "./cycle.js";
 import { groupRows } from "../history/int-columns.js";
@@ -71,8 +73,8 @@ const findPath = (
 };
 
 /**
- * Whether it is proven that the programs have no order. False if the write of some value is missing, because
- * that would be a trivial reason.
+ * Whether it is proven that the programs have no order. False if the write of some value is
+ * missing, because that would be a trivial reason.
  */
 export const hasNoOrder = (programs: Programs, budget: StepBudget): boolean => {
   if (programs.source.includes(NO_WRITER)) return false;
@@ -81,10 +83,14 @@ export const hasNoOrder = (programs: Programs, budget: StepBudget): boolean => {
 };
 
 /**
- * Removes operations as long as the rest has no order. Returns all operations if they have one or are too many. A value is
- * removed with all its writes and reads, a read also on its own; this keeps an ordered history ordered.
+ * Removes operations as long as the rest has no order. Returns all operations if they have one or
+ * are too many. A value is removed with all its writes and reads, a read also on its own; this
+ * keeps an ordered history ordered.
  */
-export const shrinkOperations = (operations: readonly Operation[], initial: InitialValues): readonly Operation[] => {
+export const shrinkOperations = (
+  operations: readonly Operation[],
+  initial: InitialValues,
+): readonly Operation[] => {
   const spent: StepBudget = { steps: 0, stepsMax: STEPS_MAX };
   const refuted = (some: readonly Operation[]): boolean => {
     const budget = { steps: 0, stepsMax: TRIAL_STEPS_MAX };

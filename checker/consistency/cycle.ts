@@ -22,8 +22,8 @@ export const addEdge = (edges: EdgeList, from: number, to: number, by: number): 
 };
 
 /**
- * Returns a topological order of the nodes 0 .. count - 1, or the edge numbers of a short cycle. O(nodes + edges). No edge
- * may lead from a node to itself.
+ * Returns a topological order of the nodes 0 .. count - 1, or the edge numbers of a short cycle.
+ * O(nodes + edges). No edge may lead from a node to itself.
  */
 export const sortTopologically = (
   count: number,
@@ -37,7 +37,10 @@ export const sortTopologically = (
   const nodes = topological(graph);
   if (nodes !== null) return { kind: "order", nodes };
   const cycle = shortCycle(graph);
-  return { kind: "cycle", edges: cycle.map((node, i) => edgeBetween(node, cycle[(i + 1) % cycle.length]!)) };
+  return {
+    kind: "cycle",
+    edges: cycle.map((node, i) => edgeBetween(node, cycle[(i + 1) % cycle.length]!)),
+  };
 
   function edgeBetween(a: number, b: number): number {
     return from.findIndex((each, edge) => each === a && to[edge] === b);

@@ -7,7 +7,12 @@ import type { Sessions } from "./sessions.js";
 
 export type RuleFinding =
   | { readonly kind: "holds" }
-  | { readonly kind: "broken"; readonly pattern: string; readonly why: string; readonly ops: readonly Operation[] }
+  | {
+      readonly kind: "broken";
+      readonly pattern: string;
+      readonly why: string;
+      readonly ops: readonly Operation[];
+    }
   /** The history does not allow this check. */
   | { readonly kind: "undecidable"; readonly why: string }
   | { readonly kind: "budget" };
@@ -15,7 +20,10 @@ export type RuleFinding =
 export const HOLDS: RuleFinding = { kind: "holds" };
 export const OUT_OF_BUDGET: RuleFinding = { kind: "budget" };
 
-/** Counts visits of clock entries instead of time, so the same history gets the same verdict on every machine. */
+/**
+ * Counts visits of clock entries instead of time, so the same history gets the same verdict on
+ * every machine.
+ */
 export interface StepBudget {
   steps: number;
   readonly stepsMax: number;
@@ -47,10 +55,14 @@ export interface OrderStep {
 }
 
 /**
- * The steps of a cycle of edges. Auxiliary nodes, which stand for several operations and are numbered after them, are
- * skipped: the steps into and out of such a node become one step.
+ * The steps of a cycle of edges. Auxiliary nodes, which stand for several operations and are
+ * numbered after them, are skipped: the steps into and out of such a node become one step.
  */
-export const listCycleSteps = (sessions: Sessions, edges: EdgeList, cycle: readonly number[]): OrderStep[] => {
+export const listCycleSteps = (
+  sessions: Sessions,
+  edges: EdgeList,
+  cycle: readonly number[],
+): OrderStep[] => {
   const count = sessions.writer.length;
   // Start at an operation, not at an auxiliary node.
   const begin = cycle.findIndex((edge) => edges.from[edge]! < count);
@@ -74,7 +86,9 @@ export const createCycleViolation = (
   describe: (step: OrderStep) => string,
 ): RuleFinding => {
   const sentences = steps.slice(0, SENTENCES_MAX).map(describe);
-  if (steps.length > SENTENCES_MAX) sentences.push(`and ${steps.length - SENTENCES_MAX} more steps`);
+  if (steps.length > SENTENCES_MAX) {
+    sentences.push(`and ${steps.length - SENTENCES_MAX} more steps`);
+  }
   return createViolation(
     sessions,
     pattern,

@@ -1,16 +1,18 @@
 /**
  * Computes constraints that every sequentially consistent order of a history must satisfy.
  *
- * It starts with the order of each process, and every write before the reads that returned it. If a read r returned the
- * write w, any other write w' of the same key precedes w or follows r. So if w' precedes r, it precedes w; if it follows w,
- * it follows r. These rules are applied until nothing changes. A cycle proves that no order exists. (A cas is one node that
- * reads and writes, so nothing can come between w and a cas that read it either.)
+ * It starts with the order of each process, and every write before the reads that returned it. If a
+ * read r returned the write w, any other write w' of the same key precedes w or follows r. So if w'
+ * precedes r, it precedes w; if it follows w, it follows r. These rules are applied until nothing
+ * changes. A cycle proves that no order exists. (A cas is one node that reads and writes, so
+ * nothing can come between w and a cas that read it either.)
  *
- * The constraints do not decide the question: finding an order is NP-complete even if every read identifies its write
- * (Gibbons and Korach, Testing shared memories, SIAM J. Computing 26, 1997, section 4). `sequential-search.ts` continues
- * from here.
+ * The constraints do not decide the question: finding an order is NP-complete even if every read
+ * identifies its write (Gibbons and Korach, Testing shared memories, SIAM J. Computing 26, 1997,
+ * section 4). `sequential-search.ts` continues from here.
  *
- * Uses a vector clock per node: for each process only the last write before r and the first write after w need an edge.
+ * Uses a vector clock per node: for each process only the last write before r and the first write
+ * after w need an edge.
  */
 
 import { addEdge, type EdgeList, sortTopologically } from "./cycle.js";
@@ -31,8 +33,8 @@ export type ForcedOrder =
 /**
  * Clocks are updated for each new edge, and rebuilt after edges were undone.
  *
- * `past` of a node: per program the first of its nodes that is not before it, itself counted as before. `future`: per
- * program the first of its nodes that is after it, itself counted as after.
+ * `past` of a node: per program the first of its nodes that is not before it, itself counted as
+ * before. `future`: per program the first of its nodes that is after it, itself counted as after.
  */
 export class Saturation {
   readonly edges: EdgeList;
@@ -49,7 +51,10 @@ export class Saturation {
   readonly #grownFuture: WorkQueue;
   /** Reads whose implied edges must be checked again. */
   readonly #reads: WorkQueue;
-  /** `readersOf`: for each write the reads to check when its future grows. `isReader`: 1 for those reads. */
+  /**
+   * `readersOf`: for each write the reads to check when its future grows. `isReader`: 1 for those
+   * reads.
+   */
   readonly #readersOf: readonly (readonly number[] | undefined)[];
   readonly #isReader: Uint8Array;
   #circular = false;
@@ -83,15 +88,22 @@ export class Saturation {
     this.#readersOf = readersOf;
   }
 
-  /** Computes all constraints initially. This adds many edges, so the clocks are rebuilt in each round. */
+  /**
+   * Computes all constraints initially. This adds many edges, so the clocks are rebuilt in each
+   * round.
+   */
   saturate(): ForcedOrder {
-    if (this.#past.length < this.#programs.operations.length * this.#width) return { kind: "budget" };
+    if (this.#past.length < this.#programs.operations.length * this.#width) {
+      return { kind: "budget" };
+    }
     for (;;) {
       const found = this.#rebuildClocks();
       if (found.kind !== "order") return found;
       const known = this.edges.from.length;
       this.#isIncremental = false;
-      for (const [node, kind] of this.#isReader.entries()) if (kind === 1) this.#addImpliedEdges(node);
+      for (const [node, kind] of this.#isReader.entries()) {
+        if (kind === 1) this.#addImpliedEdges(node);
+      }
       this.#isIncremental = true;
       if (this.edges.from.length === known) return found;
     }
@@ -345,7 +357,8 @@ const lastReaders = ({ program, key, source, to, required }: Programs): number[]
     current = program[node]!;
     // An operation of unknown outcome may not have happened, so it implies nothing.
     if (write < INITIAL_VALUE || required[node] === 0) continue;
-    // Only the last read of each value matters; reads of the initial value are grouped by key. Every cas matters.
+    // Only the last read of each value matters; reads of the initial value are grouped by key.
+    // Every cas matters.
     if (to[node] === NONE) last.set(write >= 0 ? write : -1 - key[node]!, node);
     else readers.push(node);
   }

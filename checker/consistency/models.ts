@@ -1,11 +1,12 @@
 /**
  * The consistency models of registers and the implications between them.
  *
- * The implications hold for the definitions that these checkers use, and are tested against them. Two that are often
- * drawn are missing because they do not hold here. PRAM does not imply the session guarantees: it lets every process order
- * all writes differently, while Terry's guarantees assume replicas that apply the writes of a key in the same order. Causal
- * consistency (CC) does not imply PRAM: it explains each read separately, so a process may alternate between two concurrent
- * writes.
+ * The implications hold for the definitions that these checkers use, and are tested against them.
+ * Two that are often drawn are missing because they do not hold here. PRAM does not imply the
+ * session guarantees: it lets every process order all writes differently, while Terry's guarantees
+ * assume replicas that apply the writes of a key in the same order. Causal consistency (CC) does
+ * not imply PRAM: it explains each read separately, so a process may alternate between two
+ * concurrent writes.
  */
 
 export interface ConsistencyModel {
@@ -27,7 +28,13 @@ export const CONSISTENCY_MODELS = {
   },
   "causal-convergence": {
     aliases: ["CCv", "causal+", "convergent-causal"],
-    implies: ["causal", "read-your-writes", "monotonic-reads", "monotonic-writes", "writes-follow-reads"],
+    implies: [
+      "causal",
+      "read-your-writes",
+      "monotonic-reads",
+      "monotonic-writes",
+      "writes-follow-reads",
+    ],
   },
   "causal-memory": {
     aliases: ["CM"],
@@ -70,26 +77,34 @@ export const CONSISTENCY_MODELS = {
 /** One of `CONSISTENCY_NAMES`. */
 export type ConsistencyName = keyof typeof CONSISTENCY_MODELS;
 
-const entries: readonly (readonly [string, ConsistencyModel])[] = Object.entries(CONSISTENCY_MODELS);
+const entries: readonly (readonly [string, ConsistencyModel])[] =
+  Object.entries(CONSISTENCY_MODELS);
 const isName = (name: string): name is ConsistencyName => Object.hasOwn(CONSISTENCY_MODELS, name);
 
 /** The consistency models of registers that can be checked, without their aliases. */
-export const CONSISTENCY_NAMES: readonly ConsistencyName[] = entries.flatMap(([name]) => (isName(name) ? [name] : []));
+export const CONSISTENCY_NAMES: readonly ConsistencyName[] = entries.flatMap(([name]) =>
+  isName(name) ? [name] : [],
+);
 
 const byAlias = new Map<string, ConsistencyName>();
 for (const name of CONSISTENCY_NAMES) {
-  for (const alias of [name, ...CONSISTENCY_MODELS[name].aliases]) byAlias.set(alias.toLowerCase(), name);
+  for (const alias of [name, ...CONSISTENCY_MODELS[name].aliases]) {
+    byAlias.set(alias.toLowerCase(), name);
+  }
 }
 
 /** A model, or what is wrong with the name. */
 export type ParsedConsistency =
-  { readonly kind: "model"; readonly model: ConsistencyName } | { readonly kind: "problem"; readonly problem: string };
+  | { readonly kind: "model"; readonly model: ConsistencyName }
+  | { readonly kind: "problem"; readonly problem: string };
 
 /** Finds a model by its name or an alias, in any case. Returns the problem if there is none. */
 export const parseConsistencyName = (name: string): ParsedConsistency => {
   const model = byAlias.get(name.toLowerCase().replaceAll(/[\s_]+/g, "-"));
   if (model !== undefined) return { kind: "model", model };
-  const known = CONSISTENCY_NAMES.map((one) => [one, ...CONSISTENCY_MODELS[one].aliases].join(" or ")).join(", ");
+  const known = CONSISTENCY_NAMES.map((one) =>
+    [one, ...CONSISTENCY_MODELS[one].aliases].join(" or "),
+  ).join(", ");
   return {
     kind: "problem",
     problem: `unknown consistency model ${JSON.stringify(name)}: expected ${known}`,
@@ -106,10 +121,12 @@ const closure = (
   return seen;
 };
 
-const implied = (name: ConsistencyName): readonly ConsistencyName[] => CONSISTENCY_MODELS[name].implies;
+const implied = (name: ConsistencyName): readonly ConsistencyName[] =>
+  CONSISTENCY_MODELS[name].implies;
 
 /** All models that follow from this one, without itself. */
-export const weakerThan = (name: ConsistencyName): ReadonlySet<ConsistencyName> => closure(name, implied);
+export const weakerThan = (name: ConsistencyName): ReadonlySet<ConsistencyName> =>
+  closure(name, implied);
 
 /** All models from which this one follows, without itself. */
 export const strongerThan = (name: ConsistencyName): ReadonlySet<ConsistencyName> =>

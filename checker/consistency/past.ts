@@ -8,14 +8,19 @@ import { countBelow } from "../base/lists.js";
 /** A vector clock: the past contains all nodes of session s before clock[s]. */
 export type Clock = Int32Array;
 
-/** Edges of session order (each node to the next of its session) and reads-from (a write to the reads of it). */
+/**
+ * Edges of session order (each node to the next of its session) and reads-from (a write to the
+ * reads of it).
+ */
 export const buildSessionAndReadEdges = (
   sessions: Pick<Sessions, "session" | "writer">,
   readers: (node: number) => boolean = () => true,
 ): EdgeList => {
   const edges = createEdges();
   for (const [node, writer] of sessions.writer.entries()) {
-    if (node > 0 && sessions.session[node] === sessions.session[node - 1]) addEdge(edges, node - 1, node, BY_SESSION);
+    if (node > 0 && sessions.session[node] === sessions.session[node - 1]) {
+      addEdge(edges, node - 1, node, BY_SESSION);
+    }
     if (writer >= 0 && readers(node)) addEdge(edges, writer, node, node);
   }
   return edges;
@@ -30,14 +35,18 @@ export const computeCausalOrder = (
 };
 
 export interface WriteClocks {
-  /** Clock of a write, including itself. With `keep` available for all visited writes, otherwise until their last read. */
+  /**
+   * Clock of a write, including itself. With `keep` available for all visited writes, otherwise
+   * until their last read.
+   */
   readonly ofWrite: (node: number) => Clock | undefined;
 }
 
 /**
- * Calls `visit` for every read with its past: everything before it in its session, and the pasts of all writes that it or
- * earlier reads of the session returned. Returns false if the budget is exhausted. Unless `keep` is set, the clock of a
- * write is reused after its last read, which saves memory.
+ * Calls `visit` for every read with its past: everything before it in its session, and the pasts of
+ * all writes that it or earlier reads of the session returned. Returns false if the budget is
+ * exhausted. Unless `keep` is set, the clock of a write is reused after its last read, which saves
+ * memory.
  */
 export const visitReads = (
   sessions: Sessions,
@@ -95,7 +104,10 @@ export const mergeClock = (clock: Clock, other: Clock): void => {
   }
 };
 
-/** Calls `each` with the last write of each session that is in the past. Earlier ones precede it in session order. */
+/**
+ * Calls `each` with the last write of each session that is in the past. Earlier ones precede it in
+ * session order.
+ */
 export const forEachLastVisible = (
   streams: readonly SessionWrites[],
   past: Clock,

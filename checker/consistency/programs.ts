@@ -1,12 +1,13 @@
 /**
- * Converts a history of registers to programs: the operations of each process in order, with the write that each read
- * returned.
+ * Converts a history of registers to programs: the operations of each process in order, with the
+ * write that each read returned.
  *
- * Stored as arrays over *nodes*, one per operation. A cas is one node, because nothing can come between its read and its
- * write. Nodes are numbered process by process, so the first operations of a process are a range.
+ * Stored as arrays over *nodes*, one per operation. A cas is one node, because nothing can come
+ * between its read and its write. Nodes are numbered process by process, so the first operations of
+ * a process are a range.
  *
- * Leaves out failed operations, reads of unknown outcome, and writes and cas of unknown outcome that nobody read, because
- * they may not have happened.
+ * Leaves out failed operations, reads of unknown outcome, and writes and cas of unknown outcome
+ * that nobody read, because they may not have happened.
  */
 
 import type { Json } from "../history/event.js";
@@ -19,7 +20,10 @@ import { addTo } from "../base/lists.js";
 
 export { NONE };
 
-/** Values of `source` for reads of the initial value, of a value with several writes, and of a phantom value. */
+/**
+ * Values of `source` for reads of the initial value, of a value with several writes, and of a
+ * phantom value.
+ */
 export const INITIAL_VALUE = -1;
 export const SEVERAL_WRITERS = -2;
 export const NO_WRITER = -3;
@@ -31,7 +35,10 @@ export interface Programs {
   /** Process of each program; its nodes are start[p] .. start[p + 1] - 1. */
   readonly processes: readonly number[];
   readonly start: Int32Array;
-  /** Per node: its program, its key, and the numbers of the values that it read and wrote (NONE: none). */
+  /**
+   * Per node: its program, its key, and the numbers of the values that it read and wrote (NONE:
+   * none).
+   */
   readonly program: Int32Array;
   readonly key: Int32Array;
   readonly from: Int32Array;
@@ -61,13 +68,17 @@ export interface RegisterPrograms {
 }
 
 /**
- * The programs of a history without reads that returned siblings, and without keys that other operations than read, write
- * and cas changed.
+ * The programs of a history without reads that returned siblings, and without keys that other
+ * operations than read, write and cas changed.
  */
 export const programsOf = memoize((history: History): RegisterPrograms => {
   const columns = columnsOf(history);
-  const foreign = new Set(registersOf(history).flatMap(({ key, isForeign }) => (isForeign ? [key] : [])));
-  if (foreign.size === 0 && columns.siblings.size === 0) return { programs: programsIn(columns), leftOut: 0 };
+  const foreign = new Set(
+    registersOf(history).flatMap(({ key, isForeign }) => (isForeign ? [key] : [])),
+  );
+  if (foreign.size === 0 && columns.siblings.size === 0) {
+    return { programs: programsIn(columns), leftOut: 0 };
+  }
   let leftOut = 0;
   const kept = history.operations.filter(({ f, type, key, siblings }) => {
     const isKept = !foreign.has(key) && (f !== "read" || (siblings?.length ?? 0) < 2);
@@ -136,7 +147,10 @@ const programsIn = (columns: OperationColumns): Programs => {
   };
 };
 
-/** A node certainly took effect if it completed, or if its value was read by a node that certainly took effect. */
+/**
+ * A node certainly took effect if it completed, or if its value was read by a node that certainly
+ * took effect.
+ */
 const requiredOf = (ended: Float64Array, source: Int32Array): Uint8Array => {
   const required = new Uint8Array(ended.length);
   for (let node = 0; node < ended.length; node++) {

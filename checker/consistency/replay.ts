@@ -3,8 +3,8 @@
 import { NONE, type Programs } from "./programs.js";
 
 /**
- * Whether the nodes are a sequentially consistent order: they keep the order of each process, contain every required node,
- * and every read returns the latest value.
+ * Whether the nodes are a sequentially consistent order: they keep the order of each process,
+ * contain every required node, and every read returns the latest value.
  */
 export const isValidOrder = (programs: Programs, nodes: readonly number[]): boolean => {
   const { program, start, key, from, to, required } = programs;

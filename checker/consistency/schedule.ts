@@ -1,10 +1,11 @@
 /**
- * Tries to build one order without backtracking: it respects the known constraints and takes writes in the order of their
- * estimated times (`anchors.ts`).
+ * Tries to build one order without backtracking: it respects the known constraints and takes writes
+ * in the order of their estimated times (`anchors.ts`).
  *
- * Reads are placed as soon as possible. A write waits until all reads of the value that it replaces are placed. If all
- * processes wait for each other, there is a cycle of waits. The only steps of it that were not forced are choices between
- * two writes, and no order can contain all of these choices.
+ * Reads are placed as soon as possible. A write waits until all reads of the value that it replaces
+ * are placed. If all processes wait for each other, there is a cycle of waits. The only steps of it
+ * that were not forced are choices between two writes, and no order can contain all of these
+ * choices.
  */
 
 import { groupRows } from "../history/int-columns.js";
@@ -25,8 +26,11 @@ export type PlacementResult =
   | { readonly kind: "stuck"; readonly choices: readonly OrderChoice[]; readonly placed: number };
 
 /** Requires that every read identifies its write. */
-export const scheduleOperations = (programs: Programs, edges: EdgeList, anchors: Float64Array): PlacementResult =>
-  new Schedule(programs, edges, anchors).run();
+export const scheduleOperations = (
+  programs: Programs,
+  edges: EdgeList,
+  anchors: Float64Array,
+): PlacementResult => new Schedule(programs, edges, anchors).run();
 
 class Schedule {
   readonly #programs: Programs;
@@ -83,7 +87,9 @@ class Schedule {
     return { kind: "stuck", choices: this.#findShortestCycle(), placed: this.#nodes.length };
   }
 
-  /** Whether all reads of the current value are placed, except for `write` itself if it is a cas. */
+  /**
+   * Whether all reads of the current value are placed, except for `write` itself if it is a cas.
+   */
   #mayReplace(write: number): boolean {
     const present = this.#current[this.#programs.key[write]!]!;
     return this.#due[present] === (this.#seen(write) === present ? 1 : 0);
@@ -93,7 +99,9 @@ class Schedule {
   #seen(node: number): number {
     const source = this.#programs.source[node]!;
     if (source >= 0) return source;
-    return source === INITIAL_VALUE ? this.#programs.operations.length + this.#programs.key[node]! : NONE;
+    return source === INITIAL_VALUE
+      ? this.#programs.operations.length + this.#programs.key[node]!
+      : NONE;
   }
 
   #enqueue(node: number): void {
@@ -133,7 +141,10 @@ class Schedule {
     return best ?? [];
   }
 
-  /** For each unfinished program: the programs that its next operation waits for, with the choice that caused the wait. */
+  /**
+   * For each unfinished program: the programs that its next operation waits for, with the choice
+   * that caused the wait.
+   */
   #waits(): Waits {
     const { program, start, key } = this.#programs;
     const next = new Map<number, number>();
@@ -148,7 +159,9 @@ class Schedule {
     for (const [edge, to] of this.#edges.to.entries()) {
       const p = programOf.get(to);
       const from = this.#edges.from[edge]!;
-      if (p !== undefined && this.#done[from] === 0) waits.get(p)?.push({ on: program[from]!, choice: null });
+      if (p !== undefined && this.#done[from] === 0) {
+        waits.get(p)?.push({ on: program[from]!, choice: null });
+      }
     }
     const readersLeft = new Map<number, number[]>();
     for (const [node, done] of this.#done.entries()) {
@@ -160,19 +173,29 @@ class Schedule {
       if (this.#waiting[node] !== 0) continue;
       const present = this.#current[key[node]!]!;
       for (const read of readersLeft.get(present) ?? []) {
-        if (read !== node) waits.get(p)?.push({ on: program[read]!, choice: { first: present, second: node } });
+        if (read !== node) {
+          waits.get(p)?.push({ on: program[read]!, choice: { first: present, second: node } });
+        }
       }
     }
     return waits;
   }
 }
 
-type Waits = ReadonlyMap<number, readonly { readonly on: number; readonly choice: OrderChoice | null }[]>;
+type Waits = ReadonlyMap<
+  number,
+  readonly { readonly on: number; readonly choice: OrderChoice | null }[]
+>;
 
-/** The choices of the cycle through `from` with the fewest choices, or null. Breadth-first by number of choices. */
+/**
+ * The choices of the cycle through `from` with the fewest choices, or null. Breadth-first by number
+ * of choices.
+ */
 const findCycleThrough = (from: number, waits: Waits): readonly OrderChoice[] | null => {
   const reached = new Map<number, readonly OrderChoice[]>();
-  let layer: { readonly at: number; readonly choices: readonly OrderChoice[] }[] = [{ at: from, choices: [] }];
+  let layer: { readonly at: number; readonly choices: readonly OrderChoice[] }[] = [
+    { at: from, choices: [] },
+  ];
   while (layer.length > 0) {
     const later: typeof layer = [];
     // The loop also visits entries that are added while it runs.

@@ -7,9 +7,15 @@ export interface SequentialDetails {
   readonly operations: number;
   readonly processes: number;
   readonly keys: number;
-  /** Reads that were not checked: they returned siblings, or operations other than read, write and cas changed their key. */
+  /**
+   * Reads that were not checked: they returned siblings, or operations other than read, write and
+   * cas changed their key.
+   */
   readonly leftOut: number;
-  /** Reads of values with several writes. If there are any, a slower search over all orders is needed. */
+  /**
+   * Reads of values with several writes. If there are any, a slower search over all orders is
+   * needed.
+   */
   readonly severalWriters: number;
   /** Kind of the violation: "thin air", "cycle" or "no order"; null if there is none. */
   readonly pattern: string | null;

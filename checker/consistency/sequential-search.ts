@@ -1,10 +1,12 @@
 /**
- * Decides sequential consistency. `trial.ts` searches if values repeat; the following applies if every read identifies its write.
+ * Decides sequential consistency. `trial.ts` searches if values repeat; the following applies if
+ * every read identifies its write.
  *
- * It alternates between computing constraints (`forced.ts`) and trying to build an order (`schedule.ts`). A failed attempt
- * returns choices of which every order must reverse at least one. So either the first is reversed; or the first holds and
- * the second is reversed; and so on. Each case adds its choices to the constraints and continues depth-first. A case whose
- * constraints have a cycle is impossible. If all cases are, no order exists.
+ * It alternates between computing constraints (`forced.ts`) and trying to build an order
+ * (`schedule.ts`). A failed attempt returns choices of which every order must reverse at least one.
+ * So either the first is reversed; or the first holds and the second is reversed; and so on. Each
+ * case adds its choices to the constraints and continues depth-first. A case whose constraints have
+ * a cycle is impossible. If all cases are, no order exists.
  */
 
 import type { EdgeList } from "./cycle.js";
@@ -39,9 +41,12 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
   const forced = new Saturation(programs, budget);
   const { edges } = forced;
   const anchors = computeAnchors(programs);
-  // For a linearizable history the estimated times usually give an order, and no constraints are needed.
+  // For a linearizable history the estimated times usually give an order, and no constraints are
+  // needed.
   const early = scheduleOperations(programs, edges, anchors);
-  if (early.kind === "order" && isValidOrder(programs, early.nodes)) return { kind: "order", nodes: early.nodes };
+  if (early.kind === "order" && isValidOrder(programs, early.nodes)) {
+    return { kind: "order", nodes: early.nodes };
+  }
   const first = forced.saturate();
   if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges };
   let placed = 0;
@@ -58,7 +63,11 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
       return { kind: "budget", placed };
     }
     placed = Math.max(placed, tried.placed);
-    open.push({ choices: byDistance(tried.choices, anchors), reversed: 0, edges: edges.from.length });
+    open.push({
+      choices: byDistance(tried.choices, anchors),
+      reversed: 0,
+      edges: edges.from.length,
+    });
     for (const { first: a, second: b } of tried.choices) involved.add(a).add(b);
     const next = nextCase(forced, open, involved);
     if (next === "budget") return { kind: "budget", placed };
@@ -67,26 +76,39 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
   }
 };
 
-/** For repeated values: computes the constraints of the unambiguous reads, then searches all orders. */
+/**
+ * For repeated values: computes the constraints of the unambiguous reads, then searches all orders.
+ */
 const searchAmbiguous = (programs: Programs, budget: StepBudget): OrderSearchResult => {
   const forced = new Saturation(programs, budget);
   const first = forced.saturate();
   if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges: forced.edges };
   if (first.kind === "budget") return { kind: "budget", placed: 0 };
   const tried = tryOrders(programs, forced.edges, budget);
-  if (tried.kind === "none") return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
-  if (tried.kind === "order" && !isValidOrder(programs, tried.nodes)) return { kind: "budget", placed: 0 };
+  if (tried.kind === "none") {
+    return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
+  }
+  if (tried.kind === "order" && !isValidOrder(programs, tried.nodes)) {
+    return { kind: "budget", placed: 0 };
+  }
   return tried;
 };
 
-/** Choices between writes that are close in time come first, because they are the most likely to be wrong. */
+/**
+ * Choices between writes that are close in time come first, because they are the most likely to be
+ * wrong.
+ */
 const byDistance = (choices: readonly OrderChoice[], anchors: Float64Array): OrderChoice[] => {
   const distance = ({ first, second }: OrderChoice): number => anchors[second]! - anchors[first]!;
   return [...choices].sort((a, b) => distance(a) - distance(b));
 };
 
 /** Moves `forced` to the next case that is not impossible. */
-const nextCase = (forced: Saturation, open: Case[], involved: Set<number>): "case" | "none" | "budget" => {
+const nextCase = (
+  forced: Saturation,
+  open: Case[],
+  involved: Set<number>,
+): "case" | "none" | "budget" => {
   const { edges } = forced;
   for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {
     forced.undoTo(top.edges);
@@ -95,7 +117,9 @@ const nextCase = (forced: Saturation, open: Case[], involved: Set<number>): "cas
       open.pop();
       continue;
     }
-    const stand = top.choices.slice(0, top.reversed).map(({ first, second }) => [first, second] as const);
+    const stand = top.choices
+      .slice(0, top.reversed)
+      .map(({ first, second }) => [first, second] as const);
     top.reversed++;
     const found = forced.addChoices([...stand, [turned.second, turned.first]]);
     if (found.kind === "order") return "case";

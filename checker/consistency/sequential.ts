@@ -10,28 +10,42 @@ import { hasNoOrder, findCycleReasons, shrinkOperations } from "./core.js";
 import type { SequentialDetails } from "./sequential-details.js";
 import { BY_SESSION } from "./cycle.js";
 import { BY_CHOICE, Saturation } from "./forced.js";
-import { NO_WRITER, type Programs, buildPrograms, programsOf, SEVERAL_WRITERS } from "./programs.js";
+import {
+  NO_WRITER,
+  type Programs,
+  buildPrograms,
+  programsOf,
+  SEVERAL_WRITERS,
+} from "./programs.js";
 import { type OrderSearchResult, searchOrder } from "./sequential-search.js";
 import { formatCount } from "../base/text.js";
 
 export interface SequentialOptions {
-  /** Step budget: visited clock entries and placed operations. The default takes at most about ten seconds. */
+  /**
+   * Step budget: visited clock entries and placed operations. The default takes at most about ten
+   * seconds.
+   */
   readonly stepsMax?: number;
 }
 
 const STEPS_MAX = 1e9;
 
 /**
- * Sequential consistency: one order of all operations on all keys keeps the order of each process, and every read returns
- * the latest value (Lamport, How to make a multiprocessor computer that correctly executes multiprocess programs, 1979).
- * Real time does not matter, and unlike linearizability it cannot be checked key by key.
+ * Sequential consistency: one order of all operations on all keys keeps the order of each process,
+ * and every read returns the latest value (Lamport, How to make a multiprocessor computer that
+ * correctly executes multiprocess programs, 1979). Real time does not matter, and unlike
+ * linearizability it cannot be checked key by key.
  *
- * Sound both ways: `valid` rests on an order that was replayed, `invalid` on a cycle of constraints or an exhaustive
- * search. The problem is NP-complete, so the verdict is `unknown` if the budget is exhausted. A write or cas of unknown
- * outcome may or may not have taken effect. Reads with siblings and keys changed by other operations are left out; the
- * verdict is then `invalid` or `unknown`.
+ * Sound both ways: `valid` rests on an order that was replayed, `invalid` on a cycle of constraints
+ * or an exhaustive search. The problem is NP-complete, so the verdict is `unknown` if the budget is
+ * exhausted. A write or cas of unknown outcome may or may not have taken effect. Reads with
+ * siblings and keys changed by other operations are left out; the verdict is then `invalid` or
+ * `unknown`.
  */
-export const checkSequential = (history: History, options: SequentialOptions = {}): Verdict<SequentialDetails> => {
+export const checkSequential = (
+  history: History,
+  options: SequentialOptions = {},
+): Verdict<SequentialDetails> => {
   const budget: StepBudget = { steps: 0, stepsMax: options.stepsMax ?? STEPS_MAX };
   const { programs, leftOut } = programsOf(history);
   const found = findVerdict(programs, budget);
@@ -47,7 +61,10 @@ export const checkSequential = (history: History, options: SequentialOptions = {
       processes: programs.processes.length,
       keys: programs.keys,
       leftOut,
-      severalWriters: programs.source.reduce((sum, source) => sum + (source === SEVERAL_WRITERS ? 1 : 0), 0),
+      severalWriters: programs.source.reduce(
+        (sum, source) => sum + (source === SEVERAL_WRITERS ? 1 : 0),
+        0,
+      ),
       pattern: found.pattern ?? null,
       counterexample: counterexample.slice(0, SHOWN_MAX).map(shownOperation),
       placed: found.placed,
@@ -68,9 +85,20 @@ interface Found {
 
 const findVerdict = (programs: Programs, budget: StepBudget): Found => {
   const { operations, source } = programs;
-  const reads = source.reduce((sum, seen) => sum + (seen >= SEVERAL_WRITERS || seen === NO_WRITER ? 1 : 0), 0);
-  if (reads === 0) return { placed: 0, kind: "unknown", because: "No read succeeded, so there is nothing to check." };
-  const thinAir = source.findIndex((seen, node) => seen === NO_WRITER && programs.required[node] === 1);
+  const reads = source.reduce(
+    (sum, seen) => sum + (seen >= SEVERAL_WRITERS || seen === NO_WRITER ? 1 : 0),
+    0,
+  );
+  if (reads === 0) {
+    return {
+      placed: 0,
+      kind: "unknown",
+      because: "No read succeeded, so there is nothing to check.",
+    };
+  }
+  const thinAir = source.findIndex(
+    (seen, node) => seen === NO_WRITER && programs.required[node] === 1,
+  );
   const phantom = operations[thinAir];
   if (phantom !== undefined) {
     const because = `Client ${clientOf(phantom)} read ${formatValue(valueRead(phantom))} (#${phantom.invoked}), which was never written.`;
@@ -96,10 +124,16 @@ const explainRefutation = (
 ): { readonly because: string; readonly pattern: string; readonly core: readonly Operation[] } => {
   const { operations, initialValues } = programs;
   const nodes =
-    decided.kind === "cycle" ? findCycleReasons(programs, decided.edges, decided.cycle) : new Set(decided.nodes);
+    decided.kind === "cycle"
+      ? findCycleReasons(programs, decided.edges, decided.cycle)
+      : new Set(decided.nodes);
   let part = [...nodes].sort((a, b) => a - b).flatMap((node) => operations[node] ?? []);
-  // The nodes reported by an exhausted search may not suffice for a proof. Then a small history is used as a whole.
-  const isProof = hasNoOrder(buildPrograms(part, initialValues), { steps: 0, stepsMax: CORE_STEPS_MAX });
+  // The nodes reported by an exhausted search may not suffice for a proof. Then a small history is
+  // used as a whole.
+  const isProof = hasNoOrder(buildPrograms(part, initialValues), {
+    steps: 0,
+    stepsMax: CORE_STEPS_MAX,
+  });
   if (!isProof && operations.length <= WHOLE_MAX) part = [...operations];
   const core = shrinkOperations(part, initialValues);
   const small = buildPrograms(core, initialValues);
@@ -107,13 +141,21 @@ const explainRefutation = (
   const forced = new Saturation(small, budget);
   const again = small.source.includes(NO_WRITER) ? null : forced.saturate();
   if (again?.kind === "cycle") {
-    const steps = again.cycle.slice(0, SENTENCES_MAX).map((edge) => describeStep(small, forced, edge));
-    if (again.cycle.length > SENTENCES_MAX) steps.push(`and ${again.cycle.length - SENTENCES_MAX} more steps`);
+    const steps = again.cycle
+      .slice(0, SENTENCES_MAX)
+      .map((edge) => describeStep(small, forced, edge));
+    if (again.cycle.length > SENTENCES_MAX) {
+      steps.push(`and ${again.cycle.length - SENTENCES_MAX} more steps`);
+    }
     return { because: `No order: ${steps.join("; ")}.`, pattern: "cycle", core };
   }
   const names = core.slice(0, SENTENCES_MAX).map(describeOperation).join(", ");
   const more = core.length > SENTENCES_MAX ? `, and ${core.length - SENTENCES_MAX} more` : "";
-  return { because: `Every order was tried, and none explains these: ${names}${more}.`, pattern: "no order", core };
+  return {
+    because: `Every order was tried, and none explains these: ${names}${more}.`,
+    pattern: "no order",
+    core,
+  };
 };
 
 const CORE_STEPS_MAX = 10_000_000;
@@ -129,10 +171,13 @@ const describeStep = (programs: Programs, { edges }: Saturation, edge: number): 
   const by = edges.by[edge] ?? BY_SESSION;
   const first = programs.operations[from]!;
   const second = programs.operations[to]!;
-  if (by === BY_SESSION)
+  if (by === BY_SESSION) {
     return `client ${clientOf(first)}'s ${nameOperation(first)} precedes its ${nameOperation(second)}`;
+  }
   if (by === BY_CHOICE) return `the ${nameOperation(first)} precedes the ${nameOperation(second)}`;
-  if (by === to) return `${describeOperation(second)} returned the value of the ${nameOperation(first)}`;
+  if (by === to) {
+    return `${describeOperation(second)} returned the value of the ${nameOperation(first)}`;
+  }
   const reader = programs.operations[by]!;
   const write = programs.operations[programs.source[by] ?? BY_SESSION];
   if (by !== from) {

@@ -1,9 +1,10 @@
 /** Session guarantees and causal models, and the details of their verdicts. */
 
 /**
- * The four session guarantees of Terry et al. (Session guarantees for weakly consistent replicated data, PDIS 1994),
- * PRAM (Lipton and Sandberg 1988), and causal consistency in the three variants of Bouajjani, Enea, Guerraoui and Hamza
- * (On verifying causal consistency, POPL 2017): `causal` is their CC, `causal-convergence` CCv, `causal-memory` CM.
+ * The four session guarantees of Terry et al. (Session guarantees for weakly consistent replicated
+ * data, PDIS 1994), PRAM (Lipton and Sandberg 1988), and causal consistency in the three variants
+ * of Bouajjani, Enea, Guerraoui and Hamza (On verifying causal consistency, POPL 2017): `causal` is
+ * their CC, `causal-convergence` CCv, `causal-memory` CM.
  */
 export const SESSION_GUARANTEES = [
   "read-your-writes",
@@ -24,7 +25,9 @@ export interface SessionDetails {
   readonly reads: number;
   /** Writes that completed, or whose value was read. */
   readonly writes: number;
-  /** Reads that were not checked: repeated values, siblings, or keys changed by other operations. */
+  /**
+   * Reads that were not checked: repeated values, siblings, or keys changed by other operations.
+   */
   readonly ambiguous: number;
   /** Reads of phantom values (never written). */
   readonly unwritten: number;

@@ -1,12 +1,14 @@
 /**
- * Checks the four session guarantees as constraints on the order in which replicas apply the writes to one key.
+ * Checks the four session guarantees as constraints on the order in which replicas apply the writes
+ * to one key.
  *
- * As in Terry et al. 1994, all replicas are assumed to apply the writes to a key in the same, unknown order. If a read had
- * to see write a but returned write b, then a precedes b. A guarantee is violated if the constraints of a key have a cycle,
- * or if a read that had to see a write returned the initial value.
+ * As in Terry et al. 1994, all replicas are assumed to apply the writes to a key in the same,
+ * unknown order. If a read had to see write a but returned write b, then a precedes b. A guarantee
+ * is violated if the constraints of a key have a cycle, or if a read that had to see a write
+ * returned the initial value.
  *
- * Monotonic writes and writes-follow-reads describe what several reads see, so they are checked together with monotonic
- * reads. If monotonic reads alone is violated, they cannot be decided.
+ * Monotonic writes and writes-follow-reads describe what several reads see, so they are checked
+ * together with monotonic reads. If monotonic reads alone is violated, they cannot be decided.
  */
 
 import { clientOf } from "../history/operation.js";
@@ -41,9 +43,9 @@ interface Constraints {
 }
 
 /**
- * All earlier writes of the session to the key precede the returned write. To save edges, each own write has an auxiliary
- * node that stands for it and the earlier ones. Newer own writes are linked one by one, and only once, if a read returns an
- * older own write.
+ * All earlier writes of the session to the key precede the returned write. To save edges, each own
+ * write has an auxiliary node that stands for it and the earlier ones. Newer own writes are linked
+ * one by one, and only once, if a read returns an older own write.
  */
 export const checkReadYourWrites = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const edges = createEdges();
@@ -74,7 +76,8 @@ export const checkReadYourWrites = (sessions: Sessions, budget: StepBudget): Rul
     if (writer === FROM_INITIAL) missed ??= { read: node, write: first };
     if (writer < 0) continue;
     // Own writes are sorted, so the position of the returned one can be found by binary search.
-    const place = sessions.session[writer] === session ? countBelow(mine.writes, writer) : mine.writes.length;
+    const place =
+      sessions.session[writer] === session ? countBelow(mine.writes, writer) : mine.writes.length;
     const before = mine.upTo[place - 1];
     if (before !== undefined) addEdge(edges, before, writer, node);
     const done = Math.max(place + 1, doneUpTo.get(writer) ?? 0);
@@ -88,7 +91,9 @@ export const checkReadYourWrites = (sessions: Sessions, budget: StepBudget): Rul
 export const checkMonotonicReads = (sessions: Sessions): RuleFinding =>
   checkConstraints(sessions, "monotonic-reads", monotonicReadConstraints(sessions));
 
-/** Each read of a key constrains the next one of the same session; the rest follows transitively. */
+/**
+ * Each read of a key constrains the next one of the same session; the rest follows transitively.
+ */
 const monotonicReadConstraints = (sessions: Sessions): Constraints => {
   const edges = createEdges();
   let missed: MissedWrite | null = null;
@@ -148,14 +153,17 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
 };
 
 /**
- * A read that sees a write must also see the writes that the write's session had read before. (The constraint that the write
- * itself comes after them matters only if it is read, and then it follows.)
+ * A read that sees a write must also see the writes that the write's session had read before. (The
+ * constraint that the write itself comes after them matters only if it is read, and then it
+ * follows.)
  */
 export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const alone = checkMonotonicReads(sessions);
   if (alone.kind !== "holds") return undecidable(alone);
   const causal = computeCausalOrder(sessions);
-  if (causal.found.kind === "cycle") return createCausalCycleViolation(sessions, causal.edges, causal.found.edges);
+  if (causal.found.kind === "cycle") {
+    return createCausalCycleViolation(sessions, causal.edges, causal.found.edges);
+  }
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
   const streams = collectSessionWrites(sessions, "read");
@@ -166,7 +174,9 @@ export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): 
       else if (write !== writer) addEdge(edges, write, writer, node);
     });
   };
-  if (!visitReads(sessions, causal.found.nodes, { budget, keep: false, visit })) return OUT_OF_BUDGET;
+  if (!visitReads(sessions, causal.found.nodes, { budget, keep: false, visit })) {
+    return OUT_OF_BUDGET;
+  }
   return checkConstraints(sessions, "writes-follow-reads", { edges, missed });
 };
 
@@ -176,8 +186,11 @@ export const createCausalCycleViolation = (
   edges: EdgeList,
   cycle: readonly number[],
 ): RuleFinding =>
-  createCycleViolation(sessions, "circular causality", listCycleSteps(sessions, edges, cycle), (step) =>
-    describeGivenStep(sessions, step),
+  createCycleViolation(
+    sessions,
+    "circular causality",
+    listCycleSteps(sessions, edges, cycle),
+    (step) => describeGivenStep(sessions, step),
   );
 
 /** Describes a step by session order, or from a write to a read of it. */
@@ -191,7 +204,11 @@ const undecidable = (alone: RuleFinding): RuleFinding => ({
   why: `reads are not monotonic${alone.kind === "broken" ? ` (${alone.why})` : ""}, so the order in which writes became visible is unknown`,
 });
 
-const checkConstraints = (sessions: Sessions, pattern: string, { edges, missed, nodes }: Constraints): RuleFinding => {
+const checkConstraints = (
+  sessions: Sessions,
+  pattern: string,
+  { edges, missed, nodes }: Constraints,
+): RuleFinding => {
   if (missed !== null) {
     const { read, write } = missed;
     const why = `${describeNode(sessions, read)} should have seen ${describeNode(sessions, write)}`;
@@ -199,12 +216,17 @@ const checkConstraints = (sessions: Sessions, pattern: string, { edges, missed, 
   }
   const found = sortTopologically(nodes ?? sessions.writer.length, edges);
   if (found.kind === "order") return HOLDS;
-  return createCycleViolation(sessions, pattern, listCycleSteps(sessions, edges, found.edges), ({ from, to, by }) =>
-    by < 0
-      ? `${describeNode(sessions, from)} precedes ${eventReference(sessions, to)} in its session`
-      : `${describeNode(sessions, by)} had to see ${describeNode(sessions, from)}, so ${eventReference(sessions, from)} precedes ${eventReference(sessions, to)}`,
+  return createCycleViolation(
+    sessions,
+    pattern,
+    listCycleSteps(sessions, edges, found.edges),
+    ({ from, to, by }) =>
+      by < 0
+        ? `${describeNode(sessions, from)} precedes ${eventReference(sessions, to)} in its session`
+        : `${describeNode(sessions, by)} had to see ${describeNode(sessions, from)}, so ${eventReference(sessions, from)} precedes ${eventReference(sessions, to)}`,
   );
 };
 
 /** `#12`: the event index of the operation's invocation. */
-export const eventReference = (sessions: Sessions, node: number): string => `#${sessions.op[node]?.invoked ?? "?"}`;
+export const eventReference = (sessions: Sessions, node: number): string =>
+  `#${sessions.op[node]?.invoked ?? "?"}`;

@@ -17,18 +17,22 @@ import {
 import { checkCausalMemory, checkPram } from "./views.js";
 
 export interface SessionOptions {
-  /** Maximum number of visited clock entries; beyond it the verdict is unknown. The default takes at most a minute. */
+  /**
+   * Maximum number of visited clock entries; beyond it the verdict is unknown. The default takes at
+   * most a minute.
+   */
   readonly stepsMax?: number;
 }
 
 /**
- * A session is a process. After an operation of unknown outcome its successor starts a new session. Only session order and
- * reads-from matter, not real time.
+ * A session is a process. After an operation of unknown outcome its successor starts a new session.
+ * Only session order and reads-from matter, not real time.
  *
- * Sound: `invalid` is a proof by the definition of the guarantee (see each file). Complete within the budget if every value
- * identifies its write. Otherwise ambiguous reads are left out, which can hide a violation but not cause one, and the
- * verdict is at best `unknown`. A read of a phantom value violates PRAM and causal consistency, and leaves the four session
- * guarantees unknown. A successful cas is a read followed by a write; their atomicity is not checked.
+ * Sound: `invalid` is a proof by the definition of the guarantee (see each file). Complete within
+ * the budget if every value identifies its write. Otherwise ambiguous reads are left out, which can
+ * hide a violation but not cause one, and the verdict is at best `unknown`. A read of a phantom
+ * value violates PRAM and causal consistency, and leaves the four session guarantees unknown. A
+ * successful cas is a read followed by a write; their atomicity is not checked.
  */
 export const checkSession = (
   history: History,
@@ -43,8 +47,14 @@ export const checkSession = (
       ? createThinAirViolation(thinAir)
       : CHECKS[guarantee](sessions, budget);
   const base = { checker: guarantee, details: detailsOf(guarantee, sessions, found, budget) };
-  if (found.kind === "broken")
-    return { ...base, status: "invalid", because: describeViolation(found), witness: eventsOf(found.ops) };
+  if (found.kind === "broken") {
+    return {
+      ...base,
+      status: "invalid",
+      because: describeViolation(found),
+      witness: eventsOf(found.ops),
+    };
+  }
   const why = explainUnknown(sessions, found, budget);
   return why === null
     ? {
@@ -56,7 +66,9 @@ export const checkSession = (
     : { ...base, status: "unknown", because: why, witness: [] };
 };
 
-const CHECKS: { readonly [guarantee in SessionGuarantee]: (sessions: Sessions, budget: StepBudget) => RuleFinding } = {
+const CHECKS: {
+  readonly [guarantee in SessionGuarantee]: (sessions: Sessions, budget: StepBudget) => RuleFinding;
+} = {
   "read-your-writes": checkReadYourWrites,
   "monotonic-reads": checkMonotonicReads,
   "monotonic-writes": checkMonotonicWrites,
@@ -81,7 +93,11 @@ const createThinAirViolation = (read: Operation): RuleFinding & { readonly kind:
   ops: [read],
 });
 
-const explainUnknown = (sessions: Sessions, found: RuleFinding, budget: StepBudget): string | null => {
+const explainUnknown = (
+  sessions: Sessions,
+  found: RuleFinding,
+  budget: StepBudget,
+): string | null => {
   const { ambiguous, unwritten, reads } = sessions;
   if (found.kind === "undecidable") return `Not decided: ${found.why}.`;
   if (found.kind === "budget") return `Not decided within the budget of ${budget.stepsMax} steps.`;
@@ -89,8 +105,9 @@ const explainUnknown = (sessions: Sessions, found: RuleFinding, budget: StepBudg
     return `No violation found, but ${ambiguous} of ${reads + ambiguous + unwritten.length} reads are ambiguous (values must be written once per key).`;
   }
   const [phantom] = unwritten;
-  if (phantom !== undefined)
+  if (phantom !== undefined) {
     return `No violation found, but client ${clientOf(phantom)} read a value that was never written (#${phantom.invoked}).`;
+  }
   return reads === 0 ? "No read succeeded, so there is nothing to check." : null;
 };
 

@@ -1,8 +1,10 @@
 /**
- * Groups a history into sessions: the operations of each process in order, with the write that each read returned.
+ * Groups a history into sessions: the operations of each process in order, with the write that each
+ * read returned.
  *
- * Stored as arrays over *nodes*. A read or a write is one node, a successful cas is two: a read and then a write. Nodes are
- * numbered session by session, so a visible past is one number per session: a vector clock.
+ * Stored as arrays over *nodes*. A read or a write is one node, a successful cas is two: a read and
+ * then a write. Nodes are numbered session by session, so a visible past is one number per session:
+ * a vector clock.
  */
 
 import type { History, Operation } from "../history/operation.js";
@@ -81,7 +83,10 @@ export interface SessionWrites {
   readonly write: number[];
 }
 
-/** Collects per key and session its own writes (`own`), or the writes that its reads returned (`read`). */
+/**
+ * Collects per key and session its own writes (`own`), or the writes that its reads returned
+ * (`read`).
+ */
 export const collectSessionWrites = (
   sessions: Sessions,
   kind: "own" | "read",

@@ -1,15 +1,22 @@
 /**
- * Finds the strongest consistency models that a history satisfies, and the weakest ones that it violates.
+ * Finds the strongest consistency models that a history satisfies, and the weakest ones that it
+ * violates.
  *
- * Linearizability is checked first because it implies all other models. If it does not hold, the weak models follow: a
- * violated model rules out all stronger ones, which then need no check.
+ * Linearizability is checked first because it implies all other models. If it does not hold, the
+ * weak models follow: a violated model rules out all stronger ones, which then need no check.
  */
 
 import type { History } from "../history/operation.js";
 import { columnsOf, FAIL, OK } from "../history/operation-columns.js";
 import { type Validity, type Verdict, toValidity } from "../verdict.js";
 import { checkConsistency } from "./check.js";
-import { CONSISTENCY_NAMES, type ConsistencyName, parseConsistencyName, strongerThan, weakerThan } from "./models.js";
+import {
+  CONSISTENCY_NAMES,
+  type ConsistencyName,
+  parseConsistencyName,
+  strongerThan,
+  weakerThan,
+} from "./models.js";
 
 interface ModelFinding {
   readonly model: ConsistencyName;
@@ -37,7 +44,10 @@ export interface StrongestConsistency {
 export interface StrongestOptions {
   /** Step budget of all checks together. The default takes at most about two seconds. */
   readonly stepsMax?: number;
-  /** Nobody waits for the answer: models are left undecided once the passes over the history exceed the budget. */
+  /**
+   * Nobody waits for the answer: models are left undecided once the passes over the history exceed
+   * the budget.
+   */
   readonly isInformational?: boolean;
   /** The verdict on linearizability, if already known. */
   readonly linearizable?: Verdict<unknown>;
@@ -54,17 +64,26 @@ const SHARE = 1 / 10;
 /** What the check of one model costs for each operation, before it searches. */
 const PASS_STEPS = 200;
 
-/** The strongest consistency models that a history of registers has, and the weakest that it violates. */
-export const strongestConsistency = (history: History, options: StrongestOptions = {}): StrongestConsistency => {
+/**
+ * The strongest consistency models that a history of registers has, and the weakest that it
+ * violates.
+ */
+export const strongestConsistency = (
+  history: History,
+  options: StrongestOptions = {},
+): StrongestConsistency => {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const found = new Map<ConsistencyName, ModelFinding>();
   const nothing = nothingToJudge(history);
   let left = options.isInformational === true ? stepsMax : Number.POSITIVE_INFINITY;
   const ask = (model: ConsistencyName): Undecided => {
     if (model === "linearizable" && options.linearizable !== undefined) return options.linearizable;
-    if ((left -= PASS_STEPS * columnsOf(history).count) <= 0)
+    if ((left -= PASS_STEPS * columnsOf(history).count) <= 0) {
       return unknown(`Not checked in a history of this length; expect ${model} to decide it.`);
-    return checkConsistency(history, model, { stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? SHARE)) });
+    }
+    return checkConsistency(history, model, {
+      stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? SHARE)),
+    });
   };
   for (const model of ["linearizable" as const, ...CONSISTENCY_NAMES.toReversed()]) {
     if (found.has(model)) continue;
@@ -106,7 +125,9 @@ const nothingToJudge = (history: History): Undecided | null => {
     const name = names[f[row]!]!;
     if (type[row] === FAIL) continue;
     if (name !== "read" && name !== "write" && name !== "cas") {
-      return unknown(`Not a register history: ${name} (#${invoked[row]}) is neither read, write nor cas.`);
+      return unknown(
+        `Not a register history: ${name} (#${invoked[row]}) is neither read, write nor cas.`,
+      );
     }
     if (name !== "write" && type[row] === OK) reads++;
   }
@@ -114,18 +135,24 @@ const nothingToJudge = (history: History): Undecided | null => {
 };
 
 export interface StrongestVerdictOptions extends StrongestOptions {
-  /** The claimed models, by any of their names. Default: linearizable. An unknown name throws a TypeError. */
+  /**
+   * The claimed models, by any of their names. Default: linearizable. An unknown name throws a
+   * TypeError.
+   */
   readonly claimed?: readonly string[];
 }
 
 /**
- * One verdict for the claimed models: invalid if one is violated, valid if all hold. The sentence names the strongest models
- * that hold and the weakest that are violated, with the reason for the first of these.
+ * One verdict for the claimed models: invalid if one is violated, valid if all hold. The sentence
+ * names the strongest models that hold and the weakest that are violated, with the reason for the
+ * first of these.
  */
 export const checkStrongest = (
   history: History,
   { claimed = ["linearizable"], ...options }: StrongestVerdictOptions = {},
-): Verdict<StrongestConsistency & { readonly claimed: readonly string[]; readonly broken: readonly string[] }> => {
+): Verdict<
+  StrongestConsistency & { readonly claimed: readonly string[]; readonly broken: readonly string[] }
+> => {
   const found = strongestConsistency(history, options);
   const claims = claimed.map((name): ModelFinding => {
     const model = parseConsistencyName(name);
@@ -140,24 +167,39 @@ export const checkStrongest = (
     status: toValidity({ isViolated: broken !== undefined, isUndecided: open !== undefined }),
     because: describeStrongest(found, broken?.model),
     // The witness must match the model whose violation the sentence explains.
-    witness: broken === undefined ? [] : (found.models.find(({ model }) => model === explained) ?? broken).witness,
-    details: { ...found, claimed, broken: claimed.filter((_, i) => claims[i]!.status === "invalid") },
+    witness:
+      broken === undefined
+        ? []
+        : (found.models.find(({ model }) => model === explained) ?? broken).witness,
+    details: {
+      ...found,
+      claimed,
+      broken: claimed.filter((_, i) => claims[i]!.status === "invalid"),
+    },
   };
 };
 
 /** The weakest violated models. Those that refute the violated claim come first. */
-const sortViolated = ({ violated }: StrongestConsistency, broken: ConsistencyName | undefined): ConsistencyName[] => {
+const sortViolated = (
+  { violated }: StrongestConsistency,
+  broken: ConsistencyName | undefined,
+): ConsistencyName[] => {
   const refutes = (name: ConsistencyName): boolean =>
     broken !== undefined && (name === broken || weakerThan(broken).has(name));
   return [...violated.filter(refutes), ...violated.filter((name) => !refutes(name))];
 };
 
-const describeStrongest = (found: StrongestConsistency, broken: ConsistencyName | undefined): string => {
+const describeStrongest = (
+  found: StrongestConsistency,
+  broken: ConsistencyName | undefined,
+): string => {
   const { holds, possible, models } = found;
   const violated = sortViolated(found, broken);
   const reason = (name: ConsistencyName | undefined): string =>
     models.find(({ model }) => model === name)?.because.replace(/\.$/, "") ?? "";
-  if (violated.length === 0 && holds.length === 0) return `No model could be checked: ${reason(models[0]?.model)}.`;
+  if (violated.length === 0 && holds.length === 0) {
+    return `No model could be checked: ${reason(models[0]?.model)}.`;
+  }
   const open = possible.filter((name) => !holds.includes(name));
   const parts: string[] = [];
   if (holds.length > 0) parts.push(`Holds: ${holds.join(", ")}.`);

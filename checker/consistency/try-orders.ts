@@ -1,14 +1,15 @@
 /**
- * Decides sequential consistency for histories with repeated values by searching all orders depth-first.
+ * Decides sequential consistency for histories with repeated values by searching all orders
+ * depth-first.
  *
- * A state consists of the position in each process and the current value of each key; no state is explored twice. A read
- * that matches is placed immediately, because it changes nothing. Writes are tried in the order of their completions. The
- * search respects the constraints of unambiguous reads, and abandons a state if some next operation needs a value that will
- * not be written again.
+ * A state consists of the position in each process and the current value of each key; no state is
+ * explored twice. A read that matches is placed immediately, because it changes nothing. Writes are
+ * tried in the order of their completions. The search respects the constraints of unambiguous
+ * reads, and abandons a state if some next operation needs a value that will not be written again.
  *
- * A wrong early choice can take very long to refute. So the first searches limit how far an order may deviate from real
- * time: without deviation the search looks for a linearization and notices wrong choices soon. Only the last search has no
- * limit and can prove that there is no order.
+ * A wrong early choice can take very long to refute. So the first searches limit how far an order
+ * may deviate from real time: without deviation the search looks for a linearization and notices
+ * wrong choices soon. Only the last search has no limit and can prove that there is no order.
  */
 
 import { groupRows } from "../history/int-columns.js";
@@ -22,18 +23,30 @@ export type SearchResult =
   /** `placed`: the largest number of operations placed at one time. */
   | { readonly kind: "budget"; readonly placed: number };
 
-/** Limits on the deviation from real time, as shares of the history, and the share of the budget for each of them. */
+/**
+ * Limits on the deviation from real time, as shares of the history, and the share of the budget for
+ * each of them.
+ */
 const DEPARTURES = [0, 1 / 256, 1 / 32, 1 / 4];
 const SHARE = 1 / 8;
 
 /** `edges`: acyclic constraints that every order must satisfy. */
-export const tryOrders = (programs: Programs, edges: EdgeList, budget: StepBudget): SearchResult => {
+export const tryOrders = (
+  programs: Programs,
+  edges: EdgeList,
+  budget: StepBudget,
+): SearchResult => {
   const length = programs.begun.reduce((most, index) => Math.max(most, index), 0);
   let placed = 0;
   const whole = budget.stepsMax - budget.steps;
-  for (const departure of [...DEPARTURES.map((share) => share * length), Number.POSITIVE_INFINITY]) {
+  for (const departure of [
+    ...DEPARTURES.map((share) => share * length),
+    Number.POSITIVE_INFINITY,
+  ]) {
     const last = departure === Number.POSITIVE_INFINITY;
-    const stepsMax = last ? budget.stepsMax : Math.min(budget.stepsMax, budget.steps + whole * SHARE);
+    const stepsMax = last
+      ? budget.stepsMax
+      : Math.min(budget.stepsMax, budget.steps + whole * SHARE);
     const part: StepBudget = { steps: budget.steps, stepsMax };
     const tried = new OrderSearch(programs, edges, departure).run(part);
     budget.steps = part.steps;
@@ -106,10 +119,17 @@ class OrderSearch {
         placed = Math.max(placed, this.#nodes.length);
         if (this.#requiredLeft === 0) return { kind: "order", nodes: this.#nodes };
         // Storing and looking up a state is more expensive than a step of the other checkers.
-        if (!spend(budget, 10 * (this.#next.length + this.#held.length)) || this.#remembered > REMEMBERED_MAX) {
+        if (
+          !spend(budget, 10 * (this.#next.length + this.#held.length)) ||
+          this.#remembered > REMEMBERED_MAX
+        ) {
           return { kind: "budget", placed };
         }
-        forks.push({ placed: this.#nodes.length, writes: this.#isNew() ? this.#candidates() : [], tried: 0 });
+        forks.push({
+          placed: this.#nodes.length,
+          writes: this.#isNew() ? this.#candidates() : [],
+          tried: 0,
+        });
       }
       const fork = forks.at(-1);
       if (fork === undefined) return { kind: "none" };
@@ -163,7 +183,10 @@ class OrderSearch {
     }
   }
 
-  /** Writes that can come next, sorted by completion; empty if some required operation can never be placed. */
+  /**
+   * Writes that can come next, sorted by completion; empty if some required operation can never be
+   * placed.
+   */
   #candidates(): number[] {
     const { start, from, to, key, ended, required } = this.#programs;
     const horizon = this.#horizon();

@@ -1,10 +1,11 @@
 /**
  * Checks whether one process can order all operations that it must see, without storing edges.
  *
- * A view adds only edges into writes that its process has read. So only these writes and the process's own operations need
- * their own clocks; the past of any other node follows from the given order and from the last such write before it in each
- * session. Clocks grow until nothing changes. The result is the same least fixpoint that `views.ts` computes with edges, in
- * time that depends on the operations of the process.
+ * A view adds only edges into writes that its process has read. So only these writes and the
+ * process's own operations need their own clocks; the past of any other node follows from the given
+ * order and from the last such write before it in each session. Clocks grow until nothing changes.
+ * The result is the same least fixpoint that `views.ts` computes with edges, in time that depends
+ * on the operations of the process.
  */
 
 import { type StepBudget, spend } from "./finding.js";
@@ -14,7 +15,10 @@ import { addTo, countBelow } from "../base/lists.js";
 
 export type ViewAnswer = "holds" | "broken" | "budget";
 
-/** Adds the given past of a node to a clock. PRAM: its session and the write it read; causal memory: its causal past. */
+/**
+ * Adds the given past of a node to a clock. PRAM: its session and the write it read; causal memory:
+ * its causal past.
+ */
 export type AddGivenOrder = (node: number, clock: Clock) => void;
 
 export interface ViewInput {
@@ -24,7 +28,8 @@ export interface ViewInput {
   readonly budget: StepBudget;
 }
 
-export const checkView = (input: ViewInput, viewer: number): ViewAnswer => new View(input, viewer).run();
+export const checkView = (input: ViewInput, viewer: number): ViewAnswer =>
+  new View(input, viewer).run();
 
 class View {
   readonly #input: ViewInput;
@@ -34,7 +39,10 @@ class View {
   readonly #nodes: readonly number[];
   readonly #bySession = new Map<number, number[]>();
   readonly #rank = new Map<number, number>();
-  /** By rank: the past of the node without itself, and how much of each session was already merged into it. */
+  /**
+   * By rank: the past of the node without itself, and how much of each session was already merged
+   * into it.
+   */
   readonly #clocks: Int32Array;
   readonly #joined: Int32Array;
   /** By rank: logical time at which the clock last grew, and at which it was last completed. */
@@ -89,7 +97,10 @@ class View {
     return this.#clocks.subarray(rank * this.#width, (rank + 1) * this.#width);
   }
 
-  /** Merges the clocks of the preceding nodes into a node's clock. Returns false if the budget is exhausted. */
+  /**
+   * Merges the clocks of the preceding nodes into a node's clock. Returns false if the budget is
+   * exhausted.
+   */
   #makeWhole(rank: number, node: number): boolean {
     const { sessions, budget } = this.#input;
     const clock = this.#clockAt(rank);
@@ -110,7 +121,8 @@ class View {
       const [other, otherAt] = this.#lastBefore(session, bound);
       if (other === -1) continue;
       const seen = this.#joined[at + session] === bound ? since : 0;
-      const known = before !== -1 && this.#joined[beforeAt + session] === bound ? this.#whole[before]! : 0;
+      const known =
+        before !== -1 && this.#joined[beforeAt + session] === bound ? this.#whole[before]! : 0;
       this.#joined[at + session] = bound;
       if (this.#grown[other]! <= Math.max(seen, known)) continue;
       steps += this.#width;
@@ -122,7 +134,10 @@ class View {
     return spend(budget, steps);
   }
 
-  /** The last node before `bound` in a session that has a clock: its rank (-1: none) and the offset of its clock. */
+  /**
+   * The last node before `bound` in a session that has a clock: its rank (-1: none) and the offset
+   * of its clock.
+   */
   #lastBefore(session: number, bound: number): readonly [number, number] {
     const nodes = this.#bySession.get(session) ?? [];
     const rank = this.#rank.get(nodes[countBelow(nodes, bound) - 1] ?? -1) ?? -1;
@@ -133,7 +148,10 @@ class View {
     this.#grown[rank] = ++this.#now;
   }
 
-  /** Other writes to the key that precede a read also precede the write that it returned. False if this is impossible. */
+  /**
+   * Other writes to the key that precede a read also precede the write that it returned. False if
+   * this is impossible.
+   */
   #bind(rank: number, read: number): boolean {
     const { sessions, streams, given } = this.#input;
     const writer = sessions.writer[read]!;
@@ -144,7 +162,9 @@ class View {
     forEachLastVisible(streams[sessions.key[read]!] ?? [], this.#clockAt(rank), (write) => {
       if (write === writer) return;
       const session = sessions.session[write]!;
-      if (writer === FROM_INITIAL || (session === sessions.session[writer] && write > writer)) possible = false;
+      if (writer === FROM_INITIAL || (session === sessions.session[writer] && write > writer)) {
+        possible = false;
+      }
       if (!possible || clock[session]! > write) return;
       given(write, clock);
       clock[session] = Math.max(clock[session]!, write + 1);

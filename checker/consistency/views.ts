@@ -1,11 +1,13 @@
 /**
- * Checks PRAM and causal memory (CM): every process must be able to order all writes and its own reads.
+ * Checks PRAM and causal memory (CM): every process must be able to order all writes and its own
+ * reads.
  *
- * For each process, start from the given order (PRAM: session order, and each write before this process's reads of it; CM:
- * causal order). If a write w1 precedes a read of this process that returned another write w2 of the same key, then w1 must
- * precede w2. Apply this until nothing changes. A cycle, or a write before a read of the initial value, is a violation.
- * Otherwise an order exists, because the reads of one process are totally ordered.
- * (Bouajjani et al., POPL 2017, patterns CyclicHB and WriteHBInitRead; PRAM by the same argument.)
+ * For each process, start from the given order (PRAM: session order, and each write before this
+ * process's reads of it; CM: causal order). If a write w1 precedes a read of this process that
+ * returned another write w2 of the same key, then w1 must precede w2. Apply this until nothing
+ * changes. A cycle, or a write before a read of the initial value, is a violation. Otherwise an
+ * order exists, because the reads of one process are totally ordered. (Bouajjani et al., POPL 2017,
+ * patterns CyclicHB and WriteHBInitRead; PRAM by the same argument.)
  */
 
 import { clientOf } from "../history/operation.js";
@@ -21,10 +23,25 @@ import {
   spend,
   listCycleSteps,
 } from "./finding.js";
-import { computeCausalOrder, type Clock, mergeClock, forEachLastVisible, buildSessionAndReadEdges } from "./past.js";
-import { FROM_INITIAL, type Sessions, collectSessionWrites, type SessionWrites } from "./sessions.js";
+import {
+  computeCausalOrder,
+  type Clock,
+  mergeClock,
+  forEachLastVisible,
+  buildSessionAndReadEdges,
+} from "./past.js";
+import {
+  FROM_INITIAL,
+  type Sessions,
+  collectSessionWrites,
+  type SessionWrites,
+} from "./sessions.js";
 import { checkView, type AddGivenOrder } from "./view.js";
-import { createCausalCycleViolation, describeGivenStep, eventReference } from "./session-guarantees.js";
+import {
+  createCausalCycleViolation,
+  describeGivenStep,
+  eventReference,
+} from "./session-guarantees.js";
 import { addTo } from "../base/lists.js";
 
 export const checkPram = (sessions: Sessions, budget: StepBudget): RuleFinding => {
@@ -51,7 +68,9 @@ export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleF
     const past = pastOf(node);
     const session = sessions.session[node]!;
     const writer = sessions.writer[node] ?? FROM_INITIAL;
-    past.set(node === sessions.start[session] ? sessions.start.subarray(0, width) : pastOf(node - 1));
+    past.set(
+      node === sessions.start[session] ? sessions.start.subarray(0, width) : pastOf(node - 1),
+    );
     include(past, session, node);
     if (writer < 0) continue;
     mergeClock(past, pastOf(writer));
@@ -82,7 +101,9 @@ const checkEachView = (
     if (!sessions.writer.subarray(first, last).some((writer) => writer >= FROM_INITIAL)) continue;
     const answer = checkView({ sessions, streams, given, budget }, viewer);
     if (answer === "budget") return OUT_OF_BUDGET;
-    if (answer === "broken") return saturateView(sessions, { viewer, edges: edgesOf(viewer), streams, budget });
+    if (answer === "broken") {
+      return saturateView(sessions, { viewer, edges: edgesOf(viewer), streams, budget });
+    }
   }
   return HOLDS;
 };
@@ -95,7 +116,10 @@ export interface ViewEdges {
 }
 
 /** Like `checkView`, but with explicit edges: slower, and able to explain a violation. */
-export const saturateView = (sessions: Sessions, { viewer, edges, streams, budget }: ViewEdges): RuleFinding => {
+export const saturateView = (
+  sessions: Sessions,
+  { viewer, edges, streams, budget }: ViewEdges,
+): RuleFinding => {
   const count = sessions.writer.length;
   const width = sessions.processes.length;
   if (count * width > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
@@ -103,7 +127,9 @@ export const saturateView = (sessions: Sessions, { viewer, edges, streams, budge
   const clockOf = (node: number): Clock => clocks.subarray(node * width, (node + 1) * width);
   for (;;) {
     const found = sortTopologically(count, edges);
-    if (found.kind === "cycle") return circularView(sessions, edges, { viewer, cycle: found.edges });
+    if (found.kind === "cycle") {
+      return circularView(sessions, edges, { viewer, cycle: found.edges });
+    }
     if (!spend(budget, (count + edges.from.length) * width)) return OUT_OF_BUDGET;
     fillClocks(sessions, edges, found.nodes, clockOf);
     const known = edges.from.length;
@@ -114,7 +140,9 @@ export const saturateView = (sessions: Sessions, { viewer, edges, streams, budge
       forEachLastVisible(streams[sessions.key[read]!] ?? [], clockOf(read), (write) => {
         if (write === writer) return;
         if (writer === FROM_INITIAL) stuck ??= { read, write };
-        else if (clockOf(writer)[sessions.session[write]!]! <= write) addEdge(edges, write, writer, read);
+        else if (clockOf(writer)[sessions.session[write]!]! <= write) {
+          addEdge(edges, write, writer, read);
+        }
       });
     }
     if (stuck !== null) return initialInView(sessions, stuck);

@@ -1,4 +1,6 @@
-/** Formats an anomaly for terminals: its cycle, its transactions, and its edges with their reasons. */
+/**
+ * Formats an anomaly for terminals: its cycle, its transactions, and its edges with their reasons.
+ */
 
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../isolation/details.js";
 import { isPredicateStep } from "../model/signatures.js";
@@ -7,7 +9,9 @@ import { formatKey, formatElement } from "./transaction-names.js";
 /** `width`: maximum number of columns. */
 export const drawAnomalyText = (anomaly: ExplainedAnomaly, width = 100): string => {
   const lines = [anomaly.type, ...ring(anomaly, width), ""];
-  for (const txn of anomaly.transactions) lines.push(...wrapped(`${txn.name}  `, describeTransaction(txn), width));
+  for (const txn of anomaly.transactions) {
+    lines.push(...wrapped(`${txn.name}  `, describeTransaction(txn), width));
+  }
   if (anomaly.omitted > 0) lines.push(`  (${anomaly.omitted} more transactions)`);
   lines.push("");
   if (!isCycle(anomaly.type)) lines.push(...wrapped("", anomaly.because, width));
@@ -22,14 +26,18 @@ export const drawAnomalyText = (anomaly: ExplainedAnomaly, width = 100): string 
   return lines.join("\n");
 };
 
-/** Whether the anomaly is a cycle of dependencies, which is explained by its edges instead of its sentence. */
+/**
+ * Whether the anomaly is a cycle of dependencies, which is explained by its edges instead of its
+ * sentence.
+ */
 const isCycle = (type: string): boolean => /^(G0|G1c|G-single|G-nonadjacent|G2)/.test(type);
 
 /** Whether the edges form a closed cycle. */
 const isClosedCycle = ({ edges }: ExplainedAnomaly): boolean =>
   edges.length > 1 &&
   edges.every(
-    ({ kind, from, to }, i) => isArrow(kind) && from !== to && from === edges[i === 0 ? edges.length - 1 : i - 1]?.to,
+    ({ kind, from, to }, i) =>
+      isArrow(kind) && from !== to && from === edges[i === 0 ? edges.length - 1 : i - 1]?.to,
   );
 
 /** Whether the edges contain more information than the sentence. */
@@ -51,7 +59,10 @@ const describeTransaction = (txn: ShownTransaction): string => {
 const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): string =>
   `${f} ${isPredicateStep(f) ? formatElement(key) : formatKey(key)} ${value === null ? "nil" : formatElement(value)}`;
 
-/** "T1 ─rw→ T2 ─wr→ T1", wrapped to the width. An edge that does not continue the previous one starts a new line. */
+/**
+ * "T1 ─rw→ T2 ─wr→ T1", wrapped to the width. An edge that does not continue the previous one
+ * starts a new line.
+ */
 const ring = ({ edges }: ExplainedAnomaly, width: number): readonly string[] => {
   const [first] = edges;
   if (first === undefined) return [];

@@ -3,11 +3,22 @@
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import type { ExplainedAnomaly } from "../isolation/details.js";
-import { findStep, MISSED, mopValue, type TxnHistory, txnValue } from "../history/transaction-columns.js";
+import {
+  findStep,
+  MISSED,
+  mopValue,
+  type TxnHistory,
+  txnValue,
+} from "../history/transaction-columns.js";
 import { findImpossibleRows, parseRows } from "../model/predicate.js";
 import { type InferredAnomaly, INITIAL, txnsOf } from "../isolation/inferred-anomaly.js";
 import type { Writers } from "../isolation/writers.js";
-import { TransactionNames, formatKey, formatElement, formatPredicate } from "./transaction-names.js";
+import {
+  TransactionNames,
+  formatKey,
+  formatElement,
+  formatPredicate,
+} from "./transaction-names.js";
 import { AnomalyEdges } from "./evidence.js";
 
 export const explainAnomaly = (
@@ -18,12 +29,15 @@ export const explainAnomaly = (
 ): ExplainedAnomaly => {
   const cast = new TransactionNames(history);
   const evidence = new AnomalyEdges(history, writers, cast);
-  // Transactions are named in the order in which they are drawn, so these edges must be created before the sentence.
+  // Transactions are named in the order in which they are drawn, so these edges must be created
+  // before the sentence.
   const first = edgesBeforeSentence(evidence, type, finding);
   const because = new Sentences(history, writers, cast).of(type, finding);
   let edges = first;
   if (finding.kind === "bad-read") edges = evidence.badRead(finding, because);
-  else if (finding.kind === "lost-update") edges = evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX));
+  else if (finding.kind === "lost-update") {
+    edges = evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX));
+  }
 
   const transactions = cast.shown();
   const omitted = [...new Set(txnsOf(finding))].filter((txn) => !cast.has(txn)).length;
@@ -38,7 +52,9 @@ const edgesBeforeSentence = (
   if (finding.kind === "internal") return evidence.internal(finding);
   if (finding.kind === "dirty-update") return evidence.dirtyUpdate(finding);
   if (finding.kind === "disagreement") return evidence.disagreement(finding);
-  if (type === "duplicate-elements" && finding.kind === "odd-element") return evidence.repeated(finding);
+  if (type === "duplicate-elements" && finding.kind === "odd-element") {
+    return evidence.repeated(finding);
+  }
   return type === "future-read" && finding.kind === "odd-element" ? evidence.future(finding) : [];
 };
 
@@ -84,8 +100,9 @@ class Sentences {
   }
 
   #read(txn: number, mop: number): string {
-    if (this.#history.mopLength[mop] === MISSED)
+    if (this.#history.mopLength[mop] === MISSED) {
       return `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)} did not return ${this.#keyOf(mop)}`;
+    }
     return `${this.#cast.name(txn)} read ${this.#keyOf(mop)} = ${formatElement(mopValue(this.#history, mop)[2])}`;
   }
 
@@ -93,15 +110,20 @@ class Sentences {
     const reader = this.#cast.name(txn);
     const wrote = this.#cast.name(writer);
     const what = `${reader} read ${this.#element(element)} from ${this.#keyOf(mop)}, which ${wrote} wrote`;
-    if (type === "skipped-append")
+    if (type === "skipped-append") {
       return `${what}, but not after ${this.#element(this.#writers.preceding[element])}, which ${wrote} had appended first`;
-    return type === "G1a" ? `${what} and aborted` : `${what} and then replaced itself, an intermediate state`;
+    }
+    return type === "G1a"
+      ? `${what} and aborted`
+      : `${what} and then replaced itself, an intermediate state`;
   }
 
   #oddElement(type: string, { txn, mop, element }: Case<"odd-element">): string {
     if (type === "wrong-row") {
       const read = `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)}`;
-      const [name, argument, answer] = txnValue(this.#history, txn)[findStep(this.#history, txn, mop)]!;
+      const [name, argument, answer] = txnValue(this.#history, txn)[
+        findStep(this.#history, txn, mop)
+      ]!;
       const impossible = name === "scan" ? findImpossibleRows(argument, parseRows(answer)!) : null;
       if (impossible !== null) return `${read} ${impossible}`;
       return this.#history.mopLength[mop] === MISSED
@@ -110,8 +132,9 @@ class Sentences {
     }
     const what = this.#read(txn, mop);
     const which = this.#element(element);
-    if (type === "garbage-read" && !this.#list && this.#history.elementValue(element) === null)
+    if (type === "garbage-read" && !this.#list && this.#history.elementValue(element) === null) {
       return `${what}, but it had an initial value, and no transaction deleted it`;
+    }
     if (type === "garbage-read") return `${what}, but no transaction ever wrote ${which} to it`;
     if (type === "future-read") return `${what} before it wrote ${which} itself`;
     return `${what}, which contains ${which} more than once`;
@@ -145,14 +168,19 @@ class Sentences {
     return `${read}${this.#source(version)} and then each overwrote it without seeing the other's write`;
   }
 
-  /** A value that was written more than once does not identify a version, so its writer is a part of the proof. */
+  /**
+   * A value that was written more than once does not identify a version, so its writer is a part of
+   * the proof.
+   */
   #source(version: number): string {
     if (version === INITIAL) return "";
     const { elementKey } = this.#history;
     const value = canonical(this.#history.elementValue(version));
     const isRepeated = elementKey.some(
       (key, other) =>
-        key === elementKey[version] && other !== version && canonical(this.#history.elementValue(other)) === value,
+        key === elementKey[version] &&
+        other !== version &&
+        canonical(this.#history.elementValue(other)) === value,
     );
     const writer = Math.max(this.#writers.writer[version]!, this.#writers.failed[version]!);
     return isRepeated && writer >= 0 ? ` from ${this.#cast.name(writer)}` : "";

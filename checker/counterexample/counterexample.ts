@@ -24,7 +24,9 @@ export function shownOperation(op: Operation): ShownOperation {
 /** The result of an operation, its argument if there is no result, or both if they differ. */
 function valueToShow(op: Operation): Json {
   if (op.f === "read") return op.result;
-  if (op.type !== "ok" || op.result === null || canonical(op.result) === canonical(op.value)) return op.value;
+  if (op.type !== "ok" || op.result === null || canonical(op.result) === canonical(op.value)) {
+    return op.value;
+  }
   return op.value === null || op.f === "txn" ? op.result : [op.value, op.result];
 }
 
@@ -34,11 +36,15 @@ export function formatShort(value: Json): string {
   return text.length <= 40 ? text : `${text.slice(0, 37)}...`;
 }
 
-/** Adds the event index to descriptions that several of the operations share: `client 1's write of 2 (#12)`. */
+/**
+ * Adds the event index to descriptions that several of the operations share:
+ * `client 1's write of 2 (#12)`.
+ */
 export function describeUniquely(
   operations: readonly Operation[],
   describe: (op: Operation) => string,
 ): (op: Operation) => string {
   const counts = countEach(operations.map(describe));
-  return (op) => (counts.get(describe(op))! > 1 ? `${describe(op)} (#${op.invoked})` : describe(op));
+  return (op) =>
+    counts.get(describe(op))! > 1 ? `${describe(op)} (#${op.invoked})` : describe(op);
 }

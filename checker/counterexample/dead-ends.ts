@@ -1,4 +1,7 @@
-/** Describes how far the orders of a counterexample get, and why none of the remaining operations can come next. */
+/**
+ * Describes how far the orders of a counterexample get, and why none of the remaining operations
+ * can come next.
+ */
 
 import type { SearchInput } from "../linearizability/levels.js";
 import { findPredecessor, type BlockedOperation, type DeadEnd, type Orders } from "./orders.js";
@@ -31,7 +34,9 @@ export function describeDeadEnds(
 ): DeadEndDetails {
   const { shown, orders, names } = found;
   return {
-    deadEnds: orders.deadEnds.slice(0, SHOWN_MAX).map((end) => toShownDeadEnd(input, shown, end, names)),
+    deadEnds: orders.deadEnds
+      .slice(0, SHOWN_MAX)
+      .map((end) => toShownDeadEnd(input, shown, end, names)),
     deadEndCount: orders.deadEnds.length,
   };
 }
@@ -73,8 +78,13 @@ export function describeFurthestOrder(
   const others = orders.deadEnds.length - 1;
   const after = order.length === 0 ? "" : `after ${formatList(order.map(names.phraseOf))} `;
   const more =
-    others === 0 ? "" : `; ${others === 1 ? "the other order ends" : `${others} other orders end`} there or earlier`;
-  const wait = waiting.length === 0 ? "" : `, and ${formatList(waiting.map(names.phraseOf))} began only afterwards`;
+    others === 0
+      ? ""
+      : `; ${others === 1 ? "the other order ends" : `${others} other orders end`} there or earlier`;
+  const wait =
+    waiting.length === 0
+      ? ""
+      : `, and ${formatList(waiting.map(names.phraseOf))} began only afterwards`;
   return `${after}${names.stateOf(state)}, but ${formatList(unfit.map(names.sentenceOf))}${wait}${more}`;
 }
 
@@ -87,8 +97,13 @@ export function describeBlockedOperation(
   const [first = -1] = states;
   if (states.length === 1) {
     const after =
-      order.length === 0 || order.length > ORDER_MAX ? "" : `after ${formatList(order.map(names.phraseOf))} `;
-    const idle = never.length === 0 ? "" : `, and ${formatList(never.map(names.phraseOf))} cannot come before it`;
+      order.length === 0 || order.length > ORDER_MAX
+        ? ""
+        : `after ${formatList(order.map(names.phraseOf))} `;
+    const idle =
+      never.length === 0
+        ? ""
+        : `, and ${formatList(never.map(names.phraseOf))} cannot come before it`;
     return `${after}${names.stateOf(first)}, but ${names.sentenceOf(position)}${idle}`;
   }
   const come =
@@ -111,6 +126,8 @@ function anyOf(states: readonly string[]): string {
   const ends = states
     .map((state) => state.slice(common.length))
     .sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));
-  if (ends.length <= STATES_MAX) return `${common}${ends.slice(0, -1).join(", ")} or ${ends.at(-1) ?? ""}`;
+  if (ends.length <= STATES_MAX) {
+    return `${common}${ends.slice(0, -1).join(", ")} or ${ends.at(-1) ?? ""}`;
+  }
   return `${common}${ends.slice(0, STATES_MAX - 1).join(", ")} or one of ${ends.length - STATES_MAX + 1} others`;
 }

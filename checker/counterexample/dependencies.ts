@@ -1,4 +1,7 @@
-/** Explains a contradiction between transactions: each dependency with the reads and writes that show it. */
+/**
+ * Explains a contradiction between transactions: each dependency with the reads and writes that
+ * show it.
+ */
 
 import { classify, CYCLE_KINDS, PROCESS, REALTIME, RW, type Step, WR, WW } from "../graph/cycle.js";
 import type { Json } from "../history/event.js";
@@ -15,7 +18,12 @@ import {
 import { type Committed, isMissedRow, OPEN_END } from "../isolation/committed.js";
 import { type Cycle, type Dependency, type Derivation, restsOn } from "../isolation/derivation.js";
 import type { ExplainedAnomaly, ShownEdge } from "../isolation/details.js";
-import { formatElement, formatKey, formatPredicate, TransactionNames } from "./transaction-names.js";
+import {
+  formatElement,
+  formatKey,
+  formatPredicate,
+  TransactionNames,
+} from "./transaction-names.js";
 
 interface Contradiction {
   /** All transactions of the proof, as numbered in the history. */
@@ -27,7 +35,10 @@ interface Contradiction {
   readonly level: string;
 }
 
-export const explainContradiction = (history: TxnHistory, contradiction: Contradiction): ExplainedAnomaly => {
+export const explainContradiction = (
+  history: TxnHistory,
+  contradiction: Contradiction,
+): ExplainedAnomaly => {
   const { txns, core, derivation, level } = contradiction;
   const names = new TransactionNames(history);
   const explanation =
@@ -38,14 +49,16 @@ export const explainContradiction = (history: TxnHistory, contradiction: Contrad
           edges: [],
         }
       : explainDerivation(history, core, derivation, names);
-  if (txns.length <= EDGES_MAX || derivation === null) for (const txn of txns.slice(0, EDGES_MAX)) names.name(txn);
+  if (txns.length <= EDGES_MAX || derivation === null) {
+    for (const txn of txns.slice(0, EDGES_MAX)) names.name(txn);
+  }
   const transactions = names.shown();
   return { ...explanation, transactions, omitted: txns.length - transactions.length };
 };
 
 /**
- * Transactions outside of `core` whose reads show what the derivation takes for granted: that an append came before
- * another, or that a transaction of unknown outcome committed.
+ * Transactions outside of `core` whose reads show what the derivation takes for granted: that an
+ * append came before another, or that a transaction of unknown outcome committed.
  */
 export const findWitnesses = (
   history: TxnHistory,
@@ -56,7 +69,9 @@ export const findWitnesses = (
   const { txns, txnType, mopStart, mopCount, mopKind, mopKey, mopTarget } = history;
   const { versionStart, versionKey, versionWriter, ordered, keyId, id, ended } = core;
   const steps =
-    derivation === null ? null : [...derivation.cycles, ...derivation.forced.map(({ because }) => because)].flat();
+    derivation === null
+      ? null
+      : [...derivation.cycles, ...derivation.forced.map(({ because }) => because)].flat();
   const findMops = (txn: number, kind: number, key: number): number[] =>
     Array.from({ length: mopCount[txn]! }, (_, i) => mopStart[txn]! + i).filter(
       (mop) => mopKind[mop] === kind && mopKey[mop] === key,
@@ -67,7 +82,9 @@ export const findWitnesses = (
     const key = versionKey[version]!;
     const writer = versionWriter[version]!;
     const isUsed = steps?.some((step) => step.kind === "ww" && step.version === version) ?? true;
-    if (version >= versionStart[key]! + ordered[key]! || (!isUsed && ended[writer] !== OPEN_END)) continue;
+    if (version >= versionStart[key]! + ordered[key]! || (!isUsed && ended[writer] !== OPEN_END)) {
+      continue;
+    }
     const element = mopTarget[findMops(id[writer]!, WRITE, keyId[key]!)[0]!]!;
     const shows = (txn: number): boolean =>
       txn !== id[writer] &&
@@ -94,10 +111,14 @@ const explainDerivation = (
   const text = new DependencyText(history, committed, derivation, names);
   const shown = cut.map((cycle) => cycle.map((one) => text.edge(one)));
   // The cycles that rule out other orders of versions are a part of the proof.
-  const excluded = derivation.forced.map(({ because }) => because).filter(({ length }) => length > 1);
+  const excluded = derivation.forced
+    .map(({ because }) => because)
+    .filter(({ length }) => length > 1);
   const proof = [...cycles, ...excluded];
   // Adya's names with "item" are those of cycles in which nobody missed a row of a predicate.
-  const hasPhantom = proof.flat().some(({ kind, read }) => kind === "rw" && isMissedRow(committed, read));
+  const hasPhantom = proof
+    .flat()
+    .some(({ kind, read }) => kind === "rw" && isMissedRow(committed, read));
   const type = commonType(proof.map(typeOf)).replace("-item", hasPhantom ? "" : "-item");
   const sentences = shown.map((edges, i) => describeCycle(edges, cycles[i]!.length));
   const because = either === null ? sentences[0]! : text.either(either, sentences);
@@ -110,13 +131,18 @@ const EDGES_MAX = 100;
 const KINDS = { ww: WW, wr: WR, rw: RW, process: PROCESS, realtime: REALTIME } as const;
 
 const typeOf = (cycle: Cycle): string => {
-  const steps: readonly Step[] = cycle.map(({ from, to, kind }) => ({ from, to, kind: KINDS[kind] }));
+  const steps: readonly Step[] = cycle.map(({ from, to, kind }) => ({
+    from,
+    to,
+    kind: KINDS[kind],
+  }));
   return classify(steps) ?? "G0";
 };
 
 /** Alternative cycles prove only the mildest of their kinds, and need the orders of all. */
 const commonType = (types: readonly string[]): string => {
-  const order = ["-realtime", "-process"].find((suffix) => types.some((type) => type.endsWith(suffix))) ?? "";
+  const order =
+    ["-realtime", "-process"].find((suffix) => types.some((type) => type.endsWith(suffix))) ?? "";
   const kinds = types.map((type) => type.replace(/-(?:realtime|process)$/, ""));
   return CYCLE_KINDS.findLast((kind) => kinds.includes(kind))! + order;
 };
@@ -138,7 +164,12 @@ class DependencyText {
   readonly #derivation: Derivation;
   readonly #names: TransactionNames;
 
-  constructor(history: TxnHistory, committed: Committed, derivation: Derivation, names: TransactionNames) {
+  constructor(
+    history: TxnHistory,
+    committed: Committed,
+    derivation: Derivation,
+    names: TransactionNames,
+  ) {
     this.#history = history;
     this.#committed = committed;
     this.#derivation = derivation;
@@ -155,7 +186,8 @@ class DependencyText {
     }
     const value = this.#value(one.version);
     const nextValue = this.#value(one.next);
-    const place = (txn: number, mop: number): number => findStep(this.#history, this.#committed.id[txn]!, mop);
+    const place = (txn: number, mop: number): number =>
+      findStep(this.#history, this.#committed.id[txn]!, mop);
     return {
       from,
       to,
@@ -169,7 +201,10 @@ class DependencyText {
     };
   }
 
-  /** "the order of T1 and T2 is unknown, but each one leads to a contradiction. If T1 came first, ..." */
+  /**
+   * "the order of T1 and T2 is unknown, but each one leads to a contradiction. If T1 came first,
+   * ..."
+   */
   either([a, b]: readonly [number, number], [first, second]: readonly string[]): string {
     const one = this.#writer(a);
     const other = this.#writer(b);
@@ -190,7 +225,8 @@ class DependencyText {
         this.#committed.id[one.kind === "rw" ? one.from : one.to]!,
         this.#readOf(one),
       );
-      const change = (to: string): string => (to === "null" ? `deleted ${key}` : `wrote ${key} = ${to}`);
+      const change = (to: string): string =>
+        to === "null" ? `deleted ${key}` : `wrote ${key} = ${to}`;
       return one.kind === "rw"
         ? `${a}'s ${predicate} did not return ${key}, so it ran before ${b} ${change(next)}`
         : `${b}'s ${predicate} did not return ${key}, so it ran after ${a} ${change(value)}`;
@@ -212,23 +248,38 @@ class DependencyText {
       one.next < versionStart[one.key]! + ordered[one.key]!
         ? ""
         : " (no read shows it, so it came after all that were read)";
-    if (one.kind === "ww") return `${a} appended ${value} to ${key}, and ${b} appended ${next} after it${late}`;
+    if (one.kind === "ww") {
+      return `${a} appended ${value} to ${key}, and ${b} appended ${next} after it${late}`;
+    }
     const read = mopValue(this.#history, this.#readOf(one))[2];
     const seen = Array.isArray(read) && read.length > 0 ? formatElement(read) : "empty";
-    if (one.kind === "rw") return `${a} read ${key} as ${seen}, without ${next}, which ${b} appended to it${late}`;
-    const last = Array.isArray(read) && formatElement((read as readonly Json[]).at(-1) ?? null) === value;
+    if (one.kind === "rw") {
+      return `${a} read ${key} as ${seen}, without ${next}, which ${b} appended to it${late}`;
+    }
+    const last =
+      Array.isArray(read) && formatElement((read as readonly Json[]).at(-1) ?? null) === value;
     return last
       ? `${b} read ${key} with ${value} as its last element, which ${a} appended`
       : `${b} read ${key} as ${seen}, with ${value}, which ${a} appended`;
   }
 
   #timeSentence(one: Dependency, a: string, b: string): string {
-    const { txnCompleted, txnInvoked, txnBegun, txnProcess, txnClient, txnCompletedTime, txnInvokedTime } =
-      this.#history;
+    const {
+      txnCompleted,
+      txnInvoked,
+      txnBegun,
+      txnProcess,
+      txnClient,
+      txnCompletedTime,
+      txnInvokedTime,
+    } = this.#history;
     const from = this.#committed.id[one.from]!;
     const to = this.#committed.id[one.to]!;
     const completed = txnCompleted[from]!;
-    if (one.kind === "process" || (txnInvoked[to] === NOT_INVOKED && txnProcess[from] === txnProcess[to])) {
+    if (
+      one.kind === "process" ||
+      (txnInvoked[to] === NOT_INVOKED && txnProcess[from] === txnProcess[to])
+    ) {
       return `client ${txnClient[to]} completed ${a} (event ${completed}) before ${b}`;
     }
     if (txnInvoked[to] === NOT_INVOKED) {
@@ -239,7 +290,10 @@ class DependencyText {
     return `${a} completed (event ${completed}) ${time}before ${b} was invoked (event ${txnInvoked[to]})`;
   }
 
-  /** How it is known that the one version of a register is later than the other, where nothing shows it directly. */
+  /**
+   * How it is known that the one version of a register is later than the other, where nothing shows
+   * it directly.
+   */
   #reason(one: Dependency): string {
     const known = this.#orderBehind(one);
     if (known === undefined) return "";
@@ -253,7 +307,9 @@ class DependencyText {
   }
 
   #orderBehind(one: Dependency): Derivation["forced"][number] | undefined {
-    return this.#derivation.forced.find(({ earlier, later }) => restsOn(this.#committed, one, earlier, later));
+    return this.#derivation.forced.find(({ earlier, later }) =>
+      restsOn(this.#committed, one, earlier, later),
+    );
   }
 
   #isDerived(one: Dependency): boolean {
@@ -273,7 +329,9 @@ class DependencyText {
   }
 
   #value(version: number): Json {
-    return version < 0 ? null : this.#history.elementValue(this.#history.mopTarget[this.#writeOf(version)]!);
+    return version < 0
+      ? null
+      : this.#history.elementValue(this.#history.mopTarget[this.#writeOf(version)]!);
   }
 
   /** The last write of the version's writer to its key. */
@@ -282,18 +340,25 @@ class DependencyText {
     return this.#mops(versionWriter[version]!, versionKey[version]!, WRITE).at(-1)!;
   }
 
-  /** The read that the dependency speaks about: one that has its version, and of lists not the next one. */
+  /**
+   * The read that the dependency speaks about: one that has its version, and of lists not the next
+   * one.
+   */
   #readOf({ kind, from, to, key, version, next, read }: Dependency): number {
     const step = this.#committed.readStep?.[read];
-    if (step !== undefined) return this.#mops(kind === "rw" ? from : to, key, READ).find((mop) => mop >= step >> 1)!;
+    if (step !== undefined) {
+      return this.#mops(kind === "rw" ? from : to, key, READ).find((mop) => mop >= step >> 1)!;
+    }
     const reads = this.#mops(kind === "rw" ? from : to, key, READ);
-    const element = (one: number): number => (one < 0 ? -1 : this.#history.mopTarget[this.#writeOf(one)]!);
+    const element = (one: number): number =>
+      one < 0 ? -1 : this.#history.mopTarget[this.#writeOf(one)]!;
     const wanted = element(version);
     const missing = kind === "rw" ? element(next) : -1;
     const shows = (mop: number): boolean => {
       const target = this.#history.mopTarget[mop]!;
       if (!this.#committed.cumulative) return wanted < 0 ? target < 0 : target === wanted;
-      const seen = target < 0 ? [] : this.#history.lists[target]!.slice(0, this.#history.mopLength[mop]);
+      const seen =
+        target < 0 ? [] : this.#history.lists[target]!.slice(0, this.#history.mopLength[mop]);
       return (wanted < 0 || seen.includes(wanted)) && (missing < 0 || !seen.includes(missing));
     };
     return reads.find(shows) ?? reads[0]!;

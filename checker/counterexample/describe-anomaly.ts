@@ -2,7 +2,13 @@
 
 import { canonical } from "../history/canonical.js";
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../isolation/details.js";
-import { clientPhrase, finishSentence, keyPhrase, type Phrase, type Sentence } from "../sentence.js";
+import {
+  clientPhrase,
+  finishSentence,
+  keyPhrase,
+  type Phrase,
+  type Sentence,
+} from "../sentence.js";
 import { formatShort } from "./counterexample.js";
 
 /** Common names of anomalies. Others are shown by their type. */
@@ -20,23 +26,32 @@ const ANOMALY_NAMES: { readonly [type: string]: string } = {
 
 const isOrder = ({ kind }: ShownEdge): boolean => kind === "realtime" || kind === "process";
 
-/** The common names say more than Adya's types do, so each is used only if the transactions show it. */
+/**
+ * The common names say more than Adya's types do, so each is used only if the transactions show it.
+ */
 export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
   const { type, edges } = anomaly;
-  if (edges.some(({ kind }) => kind === "rwp")) return type === "G2" ? "predicate write skew" : "phantom";
+  if (edges.some(({ kind }) => kind === "rwp")) {
+    return type === "G2" ? "predicate write skew" : "phantom";
+  }
   if (edges.some(isOrder) && findStaleEdge(anomaly) !== null) return "stale read";
   if (isLostUpdate(anomaly)) return "lost update";
   if (!edges.some(isOrder)) {
     const base = type.replace(/-(item|process|realtime)/g, "");
-    // If each order of two writes has a cycle of its own, the type covers them all, and the shown ones may be simpler.
+    // If each order of two writes has a cycle of its own, the type covers them all, and the shown
+    // ones may be simpler.
     const missed = edges.filter(({ kind }) => kind === "rw");
     const isAdjacent = missed.some(({ to }) => missed.some(({ from }) => from === to));
-    const isShown = { G2: isAdjacent, "G-nonadjacent": missed.length > 1, "G-single": missed.length > 0 }[base] ?? true;
+    const isShown =
+      { G2: isAdjacent, "G-nonadjacent": missed.length > 1, "G-single": missed.length > 0 }[base] ??
+      true;
     return isShown ? (ANOMALY_NAMES[base] ?? type.replaceAll("-", " ")) : "dependency cycle";
   }
   const kinds = edges.map((edge) => (isOrder(edge) ? "order" : edge.kind)).sort();
   if (kinds.join() === "order,wr") return "read from the future";
-  return kinds.join() === "order,rw,wr" && isInversion(edges) ? "new-old inversion" : "reordered transactions";
+  return kinds.join() === "order,rw,wr" && isInversion(edges)
+    ? "new-old inversion"
+    : "reordered transactions";
 };
 
 /** A transaction missed a write that an earlier one had read. */
@@ -46,17 +61,29 @@ const isInversion = (edges: readonly ShownEdge[]): boolean => {
   return missed?.to === seen?.from;
 };
 
-/** The only missed write of a cycle, if it had been committed before the transaction that missed it began. */
+/**
+ * The only missed write of a cycle, if it had been committed before the transaction that missed it
+ * began.
+ */
 export const findStaleEdge = ({ transactions, edges }: ExplainedAnomaly): ShownEdge | null => {
   const [edge, ...others] = edges.filter(({ kind }) => kind === "rw");
   if (edge === undefined || others.length > 0) return null;
-  const [reader, writer] = [edge.from, edge.to].map((name) => transactions.find((txn) => txn.name === name));
+  const [reader, writer] = [edge.from, edge.to].map((name) =>
+    transactions.find((txn) => txn.name === name),
+  );
   if (reader === undefined || writer?.type !== "ok") return null;
-  const isNext = edges.some((each) => isOrder(each) && each.from === edge.to && each.to === edge.from);
-  return isNext || (writer.completed ?? Number.POSITIVE_INFINITY) < (reader.invoked ?? -1) ? edge : null;
+  const isNext = edges.some(
+    (each) => isOrder(each) && each.from === edge.to && each.to === edge.from,
+  );
+  return isNext || (writer.completed ?? Number.POSITIVE_INFINITY) < (reader.invoked ?? -1)
+    ? edge
+    : null;
 };
 
-/** Two transactions wrote one key, and one that had read the key overwrote the other's write without having seen it. */
+/**
+ * Two transactions wrote one key, and one that had read the key overwrote the other's write without
+ * having seen it.
+ */
 const isLostUpdate = ({ edges }: ExplainedAnomaly): boolean =>
   new Set(edges.map(({ kind }) => kind)).size === 2 &&
   new Set(edges.flatMap(({ from, to }) => [from, to])).size === 2 &&
@@ -64,7 +91,10 @@ const isLostUpdate = ({ edges }: ExplainedAnomaly): boolean =>
   edges.every(({ kind }) => kind === "rw" || kind === "ww");
 
 const overlap = (a: ShownTransaction, b: ShownTransaction): boolean =>
-  a.invoked !== null && b.invoked !== null && a.invoked < (b.completed ?? -1) && b.invoked < (a.completed ?? -1);
+  a.invoked !== null &&
+  b.invoked !== null &&
+  a.invoked < (b.completed ?? -1) &&
+  b.invoked < (a.completed ?? -1);
 
 const CLAUSES_MAX = 4;
 
@@ -78,31 +108,54 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
   const missedWrites = anomaly.edges.filter(({ kind }) => kind === "rw");
   // Which of two updates came first is unknown and does not matter: each missed the other.
   const edges = isLostUpdate(anomaly) && missedWrites.length === 2 ? missedWrites : anomaly.edges;
-  const named = (name: string): ShownTransaction | undefined => transactions.find((txn) => txn.name === name);
+  const named = (name: string): ShownTransaction | undefined =>
+    transactions.find((txn) => txn.name === name);
   const clients = new Set(transactions.map(({ process }) => process));
   const nameOf = (name: string): Phrase => {
     const process = named(name)?.process ?? 0;
-    const text = clients.size === transactions.length ? `client ${process}` : `client ${process}'s ${name}`;
+    const text =
+      clients.size === transactions.length ? `client ${process}` : `client ${process}'s ${name}`;
     return { kind: "client", id: String(process), text };
   };
   const forgotten = findForgottenWrite(anomaly);
   if (forgotten !== null) return { what: finishSentence(forgotten), why: [], edges };
   // Two cycles are alternatives: which of them exists depends on the order of two writes.
   const isOneCycle = new Set(edges.map(({ from }) => from)).size === edges.length;
-  const clauses = isOneCycle && edges.length <= CLAUSES_MAX ? edges.map((edge) => describeEdge(edge, nameOf)) : [];
-  if (clauses.length < 2 || clauses.includes(null)) return { what: finishSentence([anomaly.because]), why: [], edges };
-  const cycle = finishSentence(clauses.flatMap((clause, i) => [...(i === 0 ? [] : ["; "]), ...clause!]));
-  const [first, second] = edges.flatMap(({ from }) => named(from) ?? []).sort((a, b) => a.name.localeCompare(b.name));
-  if (edges.length > 2 || edges.some(({ kind }) => kind !== "rw") || first === undefined || second === undefined)
+  const clauses =
+    isOneCycle && edges.length <= CLAUSES_MAX
+      ? edges.map((edge) => describeEdge(edge, nameOf))
+      : [];
+  if (clauses.length < 2 || clauses.includes(null)) {
+    return { what: finishSentence([anomaly.because]), why: [], edges };
+  }
+  const cycle = finishSentence(
+    clauses.flatMap((clause, i) => [...(i === 0 ? [] : ["; "]), ...clause!]),
+  );
+  const [first, second] = edges
+    .flatMap(({ from }) => named(from) ?? [])
+    .sort((a, b) => a.name.localeCompare(b.name));
+  if (
+    edges.length > 2 ||
+    edges.some(({ kind }) => kind !== "rw") ||
+    first === undefined ||
+    second === undefined
+  ) {
     return { what: cycle, why: [], edges };
+  }
   const ran = ` ran ${overlap(first, second) ? "overlapping" : "two"} transactions, and neither saw what the other wrote`;
-  return { what: finishSentence([nameOf(first.name), " and ", nameOf(second.name), ran]), why: cycle, edges };
+  return {
+    what: finishSentence([nameOf(first.name), " and ", nameOf(second.name), ran]),
+    why: cycle,
+    edges,
+  };
 }
 
 /** A client that does not read its own earlier write. */
 const findForgottenWrite = ({ transactions, edges }: ExplainedAnomaly): Sentence | null => {
   const read = edges.find(({ kind }) => kind === "rw");
-  if (read === undefined || edges.length !== 2 || !edges.some(({ kind }) => kind === "process")) return null;
+  if (read === undefined || edges.length !== 2 || !edges.some(({ kind }) => kind === "process")) {
+    return null;
+  }
   const { process = 0 } = transactions.find(({ name }) => name === read.from) ?? {};
   return [
     clientPhrase(process),
@@ -114,18 +167,39 @@ const findForgottenWrite = ({ transactions, edges }: ExplainedAnomaly): Sentence
   ];
 };
 
-/** Describes what an edge means for the clients. Returns null for kinds that need the checker's own description. */
+/**
+ * Describes what an edge means for the clients. Returns null for kinds that need the checker's own
+ * description.
+ */
 const describeEdge = (
   { kind, from, to, key, value, nextValue }: ShownEdge,
   nameOf: (name: string) => Phrase,
 ): Sentence | null => {
   const on = keyPhrase(key);
-  if (kind === "rw" && nextValue === null)
+  if (kind === "rw" && nextValue === null) {
     return [nameOf(from), " read ", on, " without seeing that ", nameOf(to), " deleted it"];
-  if (kind === "rw")
-    return [nameOf(from), " read ", on, ` without ${formatShort(nextValue)}, which `, nameOf(to), " wrote"];
-  if (kind === "wr") return [nameOf(to), ` read ${formatShort(value)} from `, on, ", which ", nameOf(from), " wrote"];
-  if (kind === "ww")
+  }
+  if (kind === "rw") {
+    return [
+      nameOf(from),
+      " read ",
+      on,
+      ` without ${formatShort(nextValue)}, which `,
+      nameOf(to),
+      " wrote",
+    ];
+  }
+  if (kind === "wr") {
+    return [
+      nameOf(to),
+      ` read ${formatShort(value)} from `,
+      on,
+      ", which ",
+      nameOf(from),
+      " wrote",
+    ];
+  }
+  if (kind === "ww") {
     return [
       nameOf(to),
       ` wrote ${formatShort(nextValue)} to `,
@@ -134,7 +208,10 @@ const describeEdge = (
       nameOf(from),
       `'s ${formatShort(value)}`,
     ];
+  }
   if (kind === "realtime") return [nameOf(from), " had finished before ", nameOf(to), " began"];
-  if (kind === "process") return [nameOf(from), " came before ", nameOf(to), " in the same session"];
+  if (kind === "process") {
+    return [nameOf(from), " came before ", nameOf(to), " in the same session"];
+  }
   return null;
 };

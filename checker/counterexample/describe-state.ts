@@ -13,9 +13,11 @@ const STATE_LENGTH_MAX = 100;
 const formatList = (texts: readonly string[]): string =>
   texts.length === 0
     ? "no elements"
-    : texts.slice(0, NAMED_MAX).join(", ") + (texts.length > NAMED_MAX ? ` and ${texts.length - NAMED_MAX} more` : "");
+    : texts.slice(0, NAMED_MAX).join(", ") +
+      (texts.length > NAMED_MAX ? ` and ${texts.length - NAMED_MAX} more` : "");
 
-const membersOf = (state: Json): readonly string[] => (isArray(state) ? state.map(formatShort) : []);
+const membersOf = (state: Json): readonly string[] =>
+  isArray(state) ? state.map(formatShort) : [];
 
 const DESCRIPTIONS: { readonly [model: string]: (state: Json) => string } = {
   register: (state) => `the register holds ${formatShort(state)}`,
@@ -42,7 +44,10 @@ export function describeState(model: Model<unknown>, state: unknown): string {
   return describe?.(toJson(shown)) ?? `the state is ${formatState(shown, STATE_LENGTH_MAX)}`;
 }
 
-/** As JSON, but 3n, NaN and undefined are written as in JavaScript. As 3 or null, they would seem to equal a result. */
+/**
+ * As JSON, but 3n, NaN and undefined are written as in JavaScript. As 3 or null, they would seem to
+ * equal a result.
+ */
 export function formatState(state: unknown, lengthMax: number): string {
   const mark = (_: string, value: unknown): unknown => {
     if (typeof value === "bigint") return `${BARE}${value}n`;
@@ -58,7 +63,9 @@ const BARE = "\uffff";
 const BARE_TEXT = /"\uffff([^"]*)"?/g;
 
 function registers(state: Json): string {
-  if (state === null || typeof state !== "object" || isArray(state)) return `the registers hold ${formatShort(state)}`;
+  if (state === null || typeof state !== "object" || isArray(state)) {
+    return `the registers hold ${formatShort(state)}`;
+  }
   const held = Object.entries(state).map(([key, value]) => `${key} = ${canonical(value ?? null)}`);
   return held.length === 0 ? "the registers are unknown" : `the registers hold ${formatList(held)}`;
 }
@@ -74,8 +81,11 @@ export function toJson(state: unknown, replace = toPlain): Json {
 }
 
 function toPlain(_: string, value: unknown): unknown {
-  if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`;
-  if (value instanceof Map && [...value.keys()].every((key) => typeof key === "string"))
+  if (typeof value === "bigint") {
+    return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`;
+  }
+  if (value instanceof Map && [...value.keys()].every((key) => typeof key === "string")) {
     return Object.fromEntries(value);
+  }
   return value instanceof Map || value instanceof Set ? [...value] : value;
 }

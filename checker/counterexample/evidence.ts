@@ -1,8 +1,19 @@
-/** Edges for anomalies without a cycle of dependencies: the writes and reads that contradict each other. */
+/**
+ * Edges for anomalies without a cycle of dependencies: the writes and reads that contradict each
+ * other.
+ */
 
 import type { Json } from "../history/event.js";
 import type { ShownEdge } from "../isolation/details.js";
-import { findStep, FAIL, mopValue, NOTHING, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
+import {
+  findStep,
+  FAIL,
+  mopValue,
+  NOTHING,
+  READ,
+  type TxnHistory,
+  WRITE,
+} from "../history/transaction-columns.js";
 import type { InferredAnomaly } from "../isolation/inferred-anomaly.js";
 import type { Writers } from "../isolation/writers.js";
 import { lastRead } from "../isolation/version-lists.js";
@@ -30,15 +41,19 @@ export class AnomalyEdges {
     this.#list = history.workload === "list-append";
   }
 
-  /** From the writer of an aborted or intermediate value to its reader. `because`: the sentence of the anomaly. */
+  /**
+   * From the writer of an aborted or intermediate value to its reader. `because`: the sentence of
+   * the anomaly.
+   */
   badRead({ txn, mop, writer, element }: Case<"bad-read">, because: string): readonly ShownEdge[] {
     const origin = { txn: writer, mop: this.#origin(element).mop };
     return [this.#edge(origin, { txn, mop }, "wr", because, this.#history.elementValue(element))];
   }
 
   /**
-   * A transaction that did not see another's update of the same version must precede it, so two such transactions must
-   * each precede the other. With more of them, the edges form a cycle through all.
+   * A transaction that did not see another's update of the same version must precede it, so two
+   * such transactions must each precede the other. With more of them, the edges form a cycle
+   * through all.
    */
   lostUpdate({ key }: Case<"lost-update">, txns: readonly number[]): readonly ShownEdge[] {
     const { mopStart, mopCount, mopKey, mopKind } = this.#history;
@@ -60,7 +75,13 @@ export class AnomalyEdges {
         wrote,
       );
       const value = this.#list && isArray(seen) ? (seen.at(-1) ?? null) : seen;
-      const edge = this.#edge({ txn, mop: read }, { txn: other.txn, mop: other.write }, "rw", because, value);
+      const edge = this.#edge(
+        { txn, mop: read },
+        { txn: other.txn, mop: other.write },
+        "rw",
+        because,
+        value,
+      );
       return { ...edge, nextValue: wrote };
     });
   }
@@ -85,14 +106,20 @@ export class AnomalyEdges {
     if (before >= mopStart[txn]!) {
       const did = this.#value(before);
       const key = this.#key(mop);
-      const wrote = this.#list ? `appended ${formatElement(did)} to ${key}` : `wrote ${key} = ${formatElement(did)}`;
+      const wrote = this.#list
+        ? `appended ${formatElement(did)} to ${key}`
+        : `wrote ${key} = ${formatElement(did)}`;
       const first = mopKind[before] === READ ? `read ${key} = ${formatElement(did)}` : wrote;
       const because = `${name} ${first}, and afterwards read ${key} = ${formatElement(this.#value(mop))}`;
       edges.push(this.#edge({ txn, mop: before }, { txn, mop }, "own", because, did));
     }
-    const element = this.#list ? lastRead(this.#history, mop) : (this.#history.mopTarget[mop] ?? NOTHING);
+    const element = this.#list
+      ? lastRead(this.#history, mop)
+      : (this.#history.mopTarget[mop] ?? NOTHING);
     const origin = this.#origin(element);
-    return origin.mop < 0 || origin.txn === txn ? edges : [...edges, this.#wrote(origin, { txn, mop }, element)];
+    return origin.mop < 0 || origin.txn === txn
+      ? edges
+      : [...edges, this.#wrote(origin, { txn, mop }, element)];
   }
 
   /** One edge for each occurrence of the repeated element. */
@@ -122,10 +149,16 @@ export class AnomalyEdges {
     return origin.mop < 0 || origin.txn !== txn ? [] : [this.#wrote(origin, { txn, mop }, element)];
   }
 
-  /** The writes in the order in which they build on each other, and a read that shows this order. */
+  /**
+   * The writes in the order in which they build on each other, and a read that shows this order.
+   */
   dirtyUpdate({ key, txns, elements }: Case<"dirty-update">): readonly ShownEdge[] {
     const middle = txns.length > 2 * ENDS_SHOWN;
-    const chain = elements.map((element, i) => ({ element, txn: txns[i]!, origin: this.#origin(element) }));
+    const chain = elements.map((element, i) => ({
+      element,
+      txn: txns[i]!,
+      origin: this.#origin(element),
+    }));
     const shown = middle ? [...chain.slice(0, ENDS_SHOWN), ...chain.slice(-ENDS_SHOWN)] : chain;
     for (const { txn } of shown) this.#cast.name(txn);
     const name = formatKey(this.#history.keyName(key));
@@ -140,14 +173,23 @@ export class AnomalyEdges {
       const aborted = this.#history.txnType[write.txn] === FAIL ? " and aborted" : "";
       const later = middle && i === ENDS_SHOWN - 1 ? "later on" : "next";
       const because = `${a} appended ${had} to ${name}${aborted}, and ${b} appended ${has} ${later}`;
-      const edge = this.#edge(write.origin, next.origin, "ww", because, this.#history.elementValue(write.element));
+      const edge = this.#edge(
+        write.origin,
+        next.origin,
+        "ww",
+        because,
+        this.#history.elementValue(write.element),
+      );
       return [{ ...edge, nextValue: this.#history.elementValue(next.element) }];
     });
     const last = chain.at(-1);
     const read = last === undefined ? null : this.#readThatShows(elements);
     if (last === undefined || read === null || read.txn === last.txn) return edges;
     const shows = `${this.#cast.name(read.txn)} read ${name} = ${formatElement(this.#value(read.mop))}, which shows that order`;
-    return [...edges, this.#edge(last.origin, read, "wr", shows, this.#history.elementValue(last.element))];
+    return [
+      ...edges,
+      this.#edge(last.origin, read, "wr", shows, this.#history.elementValue(last.element)),
+    ];
   }
 
   /** The writes at the first position where the two reads differ. */
@@ -163,19 +205,29 @@ export class AnomalyEdges {
     const right = b[at]!;
     const wroteLeft = this.#origin(left);
     const wroteRight = this.#origin(right);
-    // Names the transactions in drawing order: writer and reader of one value, then reader and writer of the other.
-    const side = one.txn === other.txn ? [one, other, wroteLeft, wroteRight] : [wroteLeft, one, other, wroteRight];
+    // Names the transactions in drawing order: writer and reader of one value, then reader and
+    // writer of the other.
+    const side =
+      one.txn === other.txn
+        ? [one, other, wroteLeft, wroteRight]
+        : [wroteLeft, one, other, wroteRight];
     for (const { txn, mop } of side) if (mop >= 0) this.#cast.name(txn);
-    const [x, y] = [left, right].map((element) => formatElement(this.#history.elementValue(element)));
+    const [x, y] = [left, right].map((element) =>
+      formatElement(this.#history.elementValue(element)),
+    );
     const p = this.#cast.name(one.txn);
     const q = this.#cast.name(other.txn);
     const item = `item ${at + 1} of ${this.#key(one.mop)}`;
     const who = p === q ? `${p} read ${x} and later ${y}` : `${p} read ${x}, and ${q} read ${y}`;
     const differs = `${who} as ${item}, although lists grow only at their end`;
     return [
-      ...(wroteLeft.mop < 0 || wroteLeft.txn === one.txn ? [] : [this.#wrote(wroteLeft, one, left)]),
+      ...(wroteLeft.mop < 0 || wroteLeft.txn === one.txn
+        ? []
+        : [this.#wrote(wroteLeft, one, left)]),
       this.#edge(one, other, "differs", differs, this.#history.elementValue(left)),
-      ...(wroteRight.mop < 0 || wroteRight.txn === other.txn ? [] : [this.#wrote(wroteRight, other, right)]),
+      ...(wroteRight.mop < 0 || wroteRight.txn === other.txn
+        ? []
+        : [this.#wrote(wroteRight, other, right)]),
     ];
   }
 
@@ -189,8 +241,15 @@ export class AnomalyEdges {
     return this.#edge(from, to, "wr", because, this.#history.elementValue(element));
   }
 
-  #edge(from: Origin, to: Origin, kind: ShownEdge["kind"], because: string, value: Json): ShownEdge {
-    const place = ({ txn, mop }: Origin): number | null => (mop < 0 ? null : findStep(this.#history, txn, mop));
+  #edge(
+    from: Origin,
+    to: Origin,
+    kind: ShownEdge["kind"],
+    because: string,
+    value: Json,
+  ): ShownEdge {
+    const place = ({ txn, mop }: Origin): number | null =>
+      mop < 0 ? null : findStep(this.#history, txn, mop);
     return {
       from: this.#cast.name(from.txn),
       to: this.#cast.name(to.txn),
@@ -227,7 +286,8 @@ export class AnomalyEdges {
 
   /** The shortest read that contains all elements in this order. */
   #readThatShows(elements: readonly number[]): Origin | null {
-    const { txns, txnType, mopStart, mopCount, mopKind, mopTarget, mopLength, lists } = this.#history;
+    const { txns, txnType, mopStart, mopCount, mopKind, mopTarget, mopLength, lists } =
+      this.#history;
     const ends = lists.map((list) => endOf(list, elements));
     let best: Origin | null = null;
     let shortest = Number.POSITIVE_INFINITY;

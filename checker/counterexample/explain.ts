@@ -31,7 +31,10 @@ interface Reason {
 }
 
 /** Explains a minimal part of a history that is not linearizable. */
-export function explainRegister(history: RegisterHistory, { part, until }: ShrinkResult): Counterexample {
+export function explainRegister(
+  history: RegisterHistory,
+  { part, until }: ShrinkResult,
+): Counterexample {
   const positions = positionsOf(part);
   const reason = findReason({ history, positions, part, sources: new Sources(history), until });
   return {
@@ -71,13 +74,19 @@ function impossibleValue({ history, sources }: RegisterPart, i: number): Reason 
   if (first === undefined) {
     const failed = history.failed.find((other) => sameJson(valueWritten(other), valueRead(op)));
     if (failed !== undefined) {
-      return { pattern: "read of a failed write", because: `${saw}, but ${phraseOf(failed)} had failed` };
+      return {
+        pattern: "read of a failed write",
+        because: `${saw}, but ${phraseOf(failed)} had failed`,
+      };
     }
     if (valueRead(op) === null) {
       const because = `${saw}, but the initial value was ${formatShort(history.values[INIT]!)}, and nobody deleted it`;
       return { pattern: "missing initial value", because };
     }
-    return { pattern: "value never written", because: `${saw}, but ${formatShort(valueRead(op))} was never written` };
+    return {
+      pattern: "value never written",
+      because: `${saw}, but ${formatShort(valueRead(op))} was never written`,
+    };
   }
   if (start[setters[0]!]! < end[i]!) return null;
   return {
@@ -94,7 +103,9 @@ function overwritten({ history, positions, sources }: RegisterPart, i: number): 
   if (sources.candidates(i).length > 0 || sources.initialPossible(i)) return null;
   const sourcesEnd = Math.max(
     Number.NEGATIVE_INFINITY,
-    ...sources.settersOf(i).map((at) => (start[at]! < end[i]! ? end[at]! : Number.NEGATIVE_INFINITY)),
+    ...sources
+      .settersOf(i)
+      .map((at) => (start[at]! < end[i]! ? end[at]! : Number.NEGATIVE_INFINITY)),
   );
   const by = positions
     .filter((at) => history.to[at] !== NONE && end[at]! < start[i]! && start[at]! > sourcesEnd)
@@ -105,13 +116,18 @@ function overwritten({ history, positions, sources }: RegisterPart, i: number): 
   if (from[i] === INIT && sourcesEnd === Number.NEGATIVE_INFINITY) {
     return { pattern, because: `${sentenceOf(op)} after ${phraseOf(by)} had completed` };
   }
-  return { pattern, because: `${sentenceOf(op)} after ${phraseOf(by)} had overwritten ${formatShort(valueRead(op))}` };
+  return {
+    pattern,
+    because: `${sentenceOf(op)} after ${phraseOf(by)} had overwritten ${formatShort(valueRead(op))}`,
+  };
 }
 
 /** Two cas that replaced the same value, although it was written only once. */
 function lostUpdate({ history, positions, sources }: RegisterPart): Reason | null {
   const { from, to, operations, end } = history;
-  const sure = positions.filter((i) => from[i] !== NONE && to[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY);
+  const sure = positions.filter(
+    (i) => from[i] !== NONE && to[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY,
+  );
   for (const [place, i] of sure.entries()) {
     const other = sure.slice(place + 1).find((j) => from[j] === from[i]);
     const first = operations[i];
@@ -140,13 +156,22 @@ function newThenOld({ history, positions, sources }: RegisterPart): Reason | nul
   const [i, j] = [...seeing].sort((a, b) => end[a]! - end[b]!);
   const first = operations[i ?? NONE];
   const second = operations[j ?? NONE];
-  if (seeing.length !== 2 || i === undefined || j === undefined || first === undefined || second === undefined)
+  if (
+    seeing.length !== 2 ||
+    i === undefined ||
+    j === undefined ||
+    first === undefined ||
+    second === undefined
+  ) {
     return null;
+  }
   if (to[i] !== NONE || to[j] !== NONE || from[i] === from[j] || end[i]! > start[j]!) return null;
-  const writesOf = (read: number): readonly number[] => positions.filter((at) => sources.settersOf(read).includes(at));
+  const writesOf = (read: number): readonly number[] =>
+    positions.filter((at) => sources.settersOf(read).includes(at));
   const both = `${sentenceOf(first)}, and afterwards ${sentenceOf(second)}`;
-  if (writesOf(j).every((old) => writesOf(i).every((at) => end[old]! < start[at]!)))
+  if (writesOf(j).every((old) => writesOf(i).every((at) => end[old]! < start[at]!))) {
     return { pattern: "new-old inversion", because: `${both}, an older value` };
+  }
   // The writes overlap, so neither value is the older one.
   if (!writesOf(j).every((at) => end[at]! < start[i]!)) return null;
   const because = `${both}, although the write of ${formatShort(second.result)} had completed before both reads`;
@@ -173,11 +198,18 @@ function noOrder({ history, positions, part, until }: RegisterPart): Reason {
       blocked === null
         ? describeFurthestOrder(input, { shown, orders, names })
         : describeBlockedOperation(blocked, shown.length - 1, names);
-    return { pattern: "no order", because, steps: describeDeadEnds(input, { shown, orders, names }) };
+    return {
+      pattern: "no order",
+      because,
+      steps: describeDeadEnds(input, { shown, orders, names }),
+    };
   }
   const first = operations.slice(0, NAMED_MAX).map(sentenceOf).join(", ");
   const more = operations.length > NAMED_MAX ? ` and ${operations.length - NAMED_MAX} more` : "";
-  return { pattern: "no order", because: `no order explains these ${operations.length} operations: ${first}${more}` };
+  return {
+    pattern: "no order",
+    because: `no order explains these ${operations.length} operations: ${first}${more}`,
+  };
 }
 
 /** "client 1's write of 7", "client 2's read of 7", "client 3's cas from 7 to 8" */
@@ -192,5 +224,7 @@ function phraseOf(op: Operation): string {
 /** "client 2 read 7", "client 1's write of 7 succeeded" */
 function sentenceOf(op: Operation): string {
   if (op.type !== "ok") return `${phraseOf(op)} (outcome unknown)`;
-  return op.f === "read" ? `client ${clientOf(op)} read ${formatShort(op.result)}` : `${phraseOf(op)} succeeded`;
+  return op.f === "read"
+    ? `client ${clientOf(op)} read ${formatShort(op.result)}`
+    : `${phraseOf(op)} succeeded`;
 }

@@ -1,9 +1,10 @@
 /**
- * Computes the possible states of an object after each event, each with the open operations that must have taken effect.
+ * Computes the possible states of an object after each event, each with the open operations that
+ * must have taken effect.
  *
- * Breadth-first and lazy: an operation takes effect when it is about to complete, together with open operations that must
- * precede it. So open operations that are not listed as done take effect later. Operations of the same class are
- * interchangeable; the one that completes first is used.
+ * Breadth-first and lazy: an operation takes effect when it is about to complete, together with
+ * open operations that must precede it. So open operations that are not listed as done take effect
+ * later. Operations of the same class are interchangeable; the one that completes first is used.
  */
 
 import { NO_STEP } from "../linearizability/automaton.js";
@@ -43,7 +44,9 @@ export function computeFrontier(input: SearchInput, budget: RemainingSteps): Fro
   let starts: readonly Start[] = moments[0]?.starts ?? [];
   for (const [passed, position] of byEnd.entries()) {
     // At this rate, the budget would run out long before the end.
-    if (before - budget.left > stepsMax * Math.min(1, 0.1 + (2 * passed) / byEnd.length)) return null;
+    if (before - budget.left > stepsMax * Math.min(1, 0.1 + (2 * passed) / byEnd.length)) {
+      return null;
+    }
     const at = end[position]!;
     for (; next < automaton.classOf.length && start[next]! < at; next++) open.push(next);
     const after = advancePast(input, { starts, open, position, budget });
@@ -65,7 +68,10 @@ interface Passing {
 }
 
 /** The states after the completion of the operation at `position`. */
-function advancePast(input: SearchInput, { starts, open, position, budget }: Passing): readonly Start[] | null {
+function advancePast(
+  input: SearchInput,
+  { starts, open, position, budget }: Passing,
+): readonly Start[] | null {
   const found = new Map<string, Start>();
   const tried = new Set<string>();
   const waiting: Start[] = starts.map((one) => applyReads(input, one, open));
@@ -82,7 +88,9 @@ function advancePast(input: SearchInput, { starts, open, position, budget }: Pas
     }
     for (const i of firstsOf(input, open, one.done)) {
       const after = input.automaton.next(one.state, input.automaton.classOf[i]!);
-      if (after !== NO_STEP) waiting.push(applyReads(input, { state: after, done: insert(one.done, i) }, open));
+      if (after !== NO_STEP) {
+        waiting.push(applyReads(input, { state: after, done: insert(one.done, i) }, open));
+      }
     }
   }
   if (found.size > STARTS_MAX) return null;
@@ -90,14 +98,20 @@ function advancePast(input: SearchInput, { starts, open, position, budget }: Pas
 }
 
 /** Removes states that allow nothing that another state does not allow as well. */
-function removeCovered(input: SearchInput, starts: readonly Start[], budget: RemainingSteps): readonly Start[] {
+function removeCovered(
+  input: SearchInput,
+  starts: readonly Start[],
+  budget: RemainingSteps,
+): readonly Start[] {
   const byState = new Map<number, Start[]>();
   for (const one of starts) {
     addTo(byState, one.state, one);
   }
   return [...byState.values()].flatMap((peers) => {
     budget.left -= (peers.length * peers.length) >> 2;
-    return peers.filter((one) => !peers.some((other) => other !== one && covers(input, other, one)));
+    return peers.filter(
+      (one) => !peers.some((other) => other !== one && covers(input, other, one)),
+    );
   });
 }
 
@@ -106,16 +120,32 @@ const nameOf = ({ state, done }: Start): string => `${state} ${done.join(" ")}`;
 const insert = (done: readonly number[], i: number): number[] => [...done, i].sort((a, b) => a - b);
 
 /** Applies all open reads that match the state. */
-function applyReads({ automaton }: SearchInput, { state, done }: Start, open: readonly number[]): Start {
+function applyReads(
+  { automaton }: SearchInput,
+  { state, done }: Start,
+  open: readonly number[],
+): Start {
   const fit = open.filter((i) => {
     const cls = automaton.classOf[i]!;
-    return automaton.effects[cls] === "read" && !done.includes(i) && automaton.next(state, cls) !== NO_STEP;
+    return (
+      automaton.effects[cls] === "read" &&
+      !done.includes(i) &&
+      automaton.next(state, cls) !== NO_STEP
+    );
   });
-  return fit.length === 0 ? { state, done } : { state, done: [...done, ...fit].sort((a, b) => a - b) };
+  return fit.length === 0
+    ? { state, done }
+    : { state, done: [...done, ...fit].sort((a, b) => a - b) };
 }
 
-/** The open operation of each class that completes first, without reads, which `applyReads` handles. */
-function firstsOf({ automaton, end }: SearchInput, open: readonly number[], done: readonly number[]): number[] {
+/**
+ * The open operation of each class that completes first, without reads, which `applyReads` handles.
+ */
+function firstsOf(
+  { automaton, end }: SearchInput,
+  open: readonly number[],
+  done: readonly number[],
+): number[] {
   const firsts = new Map<number, number>();
   for (const i of open) {
     const cls = automaton.classOf[i]!;
@@ -126,11 +156,14 @@ function firstsOf({ automaton, end }: SearchInput, open: readonly number[], done
   return [...firsts.values()];
 }
 
-/** Whether everything that can follow `b` can also follow `a`, for two entries with the same state. */
+/**
+ * Whether everything that can follow `b` can also follow `a`, for two entries with the same state.
+ */
 function covers({ automaton, end }: SearchInput, a: Start, b: Start): boolean {
   const isRead = (i: number): boolean => automaton.effects[automaton.classOf[i]!] === "read";
   const isCrashed = (i: number): boolean => end[i] === Number.POSITIVE_INFINITY;
   return (
-    a.done.every((i) => b.done.includes(i) || isRead(i)) && b.done.every((i) => a.done.includes(i) || isCrashed(i))
+    a.done.every((i) => b.done.includes(i) || isRead(i)) &&
+    b.done.every((i) => a.done.includes(i) || isCrashed(i))
   );
 }

@@ -1,4 +1,7 @@
-/** The end of a legal order that gets as far as any, with the state after each step. It explains models that kvtest does not know. */
+/**
+ * The end of a legal order that gets as far as any, with the state after each step. It explains
+ * models that kvtest does not know.
+ */
 
 import type { Operation } from "../history/operation.js";
 import { NO_STEP } from "../linearizability/automaton.js";
@@ -13,8 +16,8 @@ const STEPS_SHOWN = 6;
 const STATE_LENGTH_MAX = 240;
 
 /**
- * `operations` had begun by the first completion that no order can pass. In `input` that operation is still open. Null if
- * no order is found in `stepsMax` steps.
+ * `operations` had begun by the first completion that no order can pass. In `input` that operation
+ * is still open. Null if no order is found in `stepsMax` steps.
  */
 export function findLongestOrder(
   operations: readonly Operation[],
@@ -30,19 +33,27 @@ export function findLongestOrder(
   for (const i of order) states.push(next(i));
   const placed = new Set(order);
   // All of them overlap, so only the model can object. An unknown outcome needs no place.
-  const left = new Set(operations.flatMap(({ type }, i) => (type === "ok" && !placed.has(i) ? i : [])));
+  const left = new Set(
+    operations.flatMap(({ type }, i) => (type === "ok" && !placed.has(i) ? i : [])),
+  );
   for (let i; (i = [...left].find((one) => next(one) !== NO_STEP)) !== undefined; left.delete(i)) {
     states.push(next(i));
     order.push(i);
   }
   if (left.size === 0) return null;
   const earlier = Math.max(0, order.length - STEPS_SHOWN);
-  const stateAt = (step: number): string => formatState(automaton.stateOf(states[step]!), STATE_LENGTH_MAX);
-  const show = (i: number) => ({ operation: shownOperation(operations[i]!), text: sentenceOf(operations[i]!) });
+  const stateAt = (step: number): string =>
+    formatState(automaton.stateOf(states[step]!), STATE_LENGTH_MAX);
+  const show = (i: number) => ({
+    operation: shownOperation(operations[i]!),
+    text: sentenceOf(operations[i]!),
+  });
   return {
     earlier,
     before: stateAt(earlier),
-    steps: order.slice(earlier).map((i, step) => ({ ...show(i), state: stateAt(earlier + step + 1) })),
+    steps: order
+      .slice(earlier)
+      .map((i, step) => ({ ...show(i), state: stateAt(earlier + step + 1) })),
     rejected: [...left].map(show),
   };
 }

@@ -15,7 +15,10 @@ import type { ShrunkHistory } from "./object-shrink.js";
 import { describeState, toJson } from "./describe-state.js";
 import { findLatestSources } from "./text-shrink.js";
 
-/** Longer counterexamples are cut if that makes them shorter. A string needs the writes of all its pieces. */
+/**
+ * Longer counterexamples are cut if that makes them shorter. A string needs the writes of all its
+ * pieces.
+ */
 const SHORT = 4;
 const SHORT_TEXT = 8;
 /** Without a cut, longer ones are shown only around the operation that no order can pass. */
@@ -31,7 +34,10 @@ interface KeyViolation {
   readonly history: readonly Operation[];
   readonly shrunk: ShrunkHistory;
   readonly until: number;
-  /** The operation that no order can pass, and the state in which one of the longest orders ends; null if unknown. */
+  /**
+   * The operation that no order can pass, and the state in which one of the longest orders ends;
+   * null if unknown.
+   */
   readonly stuck: { readonly operation: Operation; readonly state: unknown } | null;
   /** Whether some operations are proven illegal from the initial state. */
   readonly isIllegal: (part: readonly Operation[]) => boolean;
@@ -45,9 +51,13 @@ export function explainObject(finding: KeyViolation): Counterexample {
     operations.length <= (isTextKey(finding) ? SHORT_TEXT : SHORT)
       ? null
       : findShortestCut(model, withReads, finding.budget);
-  const chosen = cut !== null && cutWeight(cut) < operations.length ? cut : cutAtStart(model, operations, until);
-  if (chosen === null && stuck !== null && operations.length > LISTED_MAX) return explainStuck(finding, stuck);
-  // Removing whole operations needs no mention. Reduced operations and states do, because they show only some elements.
+  const chosen =
+    cut !== null && cutWeight(cut) < operations.length ? cut : cutAtStart(model, operations, until);
+  if (chosen === null && stuck !== null && operations.length > LISTED_MAX) {
+    return explainStuck(finding, stuck);
+  }
+  // Removing whole operations needs no mention. Reduced operations and states do, because they show
+  // only some elements.
   const only = isReduced || (chosen !== null && chosen.at !== -1) ? shrunk.only : null;
   const shown = chosen === null ? operations : at(chosen, chosen.shown);
   const reason =
@@ -59,28 +69,40 @@ export function explainObject(finding: KeyViolation): Counterexample {
       ? ""
       : `considering only ${isScanned ? "key" : "element"}${only.length === 1 ? "" : "s"} ${only.join(", ")}: `;
   const causes =
-    chosen === null || (shown.length === operations.length && chosen.at === -1) ? [] : findCauses(finding, shown);
+    chosen === null || (shown.length === operations.length && chosen.at === -1)
+      ? []
+      : findCauses(finding, shown);
   return {
     key,
     because: `${prefix}${of}${reason.because}`,
     operations: inOrder([...causes, ...shown]).map(shownOperation),
     pattern: isScanned && showsPhantom(operations) ? "phantom" : reason.pattern,
-    ...(chosen === null || chosen.until === Number.POSITIVE_INFINITY ? {} : { until: chosen.until }),
+    ...(chosen === null || chosen.until === Number.POSITIVE_INFINITY
+      ? {}
+      : { until: chosen.until }),
     ...(chosen === null || chosen.at === -1 ? {} : { context: contextOf(model, chosen) }),
     ...(causes.length === 0 ? {} : { causes: causes.map((op) => op.invoked) }),
     ...(only === null ? {} : { only }),
     ...(chosen === null || chosen.beside.length === 0
       ? {}
       : { beside: at(chosen, chosen.beside).map((op) => op.invoked) }),
-    ...(chosen === null ? {} : describeDeadEnds(chosen.input, { ...chosen, names: namePositions(model, chosen) })),
+    ...(chosen === null
+      ? {}
+      : describeDeadEnds(chosen.input, { ...chosen, names: namePositions(model, chosen) })),
   };
 }
 
 const isTextKey = ({ model, history }: KeyViolation): boolean =>
   builtInName(model) === "kv" && isText(model.init, history);
 
-/** For a history that cannot be shortened: the operation that no order can pass, with those that overlap it. */
-function explainStuck(finding: KeyViolation, { operation, state }: NonNullable<KeyViolation["stuck"]>): Counterexample {
+/**
+ * For a history that cannot be shortened: the operation that no order can pass, with those that
+ * overlap it.
+ */
+function explainStuck(
+  finding: KeyViolation,
+  { operation, state }: NonNullable<KeyViolation["stuck"]>,
+): Counterexample {
   const { key, prefix, model, history } = finding;
   const before = history.filter((op) => op.invoked < endOf(operation));
   const shown = before.filter((op) => op.type === "ok" && endOf(op) > operation.invoked);
@@ -94,8 +116,9 @@ function explainStuck(finding: KeyViolation, { operation, state }: NonNullable<K
 }
 
 /**
- * Further operations that a reader needs beside the end of a history: the last write that set the whole state, the writes
- * of what was read, and as many as it takes to make the counterexample illegal by itself.
+ * Further operations that a reader needs beside the end of a history: the last write that set the
+ * whole state, the writes of what was read, and as many as it takes to make the counterexample
+ * illegal by itself.
  */
 function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonly Operation[] {
   const { model, history, shrunk, isIllegal, budget } = finding;
@@ -104,19 +127,25 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
   const first = Math.min(...named);
   const written = others.findLast((op) => model.effect(op) === "blind" && endOf(op) < first);
   const sources = isTextKey(finding) ? findLatestSources(history, shown) : [];
-  const needed = [...new Set([...sources, written ?? []].flat())].filter((op) => !named.has(op.invoked));
+  const needed = [...new Set([...sources, written ?? []].flat())].filter(
+    (op) => !named.has(op.invoked),
+  );
   const rest = others.filter((op) => !needed.includes(op));
-  const suffices = (more: readonly Operation[]): boolean => isIllegal(inOrder([...more, ...needed, ...shown]));
+  const suffices = (more: readonly Operation[]): boolean =>
+    isIllegal(inOrder([...more, ...needed, ...shown]));
   for (let count = 0; ; count = 2 * count + 1) {
     const latest = rest.slice(Math.max(0, rest.length - count));
     if (count < rest.length && (budget.left <= 0 || !suffices(latest))) continue;
     const fewest =
-      latest.length > MINIMIZED_MAX ? latest : minimize(latest, (some) => (suffices(some) ? some : null), budget);
+      latest.length > MINIMIZED_MAX
+        ? latest
+        : minimize(latest, (some) => (suffices(some) ? some : null), budget);
     return [...fewest, ...needed];
   }
 }
 
-const inOrder = (operations: readonly Operation[]): Operation[] => operations.toSorted((a, b) => a.invoked - b.invoked);
+const inOrder = (operations: readonly Operation[]): Operation[] =>
+  operations.toSorted((a, b) => a.invoked - b.invoked);
 
 const at = ({ operations }: ObjectCut, positions: readonly number[]): readonly Operation[] =>
   positions.flatMap((i) => operations[i] ?? []);

@@ -1,9 +1,10 @@
 /**
- * Finds the shortest end of a history that has no order: the object can only be in certain states at some moment, and the
- * operations after it cannot continue from any of them.
+ * Finds the shortest end of a history that has no order: the object can only be in certain states
+ * at some moment, and the operations after it cannot continue from any of them.
  *
- * Operations that are left out do not matter. Reads never help, and for other operations all orders of the shown ones are
- * explored, to verify that the hidden ones cannot come next or change nothing.
+ * Operations that are left out do not matter. Reads never help, and for other operations all orders
+ * of the shown ones are explored, to verify that the hidden ones cannot come next or change
+ * nothing.
  */
 
 import { endOf, type Operation } from "../history/operation.js";
@@ -15,7 +16,13 @@ import type { RemainingSteps } from "../base/minimize.js";
 import { computeFrontier } from "./frontier.js";
 import type { SearchInput } from "../linearizability/levels.js";
 import { FROM_START_MAX, isRemovable } from "./object-shrink.js";
-import { type OrdersQuery, findRelevantHidden, type Orders, exploreOrders, type Start } from "./orders.js";
+import {
+  type OrdersQuery,
+  findRelevantHidden,
+  type Orders,
+  exploreOrders,
+  type Start,
+} from "./orders.js";
 import { Search } from "../linearizability/search.js";
 
 /** Operations that have no order from some moment on. Positions refer to `input`. */
@@ -28,7 +35,9 @@ export interface ObjectCut {
   readonly until: number;
   readonly starts: readonly Start[];
   readonly shown: readonly number[];
-  /** Operations that are not shown. The shown ones have no order whichever of these come in between. */
+  /**
+   * Operations that are not shown. The shown ones have no order whichever of these come in between.
+   */
   readonly beside: readonly number[];
   /** Orders of the operations in `shown` and `beside`. */
   readonly orders: Orders;
@@ -36,7 +45,10 @@ export interface ObjectCut {
 
 /** Maximum number of possible states at the moment. */
 const STARTS_MAX = 3;
-/** Limits on the operations after the moment, the explored orders, the tried moments, and the rounds of `growCore`. */
+/**
+ * Limits on the operations after the moment, the explored orders, the tried moments, and the rounds
+ * of `growCore`.
+ */
 const REST_MAX = 40;
 const NODES_MAX = 2000;
 const MOMENTS_MAX = 24;
@@ -46,24 +58,35 @@ const NODE_STEPS = 8;
 /** For larger cuts, operations that may come in between are only counted. */
 const LONG = 6;
 
-/** null if too many operations are open at once. Once the budget is used up, the best cut so far is the result. */
+/**
+ * null if too many operations are open at once. Once the budget is used up, the best cut so far is
+ * the result.
+ */
 export function findShortestCut(
   model: Model<unknown>,
   operations: readonly Operation[],
   budget: RemainingSteps,
 ): ObjectCut | null {
   const view = viewsOf(model, operations);
-  const input = { automaton: view(null), start: operations.map((op) => op.invoked), end: operations.map(endOf) };
+  const input = {
+    automaton: view(null),
+    start: operations.map((op) => op.invoked),
+    end: operations.map(endOf),
+  };
   const frontier = computeFrontier(input, budget);
   if (frontier === null) return null;
   const until = input.end[frontier.stuckAt]!;
-  const late = { ...input, end: input.end.map((end) => (end > until ? Number.POSITIVE_INFINITY : end)) };
+  const late = {
+    ...input,
+    end: input.end.map((end) => (end > until ? Number.POSITIVE_INFINITY : end)),
+  };
   const looks = operations.map((op) => isRemovable(model, op));
   const { stuckAt } = frontier;
   const explore: Rest["explore"] = (seen, query) => {
     const nodesMax = Math.min(NODES_MAX, budget.left / NODE_STEPS);
     const orders = exploreOrders(seen, { ...query, nodesMax });
-    budget.left -= NODE_STEPS * (orders.answer === "unknown" ? Math.max(0, nodesMax) : orders.nodes.length);
+    budget.left -=
+      NODE_STEPS * (orders.answer === "unknown" ? Math.max(0, nodesMax) : orders.nodes.length);
     return orders;
   };
   const bestOf = (find: (rest: Rest) => Core | null): ObjectCut | null => {
@@ -71,8 +94,18 @@ export function findShortestCut(
     for (const { at, starts } of frontier.moments.slice(-MOMENTS_MAX).reverse()) {
       const rest = restOf(late, { at, until, starts });
       if (rest.length > REST_MAX || budget.left <= 0) break;
-      if (starts.length > STARTS_MAX || (best !== null && starts.length >= cutWeight(best))) continue;
-      const core = find({ input: late, view, rest, free: rest.filter((i) => looks[i]), starts, stuckAt, explore });
+      if (starts.length > STARTS_MAX || (best !== null && starts.length >= cutWeight(best))) {
+        continue;
+      }
+      const core = find({
+        input: late,
+        view,
+        rest,
+        free: rest.filter((i) => looks[i]),
+        starts,
+        stuckAt,
+        explore,
+      });
       if (core === null) continue;
       const cut: ObjectCut = { ...core, operations, at, until, starts: core.orders.starts };
       if (best === null || cutWeight(cut) < cutWeight(best)) best = cut;
@@ -85,26 +118,36 @@ export function findShortestCut(
   return [loose, strict].find((cut) => cut !== null && isProven(cut)) ?? null;
 }
 
-/** The automaton of all operations, reduced to the states that the operations at `shown` distinguish. */
+/**
+ * The automaton of all operations, reduced to the states that the operations at `shown`
+ * distinguish.
+ */
 type View = (shown: readonly number[] | null) => Automaton;
 
 function viewsOf(model: Model<unknown>, operations: readonly Operation[]): View {
   const whole = new ModelAutomaton(model, operations);
   if (builtInName(model) !== "kv" || !isText(model.init, operations)) return () => whole;
-  return (shown) => mergeStrings(whole, shown === null ? operations : shown.flatMap((i) => operations[i] ?? []));
+  return (shown) =>
+    mergeStrings(whole, shown === null ? operations : shown.flatMap((i) => operations[i] ?? []));
 }
 
-/** Like `TextAutomaton`, but it keeps the numbers of the states, so that several views can share them. */
+/**
+ * Like `TextAutomaton`, but it keeps the numbers of the states, so that several views can share
+ * them.
+ */
 function mergeStrings(automaton: Automaton, operations: readonly Operation[]): Automaton {
   const goals = operations.filter(isGet).map(textOf).sort();
   const leads = (text: unknown): boolean =>
-    typeof text !== "string" || goals[countWhile(goals.length, (i) => goals[i]! < text)]?.startsWith(text) === true;
+    typeof text !== "string" ||
+    goals[countWhile(goals.length, (i) => goals[i]! < text)]?.startsWith(text) === true;
   const { classOf, effects } = automaton;
   return {
     classOf,
     effects,
     next(state, cls) {
-      if (state === LOST && effects[cls] !== "blind") return effects[cls] === "read" ? NO_STEP : LOST;
+      if (state === LOST && effects[cls] !== "blind") {
+        return effects[cls] === "read" ? NO_STEP : LOST;
+      }
       const after = automaton.next(state === LOST ? 0 : state, cls);
       return after === NO_STEP || leads(automaton.stateOf(after)) ? after : LOST;
     },
@@ -113,27 +156,45 @@ function mergeStrings(automaton: Automaton, operations: readonly Operation[]): A
   };
 }
 
-/** A cut with all `operations`, from the start; null if they have an order, or too many to explore. */
-export function cutAtStart(model: Model<unknown>, operations: readonly Operation[], until: number): ObjectCut | null {
+/**
+ * A cut with all `operations`, from the start; null if they have an order, or too many to explore.
+ */
+export function cutAtStart(
+  model: Model<unknown>,
+  operations: readonly Operation[],
+  until: number,
+): ObjectCut | null {
   if (operations.length > FROM_START_MAX) return null;
   const end = operations.map(endOf).map((one) => (one > until ? Number.POSITIVE_INFINITY : one));
   const shown = operations.map((_, i) => i);
   const starts = [{ state: 0, done: [] }];
   // Merged states are harder to describe, so they are the second choice.
-  for (const automaton of [new ModelAutomaton(model, operations), viewsOf(model, operations)(null)]) {
+  for (const automaton of [
+    new ModelAutomaton(model, operations),
+    viewsOf(model, operations)(null),
+  ]) {
     const input = { automaton, start: operations.map((op) => op.invoked), end };
     const orders = exploreOrders(input, { shown, starts, nodesMax: NODES_MAX });
-    if (orders.answer === "illegal") return { input, operations, at: -1, until, starts, shown, beside: [], orders };
+    if (orders.answer === "illegal") {
+      return { input, operations, at: -1, until, starts, shown, beside: [], orders };
+    }
   }
   return null;
 }
 
 /** Size of the explanation: the shown operations and the possible states at the moment. */
-export const cutWeight = ({ at, starts, shown }: Pick<ObjectCut, "at" | "starts" | "shown">): number =>
+export const cutWeight = ({
+  at,
+  starts,
+  shown,
+}: Pick<ObjectCut, "at" | "starts" | "shown">): number =>
   shown.length + (at === -1 ? 0 : starts.length);
 
 /** Operations after the moment, without reads that do not complete before the end. */
-function restOf(input: SearchInput, { at, until, starts }: Pick<ObjectCut, "at" | "until" | "starts">): number[] {
+function restOf(
+  input: SearchInput,
+  { at, until, starts }: Pick<ObjectCut, "at" | "until" | "starts">,
+): number[] {
   const { automaton, start, end } = input;
   const rest: number[] = [];
   for (let i = 0; i < automaton.classOf.length && start[i]! < until; i++) {
@@ -160,14 +221,19 @@ type Core = Pick<ObjectCut, "input" | "shown" | "beside" | "orders">;
 
 /** The fewest operations that have no order and are not affected by the others. */
 function coreOf({ input, view, rest, free, starts, stuckAt, explore }: Rest): Core | null {
-  const findCore = (shown: readonly number[]): { core: Core | null; missing: readonly number[] } => {
+  const findCore = (
+    shown: readonly number[],
+  ): { core: Core | null; missing: readonly number[] } => {
     const seen = { ...input, automaton: view(shown) };
     const asked = { shown, starts };
     const orders = explore(seen, asked);
     if (orders.answer !== "illegal") return { core: null, missing: [] };
     const hidden = rest.filter((i) => !shown.includes(i) && !free.includes(i));
     const missing = findRelevantHidden(seen, orders, { ...asked, hidden });
-    return { core: missing.length === 0 ? { input: seen, shown, beside: [], orders } : null, missing };
+    return {
+      core: missing.length === 0 ? { input: seen, shown, beside: [], orders } : null,
+      missing,
+    };
   };
   const first = growCore(findCore, stuckAt) ?? findCore(rest).core;
   return first === null ? null : shrinkCore(first, (shown) => findCore(shown).core);
@@ -178,7 +244,9 @@ function looseCoreOf({ input, view, rest, free, starts, explore }: Rest): Core |
   const findCore = (shown: readonly number[]): Core | null => {
     const beside = rest.filter((i) => !shown.includes(i) && !free.includes(i));
     const all = [...shown, ...beside].sort((a, b) => a - b);
-    const end = Array.from(input.end, (one, i) => (beside.includes(i) ? Number.POSITIVE_INFINITY : one));
+    const end = Array.from(input.end, (one, i) =>
+      beside.includes(i) ? Number.POSITIVE_INFINITY : one,
+    );
     const seen = { ...input, end, automaton: view(shown) };
     const orders = explore(seen, { shown: all, starts });
     return orders.answer === "illegal" ? { input: seen, shown, beside, orders } : null;
@@ -199,7 +267,10 @@ function shrinkCore(first: Core, findCore: (shown: readonly number[]) => Core | 
   return core;
 }
 
-/** Starts with the operation that could not complete, and adds operations that could affect the result. */
+/**
+ * Starts with the operation that could not complete, and adds operations that could affect the
+ * result.
+ */
 function growCore(
   findCore: (shown: readonly number[]) => { core: Core | null; missing: readonly number[] },
   stuckAt: number,

@@ -1,4 +1,7 @@
-/** Explains counterexamples of objects other than registers: finds their pattern and describes it in one sentence. */
+/**
+ * Explains counterexamples of objects other than registers: finds their pattern and describes it in
+ * one sentence.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -7,7 +10,12 @@ import { nameContainerOperations } from "../model/containers.js";
 import { isWriteStep, returnsValue, signatureOf } from "../model/signatures.js";
 import { builtInName, type Model } from "../model/model.js";
 import { describeUniquely, formatShort } from "./counterexample.js";
-import { describeBlockedOperation, describeFurthestOrder, ORDER_MAX, type PositionNames } from "./dead-ends.js";
+import {
+  describeBlockedOperation,
+  describeFurthestOrder,
+  ORDER_MAX,
+  type PositionNames,
+} from "./dead-ends.js";
 import type { ObjectCut } from "./object-cut.js";
 import { LOST } from "../linearizability/automaton.js";
 import { findBlockedOperation, type Start } from "./orders.js";
@@ -20,7 +28,10 @@ interface Reason {
 }
 
 /** Finds a known pattern that explains why the operations have no order; null if there is none. */
-export function findKnownPattern(model: Model<unknown>, operations: readonly Operation[]): Reason | null {
+export function findKnownPattern(
+  model: Model<unknown>,
+  operations: readonly Operation[],
+): Reason | null {
   const names = nameContainerOperations(builtInName(model));
   return names === null ? null : containerReason(operations, names);
 }
@@ -35,17 +46,23 @@ export function explainCut(model: Model<unknown>, cut: ObjectCut): Reason {
       ? describeFurthestOrder(input, { shown, orders, names })
       : describeBlockedOperation(blocked, shown.length - 1 + beside.length, names);
   // A single known state after a short order needs no further explanation.
-  const isPlain = blocked !== null && blocked.states.length === 1 && blocked.order.length <= ORDER_MAX;
+  const isPlain =
+    blocked !== null && blocked.states.length === 1 && blocked.order.length <= ORDER_MAX;
   if (at === -1 && isPlain) return { pattern: "no order", because: reason };
   if (at === -1) {
     const count = shown.length === 1 ? "this operation" : `these ${shown.length} operations`;
     return { pattern: "no order", because: `no order explains ${count}: ${reason}` };
   }
   const stateOf = ({ state, done }: Start): string =>
-    [names.stateOf(state), ...done.map((i) => `${names.phraseOf(i)} has taken effect`)].join(" and ");
+    [names.stateOf(state), ...done.map((i) => `${names.phraseOf(i)} has taken effect`)].join(
+      " and ",
+    );
   // If the state is the only possible one, `reason` already contains it.
   const isStateKnown =
-    blocked !== null && starts.length === 1 && blocked.states.length === 1 && starts[0]?.done.length === 0;
+    blocked !== null &&
+    starts.length === 1 &&
+    blocked.states.length === 1 &&
+    starts[0]?.done.length === 0;
   const context = isStateKnown
     ? ""
     : ` ${starts.length === 1 ? "" : "either "}${starts.map(stateOf).join(", or ")}; then`;
@@ -73,7 +90,10 @@ export function namePositions(model: Model<unknown>, cut: ObjectCut): PositionNa
   };
 }
 
-function containerReason(operations: readonly Operation[], names: { put: string; take: string }): Reason | null {
+function containerReason(
+  operations: readonly Operation[],
+  names: { put: string; take: string },
+): Reason | null {
   const puts = operations.filter((op) => op.f === names.put);
   const answered = operations.filter((op) => op.type === "ok" && op.result !== null);
   const takes = answered.filter((op) => op.f === names.take);
@@ -90,9 +110,14 @@ function containerReason(operations: readonly Operation[], names: { put: string;
       };
     }
     if (op.f === "peek") continue;
-    const twin = takes.find((other) => other !== op && canonical(other.result) === canonical(op.result));
+    const twin = takes.find(
+      (other) => other !== op && canonical(other.result) === canonical(op.result),
+    );
     if (twin !== undefined && sources.length === 1) {
-      return { pattern: "taken twice", because: `${phraseOf(op)} and ${phraseOf(twin)}, but it was added only once` };
+      return {
+        pattern: "taken twice",
+        because: `${phraseOf(op)} and ${phraseOf(twin)}, but it was added only once`,
+      };
     }
   }
   return names.put === "enqueue" ? overtaken(puts, takes) : null;
@@ -106,8 +131,13 @@ function overtaken(puts: readonly Operation[], takes: readonly Operation[]): Rea
       takes.find((op) => canonical(op.result) === canonical(put.value));
     const first = taken(a);
     const second = taken(b);
-    if (second === undefined || endOf(second) >= (first?.invoked ?? Number.POSITIVE_INFINITY)) continue;
-    const removal = first === undefined ? "was never dequeued" : `was dequeued later, by client ${clientOf(first)}`;
+    if (second === undefined || endOf(second) >= (first?.invoked ?? Number.POSITIVE_INFINITY)) {
+      continue;
+    }
+    const removal =
+      first === undefined
+        ? "was never dequeued"
+        : `was dequeued later, by client ${clientOf(first)}`;
     return {
       pattern: "overtaken in the queue",
       because: `${phraseOf(second)}, but ${formatShort(a.value)}, enqueued before it, ${removal}`,
@@ -122,18 +152,24 @@ function nameOf(op: Operation): string {
   return `client ${clientOf(op)}'s ${op.f}${argument}`;
 }
 
-/** "client 2's dequeue returned 3", "client 1's enqueue of 7": with the result, unless it is trivial. */
+/**
+ * "client 2's dequeue returned 3", "client 1's enqueue of 7": with the result, unless it is
+ * trivial.
+ */
 function phraseOf(op: Operation): string {
   if (op.type !== "ok") return `${nameOf(op)} (outcome unknown)`;
   if (op.f === "txn") return `${nameOf(op)} (${describeMicroOps(op.result ?? op.value)})`;
-  const silent = op.value !== null && (op.result === null || canonical(op.result) === canonical(op.value));
+  const silent =
+    op.value !== null && (op.result === null || canonical(op.result) === canonical(op.value));
   return silent ? nameOf(op) : `${nameOf(op)} returned ${formatShort(op.result)}`;
 }
 
 /** "client 1's enqueue of 7 succeeded": like `phraseOf`, but always a sentence. */
 export function sentenceOf(op: Operation): string {
   const phrase = phraseOf(op);
-  if (op.type === "ok" && op.result === null && !mayReturnNull(op)) return `${nameOf(op)} succeeded`;
+  if (op.type === "ok" && op.result === null && !mayReturnNull(op)) {
+    return `${nameOf(op)} succeeded`;
+  }
   return phrase === nameOf(op) ? `${phrase} succeeded` : phrase;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Reduces an illegal history to a minimal illegal part by removing reads, groups of operations and whole elements. No single
- * one of these can be removed from the result, unless the budget ran out.
+ * Reduces an illegal history to a minimal illegal part by removing reads, groups of operations and
+ * whole elements. No single one of these can be removed from the result, unless the budget ran out.
  */
 
 import type { Operation } from "../history/operation.js";
@@ -22,7 +22,8 @@ export interface ShrunkHistory {
 export const FROM_START_MAX = 100;
 
 type Piece =
-  { readonly kind: "element"; readonly name: string } | { readonly kind: "operations"; readonly name: string };
+  | { readonly kind: "element"; readonly name: string }
+  | { readonly kind: "operations"; readonly name: string };
 
 /** Whether an operation can always be removed on its own. */
 export const isRemovable = (model: Model<unknown>, op: Operation): boolean =>
@@ -38,19 +39,34 @@ export interface Proof {
 }
 
 /**
- * `history` must be illegal. Shrinks a second time if operations were reduced, because a reduced operation may have become
- * a read. A history that would stay too long to be shown from its start is left as it is, because each attempt costs a search.
+ * `history` must be illegal. Shrinks a second time if operations were reduced, because a reduced
+ * operation may have become a read. A history that would stay too long to be shown from its start
+ * is left as it is, because each attempt costs a search.
  */
-export function shrinkObjectHistory(history: readonly Operation[], model: Model<unknown>, proof: Proof): ShrunkHistory {
+export function shrinkObjectHistory(
+  history: readonly Operation[],
+  model: Model<unknown>,
+  proof: Proof,
+): ShrunkHistory {
   const fixed = history.filter((op) => nameOf(model, op) === null && model.elements === undefined);
-  if (fixed.length > FROM_START_MAX) return { operations: history, withReads: history, only: null, isReduced: false };
+  if (fixed.length > FROM_START_MAX) {
+    return { operations: history, withReads: history, only: null, isReduced: false };
+  }
   const first = shrinkOnce(history, model, proof);
   if (first.only === null) return first;
   const second = shrinkOnce(first.withReads, model, proof);
-  return { ...second, only: second.only ?? first.only, isReduced: first.isReduced || second.isReduced };
+  return {
+    ...second,
+    only: second.only ?? first.only,
+    isReduced: first.isReduced || second.isReduced,
+  };
 }
 
-function shrinkOnce(history: readonly Operation[], model: Model<unknown>, { isIllegal, budget }: Proof): ShrunkHistory {
+function shrinkOnce(
+  history: readonly Operation[],
+  model: Model<unknown>,
+  { isIllegal, budget }: Proof,
+): ShrunkHistory {
   const elements = new Set(history.flatMap((op) => model.elements?.(op) ?? []));
   const all = history.map((op) => ({ op, piece: nameOf(model, op) }));
   const ofElements = [...elements].map((name): Piece => ({ kind: "element", name }));
@@ -59,11 +75,14 @@ function shrinkOnce(history: readonly Operation[], model: Model<unknown>, { isIl
   );
   const pieces = [...ofElements, ...groups];
   const select = (from: typeof all, kept: readonly Piece[]): typeof all => {
-    const names = new Set(kept.flatMap((piece) => (piece.kind === "operations" ? [piece.name] : [])));
+    const names = new Set(
+      kept.flatMap((piece) => (piece.kind === "operations" ? [piece.name] : [])),
+    );
     const left = new Set(kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : [])));
     return from.flatMap(({ op, piece }) => {
       if (piece !== null && !names.has(piece)) return [];
-      const reduced = model.restrict === undefined || left.size === elements.size ? op : model.restrict(op, left);
+      const reduced =
+        model.restrict === undefined || left.size === elements.size ? op : model.restrict(op, left);
       return reduced === null ? [] : { op: reduced, piece };
     });
   };
@@ -77,7 +96,9 @@ function shrinkOnce(history: readonly Operation[], model: Model<unknown>, { isIl
   };
   // Removing elements rewrites every read, so few reads should be left by then.
   const needed =
-    elements.size === 0 ? groups : minimize(groups, (rest) => keep([...ofElements, ...rest]) && rest, budget);
+    elements.size === 0
+      ? groups
+      : minimize(groups, (rest) => keep([...ofElements, ...rest]) && rest, budget);
   const kept = minimize([...ofElements, ...needed], keep, budget);
   const isKept = new Set(kept);
   const allReads = pieces.filter(

@@ -1,15 +1,19 @@
 /**
- * Explores all orders of a few operations, to explain a counterexample and to prove that the operations it leaves out do not
- * matter.
+ * Explores all orders of a few operations, to explain a counterexample and to prove that the
+ * operations it leaves out do not matter.
  *
- * Exhaustive, so only suitable for about a dozen operations. As in `search.ts`, a read that matches is applied immediately,
- * and among operations of the same class only the one that completes first is tried.
+ * Exhaustive, so only suitable for about a dozen operations. As in `search.ts`, a read that matches
+ * is applied immediately, and among operations of the same class only the one that completes first
+ * is tried.
  */
 
 import { LOST, NO_STEP } from "../linearizability/automaton.js";
 import type { SearchInput } from "../linearizability/levels.js";
 
-/** A possible start of orders: a state, and the positions of operations that have already taken effect. */
+/**
+ * A possible start of orders: a state, and the positions of operations that have already taken
+ * effect.
+ */
 export interface Start {
   readonly state: number;
   readonly done: readonly number[];
@@ -45,7 +49,10 @@ export interface OrdersQuery {
   readonly nodesMax: number;
 }
 
-export function exploreOrders(input: SearchInput, { shown, starts, nodesMax }: OrdersQuery): Orders {
+export function exploreOrders(
+  input: SearchInput,
+  { shown, starts, nodesMax }: OrdersQuery,
+): Orders {
   const nodes = new Map<string, Node>();
   const open: Node[] = [];
   const deadEnds: DeadEnd[] = [];
@@ -86,7 +93,9 @@ function nextOf(input: SearchInput, left: readonly number[], state: number): rea
   const { automaton, end } = input;
   const classOf = (i: number): number => automaton.classOf[i]!;
   const fit = left.filter(
-    (i) => findPredecessor(input, i, left) === undefined && automaton.next(state, classOf(i)) !== NO_STEP,
+    (i) =>
+      findPredecessor(input, i, left) === undefined &&
+      automaton.next(state, classOf(i)) !== NO_STEP,
   );
   const read = fit.find((i) => automaton.effects[classOf(i)] === "read");
   if (read !== undefined) return [read];
@@ -139,8 +148,9 @@ export const findPredecessor = (
 ): number | undefined => left.find((other) => end[other]! < start[position]!);
 
 /**
- * Finds the operations at `hidden` that could affect the orders of the shown ones: those that can come next in some state and
- * change it. If there are none, `orders` is complete. Reads are ignored because they never help.
+ * Finds the operations at `hidden` that could affect the orders of the shown ones: those that can
+ * come next in some state and change it. If there are none, `orders` is complete. Reads are ignored
+ * because they never help.
  */
 export function findRelevantHidden(
   input: SearchInput,
@@ -150,14 +160,18 @@ export function findRelevantHidden(
   const { automaton } = input;
   const effectOf = (i: number): string => automaton.effects[automaton.classOf[i]!] ?? "update";
   const updates = asked.hidden.filter((i) => effectOf(i) !== "read");
-  const effectOnOrders = (i: number, waitFor: readonly number[]): "never" | "without effect" | "matters" => {
+  const effectOnOrders = (
+    i: number,
+    waitFor: readonly number[],
+  ): "never" | "without effect" | "matters" => {
     let isReachable = false;
     for (const { state, done } of orders.nodes) {
       const left = asked.shown.filter((other) => !done.has(other));
       if (findPredecessor(input, i, [...left, ...waitFor]) !== undefined) continue;
       const after = automaton.next(state, automaton.classOf[i]!);
       if (after === NO_STEP) continue;
-      // An operation that leaves the state unchanged, or leads to the lost state, allows nothing new.
+      // An operation that leaves the state unchanged, or leads to the lost state, allows nothing
+      // new.
       if (after !== state && after !== LOST) return "matters";
       isReachable = true;
     }

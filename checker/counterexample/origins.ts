@@ -1,9 +1,10 @@
 /**
  * Finds the writes that may explain a read, as far as a counterexample needs to know.
  *
- * `sources.ts` uses only the intervals of writes. This class also uses reads: if a read of 2 lies between a write of 1 and a
- * later read of 1, that write of 1 was overwritten and cannot explain the later read. So a part of the history without that
- * write proves as much. With few distinct values this rules out most writes.
+ * `sources.ts` uses only the intervals of writes. This class also uses reads: if a read of 2 lies
+ * between a write of 1 and a later read of 1, that write of 1 was overwritten and cannot explain
+ * the later read. So a part of the history without that write proves as much. With few distinct
+ * values this rules out most writes.
  */
 
 import { INIT, NONE, type RegisterHistory } from "../linearizability/register-history.js";
@@ -17,7 +18,10 @@ export class Origins {
   readonly #required = new Map<number, readonly number[]>();
   #seen: Seen | null = null;
 
-  /** `until`: event index at which the counterexample ends. Writes that begin later explain nothing in it. */
+  /**
+   * `until`: event index at which the counterexample ends. Writes that begin later explain nothing
+   * in it.
+   */
   constructor(history: RegisterHistory, sources: Sources, until: number) {
     this.#history = history;
     this.#sources = sources;
@@ -25,8 +29,8 @@ export class Origins {
   }
 
   /**
-   * Writes that must stay as long as the read at `position` does. If all are ruled out, the latest of them, because the
-   * operations that rule it out are then part of the reason.
+   * Writes that must stay as long as the read at `position` does. If all are ruled out, the latest
+   * of them, because the operations that rule it out are then part of the reason.
    */
   required(position: number): readonly number[] {
     let known = this.#required.get(position);
@@ -54,14 +58,19 @@ export class Origins {
 /** An index of completed reads, to find the latest read of another value before a moment. */
 class Seen {
   readonly #ends: number[] = [];
-  /** Per read: the latest invocation so far and its value, and the latest invocation for any other value. */
+  /**
+   * Per read: the latest invocation so far and its value, and the latest invocation for any other
+   * value.
+   */
   readonly #latest: number[] = [];
   readonly #value: number[] = [];
   readonly #second: number[] = [];
 
   constructor({ from, start, end }: RegisterHistory) {
     const order: number[] = [];
-    for (let i = 0; i < from.length; i++) if (from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY) order.push(i);
+    for (let i = 0; i < from.length; i++) {
+      if (from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY) order.push(i);
+    }
     order.sort((a, b) => end[a]! - end[b]!);
     let latest = Number.NEGATIVE_INFINITY;
     let value = NONE;
@@ -83,6 +92,8 @@ class Seen {
   latestOther(value: number, moment: number): number {
     const at = countBelow(this.#ends, moment) - 1;
     if (at < 0) return Number.NEGATIVE_INFINITY;
-    return (this.#value[at] === value ? this.#second[at] : this.#latest[at]) ?? Number.NEGATIVE_INFINITY;
+    return (
+      (this.#value[at] === value ? this.#second[at] : this.#latest[at]) ?? Number.NEGATIVE_INFINITY
+    );
   }
 }

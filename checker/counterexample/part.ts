@@ -1,9 +1,10 @@
 /**
  * Parts of a history, and the check whether a part is illegal.
  *
- * A part can contain the read of an operation, its write, or both; a cas without its read counts as a write. Each read needs
- * all writes in the part that may explain it, while a write needs nothing. So every order of the history, restricted to the
- * part, is an order of the part. If the part has no order, neither has the history.
+ * A part can contain the read of an operation, its write, or both; a cas without its read counts as
+ * a write. Each read needs all writes in the part that may explain it, while a write needs nothing.
+ * So every order of the history, restricted to the part, is an order of the part. If the part has
+ * no order, neither has the history.
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
@@ -45,7 +46,11 @@ export function createPartInput(history: RegisterHistory, part: Part, until: num
 }
 
 /** Whether the search proves that the part has no order. */
-export function isIllegal(history: RegisterHistory, question: PartQuery, budget: RemainingSteps): boolean {
+export function isIllegal(
+  history: RegisterHistory,
+  question: PartQuery,
+  budget: RemainingSteps,
+): boolean {
   if (budget.left <= 0) return false;
   const input = createPartInput(history, question.part, question.until);
   const exact = new Search(input);
@@ -55,6 +60,8 @@ export function isIllegal(history: RegisterHistory, question: PartQuery, budget:
     return answer === "invalid";
   };
   if (ask(exact)) return true;
-  if (exact.answer === "valid" || !Array.from(input.end).includes(Number.POSITIVE_INFINITY)) return false;
+  if (exact.answer === "valid" || !Array.from(input.end).includes(Number.POSITIVE_INFINITY)) {
+    return false;
+  }
   return ask(new Search(input, { unlimited: true, levels: exact.levels }));
 }

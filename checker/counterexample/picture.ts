@@ -5,7 +5,8 @@
  *     client 1             |-read -> 3-|
  *     event     0         1 2          3
  *
- * Columns show the order of events, not time, because only the order matters and short operations would be invisible.
+ * Columns show the order of events, not time, because only the order matters and short operations
+ * would be invisible.
  */
 
 import { isObject } from "../base/json.js";
@@ -24,7 +25,10 @@ const STYLES: readonly ((op: ShownOperation, place: number) => string)[] = [
   (_, place) => nameOf(place),
 ];
 
-/** No line is longer than `columns`. A drawing that is too wide even with the shortest labels is split into several rows. */
+/**
+ * No line is longer than `columns`. A drawing that is too wide even with the shortest labels is
+ * split into several rows.
+ */
 export function drawCounterexample({ operations }: Counterexample, columns = 80): string {
   return drawOperations(operations, columns);
 }
@@ -36,8 +40,11 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
   const widest = Math.max(5, ...names.map((name) => name.length)) + 2;
   // Shorter names, if they would take half of the width.
   const isTight = widest * 2 > columns;
-  const gutter = isTight ? Math.max(5, ...processes.map((process) => `c${process}`.length)) + 1 : widest;
-  const nameAt = (row: number): string => (isTight ? `c${processes[row]}` : (names[row] ?? "")).padEnd(gutter);
+  const gutter = isTight
+    ? Math.max(5, ...processes.map((process) => `c${process}`.length)) + 1
+    : widest;
+  const nameAt = (row: number): string =>
+    (isTight ? `c${processes[row]}` : (names[row] ?? "")).padEnd(gutter);
   for (const [place, style] of STYLES.entries()) {
     const bars = operations.map((op, at) => ({ op, label: style(op, at) }));
     const layout = layOut(bars);
@@ -52,13 +59,17 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
         const piece = row.slice(from, from + room);
         return piece.trim() === "" ? [] : [nameAt(at) + piece];
       });
-      windows.push([...drawn, "event".padEnd(gutter) + scaleOf(layout, from, from + room)].join("\n"));
+      windows.push(
+        [...drawn, "event".padEnd(gutter) + scaleOf(layout, from, from + room)].join("\n"),
+      );
     }
     const legend = last
       ? bars.flatMap(({ op, label }) => {
           const name = `  ${label}: ${STYLES[0]?.(op, 0) ?? ""},`;
           const event = `event ${op.invoked}`;
-          return name.length + 1 + event.length <= columns ? [`${name} ${event}`] : [name, `     ${event}`];
+          return name.length + 1 + event.length <= columns
+            ? [`${name} ${event}`]
+            : [name, `     ${event}`];
         })
       : [];
     const lines = [windows.join("\n\n"), ...legend].join("\n").split("\n");
@@ -67,8 +78,13 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
   return "";
 }
 
-/** A row for each client, and another one after an operation with an unknown outcome, whose bar has no end. */
-export function assignRows(operations: readonly ShownOperation[]): readonly (readonly ShownOperation[])[] {
+/**
+ * A row for each client, and another one after an operation with an unknown outcome, whose bar has
+ * no end.
+ */
+export function assignRows(
+  operations: readonly ShownOperation[],
+): readonly (readonly ShownOperation[])[] {
   const rows: ShownOperation[][] = [];
   for (const op of operations) {
     const row = rows.find((own) => own[0]!.process === op.process && endOf(own.at(-1)!) !== null);
@@ -90,27 +106,40 @@ interface Layout {
 /** Assigns columns to events, so that the labels of all intervals fit. */
 function layOut(bars: readonly Bar[]): Layout {
   const columnOf = new Map<number, number>();
-  const events = bars.flatMap(({ op }) => (endOf(op) === null ? [op.invoked] : [op.invoked, endOf(op) ?? 0]));
+  const events = bars.flatMap(({ op }) =>
+    endOf(op) === null ? [op.invoked] : [op.invoked, endOf(op) ?? 0],
+  );
   let column = -1;
   for (const event of [...new Set(events)].sort((a, b) => a - b)) {
     column++;
     for (const { op, label } of bars) {
-      if (endOf(op) === event) column = Math.max(column, (columnOf.get(op.invoked) ?? 0) + label.length + 3);
+      if (endOf(op) === event) {
+        column = Math.max(column, (columnOf.get(op.invoked) ?? 0) + label.length + 3);
+      }
     }
     columnOf.set(event, column);
   }
   let width = column + 1;
   // Operations that never completed extend to the right: "|-write 7-->".
   for (const { op, label } of bars) {
-    if (endOf(op) === null) width = Math.max(width, (columnOf.get(op.invoked) ?? 0) + label.length + 5);
+    if (endOf(op) === null) {
+      width = Math.max(width, (columnOf.get(op.invoked) ?? 0) + label.length + 5);
+    }
   }
   return { columnOf, width };
 }
 
-/** Event at which the bar of an operation ends; null if its outcome is unknown, because it may take effect later. */
+/**
+ * Event at which the bar of an operation ends; null if its outcome is unknown, because it may take
+ * effect later.
+ */
 const endOf = (op: ShownOperation): number | null => (op.type === "info" ? null : op.completed);
 
-function rowOf(own: readonly ShownOperation[], bars: readonly Bar[], { columnOf, width }: Layout): string {
+function rowOf(
+  own: readonly ShownOperation[],
+  bars: readonly Bar[],
+  { columnOf, width }: Layout,
+): string {
   let row = "";
   for (const { op, label } of bars) {
     if (!own.includes(op)) continue;
@@ -153,7 +182,10 @@ const ACTORS = new Map([
   ["complete", "owner"],
 ]);
 
-/** Such as `watch: subscriber 2`, for operations whose argument says on whose behalf they run; otherwise null. */
+/**
+ * Such as `watch: subscriber 2`, for operations whose argument says on whose behalf they run;
+ * otherwise null.
+ */
 export function labelByActor(f: string, value: Json): string | null {
   const actor = ACTORS.get(f);
   const id = actor !== undefined && isObject(value) ? value[actor] : null;
@@ -165,7 +197,8 @@ function labelOf(name: string, { f, type, value }: ShownOperation, max: number):
   if (f === "read" && type !== "ok") return `${name} ?`;
   const actor = labelByActor(name, value);
   if (actor !== null) return actor;
-  const isBare = value === null && !/^(?:read ->|r|write|w|get|put|cas|dequeue|pop|poll|peek)$/.test(name);
+  const isBare =
+    value === null && !/^(?:read ->|r|write|w|get|put|cas|dequeue|pop|poll|peek)$/.test(name);
   return isBare ? plain(name) : `${plain(name)} ${short(value, max)}`;
 }
 

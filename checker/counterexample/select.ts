@@ -1,4 +1,6 @@
-/** Selects up to ten anomalies for the verdict: of as many types as possible, the clearest first. */
+/**
+ * Selects up to ten anomalies for the verdict: of as many types as possible, the clearest first.
+ */
 
 import type { ExplainedAnomaly } from "../isolation/details.js";
 import type { TxnHistory } from "../history/transaction-columns.js";
@@ -9,7 +11,9 @@ import { explainAnomaly } from "./anomaly.js";
 
 const SHOWN_MAX = 10;
 
-/** Anomalies that single reads prove come first because they are easier to understand than cycles. */
+/**
+ * Anomalies that single reads prove come first because they are easier to understand than cycles.
+ */
 const TYPE_ORDER = [
   "G1a",
   "G1b",
@@ -68,5 +72,8 @@ export const selectAnomalies = (
     chosen.push(...byType.flatMap((all) => all[round] ?? []));
   }
   const shown = chosen.slice(0, SHOWN_MAX);
-  return { anomalies: shown.map(({ explain }) => explain()), txns: shown.flatMap(({ txns }) => txns) };
+  return {
+    anomalies: shown.map(({ explain }) => explain()),
+    txns: shown.flatMap(({ txns }) => txns),
+  };
 };

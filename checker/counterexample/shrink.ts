@@ -1,12 +1,14 @@
 /**
- * Reduces a register history that is not linearizable to a minimal part that is not linearizable either.
+ * Reduces a register history that is not linearizable to a minimal part that is not linearizable
+ * either.
  *
- * Reads and writes are removed in smaller and smaller pieces (`../base/minimize.ts`), and after each step the search verifies that
- * the rest (`part.ts`) still has no order. A read stays only together with all writes that may explain it (`origins.ts`), so
- * each intermediate part is a proof. The result is minimal: no single read or write can be removed.
+ * Reads and writes are removed in smaller and smaller pieces (`../base/minimize.ts`), and after
+ * each step the search verifies that the rest (`part.ts`) still has no order. A read stays only
+ * together with all writes that may explain it (`origins.ts`), so each intermediate part is a
+ * proof. The result is minimal: no single read or write can be removed.
  *
- * The read of a cas can be removed while its write stays. Otherwise a chain of cas, or a cas of unknown outcome, would pull
- * most of the history into the counterexample.
+ * The read of a cas can be removed while its write stays. Otherwise a chain of cas, or a cas of
+ * unknown outcome, would pull most of the history into the counterexample.
  */
 
 import { Origins } from "./origins.js";
@@ -19,7 +21,10 @@ import { minimize, type RemainingSteps } from "../base/minimize.js";
 const WINDOW = 16;
 /** Larger results are minimized a second time in another order. */
 const SMALL = 4;
-/** Step budget for one removal: at least TRY_STEPS_MAX, or TRY_FACTOR times the steps of the last proof. */
+/**
+ * Step budget for one removal: at least TRY_STEPS_MAX, or TRY_FACTOR times the steps of the last
+ * proof.
+ */
 const TRY_STEPS_MAX = 20_000;
 const TRY_FACTOR = 2;
 
@@ -45,7 +50,9 @@ export class Shrinker {
   /** Minimizes the operations at `positions`, together with the writes that they need. */
   smallestOf(positions: readonly number[]): ShrinkResult {
     const { end, from } = this.#history;
-    const ends = positions.map((i) => end[i]!).filter((moment) => moment !== Number.POSITIVE_INFINITY);
+    const ends = positions
+      .map((i) => end[i]!)
+      .filter((moment) => moment !== Number.POSITIVE_INFINITY);
     const until = ends.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...ends);
     const origins = new Origins(this.#history, this.#sources, until);
     const plain = this.#withSources(positions, origins);
@@ -110,7 +117,9 @@ export class Shrinker {
           this.#budget.left -= rest.length;
           const part = this.#partOf(rest, origins);
           const stepsMax = Math.max(TRY_STEPS_MAX, TRY_FACTOR * this.#proofSteps);
-          return part.reads.size > 0 && this.#proves(part, until, stepsMax) ? halvesOf(part, order) : null;
+          return part.reads.size > 0 && this.#proves(part, until, stepsMax)
+            ? halvesOf(part, order)
+            : null;
         },
         this.#budget,
       );
@@ -129,7 +138,8 @@ export class Shrinker {
       halves.flatMap(({ position, kind }) => (kind === half ? position : []));
     const writes = new Set(positions("writes"));
     const isKept = (i: number): boolean =>
-      (to[i] === NONE || writes.has(i)) && origins.required(i).every((source) => writes.has(source));
+      (to[i] === NONE || writes.has(i)) &&
+      origins.required(i).every((source) => writes.has(source));
     return { writes, reads: new Set(positions("reads").filter(isKept)) };
   }
 }
@@ -140,7 +150,10 @@ interface Half {
   readonly kind: keyof Part;
 }
 
-const halvesOf = ({ writes, reads }: Part, order: "oldest first" | "newest first"): readonly Half[] => {
+const halvesOf = (
+  { writes, reads }: Part,
+  order: "oldest first" | "newest first",
+): readonly Half[] => {
   const direction = order === "oldest first" ? 1 : -1;
   return [
     ...Array.from(reads, (position): Half => ({ position, kind: "reads" })),

@@ -9,25 +9,49 @@ export interface StepList {
 }
 
 /** Empty if the sentence already says everything. `#12` refers to the event with index 12. */
-export function listSteps(example: Pick<Counterexample, "deadEnds" | "deadEndCount">): readonly StepList[] {
+export function listSteps(
+  example: Pick<Counterexample, "deadEnds" | "deadEndCount">,
+): readonly StepList[] {
   const { deadEnds = [], deadEndCount = 0 } = example;
   const steps = deadEnds.reduce((sum, end) => sum + end.steps.length, 0);
   if (steps <= 1) return [];
   const lists = deadEnds.map(({ order, holds, steps: left }): StepList => {
     const state = `${holds}, and nothing can come next:`;
-    const after = order.length === 0 ? "" : `After ${order.map((index) => `#${index}`).join(", ")} `;
-    return { title: after === "" ? capital(state) : after + state, steps: left.map(({ because }) => because) };
+    const after =
+      order.length === 0 ? "" : `After ${order.map((index) => `#${index}`).join(", ")} `;
+    return {
+      title: after === "" ? capital(state) : after + state,
+      steps: left.map(({ because }) => because),
+    };
   });
   const more = deadEndCount - deadEnds.length;
   return more <= 0
     ? lists
-    : [...lists, { title: `${more} more ${more === 1 ? "order ends" : "orders end"} there or earlier.`, steps: [] }];
+    : [
+        ...lists,
+        {
+          title: `${more} more ${more === 1 ? "order ends" : "orders end"} there or earlier.`,
+          steps: [],
+        },
+      ];
 }
 
-/** The rows of a table: the number of the step, what happened, and the state after it or why it does not fit. */
-export function tabulateOrder({ earlier, before, steps, rejected }: LongestOrder): readonly OrderRow[] {
+/**
+ * The rows of a table: the number of the step, what happened, and the state after it or why it does
+ * not fit.
+ */
+export function tabulateOrder({
+  earlier,
+  before,
+  steps,
+  rejected,
+}: LongestOrder): readonly OrderRow[] {
   return [
-    { mark: "", text: earlier === 0 ? "at the start" : `after ${formatCount(earlier, "earlier step")}`, state: before },
+    {
+      mark: "",
+      text: earlier === 0 ? "at the start" : `after ${formatCount(earlier, "earlier step")}`,
+      state: before,
+    },
     ...steps.map(({ text, state }, i) => ({ mark: String(earlier + i + 1), text, state })),
     ...rejected.map(({ text }) => ({ mark: "✕", text, state: null })),
   ];
@@ -43,7 +67,8 @@ interface OrderRow {
 /** The same table as text. If a row is wider than `columns`, every state gets a line of its own. */
 export function listOrderLines(order: LongestOrder, columns: number): readonly string[] {
   const rows = tabulateOrder(order).map((row) => ({ ...row, state: row.state ?? REJECTED }));
-  const widthOf = (name: keyof OrderRow): number => Math.max(...rows.map((row) => row[name].length));
+  const widthOf = (name: keyof OrderRow): number =>
+    Math.max(...rows.map((row) => row[name].length));
   const marks = widthOf("mark");
   const texts = widthOf("text");
   const isNarrow = marks + texts + widthOf("state") + 4 > columns;

@@ -1,6 +1,7 @@
 /**
- * Shrinks an illegal history of a string with get, put and append. A legal history stays legal without any of its gets,
- * and without writes that no remaining get may have observed. So the result shows where each returned string came from.
+ * Shrinks an illegal history of a string with get, put and append. A legal history stays legal
+ * without any of its gets, and without writes that no remaining get may have observed. So the
+ * result shows where each returned string came from.
  */
 
 import { memoize } from "../base/memoize.js";
@@ -11,7 +12,10 @@ import type { Proof } from "./object-shrink.js";
 
 const SOURCES_MAX = 8;
 
-/** `suspects`: lists of operations among which the violation may be, the shortest first. null if it is in none. */
+/**
+ * `suspects`: lists of operations among which the violation may be, the shortest first. null if it
+ * is in none.
+ */
 export function shrinkText(
   history: readonly Operation[],
   suspects: readonly (readonly Operation[])[],
@@ -19,9 +23,13 @@ export function shrinkText(
 ): readonly Operation[] | null {
   const findSources = memoize(indexSources(history));
   const complete = (some: readonly Operation[]): readonly Operation[] =>
-    [...new Set([...some, ...some.filter(isGet).flatMap(findSources)])].sort((a, b) => a.invoked - b.invoked);
+    [...new Set([...some, ...some.filter(isGet).flatMap(findSources)])].sort(
+      (a, b) => a.invoked - b.invoked,
+    );
   const shrink = (some: readonly Operation[]): readonly Operation[] => {
-    const kept = complete(minimize(some, (rest) => (isIllegal(complete(rest)) ? rest : null), budget));
+    const kept = complete(
+      minimize(some, (rest) => (isIllegal(complete(rest)) ? rest : null), budget),
+    );
     // A get may have been kept only for the sake of its writes.
     const fewer = kept
       .filter(isGet)
@@ -34,10 +42,15 @@ export function shrinkText(
 }
 
 /** The latest writes of the texts that the gets among `shown` returned. */
-export function findLatestSources(history: readonly Operation[], shown: readonly Operation[]): readonly Operation[] {
+export function findLatestSources(
+  history: readonly Operation[],
+  shown: readonly Operation[],
+): readonly Operation[] {
   const findSources = indexSources(history);
   return shown.filter(isGet).flatMap((get) => {
     const sources = findSources(get);
-    return [...new Map(sources.map((op) => [`${op.f} ${textOf(op)}`, op])).values()].slice(-SOURCES_MAX);
+    return [...new Map(sources.map((op) => [`${op.f} ${textOf(op)}`, op])).values()].slice(
+      -SOURCES_MAX,
+    );
   });
 }

@@ -1,8 +1,18 @@
-/** Names the transactions of an anomaly T1, T2, ... in the order in which its explanation mentions them. */
+/**
+ * Names the transactions of an anomaly T1, T2, ... in the order in which its explanation mentions
+ * them.
+ */
 
 import type { Json } from "../history/event.js";
 import type { ShownTransaction } from "../isolation/details.js";
-import { findStep, NEVER, NOT_INVOKED, TYPE_NAMES, txnValue, type TxnHistory } from "../history/transaction-columns.js";
+import {
+  findStep,
+  NEVER,
+  NOT_INVOKED,
+  TYPE_NAMES,
+  txnValue,
+  type TxnHistory,
+} from "../history/transaction-columns.js";
 import { isArray } from "../base/json.js";
 import { formatList } from "../base/text.js";
 
@@ -51,7 +61,8 @@ const show = (history: TxnHistory, txn: number, name: string): ShownTransaction 
   };
 };
 
-const time = (value: number | undefined): number | null => (value === undefined || Number.isNaN(value) ? null : value);
+const time = (value: number | undefined): number | null =>
+  value === undefined || Number.isNaN(value) ? null : value;
 
 /** `scan ["a", "d"]`: the read by predicate that a row belongs to. */
 export function formatPredicate(history: TxnHistory, txn: number, row: number): string {
@@ -63,11 +74,16 @@ const SHOWN_MAX = 12;
 
 /** Formats a value for a sentence. Long lists are shortened in the middle. */
 export const formatElement = (value: Json): string => {
-  if (!isArray(value) || value.length <= SHOWN_MAX) return JSON.stringify(value).replaceAll(",", ", ");
+  if (!isArray(value) || value.length <= SHOWN_MAX) {
+    return JSON.stringify(value).replaceAll(",", ", ");
+  }
   const head = value.slice(0, 3).map(formatElement).join(", ");
   const tail = value.slice(-6).map(formatElement).join(", ");
   return `[${head}, ... (${value.length - 9} more), ${tail}]`;
 };
 
-/** Formats a key for a sentence. Numbers are prefixed with "key", to distinguish them from values. */
-export const formatKey = (key: Json): string => (typeof key === "string" ? key : `key ${formatElement(key)}`);
+/**
+ * Formats a key for a sentence. Numbers are prefixed with "key", to distinguish them from values.
+ */
+export const formatKey = (key: Json): string =>
+  typeof key === "string" ? key : `key ${formatElement(key)}`;

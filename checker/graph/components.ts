@@ -1,9 +1,9 @@
 /**
- * Strongly connected components: Tarjan's algorithm (1972) in the iterative form of Pearce (IPL 116, 2016,
- * PEA_FIND_SCC3), which stores one number per node.
+ * Strongly connected components: Tarjan's algorithm (1972) in the iterative form of Pearce (IPL
+ * 116, 2016, PEA_FIND_SCC3), which stores one number per node.
  *
- * Components are numbered in the order in which they are completed. This is a reverse topological order: edges between
- * components lead from higher to lower numbers.
+ * Components are numbered in the order in which they are completed. This is a reverse topological
+ * order: edges between components lead from higher to lower numbers.
  */
 
 export interface Components {
@@ -19,10 +19,14 @@ export interface Successors {
 }
 
 /** `follow(edge)` returns false for edges to ignore; null: use all edges. */
-export const components = (graph: Successors, follow: ((edge: number) => boolean) | null = null): Components => {
+export const components = (
+  graph: Successors,
+  follow: ((edge: number) => boolean) | null = null,
+): Components => {
   const { nodes, start, to } = graph;
-  // 0: not visited. While a node is open: the number of the oldest open node that it can reach. Then: its component,
-  // counted down from `nodes`, so that it is larger than the numbers of open nodes.
+  // 0: not visited. While a node is open: the number of the oldest open node that it can reach.
+  // Then: its component, counted down from `nodes`, so that it is larger than the numbers of open
+  // nodes.
   const rank = new Int32Array(nodes);
   const cursor = new Int32Array(nodes);
   const notRoot = new Uint8Array(nodes);
@@ -57,7 +61,8 @@ export const components = (graph: Successors, follow: ((edge: number) => boolean
         }
       }
       rank[node] = mine;
-      // Does not advance, so that the loop visits this edge again after the child and takes over the child's rank.
+      // Does not advance, so that the loop visits this edge again after the child and takes over
+      // the child's rank.
       cursor[node] = at;
       if (child >= 0) {
         node = child;

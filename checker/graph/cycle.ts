@@ -1,4 +1,7 @@
-/** Cycles of transactions in the direct serialization graph (Adya, Liskov and O'Neil, ICDE 2000), and their names. */
+/**
+ * Cycles of transactions in the direct serialization graph (Adya, Liskov and O'Neil, ICDE 2000),
+ * and their names.
+ */
 
 /** Kinds of edges. */
 export const WW = 1;
@@ -15,7 +18,8 @@ export interface Step {
 }
 
 /**
- * Name of the anomaly (Adya's names with Elle's suffixes). null if only the given order is cyclic, which is impossible.
+ * Name of the anomaly (Adya's names with Elle's suffixes). null if only the given order is cyclic,
+ * which is impossible.
  */
 export const classify = (steps: readonly Step[]): string | null => {
   const anti = steps.map((step) => step.kind === RW);
@@ -34,7 +38,13 @@ export const classify = (steps: readonly Step[]): string | null => {
 };
 
 /** The kinds of cycles, the gravest first. */
-export const CYCLE_KINDS: readonly string[] = ["G0", "G1c", "G-single-item", "G-nonadjacent-item", "G2-item"];
+export const CYCLE_KINDS: readonly string[] = [
+  "G0",
+  "G1c",
+  "G-single-item",
+  "G-nonadjacent-item",
+  "G2-item",
+];
 
 /** All names of cycles, the most informative first. */
 export const CYCLE_TYPES: readonly string[] = [

@@ -1,4 +1,6 @@
-/** Directed graphs in typed arrays. Edges are added in any order, and read as successors of a node. */
+/**
+ * Directed graphs in typed arrays. Edges are added in any order, and read as successors of a node.
+ */
 
 import { widened } from "../history/growable.js";
 import { countRows, groupRows, pickRows } from "../history/int-columns.js";
@@ -53,8 +55,8 @@ const sorted = (nodes: number, from: Int32Array, to: Int32Array, count: number):
 };
 
 /**
- * Returns the nodes in topological order (Kahn's algorithm); null if there is a cycle. `more`: further edges of the
- * first nodes, of which those to -1 are ignored.
+ * Returns the nodes in topological order (Kahn's algorithm); null if there is a cycle. `more`:
+ * further edges of the first nodes, of which those to -1 are ignored.
  */
 export const topological = (graph: Digraph, more: Digraph = NO_EDGES): Int32Array | null => {
   const waiting = new Int32Array(graph.nodes);
@@ -62,7 +64,9 @@ export const topological = (graph: Digraph, more: Digraph = NO_EDGES): Int32Arra
   countRows(more.to, waiting);
   const sequence = new Int32Array(graph.nodes);
   let count = 0;
-  for (let node = waiting.indexOf(0); node !== -1; node = waiting.indexOf(0, node + 1)) sequence[count++] = node;
+  for (let node = waiting.indexOf(0); node !== -1; node = waiting.indexOf(0, node + 1)) {
+    sequence[count++] = node;
+  }
   const release = ({ start, to }: Digraph, node: number): void => {
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       const next = to[edge]!;

@@ -1,9 +1,10 @@
 /**
  * Maintains a topological order while edges are added and removed.
  *
- * Pearce and Kelly, "A dynamic topological sort algorithm for directed acyclic graphs" (JEA 11, 2006): an edge that
- * agrees with the order costs nothing, and others move only the nodes between their ends. Removing an edge never
- * invalidates the order. The initial edges are stored by node, further ones on a stack.
+ * Pearce and Kelly, "A dynamic topological sort algorithm for directed acyclic graphs" (JEA 11,
+ * 2006): an edge that agrees with the order costs nothing, and others move only the nodes between
+ * their ends. Removing an edge never invalidates the order. The initial edges are stored by node,
+ * further ones on a stack.
  */
 
 import type { Digraph } from "./digraph.js";
@@ -43,8 +44,8 @@ export class IncrementalOrder {
   #moved: number[] = [];
 
   /**
-   * `position` must be a topological order of the graph. It is changed in place. `backwards`: the graph with reversed
-   * edges.
+   * `position` must be a topological order of the graph. It is changed in place. `backwards`: the
+   * graph with reversed edges.
    */
   constructor(graph: Digraph, backwards: Digraph, position: Int32Array) {
     this.#out = graph;
@@ -104,8 +105,15 @@ export class IncrementalOrder {
     return null;
   }
 
-  /** Visits the successors of a node with the labels of the edges. `added`: use only this many added edges. */
-  successors(node: number, visit: (successor: number, label: number) => void, added = this.added): void {
+  /**
+   * Visits the successors of a node with the labels of the edges. `added`: use only this many added
+   * edges.
+   */
+  successors(
+    node: number,
+    visit: (successor: number, label: number) => void,
+    added = this.added,
+  ): void {
     const { start, to } = this.#out;
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) visit(to[edge]!, PERMANENT);
     for (let edge = this.#firstOut[node]!; edge >= 0; edge = this.#nextOut[edge]!) {
@@ -114,8 +122,8 @@ export class IncrementalOrder {
   }
 
   /**
-   * Nodes that are reachable from `origin` (backwards: that reach it) between its position and that of `bound`. Returns
-   * null if `bound` is reachable in forward direction.
+   * Nodes that are reachable from `origin` (backwards: that reach it) between its position and that
+   * of `bound`. Returns null if `bound` is reachable in forward direction.
    */
   #reach(origin: number, bound: number, forwards: boolean): number[] | null {
     const { start, to } = forwards ? this.#out : this.#in;
@@ -137,7 +145,12 @@ export class IncrementalOrder {
       this.work += 1 + last - start[node]!;
       for (let edge = start[node]!; edge < last; edge++) {
         const other = to[edge]!;
-        if (seen[other] === search || (forwards ? position[other]! > limit : position[other]! < limit)) continue;
+        if (
+          seen[other] === search ||
+          (forwards ? position[other]! > limit : position[other]! < limit)
+        ) {
+          continue;
+        }
         seen[other] = search;
         parent[other] = node;
         parentLabel[other] = PERMANENT;
@@ -147,7 +160,12 @@ export class IncrementalOrder {
       for (let edge = first[node]!; edge >= 0; edge = next[edge]!) {
         const other = end[edge]!;
         this.work++;
-        if (seen[other] === search || (forwards ? position[other]! > limit : position[other]! < limit)) continue;
+        if (
+          seen[other] === search ||
+          (forwards ? position[other]! > limit : position[other]! < limit)
+        ) {
+          continue;
+        }
         seen[other] = search;
         parent[other] = node;
         parentLabel[other] = this.#label[edge]!;
@@ -170,7 +188,10 @@ export class IncrementalOrder {
     return { nodes: nodes.reverse(), labels: [...labels] };
   }
 
-  /** Moves all nodes of `before` before all of `after`, within the positions that they have together. */
+  /**
+   * Moves all nodes of `before` before all of `after`, within the positions that they have
+   * together.
+   */
   #reorder(before: number[], after: number[]): void {
     const position = this.position;
     const byPosition = (a: number, b: number): number => position[a]! - position[b]!;

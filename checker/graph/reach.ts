@@ -1,5 +1,6 @@
 /**
- * Reachability between consecutive nodes of a topological order, with one bit per pair. Valid until the order changes.
+ * Reachability between consecutive nodes of a topological order, with one bit per pair. Valid until
+ * the order changes.
  */
 
 import type { IncrementalOrder } from "./incremental-order.js";
@@ -30,7 +31,9 @@ export class Reach {
         if (other >= this.#size || (rows[row + (other >> 5)]! & (1 << (other & 31))) !== 0) return;
         rows[row + (other >> 5)]! |= 1 << (other & 31);
         // A node reaches only later ones, so the words before it are empty.
-        for (let word = other >> 5; word < words; word++) rows[row + word]! |= rows[other * words + word]!;
+        for (let word = other >> 5; word < words; word++) {
+          rows[row + word]! |= rows[other * words + word]!;
+        }
         work += words - (other >> 5);
       });
     }

@@ -3,7 +3,10 @@
 import { components } from "./components.js";
 import type { Digraph } from "./digraph.js";
 
-/** At most this many nodes of the smallest component are tried as starts. Almost always, one is on a shortest cycle. */
+/**
+ * At most this many nodes of the smallest component are tried as starts. Almost always, one is on a
+ * shortest cycle.
+ */
 const STARTS_MAX = 32;
 
 /** @throws RangeError if the graph has no cycle */
@@ -28,7 +31,11 @@ export const shortCycle = (graph: Digraph): readonly number[] => {
 };
 
 /** A shortest cycle through a node that is on one. */
-const cycleThrough = ({ start, to }: Digraph, origin: number, of: Int32Array): readonly number[] => {
+const cycleThrough = (
+  { start, to }: Digraph,
+  origin: number,
+  of: Int32Array,
+): readonly number[] => {
   const parent = new Map<number, number>();
   const queue = [origin];
   for (const node of queue) {

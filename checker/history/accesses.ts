@@ -1,9 +1,9 @@
 /**
  * Reads and writes by key, in columns. All checkers of registers start from them.
  *
- * Every operation is a pair of value numbers: a read has only `from` (the result), a write only `to`, a cas both.
- * Failed operations and reads with an unknown outcome are left out. The operations of a key are adjacent, because
- * following one key through the whole history is slow.
+ * Every operation is a pair of value numbers: a read has only `from` (the result), a write only
+ * `to`, a cas both. Failed operations and reads with an unknown outcome are left out. The
+ * operations of a key are adjacent, because following one key through the whole history is slow.
  */
 
 import type { Json } from "./event.js";
@@ -24,7 +24,10 @@ export interface KeyAccesses {
   readonly rows: Int32Array;
   readonly from: Int32Array;
   readonly to: Int32Array;
-  /** Index of the invocation, and of the last event at which the operation can take effect (`endOf`). */
+  /**
+   * Index of the invocation, and of the last event at which the operation can take effect
+   * (`endOf`).
+   */
   readonly start: Float64Array;
   readonly end: Float64Array;
   /** Codes of the values, by number. */
@@ -54,12 +57,17 @@ const KINDS: { readonly [f: string]: number } = { read: READ, write: WRITE, cas:
 /** Stands for a missing code. Codes of values are larger. */
 const ABSENT = -0x80000000;
 
-/** Numbers in a sorted access: the row, the codes of `from` and `to`, the invocation and the completion. */
+/**
+ * Numbers in a sorted access: the row, the codes of `from` and `to`, the invocation and the
+ * completion.
+ */
 const WIDTH = 5;
 
 function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
   const { names, keys, values } = columns;
-  const kinds = Uint8Array.from(names, (name) => (Object.hasOwn(KINDS, name) ? KINDS[name]! : FOREIGN));
+  const kinds = Uint8Array.from(names, (name) =>
+    Object.hasOwn(KINDS, name) ? KINDS[name]! : FOREIGN,
+  );
   const { order, starts, isAccess, failed, foreign } = classifyRows(columns, kinds);
   const sorted = sortByKey(columns, kinds, isAccess, starts.slice());
   const total = starts.at(-1)!;
@@ -101,8 +109,14 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
   });
 }
 
-/** For each key (operations without a key first), finds where its accesses start, and its other rows. */
-function classifyRows({ count, f, type, key, keys, value, result, values }: OperationColumns, kinds: Uint8Array) {
+/**
+ * For each key (operations without a key first), finds where its accesses start, and its other
+ * rows.
+ */
+function classifyRows(
+  { count, f, type, key, keys, value, result, values }: OperationColumns,
+  kinds: Uint8Array,
+) {
   const starts = new Int32Array(keys.length + 2);
   const order: number[] = [];
   const isKnown = new Uint8Array(keys.length + 1);
@@ -119,8 +133,9 @@ function classifyRows({ count, f, type, key, keys, value, result, values }: Oper
     const outcome = kind === CAS && result[row] === FALSE && type[row] === OK ? FAIL : type[row];
     if (outcome === FAIL) {
       if (kind === WRITE || kind === CAS) addTo(failed, place, row);
-    } else if (kind === FOREIGN || (kind === CAS && values.lengthOf(value[row]!) !== 2)) addTo(foreign, place, row);
-    else if (outcome === OK || kind !== READ) {
+    } else if (kind === FOREIGN || (kind === CAS && values.lengthOf(value[row]!) !== 2)) {
+      addTo(foreign, place, row);
+    } else if (outcome === OK || kind !== READ) {
       isAccess[row] = 1;
       starts[place + 1]!++;
     }
@@ -130,7 +145,12 @@ function classifyRows({ count, f, type, key, keys, value, result, values }: Oper
 }
 
 /** Into one array: writing to one place per access instead of five takes half the time. */
-function sortByKey(columns: OperationColumns, kinds: Uint8Array, isAccess: Uint8Array, next: Int32Array): Int32Array {
+function sortByKey(
+  columns: OperationColumns,
+  kinds: Uint8Array,
+  isAccess: Uint8Array,
+  next: Int32Array,
+): Int32Array {
   const { count, f, type, key, value, result, values, invoked, completed } = columns;
   const sorted = new Int32Array(WIDTH * next.at(-1)!);
   for (let row = 0; row < count; row++) {

@@ -1,8 +1,10 @@
 /**
- * Converts whole operations, with the times of call and return, to events in the order of these times.
+ * Converts whole operations, with the times of call and return, to events in the order of these
+ * times.
  *
- * If times are equal, invocations come before completions. The operations then overlap, which can hide a violation but
- * never invents one. Only a client that makes one call at a time keeps its own order. Without an end, the outcome is unknown.
+ * If times are equal, invocations come before completions. The operations then overlap, which can
+ * hide a violation but never invents one. Only a client that makes one call at a time keeps its own
+ * order. Without an end, the outcome is unknown.
  */
 
 import { Floats, Ints } from "./growable.js";
@@ -28,8 +30,9 @@ const LAST = 0x7fffffff;
 
 export class CallTable {
   /**
-   * If several clients had calls that touch at the same time, the order of only one of them can be kept. Then this has the
-   * events of each operation, invocation and completion in turn, in an order that keeps all. It orders too much.
+   * If several clients had calls that touch at the same time, the order of only one of them can be
+   * kept. Then this has the events of each operation, invocation and completion in turn, in an
+   * order that keeps all. It orders too much.
    */
   strictOrder: Int32Array | null = null;
   readonly #input: CallSinks;
@@ -45,13 +48,27 @@ export class CallTable {
   take(record: HistoryRecord): void {
     const { start, end, line, process, type, f, key, value, result, node, error, unused } = record;
     const { problems } = this.#input;
-    if (!Number.isFinite(start)) problems.add(line, "the time of the call is missing, or neither a number nor a date");
-    else if (end === Number.NEGATIVE_INFINITY)
+    if (!Number.isFinite(start)) {
+      problems.add(line, "the time of the call is missing, or neither a number nor a date");
+    } else if (end === Number.NEGATIVE_INFINITY) {
       problems.add(line, "the time of the return is neither a number nor a date");
-    else if (end < start) problems.add(line, "the operation ends before it begins");
+    } else if (end < start) problems.add(line, "the operation ends before it begins");
     if (type === INVOKE) problems.add(line, 'the type is "invoke" (expected ok, fail or info)');
-    for (const code of [process, type, f, key, value, result, node, error, line, unused, Number(record.isGuess)])
+    for (const code of [
+      process,
+      type,
+      f,
+      key,
+      value,
+      result,
+      node,
+      error,
+      line,
+      unused,
+      Number(record.isGuess),
+    ]) {
       this.#rows.push(code);
+    }
     this.#start.push(start);
     this.#end.push(Number.isNaN(end) ? Number.POSITIVE_INFINITY : end);
   }
@@ -82,14 +99,18 @@ export class CallTable {
     if (all.size > kept.size) {
       const events = (this.strictOrder = new Int32Array(2 * count));
       let event = 0;
-      this.#eachEvent(order, all, (call, isReturn) => (events[2 * rows[call]! + Number(isReturn)] = event++));
+      this.#eachEvent(
+        order,
+        all,
+        (call, isReturn) => (events[2 * rows[call]! + Number(isReturn)] = event++),
+      );
     }
     return notes;
   }
 
   /**
-   * Visits all events by time. At one time, the calls in `previous` begin after those that they follow have ended. That is
-   * after the other invocations, and before the other completions.
+   * Visits all events by time. At one time, the calls in `previous` begin after those that they
+   * follow have ended. That is after the other invocations, and before the other completions.
    */
   #eachEvent(
     order: readonly number[],
@@ -105,7 +126,9 @@ export class CallTable {
       startRank[call] = endRank[before] + 1;
     }
     const begins =
-      previous.size === 0 ? order : order.toSorted((a, b) => start[a]! - start[b]! || startRank[a]! - startRank[b]!);
+      previous.size === 0
+        ? order
+        : order.toSorted((a, b) => start[a]! - start[b]! || startRank[a]! - startRank[b]!);
     const returns = order
       .filter((call) => Number.isFinite(end[call]))
       .sort((a, b) => end[a]! - end[b]! || endRank[a]! - endRank[b]!);
@@ -139,10 +162,13 @@ export class CallTable {
   }
 
   /**
-   * Calls that began just as the previous one of their client ended, with that one. Empty if any client had several open
-   * calls. `kept`: of one client for each time, because ordering those of two would also order calls of different clients.
+   * Calls that began just as the previous one of their client ended, with that one. Empty if any
+   * client had several open calls. `kept`: of one client for each time, because ordering those of
+   * two would also order calls of different clients.
    */
-  #findTouching(order: readonly number[]): { readonly [which in "all" | "kept"]: ReadonlyMap<number, number> } {
+  #findTouching(order: readonly number[]): {
+    readonly [which in "all" | "kept"]: ReadonlyMap<number, number>;
+  } {
     const start = this.#start.buffer;
     const end = this.#end.buffer;
     const all = new Map<number, number>();
@@ -154,7 +180,14 @@ export class CallTable {
       const process = this.#rows.buffer[call * WIDTH]!;
       const before = latest.get(process);
       latest.set(process, call);
-      if (process === ABSENT || process === NULL || before === undefined || !Number.isFinite(end[before])) continue;
+      if (
+        process === ABSENT ||
+        process === NULL ||
+        before === undefined ||
+        !Number.isFinite(end[before])
+      ) {
+        continue;
+      }
       if (end[before]! > start[call]!) return { all: new Map(), kept: new Map() };
       if (end[before] !== start[call]) continue;
       all.set(call, before);
@@ -185,15 +218,19 @@ export class CallTable {
       const calls = busy.get(process) ?? [];
       busy.set(process, calls);
       const free = calls.findIndex(
-        (other) => this.#end.buffer[other]! < this.#start.buffer[call]! || previous.get(call) === other,
+        (other) =>
+          this.#end.buffer[other]! < this.#start.buffer[call]! || previous.get(call) === other,
       );
       const double = free === -1 ? calls.length : free;
       calls[double] = call;
-      clients[call] = double === 0 ? process : values.code(`${values.text(process)} (${double + 1})`);
+      clients[call] =
+        double === 0 ? process : values.code(`${values.text(process)} (${double + 1})`);
       if (double > 0) overlapping++;
     }
     const notes: string[] = [];
-    if (unnamed > 0) notes.push(`${unnamed} operations name no client; each counts as a separate client`);
+    if (unnamed > 0) {
+      notes.push(`${unnamed} operations name no client; each counts as a separate client`);
+    }
     if (overlapping > 0) {
       notes.push(
         `${formatCount(overlapping, "operation")} began before or just as the previous one of the same client ended; each counts as a separate client`,

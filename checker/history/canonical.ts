@@ -1,6 +1,6 @@
 /**
- * Canonical texts of values: two values are equal if their texts are. Members of objects are sorted by name, because
- * stores and clients may return them in another order.
+ * Canonical texts of values: two values are equal if their texts are. Members of objects are sorted
+ * by name, because stores and clients may return them in another order.
  */
 
 import type { Json } from "./event.js";
@@ -17,7 +17,10 @@ export function canonical(value: Json): string {
   return `{${members.join(",")}}`;
 }
 
-/** Assigns numbers to values, in the order in which they first occur. Equal values have equal numbers. */
+/**
+ * Assigns numbers to values, in the order in which they first occur. Equal values have equal
+ * numbers.
+ */
 export class Interner {
   readonly values: Json[] = [];
   readonly #scalars = new Map<Json, number>();

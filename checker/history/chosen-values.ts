@@ -1,4 +1,7 @@
-/** Values that a client chooses when it executes an operation, so that only the answer shows them: `add nil` returns 7. */
+/**
+ * Values that a client chooses when it executes an operation, so that only the answer shows them:
+ * `add nil` returns 7.
+ */
 
 import { answerOf, returnsValue, signatureOf } from "../model/signatures.js";
 import { addTo } from "../base/lists.js";
@@ -16,9 +19,9 @@ export function takeChosenValue(table: OperationTable, row: number, answer: numb
 }
 
 /**
- * Such an operation without an answer may have stored any value. The earliest one gets the first value that was read and
- * that nobody else stored, and so on: it can take effect at any later time, so no other assignment explains more.
- * Returns how many got a value.
+ * Such an operation without an answer may have stored any value. The earliest one gets the first
+ * value that was read and that nobody else stored, and so on: it can take effect at any later time,
+ * so no other assignment explains more. Returns how many got a value.
  */
 export function assignUnknownValues(table: OperationTable): number {
   const { count, f, key, type, value, result, values, choosing, completed } = table;
@@ -27,9 +30,13 @@ export function assignUnknownValues(table: OperationTable): number {
   const waiting = new Map<number, number[]>();
   const stored = new Set<string>();
   for (let row = count - 1; row >= 0; row--) {
-    if (type[row] === INFO && value[row] === NULL && choosing.has(f[row]!)) addTo(waiting, key[row]!, row);
+    if (type[row] === INFO && value[row] === NULL && choosing.has(f[row]!)) {
+      addTo(waiting, key[row]!, row);
+    }
     if (returnsValue(names[f[row]!]!)) continue;
-    for (const code of [value[row]!, ...values.itemsOf(value[row]!)]) stored.add(`${key[row]} ${code}`);
+    for (const code of [value[row]!, ...values.itemsOf(value[row]!)]) {
+      stored.add(`${key[row]} ${code}`);
+    }
   }
   let assigned = 0;
   for (const row of rowsByCompletion(completed.subarray(0, count))) {
@@ -39,7 +46,12 @@ export function assignUnknownValues(table: OperationTable): number {
     if (table.emptyAnswers.has(table.invoked[row]!)) continue;
     const isList = values.lengthOf(answer) !== -1;
     // A count is no value that somebody stored.
-    if (stored.has(`${key[row]} ${answer}`) || (!isList && answerOf(names[f[rows[0]!]!]!) !== "none")) continue;
+    if (
+      stored.has(`${key[row]} ${answer}`) ||
+      (!isList && answerOf(names[f[rows[0]!]!]!) !== "none")
+    ) {
+      continue;
+    }
     for (const code of isList ? values.itemsOf(answer) : [answer]) {
       if (code === NULL || rows.length === 0 || stored.has(`${key[row]} ${code}`)) continue;
       stored.add(`${key[row]} ${code}`);

@@ -21,7 +21,10 @@ export const OUTPUT_FORMATS = {
 } as const;
 export type OutputFormat = keyof typeof OUTPUT_FORMATS;
 
-/** What `writeHistory` would leave out. Formats with events can represent everything, formats with calls cannot. */
+/**
+ * What `writeHistory` would leave out. Formats with events can represent everything, formats with
+ * calls cannot.
+ */
 export function lossesOf(history: History, format: OutputFormat): readonly string[] {
   if (format !== "calls" && format !== "csv") return [];
   const { count, invoked, completed, siblings, finalReads } = columnsOf(history);
@@ -29,8 +32,12 @@ export function lossesOf(history: History, format: OutputFormat): readonly strin
   const timeless = invoked.reduce((sum, event, row) => sum + (event === completed[row] ? 1 : 0), 0);
   return [
     ...(faults === 0 ? [] : [formatCount(faults, "fault")]),
-    ...(siblings.size === 0 ? [] : [`the siblings that ${formatCount(siblings.size, "read")} returned`]),
-    ...(finalReads.size === 0 ? [] : [`the marks of ${formatCount(finalReads.size, "final read")}`]),
+    ...(siblings.size === 0
+      ? []
+      : [`the siblings that ${formatCount(siblings.size, "read")} returned`]),
+    ...(finalReads.size === 0
+      ? []
+      : [`the marks of ${formatCount(finalReads.size, "final read")}`]),
     ...(timeless === 0 ? [] : [`the unknown start times of ${timeless} of ${count} operations`]),
   ];
 }
@@ -53,7 +60,9 @@ function* linesOf(history: History, format: OutputFormat): Generator<string, voi
   if (format === "calls") for (const call of callsOf(history)) yield JSON.stringify(call);
   else if (format === "csv") {
     yield CALL_COLUMNS.join(",");
-    for (const call of callsOf(history)) yield CALL_COLUMNS.map((column) => cellOf(call[column])).join(",");
+    for (const call of callsOf(history)) {
+      yield CALL_COLUMNS.map((column) => cellOf(call[column])).join(",");
+    }
   } else if (format === "json") {
     let before = "[";
     for (const event of eventsOf(history)) {
@@ -61,13 +70,19 @@ function* linesOf(history: History, format: OutputFormat): Generator<string, voi
       before = ",";
     }
     yield before === "[" ? "[]" : "]";
-  } else for (const event of eventsOf(history)) yield format === "edn" ? ednLineOf(event) : lineOf(event);
+  } else {
+    for (const event of eventsOf(history)) {
+      yield format === "edn" ? ednLineOf(event) : lineOf(event);
+    }
+  }
 }
 
 /** All events in order, numbered from 0. */
 function* eventsOf(history: History): Generator<HistoryEvent, void> {
   const faults = new Map<number, (FaultEvent | RunEvent)[]>();
-  for (const fault of [...history.faults, ...(history.run ?? [])]) addTo(faults, fault.index, fault);
+  for (const fault of [...history.faults, ...(history.run ?? [])]) {
+    addTo(faults, fault.index, fault);
+  }
   const columns = columnsOf(history);
   let index = 0;
   for (const [event, moment] of momentsOf(history).entries()) {
@@ -76,7 +91,7 @@ function* eventsOf(history: History): Generator<HistoryEvent, void> {
     const op = columns.operation(rowOf(moment));
     const { process, f, key, node } = op;
     const common = { index: index++, process, f, key, ...(node === null ? {} : { node }) };
-    if (isInvocation(moment))
+    if (isInvocation(moment)) {
       yield {
         ...common,
         type: "invoke",
@@ -84,17 +99,20 @@ function* eventsOf(history: History): Generator<HistoryEvent, void> {
         value: op.value,
         ...(columns.finalReads.has(event) ? { final: true } : {}),
       };
-    else {
+    } else {
       const { type, completedTime, result: value, error, siblings } = op;
-      const more = { ...(error === null ? {} : { error }), ...(siblings === null ? {} : { siblings }) };
+      const more = {
+        ...(error === null ? {} : { error }),
+        ...(siblings === null ? {} : { siblings }),
+      };
       yield { ...common, type, time: completedTime ?? 0, value, ...more };
     }
   }
 }
 
 /**
- * For each event: 2 * row + 1 for the invocation of an operation, 2 * row + 2 for its completion, and 0 for others. An
- * operation without an invocation has only a completion.
+ * For each event: 2 * row + 1 for the invocation of an operation, 2 * row + 2 for its completion,
+ * and 0 for others. An operation without an invocation has only a completion.
  */
 function momentsOf(history: History): Int32Array {
   const { count, invoked, completed } = columnsOf(history);
@@ -109,10 +127,24 @@ function momentsOf(history: History): Int32Array {
 const rowOf = (moment: number): number => (moment - 1) >> 1;
 const isInvocation = (moment: number): boolean => (moment & 1) === 1;
 
-const CALL_COLUMNS = ["client", "f", "key", "value", "type", "result", "start", "end", "node", "error"] as const;
+const CALL_COLUMNS = [
+  "client",
+  "f",
+  "key",
+  "value",
+  "type",
+  "result",
+  "start",
+  "end",
+  "node",
+  "error",
+] as const;
 type Call = { readonly [column in (typeof CALL_COLUMNS)[number]]: Json };
 
-/** In the order of invocations. Times are adjusted by nanoseconds if they do not reflect the order of events. */
+/**
+ * In the order of invocations. Times are adjusted by nanoseconds if they do not reflect the order
+ * of events.
+ */
 function* callsOf(history: History): Generator<Call, void> {
   const columns = columnsOf(history);
   const { count, completed, invokedTime, completedTime } = columns;
@@ -131,19 +163,41 @@ function* callsOf(history: History): Generator<Call, void> {
     const { process, f, key, value, type, result: answer, node, error } = columns.operation(row);
     const result = hasEchoes && f !== "read" && answer === value ? null : answer;
     const until = completed[row] === NEVER ? null : end[row]!;
-    yield { client: process, f, key, value, type, result, start: start[row]!, end: until, node, error };
+    yield {
+      client: process,
+      f,
+      key,
+      value,
+      type,
+      result,
+      start: start[row]!,
+      end: until,
+      node,
+      error,
+    };
   }
 }
 
 /** Strings that would be read as another type are written as JSON. */
 function cellOf(value: Json): string {
   if (value === null) return "";
-  const isPlain = typeof value === "string" && /^[A-Za-z_](?:[\w .:/-]*[\w.:/-])?$/.test(value) && !WORDS.has(value);
+  const isPlain =
+    typeof value === "string" &&
+    /^[A-Za-z_](?:[\w .:/-]*[\w.:/-])?$/.test(value) &&
+    !WORDS.has(value);
   const text = isPlain ? value : JSON.stringify(value);
   return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-const WORDS: ReadonlySet<string> = new Set(["nil", "null", "none", "None", "NULL", "true", "false"]);
+const WORDS: ReadonlySet<string> = new Set([
+  "nil",
+  "null",
+  "none",
+  "None",
+  "NULL",
+  "true",
+  "false",
+]);
 
 function ednLineOf(event: HistoryEvent): string {
   const { index, time, process, type, f, value, ...rest } = event;
@@ -151,8 +205,9 @@ function ednLineOf(event: HistoryEvent): string {
     `:index ${index}, :time ${time}, :process ${isOpEvent(event) ? process : ":nemesis"}, :type :${type}, :f ${keyword(f)}`,
     `:value ${f === "txn" && isArray(value) ? `[${value.map(microOperation).join(" ")}]` : ednOf(value)}`,
   ];
-  for (const [name, member] of Object.entries(rest))
+  for (const [name, member] of Object.entries(rest)) {
     if (member !== null) members.push(`:${name === "final" ? "final?" : name} ${ednOf(member)}`);
+  }
   return `{${members.join(", ")}}`;
 }
 
@@ -162,15 +217,20 @@ function microOperation(value: Json): string {
   return `[${[keyword(value[0]), ...value.slice(1).map(ednOf)].join(" ")}]`;
 }
 
-const keyword = (name: string): string => (/^[A-Za-z][\w-]*$/.test(name) ? `:${name}` : JSON.stringify(name));
+const keyword = (name: string): string =>
+  /^[A-Za-z][\w-]*$/.test(name) ? `:${name}` : JSON.stringify(name);
 
-/** Maps have the keys that Jepsen's checkers expect: `{0 10, 1 15}` for accounts, `{:from 0, :to 1}` for transfers. */
+/**
+ * Maps have the keys that Jepsen's checkers expect: `{0 10, 1 15}` for accounts, `{:from 0, :to 1}`
+ * for transfers.
+ */
 function ednOf(value: Json): string {
   if (value === null) return "nil";
   if (typeof value !== "object") return canonical(value);
   if (isArray(value)) return `[${value.map(ednOf).join(" ")}]`;
   const members = Object.entries(value).map(
-    ([name, member]) => `${/^(?:0|[1-9]\d{0,14})$/.test(name) ? name : keyword(name)} ${ednOf(member)}`,
+    ([name, member]) =>
+      `${/^(?:0|[1-9]\d{0,14})$/.test(name) ? name : keyword(name)} ${ednOf(member)}`,
   );
   return `{${members.join(", ")}}`;
 }

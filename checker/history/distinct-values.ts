@@ -1,6 +1,6 @@
 /**
- * Finds values that are written twice to a key, for workloads that never do this. Their checkers rely on it: if a value
- * has two writes, a stale read may look like a fresh one.
+ * Finds values that are written twice to a key, for workloads that never do this. Their checkers
+ * rely on it: if a value has two writes, a stale read may look like a fresh one.
  */
 
 import { accessesByKey, INITIAL_ID, NONE } from "./accesses.js";
@@ -9,8 +9,9 @@ import type { OperationColumns } from "./operation-columns.js";
 import type { Problem } from "./problems.js";
 
 /**
- * Considers all writes and cas that did not fail. Failed ones may be retried with the same value. A cas from a value to
- * itself counts as a read. The initial value, null, counts as written before all others.
+ * Considers all writes and cas that did not fail. Failed ones may be retried with the same value. A
+ * cas from a value to itself counts as a read. The initial value, null, counts as written before
+ * all others.
  */
 export function findRepeatedValues(columns: OperationColumns): readonly Problem[] {
   const problems: Problem[] = [];
@@ -22,7 +23,10 @@ export function findRepeatedValues(columns: OperationColumns): readonly Problem[
       const line = columns.lines[columns.invoked[rows[i]!]!]!;
       if (reasons.has(id)) {
         const what = `${canonical(columns.values.value(codes[id]!))} is written${where}`;
-        problems.push({ line, message: `${what} although ${reasons.get(id)}: every value must be written once` });
+        problems.push({
+          line,
+          message: `${what} although ${reasons.get(id)}: every value must be written once`,
+        });
       } else reasons.set(id, `line ${line} wrote it before`);
     }
   }

@@ -1,8 +1,10 @@
 /**
- * What a file leaves open. A verdict counts only if it does not depend on any of it (`../check-history.ts`).
+ * What a file leaves open. A verdict counts only if it does not depend on any of it
+ * (`../check-history.ts`).
  *
- * A doubt is tested with the most lenient or the strictest reading that is plausible. A violation stands if the lenient
- * reading has one too, and a valid verdict if the strict reading is valid too.
+ * A doubt is tested with the most lenient or the strictest reading that is plausible. A violation
+ * stands if the lenient reading has one too, and a valid verdict if the strict reading is valid
+ * too.
  */
 
 import type { ModelName } from "../model/models.js";
@@ -12,7 +14,14 @@ import type { Json } from "./event.js";
 import type { Mapper } from "./mapper.js";
 import { patternOf, selects } from "./mapping.js";
 import { endOf, type History, type Operation } from "./operation.js";
-import { columnsOf, NEVER, OK, type OperationTable, withChanges, withUnknownOutcome } from "./operation-columns.js";
+import {
+  columnsOf,
+  NEVER,
+  OK,
+  type OperationTable,
+  withChanges,
+  withUnknownOutcome,
+} from "./operation-columns.js";
 import { isEmptyWord, proposeOutcome } from "./proposals.js";
 import { suggestModel } from "./suggest-model.js";
 import { FALSE, isNumberText, NULL, TRUE } from "./values.js";
@@ -21,31 +30,50 @@ import { casPair } from "../model/register.js";
 import { isArray, sameJson } from "../base/json.js";
 import type { Verdict } from "../verdict.js";
 
-/** The history under another reading, and a sentence that names the doubt and the option that settles it. */
+/**
+ * The history under another reading, and a sentence that names the doubt and the option that
+ * settles it.
+ */
 interface Reading {
   readonly history: History;
   readonly because: string;
-  /** The reading is possible, but too unlikely to cast doubt on a violation. It is only mentioned. */
+  /**
+   * The reading is possible, but too unlikely to cast doubt on a violation. It is only mentioned.
+   */
   readonly isRemote?: boolean;
-  /** There are too many readings to try, so the violation does not count whatever `history` shows. */
+  /**
+   * There are too many readings to try, so the violation does not count whatever `history` shows.
+   */
   readonly isOpen?: boolean;
 }
 
 export interface Doubt {
-  /** Whether the file is refused if the verdict depends on this. Otherwise the verdict is unknown. */
+  /**
+   * Whether the file is refused if the verdict depends on this. Otherwise the verdict is unknown.
+   */
   readonly refuses: boolean;
   /** null: there is no such reading of this history. `judge` helps to choose among several. */
-  lenient?(history: History, judge: (reading: History) => readonly Verdict<unknown>[]): Reading | null;
+  lenient?(
+    history: History,
+    judge: (reading: History) => readonly Verdict<unknown>[],
+  ): Reading | null;
   strict?(history: History): Reading | null;
   /**
-   * For what has no other reading: the sentence, if a verdict with these events as its proof may depend on it. `model`: the
-   * built-in model that gave the verdict, if one did.
+   * For what has no other reading: the sentence, if a verdict with these events as its proof may
+   * depend on it. `model`: the built-in model that gave the verdict, if one did.
    */
   affects?(witness: readonly number[], model: ModelName | null): string | null;
 }
 
-/** Fields that no rule mentions may be keys, arguments or outcomes, unless they are the same in all operations concerned. */
-export function doubtUnusedFields(mapper: Mapper, history: History, unused: Int32Array): readonly Doubt[] {
+/**
+ * Fields that no rule mentions may be keys, arguments or outcomes, unless they are the same in all
+ * operations concerned.
+ */
+export function doubtUnusedFields(
+  mapper: Mapper,
+  history: History,
+  unused: Int32Array,
+): readonly Doubt[] {
   const names = mapper.unused();
   if (unused.length === 0) return [];
   const { count, invoked, completed, f, names: operations } = columnsOf(history);
@@ -65,17 +93,24 @@ export function doubtUnusedFields(mapper: Mapper, history: History, unused: Int3
     const isPartOfCall = witness.length === 0 && names.some((name) => name.includes("."));
     if (arguments_.size <= 1 && answers.size <= 1 && !isPartOfCall) return null;
     const ignore = names.map((name) => `ignore=${name}`).join(",");
-    const key = mapper.nameOf("key") === undefined ? names.find((name) => !mapper.flags.has(name)) : undefined;
+    const key =
+      mapper.nameOf("key") === undefined
+        ? names.find((name) => !mapper.flags.has(name))
+        : undefined;
     const asKey = key === undefined ? "" : `--map key=${key} if it names the object, `;
     return `the verdict may depend on ${names.join(", ")}, which kvtest did not use: add ${asKey}--map ${ignore} if it does not matter, or say what it means with --map FIELD=NAME or a function (--map FILE)`;
   };
   return [{ refuses: true, affects }];
 }
 
-/** `rows`: operations with an error or a status that may stand for a failure, an unknown outcome or a negative answer. */
+/**
+ * `rows`: operations with an error or a status that may stand for a failure, an unknown outcome or
+ * a negative answer.
+ */
 export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): readonly Doubt[] {
   if (rows.length === 0) return [];
-  const rules = (outcome: string): string => `--map '${[...guesses].map((guess) => `${guess}=${outcome}`).join(",")}'`;
+  const rules = (outcome: string): string =>
+    `--map '${[...guesses].map((guess) => `${guess}=${outcome}`).join(",")}'`;
   const because = `the verdict depends on what a failure means: add ${rules("info")} if the operation may have happened, =fail if it did not, or =no if the key was missing or the condition was false`;
   const guessed = new Set(rows);
   const answer = ({ f }: Operation, row: number): Partial<Operation> => {
@@ -105,29 +140,57 @@ export const doubtUnusedAnswers = ({ mapping }: Mapper, history: History): Doubt
   refuses: true,
   affects(witness, model) {
     if (model === null) return null;
-    const { count, names, f, key, type, value, result, values, invoked, lines } = columnsOf(history);
+    const { count, names, f, key, type, value, result, values, invoked, lines } =
+      columnsOf(history);
     const signatures: Signatures = MODEL_OPERATIONS[model];
     const answers = names.map((name) => signatures[name]?.answer ?? "other");
     const events = new Set(witness);
-    const accused = new Set(events.size === 0 ? [] : key.filter((_, row) => events.has(invoked[row]!)));
+    const accused = new Set(
+      events.size === 0 ? [] : key.filter((_, row) => events.has(invoked[row]!)),
+    );
     for (let row = 0; row < count; row++) {
       const answer = answers[f[row]!];
       const code = result[row]!;
-      if (answer === "value" || code === value[row] || code === NULL || code === TRUE || type[row] !== OK) continue;
-      if (answer === "element" || answer === "other" || (answer !== "none" && code === FALSE)) continue;
+      if (
+        answer === "value" ||
+        code === value[row] ||
+        code === NULL ||
+        code === TRUE ||
+        type[row] !== OK
+      ) {
+        continue;
+      }
+      if (answer === "element" || answer === "other" || (answer !== "none" && code === FALSE)) {
+        continue;
+      }
       const name = names[f[row]!]!;
       const text = values.text(code);
-      if ((name === "delete" && (code === 0 || code === 1)) || text === "" || proposeOutcome(text) === "ok") continue;
+      if (
+        (name === "delete" && (code === 0 || code === 1)) ||
+        text === "" ||
+        proposeOutcome(text) === "ok"
+      ) {
+        continue;
+      }
       if (mapping.returns === "argument" && values.itemsOf(value[row]!)[1] === code) continue;
       if (events.size > 0 && !accused.has(key[row]!)) continue;
-      if (mapping.outcomes.some((rule) => rule.of === name && rule.kind === "ok" && selects(rule.text, text))) continue;
+      if (
+        mapping.outcomes.some(
+          (rule) => rule.of === name && rule.kind === "ok" && selects(rule.text, text),
+        )
+      ) {
+        continue;
+      }
       return `the ${name} of line ${lines[invoked[row]!]} answered ${text.slice(0, 60)}, which the model ${model} does not use: add --model FILE with a model that does, or --map '${name}:*=ok' if these answers do not matter`;
     }
     return null;
   },
 });
 
-/** A read that returned what nobody wrote may have returned its outcome, or an envelope around the value. */
+/**
+ * A read that returned what nobody wrote may have returned its outcome, or an envelope around the
+ * value.
+ */
 export function doubtResults(mapper: Mapper): readonly Doubt[] {
   const lenient = (history: History): Reading | null => {
     const { count, names, f, type, value, result, values } = columnsOf(history);
@@ -136,12 +199,24 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
     for (const code of written) for (const member of values.itemsOf(code)) written.add(member);
     // Clients fill in 0 for an argument that they do not have.
     const hasOtherValue = (row: number): boolean =>
-      mapper.nameOf("result") !== undefined && value[row] !== NULL && value[row] !== 0 && written.has(value[row]!);
+      mapper.nameOf("result") !== undefined &&
+      value[row] !== NULL &&
+      value[row] !== 0 &&
+      written.has(value[row]!);
     const rows = Array.from({ length: count }, (_, row) => row).filter((row) => {
-      if (type[row] !== OK || kinds[f[row]!] !== "value" || result[row] === NULL || written.has(result[row]!))
+      if (
+        type[row] !== OK ||
+        kinds[f[row]!] !== "value" ||
+        result[row] === NULL ||
+        written.has(result[row]!)
+      ) {
         return false;
+      }
       const text = values.text(result[row]!);
-      const isOdd = proposeOutcome(text) !== null || /^error|^true$|^false$|"value":/i.test(text) || hasOtherValue(row);
+      const isOdd =
+        proposeOutcome(text) !== null ||
+        /^error|^true$|^false$|"value":/i.test(text) ||
+        hasOtherValue(row);
       return isOdd && !hasRule(mapper, names[f[row]!]!, text);
     });
     const [first] = rows;
@@ -149,7 +224,9 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
     const name = names[f[first]!];
     const text = values.text(result[first]!);
     const rule = `${name}:${patternOf(text)}`;
-    const fields = hasOtherValue(first) ? `type=${mapper.nameOf("result")}` : "type=NAME,result=NAME";
+    const fields = hasOtherValue(first)
+      ? `type=${mapper.nameOf("result")}`
+      : "type=NAME,result=NAME";
     return {
       history: withUnknownOutcome(history, rows),
       because: `a ${name} returned ${text.slice(0, 60)}, which nobody wrote: add --map '${rule}=ok' if that is its value, =info or =no if it is its outcome, or name the fields with --map ${fields}`,
@@ -187,35 +264,53 @@ export function withCounts(history: History): History {
   return withChanges(history, (op) => (isAnswer(op) ? { result: { count: op.result } } : {}));
 }
 
-/** The history if updates return the state. A cas that found another value than it expected is a read of that value. */
+/**
+ * The history if updates return the state. A cas that found another value than it expected is a
+ * read of that value.
+ */
 export const withReturnedStates = (history: History): History =>
   !columnsOf(history).names.includes("cas")
     ? withCounts(history)
     : withChanges(history, ({ f, type, value, result }) => {
         if (f !== "cas" || type !== "ok" || !isArray(value)) return {};
-        const isDone = [value, value[0] ?? null].some((one) => canonical(one) === canonical(result));
+        const isDone = [value, value[0] ?? null].some(
+          (one) => canonical(one) === canonical(result),
+        );
         return isDone ? { result: value } : { f: "read", value: null };
       });
 
 /**
- * A log with one field for versions may have the revision that the store returned there, and not the version that a put
- * requires. Revisions need not count the changes of one key, but they rise with each put.
+ * A log with one field for versions may have the revision that the store returned there, and not
+ * the version that a put requires. Revisions need not count the changes of one key, but they rise
+ * with each put.
  */
 export const doubtVersions = (mapper: Mapper): Doubt => ({
   refuses: true,
   lenient(history) {
-    const [ofPuts, ofGets] = (["version", "result-version"] as const).map((field) => mapper.nameOf(field));
-    if ((ofPuts === undefined) === (ofGets === undefined) || mapper.mapping.returns === "argument") return null;
+    const [ofPuts, ofGets] = (["version", "result-version"] as const).map((field) =>
+      mapper.nameOf(field),
+    );
+    if (
+      (ofPuts === undefined) === (ofGets === undefined) ||
+      mapper.mapping.returns === "argument"
+    ) {
+      return null;
+    }
     const puts = history.operations.filter(({ f }) => f === "versioned-put");
     // What is known at the invocation, or leads to a refusal, is a condition.
-    const isAnswer = ({ value, result }: Operation): boolean => result !== null && !sameJson(value, result);
+    const isAnswer = ({ value, result }: Operation): boolean =>
+      result !== null && !sameJson(value, result);
     if (puts.some(({ result }) => result === false)) return null;
     if (ofPuts !== undefined && !mapper.hasCalls && !puts.some(isAnswer)) return null;
     if (!mayBeRevisions(history)) return null;
     const name = ofPuts ?? ofGets;
     const plain = withChanges(history, ({ f, value, result }) => {
-      if (f === "versioned-put") return { f: "put", value: isArray(value) ? value[1]! : value, result: null };
-      return f === "versioned-get" ? { f: "get", result: isArray(result) ? result[0]! : result } : {};
+      if (f === "versioned-put") {
+        return { f: "put", value: isArray(value) ? value[1]! : value, result: null };
+      }
+      return f === "versioned-get"
+        ? { f: "get", result: isArray(result) ? result[0]! : result }
+        : {};
     });
     return {
       history: plain,
@@ -224,14 +319,20 @@ export const doubtVersions = (mapper: Mapper): Doubt => ({
   },
 });
 
-/** Whether the successful puts of each key have different versions, in an order that agrees with real time. */
+/**
+ * Whether the successful puts of each key have different versions, in an order that agrees with
+ * real time.
+ */
 function mayBeRevisions({ operations }: History): boolean {
   const byKey = new Map<string | null, { readonly put: Operation; readonly version: number }[]>();
   // Some stores count from the start after a delete.
   const deleted = new Set(operations.filter(({ f }) => f === "delete").map(({ key }) => key));
   for (const put of operations) {
     if (put.f !== "versioned-put" || put.type !== "ok" || deleted.has(put.key)) continue;
-    addTo(byKey, put.key, { put, version: Number((casPair({ value: put.result }) ?? casPair(put))?.[0]) });
+    addTo(byKey, put.key, {
+      put,
+      version: Number((casPair({ value: put.result }) ?? casPair(put))?.[0]),
+    });
   }
   return [...byKey.values()].every((puts) => {
     let latestStart = -1;
@@ -244,7 +345,10 @@ function mayBeRevisions({ operations }: History): boolean {
   });
 }
 
-/** Marks results such as "empty" of queues and stacks, unless such an element was added. A user's model sees them as they are. */
+/**
+ * Marks results such as "empty" of queues and stacks, unless such an element was added. A user's
+ * model sees them as they are.
+ */
 export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   const { count, names, f, type, value, result, values } = table;
   const isTaking = names.names.map((name) => answerOf(name) === "element");
@@ -252,7 +356,9 @@ export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   const added = new Set(value.subarray(0, count).filter((_, row) => isTaking[f[row]!] === false));
   for (let row = 0; row < count; row++) {
     const code = result[row]!;
-    if (type[row] !== OK || isTaking[f[row]!] === false || code >= NULL || added.has(code)) continue;
+    if (type[row] !== OK || isTaking[f[row]!] === false || code >= NULL || added.has(code)) {
+      continue;
+    }
     const name = names.names[f[row]!]!;
     const text = values.text(code);
     if (!isEmptyWord(text) || hasRule(mapper, name, text)) continue;
@@ -269,15 +375,22 @@ export function doubtTies(events: Int32Array): Doubt {
   });
   const because =
     "the clock is too coarse to order the calls of each client, which may hide a violation: record finer times, or add --map ties=concurrent";
-  return { refuses: false, strict: (history) => ({ history: withChanges(history, reorder), because }) };
+  return {
+    refuses: false,
+    strict: (history) => ({ history: withChanges(history, reorder), because }),
+  };
 }
 
-/** The values of acquire and release count as owners of one lock, but may be the names of several. */
+/**
+ * The values of acquire and release count as owners of one lock, but may be the names of several.
+ */
 export const NAMED_LOCKS: Doubt = {
   refuses: true,
   lenient(history) {
     const { names, keys, values, value, process } = columnsOf(history);
-    if (keys.length > 0 || !names.every((name) => name === "acquire" || name === "release")) return null;
+    if (keys.length > 0 || !names.every((name) => name === "acquire" || name === "release")) {
+      return null;
+    }
     if (value.includes(NULL) || value.every((code, row) => code === process[row])) return null;
     return {
       history: withChanges(history, (_, row) => ({ key: values.text(value[row]!) })),
@@ -288,8 +401,8 @@ export const NAMED_LOCKS: Doubt = {
 };
 
 /**
- * Some clients write numbers and read their texts. If two notations of a number were written, they are different values.
- * `isExact`: the format says that they differ, as Jepsen's does.
+ * Some clients write numbers and read their texts. If two notations of a number were written, they
+ * are different values. `isExact`: the format says that they differ, as Jepsen's does.
  */
 export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
   refuses: false,
@@ -306,7 +419,9 @@ export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
       mapScalars(result, (scalar) => returned.add(scalar).size);
     }
     const numbers = new Set([...written].map(toNumber));
-    const odd = [...returned].find((scalar) => !written.has(scalar) && numbers.has(toNumber(scalar)));
+    const odd = [...returned].find(
+      (scalar) => !written.has(scalar) && numbers.has(toNumber(scalar)),
+    );
     if (odd === undefined || numbers.size < written.size) return null;
     const twin = [...written].find((scalar) => toNumber(scalar) === toNumber(odd));
     return {
@@ -329,5 +444,7 @@ const toNumber = (scalar: Json): Json => (isNumberText(scalar) ? Number(scalar) 
 function mapScalars(value: Json, change: (scalar: Json) => Json): Json {
   if (value === null || typeof value !== "object") return change(value);
   if (isArray(value)) return value.map((member) => mapScalars(member, change));
-  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, mapScalars(member, change)]));
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [name, mapScalars(member, change)]),
+  );
 }

@@ -1,7 +1,8 @@
 /**
  * Numbers the keys and elements of transactions, from the codes of their values (`values.ts`).
  *
- * If the codes of a key are dense, elements are found by indexing. Otherwise they are in one hash table for all keys.
+ * If the codes of a key are dense, elements are found by indexing. Otherwise they are in one hash
+ * table for all keys.
  */
 
 import { Ints, widened } from "./growable.js";
@@ -63,8 +64,8 @@ export class Elements {
   readonly keys = new Ints();
   readonly codes = new Ints();
   /**
-   * Elements by code. Those of key k are at #dense[#start[k]] .. #dense[#start[k] + #length[k] - 1], plus one; 0 if there
-   * is none.
+   * Elements by code. Those of key k are at #dense[#start[k]] .. #dense[#start[k] + #length[k] -
+   * 1], plus one; 0 if there is none.
    */
   #dense = new Int32Array(1024);
   readonly #start = new Ints();
@@ -95,8 +96,9 @@ export class Elements {
     const start = this.#start.buffer[key]!;
     const length = this.#length.buffer[key]!;
     const wider = Math.max(2 * length + 16, code + 1);
-    if (this.#end + wider > this.#dense.length)
+    if (this.#end + wider > this.#dense.length) {
       this.#dense = widened(this.#dense, new Int32Array(2 * (this.#end + wider)));
+    }
     this.#dense.copyWithin(this.#end, start, start + length);
     this.#start.buffer[key] = this.#end;
     this.#length.buffer[key] = wider;

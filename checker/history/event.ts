@@ -1,8 +1,8 @@
 /**
  * One line of a history: an operation of a client, a fault, or a fact about the run.
  *
- * Event *n* is line *n* + 1 of the file. Faults are events of the process "nemesis", as in Jepsen, so that other tools
- * can read the file.
+ * Event *n* is line *n* + 1 of the file. Faults are events of the process "nemesis", as in Jepsen,
+ * so that other tools can read the file.
  */
 
 import type { Json } from "../base/json.js";
@@ -11,21 +11,27 @@ export type { Json };
 
 export type EventType = "invoke" | "ok" | "fail" | "info";
 
-/** An operation begins (`invoke`) or ends: `ok` (it happened), `fail` (it did not happen) or `info` (unknown). */
+/**
+ * An operation begins (`invoke`) or ends: `ok` (it happened), `fail` (it did not happen) or `info`
+ * (unknown).
+ */
 export interface OpEvent {
   /** 0, 1, 2, ... over all events, including faults. This is the real-time order. */
   readonly index: number;
   /** Nanoseconds since the start of the run. Used for display only; `index` defines the order. */
   readonly time: number;
-  /** A logical client. It executes one operation at a time, and ends after an operation with the outcome `info`. */
+  /**
+   * A logical client. It executes one operation at a time, and ends after an operation with the
+   * outcome `info`.
+   */
   readonly process: number;
   readonly type: EventType;
   readonly f: string;
   /** The key, or null for operations on the whole store (`dump`). Omitted in the file if null. */
   readonly key: string | null;
   /**
-   * The argument on invoke. The result on ok (for `read` the value, for `cas` [from, to]). Otherwise the argument
-   * again, or null.
+   * The argument on invoke. The result on ok (for `read` the value, for `cas` [from, to]).
+   * Otherwise the argument again, or null.
    */
   readonly value: Json;
   /** The node that received the request, if known. */
@@ -39,7 +45,8 @@ export interface OpEvent {
 }
 
 /**
- * A fault begins or ends. `value` describes what was done (nodes, grudge), and at the end the evidence of its effect.
+ * A fault begins or ends. `value` describes what was done (nodes, grudge), and at the end the
+ * evidence of its effect.
  */
 export interface FaultEvent {
   readonly index: number;
@@ -54,7 +61,10 @@ export interface FaultEvent {
   readonly value: Json;
 }
 
-/** What kvtest records about the run itself, such as the exit of a node. `../run/run-record.ts` lists the values. */
+/**
+ * What kvtest records about the run itself, such as the exit of a node. `../run/run-record.ts`
+ * lists the values.
+ */
 export interface RunEvent {
   readonly index: number;
   readonly time: number;

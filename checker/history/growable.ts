@@ -1,6 +1,6 @@
 /**
- * Typed arrays that double their size when they are full. The buffers are public, because a method call per access is
- * measurable at 10^7 accesses.
+ * Typed arrays that double their size when they are full. The buffers are public, because a method
+ * call per access is measurable at 10^7 accesses.
  */
 
 export class Ints {
@@ -17,7 +17,9 @@ export class Ints {
   }
 
   reserve(capacity: number): void {
-    if (capacity > this.buffer.length) this.buffer = widened(this.buffer, new Int32Array(Math.max(capacity, 16)));
+    if (capacity > this.buffer.length) {
+      this.buffer = widened(this.buffer, new Int32Array(Math.max(capacity, 16)));
+    }
   }
 
   view(): Int32Array {
@@ -61,7 +63,9 @@ export class Floats {
   }
 
   reserve(capacity: number): void {
-    if (capacity > this.buffer.length) this.buffer = widened(this.buffer, new Float64Array(capacity));
+    if (capacity > this.buffer.length) {
+      this.buffer = widened(this.buffer, new Float64Array(capacity));
+    }
   }
 
   view(): Float64Array {

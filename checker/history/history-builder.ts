@@ -1,10 +1,11 @@
 /**
- * Builds operations, faults and transactions from records in the order of their events, and validates them.
+ * Builds operations, faults and transactions from records in the order of their events, and
+ * validates them.
  *
- * Checkers rely on some properties of a history: a process executes one operation at a time, a completion has an
- * invocation with the same f and key, and no record is missing, duplicated or out of order. A violation of these is an
- * invalid input with a line number, never a verdict. Unusual but harmless input is accepted and counted in
- * `Irregularities`.
+ * Checkers rely on some properties of a history: a process executes one operation at a time, a
+ * completion has an invocation with the same f and key, and no record is missing, duplicated or out
+ * of order. A violation of these is an invalid input with a line number, never a verdict. Unusual
+ * but harmless input is accepted and counted in `Irregularities`.
  */
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
@@ -43,8 +44,8 @@ import { Pairing } from "./pair.js";
 /** State of a process without an open operation. */
 const IDLE = -1;
 /**
- * The process has an operation with an unknown outcome, which may still be in progress. Its further operations belong
- * to a new client.
+ * The process has an operation with an unknown outcome, which may still be in progress. Its further
+ * operations belong to a new client.
  */
 const RETIRED = -2;
 
@@ -55,7 +56,9 @@ const EVENTS_MAX = 2 ** 31 - 3;
 
 /** Unusual properties of the input that were accepted. */
 export interface Irregularities {
-  /** Number of events that are missing according to the indexes, and the line after the first gap. */
+  /**
+   * Number of events that are missing according to the indexes, and the line after the first gap.
+   */
   readonly missing: number;
   readonly missingAt: number;
   readonly firstIndex: number;
@@ -100,7 +103,11 @@ export class HistoryBuilder {
   /** Whether an update had its argument in the field for results. */
   hasEchoes = false;
   /** What the results of operations mean, by the numbers of their names. */
-  readonly #meanings: { readonly isStoring: boolean; readonly isRefusable: boolean; readonly isRead: boolean }[] = [];
+  readonly #meanings: {
+    readonly isStoring: boolean;
+    readonly isRefusable: boolean;
+    readonly isRead: boolean;
+  }[] = [];
   readonly #keys = new CodeNumbers();
   readonly #nodes = new CodeNumbers();
   readonly #nemesis: NemesisEvent[] = [];
@@ -152,7 +159,12 @@ export class HistoryBuilder {
     const event = this.#events++;
     this.table.lines.push(record.line);
     if (event >= EVENTS_MAX) throw new RangeError(`more than ${EVENTS_MAX} events`);
-    if (this.#hasIndex && this.#hasTime && record.index === this.#nextIndex && record.time >= this.#time) {
+    if (
+      this.#hasIndex &&
+      this.#hasTime &&
+      record.index === this.#nextIndex &&
+      record.time >= this.#time
+    ) {
       this.#nextIndex++;
       this.#time = record.time;
     } else this.#checkOrder(record, event);
@@ -164,20 +176,25 @@ export class HistoryBuilder {
     if (record.unused !== 0) this.#keepUnused(record, event);
     if (type !== INVOKE && type !== OK_WORD && type !== FAIL_WORD && type !== INFO_WORD) {
       if (record.isRefused) this.isBroken = true;
-      else
+      else {
         this.#wrong(
           record,
           type === ABSENT
             ? '"type" is missing (expected invoke, ok, fail or info)'
             : `"type" is ${this.#shown(type)} (expected invoke, ok, fail or info)`,
         );
+      }
       return;
     }
     if (record.f === this.#dumpCode) {
       this.#takeDump(record, event);
       return;
     }
-    if (type !== INVOKE && !this.#hasInvocations && (record.isTransaction || this.#isFirstInit(record))) {
+    if (
+      type !== INVOKE &&
+      !this.#hasInvocations &&
+      (record.isTransaction || this.#isFirstInit(record))
+    ) {
       this.#onlyCompleted(record, event);
       return;
     }
@@ -189,7 +206,8 @@ export class HistoryBuilder {
 
   #takeDump(record: HistoryRecord, index: number): void {
     const valueOf = (code: number): Json => (code === ABSENT ? null : this.#values.value(code));
-    const textOf = (code: number) => (code === ABSENT || code === NULL ? undefined : this.#values.text(code));
+    const textOf = (code: number) =>
+      code === ABSENT || code === NULL ? undefined : this.#values.text(code);
     const problem = this.#dumps.add({
       index,
       time: this.#time,
@@ -252,7 +270,9 @@ export class HistoryBuilder {
       }
       const offset = largest + 1 - UNNUMBERED;
       for (let i = 0; i < count; i++) if (process[i]! >= UNNUMBERED) process[i]! += offset;
-      for (const [i, name] of this.#unnumbered.entries()) if (name !== null) named.set(name, largest + 1 + i);
+      for (const [i, name] of this.#unnumbered.entries()) {
+        if (name !== null) named.set(name, largest + 1 + i);
+      }
     }
     if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
     if (this.#transactions.count > 0) this.#checkOthers();
@@ -271,12 +291,14 @@ export class HistoryBuilder {
   }
 
   /**
-   * Events may have been left out intentionally, such as those of a nemesis. Then all operations are complete and there
-   * are no faults. Otherwise lines were lost.
+   * Events may have been left out intentionally, such as those of a nemesis. Then all operations
+   * are complete and there are no faults. Otherwise lines were lost.
    */
   #checkMissing(): void {
     const isWhole =
-      this.#nemesis.length === 0 && this.#missing % 2 === 0 && !this.#doing.view().some((doing) => doing >= 0);
+      this.#nemesis.length === 0 &&
+      this.#missing % 2 === 0 &&
+      !this.#doing.view().some((doing) => doing >= 0);
     if ((isWhole || this.#completions > 0) && !this.#isComplete) return;
     this.problems.add(
       this.#missingAt,
@@ -284,14 +306,20 @@ export class HistoryBuilder {
     );
   }
 
-  /** Other operations in a history of transactions are skipped, unless the history was declared as one. */
+  /**
+   * Other operations in a history of transactions are skipped, unless the history was declared as
+   * one.
+   */
   #checkOthers(): void {
     const { transaction, count, value, type, invoked, f, names, lines } = this.table;
-    const hasInit = this.#transactions.workload !== "list-append" && findInitialRows(this.table.columns()) !== null;
+    const hasInit =
+      this.#transactions.workload !== "list-append" &&
+      findInitialRows(this.table.columns()) !== null;
     for (let row = hasInit ? 1 : 0; row < count; row++) {
       if (row < transaction.length && transaction.buffer[row] !== -1) continue;
       const name = names.names[f[row]!]!;
-      // Operations on keys may contradict the transactions, and any other may add rows. An empty list may be a transaction.
+      // Operations on keys may contradict the transactions, and any other may add rows. An empty
+      // list may be a transaction.
       if (
         (Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates) &&
         type[row] !== FAIL &&
@@ -334,32 +362,38 @@ export class HistoryBuilder {
       this.#hasTime = !Number.isNaN(time);
       this.#firstIndex = this.#nextIndex = index >= 0 ? index : 0;
       this.#time = this.#hasTime ? time : 0;
-      if (this.#isComplete && this.#firstIndex !== 0)
+      if (this.#isComplete && this.#firstIndex !== 0) {
         this.#inconsistent(record, `"index" is ${index} (expected 0): lines are missing`);
+      }
     }
     if (!this.#hasIndex) {
-      if (index !== ABSENT && index !== NULL)
+      if (index !== ABSENT && index !== NULL) {
         this.#wrong(record, '"index" is there, although the lines before have none');
+      }
     } else if (index === this.#nextIndex) this.#nextIndex++;
     else this.#otherIndex(record);
     if (!this.#hasTime) {
-      if (!Number.isNaN(time)) this.#wrong(record, '"time" is there, although the lines before have none');
+      if (!Number.isNaN(time)) {
+        this.#wrong(record, '"time" is there, although the lines before have none');
+      }
       return;
     }
     if (time >= this.#time) this.#time = time;
-    else if (Number.isNaN(time))
+    else if (Number.isNaN(time)) {
       this.#wrong(record, '"time" is missing or not a number, although the lines before have one');
-    else {
+    } else {
       const by = this.#time - time;
       this.#backwards++;
       this.#backwardsNs = Math.max(this.#backwardsNs, by);
-      // The threads of Jepsen take the time before they append their event, so only its order of events counts.
+      // The threads of Jepsen take the time before they append their event, so only its order of
+      // events counts.
       if (!this.#hasIndex && !this.#mapper.isJepsen) this.#outOfOrder(record);
     }
   }
 
   #outOfOrder(record: HistoryRecord): void {
-    const advice = "sort the lines by time, or add --map ignore=time if they are in the order of the events";
+    const advice =
+      "sort the lines by time, or add --map ignore=time if they are in the order of the events";
     this.#inconsistent(record, `the time goes back by ${this.#time - record.time}: ${advice}`);
     this.isBroken = true;
   }
@@ -394,8 +428,13 @@ export class HistoryBuilder {
     const isNamed = process !== ABSENT && process !== NULL;
     this.#hasProcess ??= isNamed;
     if (!isNamed) {
-      if (!this.#hasProcess) return record.type === INVOKE ? this.#idleSlot() : this.#matchingSlot(record);
-      this.#wrong(record, '"process" is missing (expected the number or name of a client, or "nemesis")');
+      if (!this.#hasProcess) {
+        return record.type === INVOKE ? this.#idleSlot() : this.#matchingSlot(record);
+      }
+      this.#wrong(
+        record,
+        '"process" is missing (expected the number or name of a client, or "nemesis")',
+      );
       return -1;
     }
     if (!this.#hasProcess) {
@@ -410,7 +449,11 @@ export class HistoryBuilder {
     const { process } = record;
     const value = this.#values.value(process);
     const isNumber = process >= 0 || (typeof value === "string" && /^\d{1,9}$/.test(value));
-    if (!isNumber && typeof value !== "string" && !(typeof value === "number" && Number.isInteger(value))) {
+    if (
+      !isNumber &&
+      typeof value !== "string" &&
+      !(typeof value === "number" && Number.isInteger(value))
+    ) {
       this.#wrong(
         record,
         `"process" is ${this.#shown(process)} (expected the number or name of a client, or "nemesis")`,
@@ -418,7 +461,9 @@ export class HistoryBuilder {
       return -1;
     }
     this.#numbers.push(
-      isNumber && Number(value) <= PROCESS_MAX ? Number(value) : this.#newNumber(this.#values.text(process)),
+      isNumber && Number(value) <= PROCESS_MAX
+        ? Number(value)
+        : this.#newNumber(this.#values.text(process)),
     );
     this.#doing.push(IDLE);
     return slot;
@@ -434,12 +479,16 @@ export class HistoryBuilder {
     return slot;
   }
 
-  /** For events without clients: the client with the open operation that this completion belongs to. */
+  /**
+   * For events without clients: the client with the open operation that this completion belongs to.
+   */
   #matchingSlot(record: HistoryRecord): number {
     const { f, value, lines, invoked } = this.table;
     const name = this.#nameOf(record);
     const argument = record.value;
-    const open = Array.from(this.#doing.view().entries()).filter(([, row]) => row >= 0 && f[row] === name);
+    const open = Array.from(this.#doing.view().entries()).filter(
+      ([, row]) => row >= 0 && f[row] === name,
+    );
     const same = open.filter(([, row]) => value[row] === argument);
     const found = open.length === 1 || same.length === 0 ? open : same;
     if (found.length === 1) return found[0]![0];
@@ -456,7 +505,10 @@ export class HistoryBuilder {
     return UNNUMBERED + this.#unnumbered.length - 1;
   }
 
-  /** A transaction or an init without an invocation. It may have begun at any time since the previous one of its client. */
+  /**
+   * A transaction or an init without an invocation. It may have begun at any time since the
+   * previous one of its client.
+   */
   #onlyCompleted(record: HistoryRecord, event: number): void {
     const slot = record.process === ABSENT ? -1 : this.#slot(record);
     const process = slot === -1 ? this.#newNumber(null) : this.#numbers.buffer[slot]!;
@@ -469,7 +521,9 @@ export class HistoryBuilder {
     if (record.isTransaction) {
       this.#addTransaction(record, row);
       this.#completions++;
-    } else if (record.value !== ABSENT) this.table.value[row] = this.table.result[row] = record.value;
+    } else if (record.value !== ABSENT) {
+      this.table.value[row] = this.table.result[row] = record.value;
+    }
   }
 
   #invoke(record: HistoryRecord, event: number, slot: number): void {
@@ -491,8 +545,15 @@ export class HistoryBuilder {
     const key = this.#keyOf(record);
     const process = this.#numbers.buffer[slot]!;
     const value = record.value === ABSENT ? NULL : record.value;
-    if (record.value === ABSENT && !record.isTransaction && (record.f === WRITE || record.f === CAS)) {
-      this.#wrong(record, `"value" is missing (expected the value that this ${this.#values.text(record.f)} writes)`);
+    if (
+      record.value === ABSENT &&
+      !record.isTransaction &&
+      (record.f === WRITE || record.f === CAS)
+    ) {
+      this.#wrong(
+        record,
+        `"value" is missing (expected the value that this ${this.#values.text(record.f)} writes)`,
+      );
     }
     const row = this.table.add(process, f, key, value, event, this.#time);
     this.#doing.buffer[slot] = row;
@@ -532,13 +593,15 @@ export class HistoryBuilder {
     const hasError = record.error !== ABSENT && record.error !== NULL;
     if (hasError) table.errors.set(row, this.#values.text(record.error));
     if (record.siblings !== ABSENT) {
-      if (this.#values.lengthOf(record.siblings) === -1)
+      if (this.#values.lengthOf(record.siblings) === -1) {
         this.#wrong(record, `"siblings" is ${this.#shown(record.siblings)} (expected a list)`);
+      }
       table.siblings.set(row, record.siblings);
     }
     if (isTransaction) this.#completeTransaction(record, row);
-    else if (record.isTransaction)
+    else if (record.isTransaction) {
       this.#inconsistent(record, "completes with a transaction what was invoked as something else");
+    }
   }
 
   /** The result of an operation may say what it wrote, or that it was refused. */
@@ -548,10 +611,12 @@ export class HistoryBuilder {
     const argument = table.value[row];
     if (record.result === argument && !isRead) this.hasEchoes = true;
     if (isStoring) takeChosenValue(table, row, record.value);
-    // It changed nothing. The result stays, because the linearizability check holds the database to it.
+    // It changed nothing. The result stays, because the linearizability check holds the database to
+    // it.
     if (result === FALSE && argument !== FALSE && isRefusable) table.type[row] = FAIL;
-    if (result === ABSENT && isRead)
+    if (result === ABSENT && isRead) {
       this.#wrong(record, '"value" is missing: what did this read return? (null for nothing)');
+    }
   }
 
   /** Whether a completion has the same f and key as its invocation, if it has them at all. */
@@ -583,11 +648,18 @@ export class HistoryBuilder {
   #completeTransaction(record: HistoryRecord, row: number): void {
     if (record.isTransaction) {
       if (this.#micro.problem !== null) this.#wrong(record, this.#micro.problem);
-      // After an error, clients report the steps that they got to. Then the request says what may have happened.
-      const isAnswer = this.#transactions.complete(this.table.transaction.buffer[row]!, record.line);
-      if (!isAnswer && record.type === OK_WORD)
+      // After an error, clients report the steps that they got to. Then the request says what may
+      // have happened.
+      const isAnswer = this.#transactions.complete(
+        this.table.transaction.buffer[row]!,
+        record.line,
+      );
+      if (!isAnswer && record.type === OK_WORD) {
         this.#inconsistent(record, describeOtherSteps(this.#placeOf(this.table.invoked[row]!)));
-    } else if (record.type === OK_WORD) this.#wrong(record, '"value" is missing: what did this transaction read?');
+      }
+    } else if (record.type === OK_WORD) {
+      this.#wrong(record, '"value" is missing: what did this transaction read?');
+    }
   }
 
   #nameOf(record: HistoryRecord): number {
@@ -651,7 +723,10 @@ export class HistoryBuilder {
 
   #nemesisEvent(record: HistoryRecord, event: number): NemesisEvent {
     const { phase: when } = record;
-    if (when !== ABSENT && !["begin", "end", "run"].some((name) => name === this.#values.value(when))) {
+    if (
+      when !== ABSENT &&
+      !["begin", "end", "run"].some((name) => name === this.#values.value(when))
+    ) {
       this.#wrong(record, `"phase" is ${this.#shown(when)} (expected begin, end or run)`);
     }
     const value = (code: number): Json => (code === ABSENT ? null : this.#values.value(code));

@@ -20,8 +20,9 @@ import {
 import { INFO_WORD, INVOKE } from "./values.js";
 
 /**
- * What a record can say. `unknown`: true if the outcome is unknown. `expected`: what a cas compares with. `version`: the one
- * that a put replaces. `result-version`: the one that a get returned. `final`: true for reads after all faults have ended.
+ * What a record can say. `unknown`: true if the outcome is unknown. `expected`: what a cas compares
+ * with. `version`: the one that a put replaces. `result-version`: the one that a get returned.
+ * `final`: true for reads after all faults have ended.
  */
 export const FIELDS = [
   "index",
@@ -77,7 +78,10 @@ export class HistoryRecord {
   /** Whether the type rests on a guess, or could not be determined, which was reported. */
   isGuess = false;
   isRefused = false;
-  /** Relative to the file's first time if times are dates. NaN if missing, -Infinity if it is no time. */
+  /**
+   * Relative to the file's first time if times are dates. NaN if missing, -Infinity if it is no
+   * time.
+   */
   time = Number.NaN;
   start = Number.NaN;
   end = Number.NaN;
@@ -129,8 +133,14 @@ export class HistoryRecord {
 
   #setRare(field: Field | undefined, code: number): void {
     if (field === "result-version") this.resultVersion = code;
-    else if (field === "final" || field === "unknown" || field === "expected" || field === "version")
+    else if (
+      field === "final" ||
+      field === "unknown" ||
+      field === "expected" ||
+      field === "version"
+    ) {
       this[field] = code;
+    }
   }
 
   clear(): void {

@@ -23,7 +23,8 @@ import { NULL } from "./values.js";
 import { NOTHING, READ, type TxnHistory, WRITE } from "./transaction-columns.js";
 
 /**
- * One value for all keys, values by key, or "observed": for each key, the value that its first reads returned.
+ * One value for all keys, values by key, or "observed": for each key, the value that its first
+ * reads returned.
  */
 export type Initial =
   | { readonly kind: "value"; readonly value: Json }
@@ -42,8 +43,9 @@ export function parseInitial(text: string): Initial {
 }
 
 /**
- * The rows of a first operation `init`, as in Elle's predicate tests: it has the values by key, and succeeded before any other
- * operation began. All other keys are missing at first. null if there is no such operation.
+ * The rows of a first operation `init`, as in Elle's predicate tests: it has the values by key, and
+ * succeeded before any other operation began. All other keys are missing at first. null if there is
+ * no such operation.
  */
 export function findInitialRows(columns: OperationColumns): JsonObject | null {
   const { count, names, f, key, type, value, result, values, invoked, completed } = columns;
@@ -88,27 +90,35 @@ function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
     const value = values.get(names[key]!);
     return value !== undefined && canonical(value) === canonical(history.elementValue(element));
   });
-  // Where the initial value is written again or the key is deleted, `isolation/repeats.ts` finds the source of a read.
+  // Where the initial value is written again or the key is deleted, `isolation/repeats.ts` finds
+  // the source of a read.
   const ambiguous = new Set(
     elementKey.filter(
-      (_, element) => isWritten[element] === 1 && (isInitial[element]! || history.elementValue(element) === null),
+      (_, element) =>
+        isWritten[element] === 1 && (isInitial[element]! || history.elementValue(element) === null),
     ),
   );
-  const isNothing = (element: number): boolean => isInitial[element] === true && !ambiguous.has(elementKey[element]!);
-  // Where a key has an initial value and is never deleted, a read that found nothing returned what nobody wrote.
+  const isNothing = (element: number): boolean =>
+    isInitial[element] === true && !ambiguous.has(elementKey[element]!);
+  // Where a key has an initial value and is never deleted, a read that found nothing returned what
+  // nobody wrote.
   const deleted = new Set(
-    elementKey.filter((_, element) => isWritten[element] === 1 && history.elementValue(element) === null),
+    elementKey.filter(
+      (_, element) => isWritten[element] === 1 && history.elementValue(element) === null,
+    ),
   );
   const missing: number[] = [];
   const translateRead = (target: number, key: number): number => {
     if (target !== NOTHING) return isNothing(target) ? NOTHING : target;
-    const mayBeMissing = (values.get(names[key]!) ?? null) === null || deleted.has(key) || history.predicates.has(key);
+    const mayBeMissing =
+      (values.get(names[key]!) ?? null) === null || deleted.has(key) || history.predicates.has(key);
     return mayBeMissing ? NOTHING : elements + missing.push(key) - 1;
   };
   const targets = mopTarget.slice();
   for (const [txn, start] of history.mopStart.entries()) {
-    for (let mop = start; txnType[txn] === OK && mop < start + history.mopCount[txn]!; mop++)
+    for (let mop = start; txnType[txn] === OK && mop < start + history.mopCount[txn]!; mop++) {
       if (mopKind[mop] === READ) targets[mop] = translateRead(mopTarget[mop]!, mopKey[mop]!);
+    }
   }
   return {
     ...history,
@@ -125,11 +135,16 @@ function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
 
 function findWritten({ mopKind, mopTarget, elements }: TxnHistory): Uint8Array {
   const isWritten = new Uint8Array(elements);
-  for (const [mop, element] of mopTarget.entries()) if (mopKind[mop] === WRITE) isWritten[element] = 1;
+  for (const [mop, element] of mopTarget.entries()) {
+    if (mopKind[mop] === WRITE) isWritten[element] = 1;
+  }
   return isWritten;
 }
 
-/** For each key, the first value that was read but never written. Keys without such a value are left out. */
+/**
+ * For each key, the first value that was read but never written. Keys without such a value are left
+ * out.
+ */
 function findUnwritten(history: TxnHistory): ReadonlyMap<string, Json> {
   const found = new Map<string, Json>();
   for (const [element, isWritten] of findWritten(history).entries()) {
@@ -148,20 +163,34 @@ interface Observation {
 }
 
 /**
- * For each key, the operation that shows its initial value best. Only those can show it that began before any operation
- * on the key had succeeded. One whose value nobody had begun to write must have seen it.
+ * For each key, the operation that shows its initial value best. Only those can show it that began
+ * before any operation on the key had succeeded. One whose value nobody had begun to write must
+ * have seen it.
  */
 function findObservations(history: History): readonly Observation[] {
-  const { count, names, f, type, key, keys, value, result, values, invoked, completed } = columnsOf(history);
+  const { count, names, f, type, key, keys, value, result, values, invoked, completed } =
+    columnsOf(history);
   const isRead = names.map((name) => answerOf(name) === "value" && name !== "versioned-get");
-  const isCas = (row: number): boolean => names[f[row]!] === "cas" && values.lengthOf(value[row]!) === 2;
-  const seenBy = (row: number): number => (isCas(row) ? values.member(value[row]!, 0) : result[row]!);
-  /** By key: the operations that began before the last of these reads ended, and when the first operation succeeded. */
-  const starts = new Map<number, { readonly rows: number[]; readonly reads: number[]; first: number; last: number }>();
+  const isCas = (row: number): boolean =>
+    names[f[row]!] === "cas" && values.lengthOf(value[row]!) === 2;
+  const seenBy = (row: number): number =>
+    isCas(row) ? values.member(value[row]!, 0) : result[row]!;
+  /**
+   * By key: the operations that began before the last of these reads ended, and when the first
+   * operation succeeded.
+   */
+  const starts = new Map<
+    number,
+    { readonly rows: number[]; readonly reads: number[]; first: number; last: number }
+  >();
   for (let row = 0; row < count; row++) {
     let start = starts.get(key[row]!);
-    if (start === undefined)
-      starts.set(key[row]!, (start = { rows: [], reads: [], first: Number.POSITIVE_INFINITY, last: -1 }));
+    if (start === undefined) {
+      starts.set(
+        key[row]!,
+        (start = { rows: [], reads: [], first: Number.POSITIVE_INFINITY, last: -1 }),
+      );
+    }
     if (invoked[row]! > start.first && invoked[row]! > start.last) continue;
     if (isRead[f[row]!] === false) start.rows.push(row);
     if (type[row] !== OK || invoked[row]! > start.first) continue;
@@ -173,7 +202,8 @@ function findObservations(history: History): readonly Observation[] {
   return [...starts].flatMap(([number, { rows, reads }]): Observation[] => {
     const before = (read: number): number[] =>
       rows.filter((row) => row !== read && type[row] !== FAIL && invoked[row]! < completed[read]!);
-    const writtenBy = (row: number): number => (isCas(row) ? values.member(value[row]!, 1) : value[row]!);
+    const writtenBy = (row: number): number =>
+      isCas(row) ? values.member(value[row]!, 1) : value[row]!;
     // After an append or an increment, a read does not show what was there before.
     const replaces = (row: number): boolean =>
       isCas(row) ||
@@ -184,24 +214,42 @@ function findObservations(history: History): readonly Observation[] {
       possible.find((one) => before(one).every((row) => writtenBy(row) !== seenBy(one))) ??
       possible.find((one) => seenBy(one) !== NULL);
     if (read === undefined) return [];
-    const isEarly = rows.every((row) => completed[row] === NEVER || completed[row]! > invoked[read]!);
-    return [{ key: number === NO_KEY ? null : keys[number]!, value: values.value(seenBy(read)), isEarly }];
+    const isEarly = rows.every(
+      (row) => completed[row] === NEVER || completed[row]! > invoked[read]!,
+    );
+    return [
+      { key: number === NO_KEY ? null : keys[number]!, value: values.value(seenBy(read)), isEarly },
+    ];
   });
 }
 
-/** For each key, the value that its first reads returned. Keys without such a value are left out. */
+/**
+ * For each key, the value that its first reads returned. Keys without such a value are left out.
+ */
 export const observedInitial = (history: History): ReadonlyMap<string | null, Json> =>
-  new Map(findObservations(history).flatMap(({ key, value }) => (value === null ? [] : [[key, value] as const])));
+  new Map(
+    findObservations(history).flatMap(({ key, value }) =>
+      value === null ? [] : [[key, value] as const],
+    ),
+  );
 
-/** The rows whose answers may depend on an initial value: they began before a write had replaced it. */
+/**
+ * The rows whose answers may depend on an initial value: they began before a write had replaced it.
+ */
 function listEarlyAnswers({ operations }: History): readonly number[] {
   const replaced = new Map<string | null, number>();
-  const findReplacement = (key: string | null): number => replaced.get(key) ?? Number.POSITIVE_INFINITY;
-  for (const op of operations)
-    if (op.type === "ok" && isPut(op)) replaced.set(op.key, Math.min(findReplacement(op.key), endOf(op)));
+  const findReplacement = (key: string | null): number =>
+    replaced.get(key) ?? Number.POSITIVE_INFINITY;
+  for (const op of operations) {
+    if (op.type === "ok" && isPut(op)) {
+      replaced.set(op.key, Math.min(findReplacement(op.key), endOf(op)));
+    }
+  }
   // An operation that was refused counts as failed, but has an answer too.
   return operations.flatMap((op, row) =>
-    answerOf(op.f) !== "none" && (op.type === "ok" || op.result === false) && op.invoked < findReplacement(op.key)
+    answerOf(op.f) !== "none" &&
+    (op.type === "ok" || op.result === false) &&
+    op.invoked < findReplacement(op.key)
       ? row
       : [],
   );
@@ -211,10 +259,12 @@ function listEarlyAnswers({ operations }: History): readonly number[] {
 const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}"]);
 
 /**
- * The keys of a history from elsewhere may have had values before it began. `proof`: the events of the violation.
+ * The keys of a history from elsewhere may have had values before it began. `proof`: the events of
+ * the violation.
  *
- * That excuses too much if the value is one that was written to another key, or if it is first read after a write that failed or
- * timed out. There it counts only if it is a zero, or if other keys begin with it too.
+ * That excuses too much if the value is one that was written to another key, or if it is first read
+ * after a write that failed or timed out. There it counts only if it is a zero, or if other keys
+ * begin with it too.
  */
 export const doubtInitial = (proof: readonly number[]): Doubt => ({
   refuses: false,
@@ -224,37 +274,49 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
     const observations: readonly Observation[] =
       transactions === null
         ? findObservations(history)
-        : Array.from(findUnwritten(transactions), ([key, value]) => ({ key, value, isEarly: true }));
+        : Array.from(findUnwritten(transactions), ([key, value]) => ({
+            key,
+            value,
+            isEarly: true,
+          }));
     const shown = observations.filter(({ value }) => value !== null);
     const { count, invoked, key, keys } = columnsOf(history);
     const events = new Set(proof);
     const accused = new Set<string | null>();
-    for (let row = 0; row < count; row++) if (events.has(invoked[row]!)) accused.add(keys[key[row]!] ?? null);
+    for (let row = 0; row < count; row++) {
+      if (events.has(invoked[row]!)) accused.add(keys[key[row]!] ?? null);
+    }
     const first = shown.find((one) => transactions !== null || accused.has(one.key));
     if (first === undefined) return null;
-    // Keys with an initial value have slower checks, which a violation that needs no early answer can do without.
+    // Keys with an initial value have slower checks, which a violation that needs no early answer
+    // can do without.
     const early = transactions === null ? listEarlyAnswers(history) : null;
     if (early?.every((row) => !events.has(invoked[row]!)) === true) {
       const verdicts = judge(withUnknownOutcome(history, early));
       if (
         verdicts.some(
-          ({ checker, witness }) => checker === "linearizable" && witness.some((event) => events.has(event)),
+          ({ checker, witness }) =>
+            checker === "linearizable" && witness.some((event) => events.has(event)),
         )
-      )
+      ) {
         return null;
+      }
     }
     const text = canonical(first.value);
     const isCommon = observations.every(({ value }) => canonical(value) === text);
     const shellWord = /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;
     const option = !isCommon ? "observed" : shellWord;
     const what = first.key === null ? "the object" : `key ${first.key}`;
-    const writers = history.operations.filter(({ f, value }) => answerOf(f) === "none" && canonical(value) === text);
+    const writers = history.operations.filter(
+      ({ f, value }) => answerOf(f) === "none" && canonical(value) === text,
+    );
     const isOfOtherKey = writers.length > 0 && writers.every((writer) => writer.key !== first.key);
     const wasEarly = shown.some(({ value, isEarly }) => isEarly && canonical(value) === text);
     return {
       history: withInitial(history, { kind: "observed" }),
       because: `${what} may have held ${text} before the history began: add --initial ${option} if so, or --initial null if not`,
-      isRemote: !ZEROS.has(text) && (!wasEarly || (isOfOtherKey && !(isCommon && shown.length > 1))),
+      isRemote:
+        !ZEROS.has(text) && (!wasEarly || (isOfOtherKey && !(isCommon && shown.length > 1))),
     };
   },
 });

@@ -38,10 +38,14 @@ const NEWLINE = 10;
 const RETURN = 13;
 
 /**
- * Calls `take` with the bounds of every complete line, and at the end of the input also for a last line without a
- * newline.
+ * Calls `take` with the bounds of every complete line, and at the end of the input also for a last
+ * line without a newline.
  */
-export function eachLine(scanner: Scanner, isLast: boolean, take: (start: number, end: number) => void): void {
+export function eachLine(
+  scanner: Scanner,
+  isLast: boolean,
+  take: (start: number, end: number) => void,
+): void {
   const { bytes } = scanner;
   while (scanner.at < scanner.end) {
     const start = scanner.at;

@@ -1,8 +1,9 @@
 /**
  * Sorts and selects columns of integers in linear time.
  *
- * Each loop is a function of its own. A check runs most loops only once, so compiling them takes as long as running
- * them, unless they are small and shared. The methods of typed arrays are several times slower.
+ * Each loop is a function of its own. A check runs most loops only once, so compiling them takes as
+ * long as running them, unless they are small and shared. The methods of typed arrays are several
+ * times slower.
  */
 
 export interface Groups {
@@ -11,7 +12,9 @@ export interface Groups {
   readonly rows: Int32Array;
 }
 
-/** Groups rows by their values, which are below `groups`. Rows with a negative value are left out. */
+/**
+ * Groups rows by their values, which are below `groups`. Rows with a negative value are left out.
+ */
 export function groupRows(column: Int32Array, groups: number): Groups {
   const start = new Int32Array(groups + 2);
   countRows(column, start.subarray(2));
@@ -27,7 +30,9 @@ export function countRows(column: Int32Array, counts: Int32Array): void {
 }
 
 function placeRows(column: Int32Array, next: Int32Array, rows: Int32Array): void {
-  for (let row = 0; row < column.length; row++) if (column[row]! >= 0) rows[next[column[row]!]!++] = row;
+  for (let row = 0; row < column.length; row++) {
+    if (column[row]! >= 0) rows[next[column[row]!]!++] = row;
+  }
 }
 
 /** Adds to each number all numbers before it. */

@@ -1,10 +1,14 @@
-/** What Jepsen and Maelstrom record besides plain operations: the settings of a test, and the values of some workloads. */
+/**
+ * What Jepsen and Maelstrom record besides plain operations: the settings of a test, and the values
+ * of some workloads.
+ */
 
 import type { Json } from "./event.js";
 import { OK, type OperationTable } from "./operation-columns.js";
 import { addTo, countBelow } from "../base/lists.js";
 
-type StatedWorkload = (typeof MAELSTROM_WORKLOADS)[number][1] | "total-queue" | "set" | "set-full" | "pn-counter";
+type StatedWorkload =
+  (typeof MAELSTROM_WORKLOADS)[number][1] | "total-queue" | "set" | "set-full" | "pn-counter";
 
 /** What a test says about itself. Its verdict is never read. */
 export interface JepsenTest {
@@ -31,7 +35,10 @@ const MAELSTROM_WORKLOADS = [
   ["unique-ids", "unique-ids"],
 ] as const;
 
-/** kvtest's name for a workload of Maelstrom. Other names stay, also `pn-counter`, which kvtest has too. */
+/**
+ * kvtest's name for a workload of Maelstrom. Other names stay, also `pn-counter`, which kvtest has
+ * too.
+ */
 export const translateWorkloadName = (name: string): string =>
   name === "pn-counter" ? name : (MAELSTROM_WORKLOADS.find(([one]) => one === name)?.[1] ?? name);
 
@@ -39,24 +46,32 @@ export const translateWorkloadName = (name: string): string =>
 const CHECKERS: readonly (readonly [workload: StatedWorkload, member: RegExp])[] = [
   ["eventual-counter", /:final-reads\s/],
   ["set-full", /:stable-count\s/],
-  ["total-queue", /:duplicated-count\s[^{}]*:recovered-count\s|:recovered-count\s[^{}]*:duplicated-count\s/],
+  [
+    "total-queue",
+    /:duplicated-count\s[^{}]*:recovered-count\s|:recovered-count\s[^{}]*:duplicated-count\s/,
+  ],
   ["set", /:recovered\s+"#\{/],
   ["pn-counter", /:reads\s+\[\[-?\d+ -?\d+ -?\d+\]/],
 ];
 
 /**
- * `log`: the lines of jepsen.log before the first operation. `results`: results.edn. `name`: of the test, which is that of
- * its folder in the store. Any of them may be empty.
+ * `log`: the lines of jepsen.log before the first operation. `results`: results.edn. `name`: of the
+ * test, which is that of its folder in the store. Any of them may be empty.
  */
 export function parseJepsenTest({ log = "", results = "", name = "" }): JepsenTest {
   const command = /^lein run test .*--bin .*$/m.exec(log)?.[0];
-  const option = (flag: string): string | undefined => new RegExp(` (?:${flag})[ =](\\S+)`).exec(command ?? "")?.[1];
+  const option = (flag: string): string | undefined =>
+    new RegExp(` (?:${flag})[ =](\\S+)`).exec(command ?? "")?.[1];
   const isMaelstrom = command !== undefined || /:msgs-per-op\s/.test(results);
   const workload = isMaelstrom
     ? MAELSTROM_WORKLOADS.find(([one]) => one === (option("-w|--workload") ?? name))?.[1]
     : CHECKERS.find(([, member]) => member.test(results))?.[0];
-  const models = /^[ {]:(?:consistency-models\s+[[(]([^\])]+)|expected-consistency-model\s+(:[\w-]+))/m.exec(log);
-  const consistency = (models?.[1] ?? models?.[2] ?? option("--consistency-models"))?.match(/[\w-]+/g) ?? undefined;
+  const models =
+    /^[ {]:(?:consistency-models\s+[[(]([^\])]+)|expected-consistency-model\s+(:[\w-]+))/m.exec(
+      log,
+    );
+  const consistency =
+    (models?.[1] ?? models?.[2] ?? option("--consistency-models"))?.match(/[\w-]+/g) ?? undefined;
   const availability = Number(option("--availability")?.replace("total", "1"));
   return {
     ...(workload === undefined ? {} : { workload }),
@@ -66,7 +81,10 @@ export function parseJepsenTest({ log = "", results = "", name = "" }): JepsenTe
   };
 }
 
-/** Rewrites the operations of the workloads echo and kafka to those that kvtest records. Leaves all others alone. */
+/**
+ * Rewrites the operations of the workloads echo and kafka to those that kvtest records. Leaves all
+ * others alone.
+ */
 export function translateWorkloads(table: OperationTable): void {
   const { names } = table.names;
   if (names.includes("echo")) unwrapEchoes(table);
@@ -86,8 +104,9 @@ function unwrapEchoes({ count, values, value, result }: OperationTable): void {
  * `[[:send key message]]` returns `[[:send key [offset message]]]`, and `[[:poll]]` returns
  * `[[:poll {key [[offset message] ...]}]]`.
  *
- * The offset at which a poll began is not recorded. A client continues after its previous poll. After `assign` or a failed
- * poll it may begin anywhere, but not after a message that nobody has polled.
+ * The offset at which a poll began is not recorded. A client continues after its previous poll.
+ * After `assign` or a failed poll it may begin anywhere, but not after a message that nobody has
+ * polled.
  */
 function unwrapLogs(table: OperationTable): void {
   const { count, values, value, result, key, keys, f, names, type, process } = table;
@@ -95,7 +114,10 @@ function unwrapLogs(table: OperationTable): void {
     const micro = values.lengthOf(code) === 1 ? values.itemsOf(values.member(code, 0)) : [];
     return micro.length > 0 && values.value(micro[0]!) === name ? [...micro] : [];
   };
-  const polls = new Map<number, readonly (readonly [key: string, messages: number, offsets: readonly number[]])[]>();
+  const polls = new Map<
+    number,
+    readonly (readonly [key: string, messages: number, offsets: readonly number[]])[]
+  >();
   const polled = new Map<string, number[]>();
   for (let row = 0; row < count; row++) {
     const [, log, message] = microOperation(value[row]!, "send");
@@ -132,7 +154,8 @@ function unwrapLogs(table: OperationTable): void {
       const [first] = offsets;
       if (first === undefined) return [];
       const all = polled.get(log)!;
-      const from = position.get(log) ?? (all[countBelow(all, first) - 1] ?? Math.min(first, 0) - 1) + 1;
+      const from =
+        position.get(log) ?? (all[countBelow(all, first) - 1] ?? Math.min(first, 0) - 1) + 1;
       position.set(log, offsets.at(-1)! + 1);
       return [[log, { from, messages: values.value(messages) }]];
     });

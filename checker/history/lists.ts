@@ -1,21 +1,28 @@
 /**
- * Stores the lists that reads returned as a few *branches* per key: a read is a prefix of a branch, given by its
- * length.
+ * Stores the lists that reads returned as a few *branches* per key: a read is a prefix of a branch,
+ * given by its length.
  *
- * In a correct history each key has one branch, which grows with longer reads, and each read takes one comparison per
- * element. A read that differs from all branches starts a new one, which is rare.
+ * In a correct history each key has one branch, which grows with longer reads, and each read takes
+ * one comparison per element. A read that differs from all branches starts a new one, which is
+ * rare.
  */
 
 import type { Elements } from "./elements.js";
 import { Ints } from "./growable.js";
 
-/** Maximum number of branches to compare with. Beyond it, the same list may be stored twice, which is harmless. */
+/**
+ * Maximum number of branches to compare with. Beyond it, the same list may be stored twice, which
+ * is harmless.
+ */
 const BRANCHES_TRIED_MAX = 8;
 
 export class Lists {
   readonly elements: number[][] = [];
   readonly key: number[] = [];
-  /** For each key, its first branch, and for each branch, the next one of its key; -1 if there is none. */
+  /**
+   * For each key, its first branch, and for each branch, the next one of its key; -1 if there is
+   * none.
+   */
   readonly #first = new Ints();
   readonly #next = new Ints();
   readonly #elements: Elements;
@@ -37,7 +44,8 @@ export class Lists {
     const added = this.elements.length;
     this.elements.push([]);
     this.key.push(key);
-    // The first branch stays the first, because most reads agree with it. The others begin with the latest.
+    // The first branch stays the first, because most reads agree with it. The others begin with the
+    // latest.
     this.#next.push(last < 0 ? -1 : this.#next.buffer[this.#first.buffer[key]!]!);
     if (last < 0) this.#first.buffer[key] = added;
     else this.#next.buffer[this.#first.buffer[key]!] = added;
@@ -45,13 +53,18 @@ export class Lists {
     return added;
   }
 
-  /** Returns false if the list and the codes differ. Otherwise extends the list to the length of the codes. */
+  /**
+   * Returns false if the list and the codes differ. Otherwise extends the list to the length of the
+   * codes.
+   */
   #extend(list: number, codes: Int32Array, count: number): boolean {
     const elements = this.elements[list]!;
     const known = this.#elements.codes.buffer;
     const shared = Math.min(elements.length, count);
     for (let i = 0; i < shared; i++) if (known[elements[i]!] !== codes[i]) return false;
-    for (let i = shared; i < count; i++) elements.push(this.#elements.intern(this.key[list]!, codes[i]!));
+    for (let i = shared; i < count; i++) {
+      elements.push(this.#elements.intern(this.key[list]!, codes[i]!));
+    }
     return true;
   }
 }

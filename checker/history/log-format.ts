@@ -1,5 +1,6 @@
 /**
- * Operations as Jepsen logs them, one a line: process, type, f, value and perhaps an error, each of them EDN.
+ * Operations as Jepsen logs them, one a line: process, type, f, value and perhaps an error, each of
+ * them EDN.
  *
  *     0	:invoke	:write	1                                                        history.txt
  *     INFO  jepsen.util - 3   :invoke :cas    [1 2]                                 older logs
@@ -17,7 +18,8 @@ import { INVOKE, NEMESIS, TRUE } from "./values.js";
 export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s+:\S/;
 
 /** A message of jepsen.log. */
-export const MESSAGE = /^[^{["]*(?:\{GMT\})?\s*\b(?:INFO|WARN)\b.*\b(?:jepsen|maelstrom)\.[\w.-]+(?::| -) /;
+export const MESSAGE =
+  /^[^{["]*(?:\{GMT\})?\s*\b(?:INFO|WARN)\b.*\b(?:jepsen|maelstrom)\.[\w.-]+(?::| -) /;
 
 export class LogFormat implements FormatReader {
   readonly notes: string[] = [];
@@ -43,7 +45,9 @@ export class LogFormat implements FormatReader {
   read(isLast: boolean): void {
     const { scanner } = this.#input;
     eachLine(scanner, isLast, (start, end) => this.#line(start, end));
-    if (isLast && this.#others > 0) this.notes.push(`${this.#others} lines of the log contain no operation`);
+    if (isLast && this.#others > 0) {
+      this.notes.push(`${this.#others} lines of the log contain no operation`);
+    }
   }
 
   #line(start: number, end: number): void {
@@ -64,7 +68,9 @@ export class LogFormat implements FormatReader {
       return;
     }
     const at = text.indexOf(process, found.index);
-    if (this.#isLog === null) this.test = parseJepsenTest({ log: this.#first.map((first) => first.text).join("\n") });
+    if (this.#isLog === null) {
+      this.test = parseJepsenTest({ log: this.#first.map((first) => first.text).join("\n") });
+    }
     this.#isLog ??= at > 0;
     for (const { line, text: other } of this.#first.splice(0)) this.#other(line, other);
     this.#operation(text.slice(at));
@@ -78,11 +84,12 @@ export class LogFormat implements FormatReader {
         ? /\bjepsen\.util\b.*:(?:read|write|cas|txn|invoke|ok|fail|info)\b/.test(text)
         : !this.#hasError || /^(?:\d+|:nemesis)\s+:|:(?:invoke|ok|fail|info)\s+:/.test(text);
     if (!isDamaged) this.#others++;
-    else
+    else {
       this.#input.operations.lose(
         line,
         `expected process, type, f and value, such as 0 :invoke :write 1: ${cut(text)}`,
       );
+    }
   }
 
   #operation(text: string): void {
@@ -101,13 +108,21 @@ export class LogFormat implements FormatReader {
         if (scanner.next() !== 0) records.value();
         // The rest is an error message, which may be truncated or not EDN.
         const rest = text.slice(scanner.at).trim();
-        if (rest !== "" && record.type === INVOKE) scanner.fail("an invocation has nothing behind its value");
+        if (rest !== "" && record.type === INVOKE) {
+          scanner.fail("an invocation has nothing behind its value");
+        }
         if (rest !== "") record.error = scanner.values.code(rest);
       });
     } catch (error) {
-      if (!(error instanceof Malformed || error instanceof Incomplete || error instanceof SyntaxError)) throw error;
+      if (
+        !(error instanceof Malformed || error instanceof Incomplete || error instanceof SyntaxError)
+      ) {
+        throw error;
+      }
       // A nemesis may return any object of the JVM.
-      if (record.process !== NEMESIS) return operations.lose(scanner.line, `${error.message}: ${cut(text)}`);
+      if (record.process !== NEMESIS) {
+        return operations.lose(scanner.line, `${error.message}: ${cut(text)}`);
+      }
     }
     this.#hasError = record.error !== ABSENT;
     if (this.#isFinal) record.final = TRUE;

@@ -1,34 +1,48 @@
 /**
- * The mapping that says how a log of another tool is read, as text: `key=path,f:0=get,error:ErrNoKey=no,ignore=host`.
+ * The mapping that says how a log of another tool is read, as text:
+ * `key=path,f:0=get,error:ErrNoKey=no,ignore=host`.
  *
- * kvtest proposes rules for what the user has not said (`mapper.ts`), and prints all of them in this notation.
+ * kvtest proposes rules for what the user has not said (`mapper.ts`), and prints all of them in
+ * this notation.
  */
 
 import type { Json } from "./event.js";
 import { type Field, FIELDS } from "./history-record.js";
 
 /**
- * What a status, an error or a result says about an operation. `no`: it completed with a negative answer. A read found
- * nothing, a cas or acquire was refused, and a write did not happen.
+ * What a status, an error or a result says about an operation. `no`: it completed with a negative
+ * answer. A read found nothing, a cas or acquire was refused, and a write did not happen.
  */
 const OUTCOMES = ["invoke", "ok", "fail", "info", "no"] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
 /** Converts a record of a log to an event or a whole operation. null: the record is neither. */
-export type RecordFunction = (record: { readonly [name: string]: Json }) => object | null | undefined;
+export type RecordFunction = (record: {
+  readonly [name: string]: Json;
+}) => object | null | undefined;
 
 export interface Mapping {
   /** The field that each name in the log stands for. `a.b` is the member b of a. */
   readonly fields: ReadonlyMap<string, Field | "ignore">;
   /** Names of operations, by their names in the log. */
   readonly operations: ReadonlyMap<string, string>;
-  /** `of`: type, error, or the operation whose results are meant. The first rule that matches counts. */
-  readonly outcomes: readonly { readonly of: string; readonly text: string; readonly kind: Outcome }[];
+  /**
+   * `of`: type, error, or the operation whose results are meant. The first rule that matches
+   * counts.
+   */
+  readonly outcomes: readonly {
+    readonly of: string;
+    readonly text: string;
+    readonly kind: Outcome;
+  }[];
   /** Whether "1" equals 1. */
   readonly values?: "numbers" | "exact";
   /** Calls of one client with equal times may have happened in any order. */
   readonly ties?: "concurrent";
-  /** What an update returns: its argument, or the state (the count of a counter, the value that a cas found). */
+  /**
+   * What an update returns: its argument, or the state (the count of a counter, the value that a
+   * cas found).
+   */
   readonly returns?: "argument" | "state";
 }
 
@@ -42,9 +56,12 @@ export function parseMapping(text: string, problems: string[]): Mapping {
   const outcomes: Mapping["outcomes"][number][] = [];
   let settings: Pick<Mapping, "values" | "ties" | "returns"> = {};
   for (const rule of text === "" ? [] : text.split(",")) {
-    const [, name = "", selected, kind = ""] = /^\s*([^:=]+?)\s*(?::(.*))?=\s*([^=]+?)\s*$/.exec(rule) ?? [];
-    const expect = (what: string): void => void problems.push(`--map ${JSON.stringify(rule)}: expected ${what}`);
-    const field = name === "client" ? "process" : [...FIELDS, "ignore" as const].find((one) => one === name);
+    const [, name = "", selected, kind = ""] =
+      /^\s*([^:=]+?)\s*(?::(.*))?=\s*([^=]+?)\s*$/.exec(rule) ?? [];
+    const expect = (what: string): void =>
+      void problems.push(`--map ${JSON.stringify(rule)}: expected ${what}`);
+    const field =
+      name === "client" ? "process" : [...FIELDS, "ignore" as const].find((one) => one === name);
     const outcome = OUTCOMES.find((one) => one === kind);
     if (name === "") expect(FORMS);
     else if (selected !== undefined) {
@@ -72,8 +89,9 @@ export function selects(pattern: string, text: string): boolean {
   const last = parts.pop();
   if (last === undefined) return text === first;
   let at = text.startsWith(first) ? first.length : Number.POSITIVE_INFINITY;
-  for (const part of parts)
+  for (const part of parts) {
     at = text.includes(part, at) ? text.indexOf(part, at) + part.length : Number.POSITIVE_INFINITY;
+  }
   return at <= text.length - last.length && text.endsWith(last);
 }
 

@@ -1,14 +1,25 @@
 /**
- * Reads transactions such as `[["append", "x", 1], ["r", "y", [2, 3]]]` directly into the transaction columns.
+ * Reads transactions such as `[["append", "x", 1], ["r", "y", [2, 3]]]` directly into the
+ * transaction columns.
  *
- * A value is a transaction if it is a list of lists that begin with the name of a step, whatever the operation is called.
+ * A value is a transaction if it is a list of lists that begin with the name of a step, whatever
+ * the operation is called.
  */
 
 import type { Json } from "./event.js";
 import { Ints } from "./growable.js";
 import type { HistoryRecord } from "./history-record.js";
 import { ABSENT } from "./record-constants.js";
-import { CLOSE_LIST, COLON, COMMA, Incomplete, Malformed, OPEN_LIST, QUOTE, Scanner } from "./scanner.js";
+import {
+  CLOSE_LIST,
+  COLON,
+  COMMA,
+  Incomplete,
+  Malformed,
+  OPEN_LIST,
+  QUOTE,
+  Scanner,
+} from "./scanner.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload } from "./transaction-columns.js";
 import { ADD, APPEND, FAIL_WORD, INVOKE, NULL, OK_WORD, R, TXN, W } from "./values.js";
@@ -63,8 +74,9 @@ export class MicroOperations {
   }
 
   /**
-   * `type`: the code of the event's type. Results count only if the transaction may have happened. Returns false for
-   * other micro-operations, such as `add` for counters; then the value must be read in the normal way.
+   * `type`: the code of the event's type. Results count only if the transaction may have happened.
+   * Returns false for other micro-operations, such as `add` for counters; then the value must be
+   * read in the normal way.
    */
   read(scanner: Scanner, type: number): boolean {
     const builder = this.#builder;
@@ -85,7 +97,9 @@ export class MicroOperations {
     const scanner = this.#scanner;
     try {
       const isRead =
-        isArray(value) && (value.length === 0 || scanner.within(JSON.stringify(value), () => this.read(scanner, type)));
+        isArray(value) &&
+        (value.length === 0 ||
+          scanner.within(JSON.stringify(value), () => this.read(scanner, type)));
       return isRead ? null : "expected a list of [r, w or append, key, value]";
     } catch (error) {
       if (!(error instanceof Malformed || error instanceof Incomplete)) throw error;
@@ -104,7 +118,8 @@ export class MicroOperations {
   }
 
   /**
-   * Interprets the value of a record as a transaction, if it is one. An empty list is a transaction only if f says so.
+   * Interprets the value of a record as a transaction, if it is one. An empty list is a transaction
+   * only if f says so.
    */
   describe(record: HistoryRecord): void {
     const { value, type, f } = record;
@@ -114,7 +129,9 @@ export class MicroOperations {
     const name = values.lengthOf(first) > 0 ? values.member(first, 0) : NULL;
     if (this.#isStep(name)) {
       const scanner = this.#scanner;
-      record.isTransaction = scanner.within(JSON.stringify(values.value(value)), () => this.read(scanner, type));
+      record.isTransaction = scanner.within(JSON.stringify(values.value(value)), () =>
+        this.read(scanner, type),
+      );
     } else if (f === TXN && values.lengthOf(value) === 0) {
       this.#builder.begin();
       this.problem = null;
@@ -125,7 +142,9 @@ export class MicroOperations {
 
   #microOperation(scanner: Scanner, type: number): boolean {
     const builder = this.#builder;
-    if (!isOpening(scanner.bytes[scanner.at]!)) scanner.fail("expected a micro-operation [f, key, value]");
+    if (!isOpening(scanner.bytes[scanner.at]!)) {
+      scanner.fail("expected a micro-operation [f, key, value]");
+    }
     const close = closing(scanner.bytes[scanner.at]!);
     scanner.at++;
     scanner.next();
@@ -134,14 +153,22 @@ export class MicroOperations {
     if (!scanner.hasMore(close)) scanner.fail("a micro-operation has no key");
     const subject = scanner.code();
     const hasValue = scanner.hasMore(close);
-    if (name === R || name === W || name === APPEND)
+    if (name === R || name === W || name === APPEND) {
       this.#access(scanner, name, builder.key(subject), hasValue, hasResults(type));
-    else this.#otherStep(name, subject, hasValue ? scanner.code() : NULL, type);
-    if (hasValue && scanner.hasMore(close)) scanner.fail("a micro-operation has more than three members");
+    } else this.#otherStep(name, subject, hasValue ? scanner.code() : NULL, type);
+    if (hasValue && scanner.hasMore(close)) {
+      scanner.fail("a micro-operation has more than three members");
+    }
     return true;
   }
 
-  #access(scanner: Scanner, name: number, key: number, hasValue: boolean, withReads: boolean): void {
+  #access(
+    scanner: Scanner,
+    name: number,
+    key: number,
+    hasValue: boolean,
+    withReads: boolean,
+  ): void {
     const builder = this.#builder;
     if (name === R) {
       if (!hasValue) builder.readNothing(key);
@@ -157,7 +184,10 @@ export class MicroOperations {
     }
   }
 
-  /** An insert is a write, and a delete is a write of null. `subject`: the key, or the argument of a predicate. */
+  /**
+   * An insert is a write, and a delete is a write of null. `subject`: the key, or the argument of a
+   * predicate.
+   */
   #otherStep(code: number, subject: number, value: number, type: number): void {
     const builder = this.#builder;
     const { values } = builder;
@@ -169,8 +199,9 @@ export class MicroOperations {
     this.#expect("rw-register");
     if (!isPredicateStep(name)) {
       this.hasDeletes ||= name === "delete";
-      if (name === "delete" && value !== NULL)
+      if (name === "delete" && value !== NULL) {
         this.problem ??= `a delete has the value ${values.text(value)} (expected none)`;
+      }
       builder.write(builder.key(subject), value);
       return;
     }
@@ -207,7 +238,9 @@ export class MicroOperations {
     builder.workload ??= workload;
     if (builder.workload === workload) return;
     const kind =
-      workload === "list-append" ? "an append, or a read of a list," : "a write w, or a read of a single value,";
+      workload === "list-append"
+        ? "an append, or a read of a list,"
+        : "a write w, or a read of a single value,";
     this.problem ??= `${kind} in a history of ${builder.workload}: one history cannot have both`;
   }
 
@@ -227,7 +260,9 @@ export class MicroOperations {
         const start = at;
         let code = 0;
         let digit = bytes[at]! - ZERO;
-        for (; digit >= 0 && digit <= 9; digit = bytes[++at]! - ZERO) code = (code * 10 + digit) | 0;
+        for (; digit >= 0 && digit <= 9; digit = bytes[++at]! - ZERO) {
+          code = (code * 10 + digit) | 0;
+        }
         const digits = at - start;
         const isLast = digit === close - ZERO;
         // Something else than a short integer, or white space.

@@ -1,9 +1,10 @@
 /**
  * Converts nemesis events to faults with a begin and an end.
  *
- * kvtest records both. Jepsen records two info events for every nemesis operation, and only their names show which
- * belong together: `start-partition` and `stop-partition`, `kill` and `start`, `pause` and `resume`. Operations without
- * a counterpart, such as a clock change, last from their first event to the second.
+ * kvtest records both. Jepsen records two info events for every nemesis operation, and only their
+ * names show which belong together: `start-partition` and `stop-partition`, `kill` and `start`,
+ * `pause` and `resume`. Operations without a counterpart, such as a clock change, last from their
+ * first event to the second.
  */
 
 import type { FaultEvent, Json, RunEvent } from "./event.js";
@@ -38,7 +39,13 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
   /** The id of the active fault of each kind. */
   const active = new Map<string, string>();
   let count = 0;
-  const add = (event: NemesisEvent, phase: "begin" | "end", kind: string, fault: string, value: Json): void => {
+  const add = (
+    event: NemesisEvent,
+    phase: "begin" | "end",
+    kind: string,
+    fault: string,
+    value: Json,
+  ): void => {
     faults.push({
       index: event.index,
       time: event.time,

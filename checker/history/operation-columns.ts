@@ -1,6 +1,6 @@
 /**
- * The operations of a history in columns. An operation takes about fifty bytes. Objects would take three times as much,
- * and creating them as long as reading the file.
+ * The operations of a history in columns. An operation takes about fifty bytes. Objects would take
+ * three times as much, and creating them as long as reading the file.
  *
  * Fast checkers read the columns. For others, `operations` provides objects.
  */
@@ -54,9 +54,15 @@ export interface OperationColumns {
   readonly siblings: ReadonlyMap<number, number>;
   /** Initial values of registers by key; null for other keys. */
   readonly initial: ReadonlyMap<string | null, Json>;
-  /** The invocations of the reads that are marked as final: all faults had ended, and the nodes had time to recover. */
+  /**
+   * The invocations of the reads that are marked as final: all faults had ended, and the nodes had
+   * time to recover.
+   */
   readonly finalReads: ReadonlySet<number>;
-  /** The invocations of the takes whose result, such as -1, means to the built-in models that nothing was found. */
+  /**
+   * The invocations of the takes whose result, such as -1, means to the built-in models that
+   * nothing was found.
+   */
   readonly emptyAnswers: ReadonlySet<number>;
   /** Returns a row as an object. */
   operation(row: number): Operation;
@@ -84,7 +90,9 @@ export function historyOf(
   let operations: readonly Operation[] | null = null;
   const history: History = {
     get operations() {
-      return (operations ??= Array.from({ length: columns.count }, (_, row) => columns.operation(row)));
+      return (operations ??= Array.from({ length: columns.count }, (_, row) =>
+        columns.operation(row),
+      ));
     },
     faults,
     ...(dumps === undefined ? {} : { dumps }),
@@ -95,7 +103,10 @@ export function historyOf(
   return history;
 }
 
-/** The same history, with some fields of its operations changed. `change` returns null to remove an operation. */
+/**
+ * The same history, with some fields of its operations changed. `change` returns null to remove an
+ * operation.
+ */
 export function withChanges(
   history: History,
   change: (operation: Operation, row: number) => Partial<Operation> | null,
@@ -113,7 +124,10 @@ export function withChanges(
 /** The same history with other operations, which are in the order of their invocations. */
 export function withOperations(history: History, operations: readonly Operation[]): History {
   const { initial, finalReads, emptyAnswers, lines } = columnsOf(history);
-  return historyOf({ ...columnsFrom(operations), initial, finalReads, emptyAnswers, lines }, history);
+  return historyOf(
+    { ...columnsFrom(operations), initial, finalReads, emptyAnswers, lines },
+    history,
+  );
 }
 
 /** The same history, with an unknown outcome for the operations in `rows`. */
@@ -130,7 +144,8 @@ export function withUnknownOutcome(history: History, rows: readonly number[]): H
   const changedColumns: OperationColumns = {
     ...columns,
     type,
-    transactions: transactions === null || txnType === undefined ? null : { ...transactions, txnType },
+    transactions:
+      transactions === null || txnType === undefined ? null : { ...transactions, txnType },
     operation: (row) => {
       const operation = columns.operation(row);
       return changed.has(row) ? copyOperation(operation, { type: "info" }) : operation;
@@ -249,7 +264,14 @@ export function columnsFrom(operations: readonly Operation[]): OperationColumns 
   for (const op of operations) {
     const { values, names, keys } = builder;
     const key = op.key === null ? NO_KEY : keys.number(op.key);
-    const row = builder.add(op.process, names.number(op.f), key, values.code(op.value), op.invoked, op.invokedTime);
+    const row = builder.add(
+      op.process,
+      names.number(op.f),
+      key,
+      values.code(op.value),
+      op.invoked,
+      op.invokedTime,
+    );
     builder.type[row] = txn.TYPE_NAMES.indexOf(op.type);
     builder.result[row] = values.code(op.result);
     builder.completed[row] = op.completed ?? NEVER;
@@ -258,7 +280,11 @@ export function columnsFrom(operations: readonly Operation[]): OperationColumns 
     if (op.error !== null) builder.errors.set(row, op.error);
     if (op.siblings !== null) builder.siblings.set(row, values.code(op.siblings));
   }
-  return { ...builder.columns(), client: Int32Array.from(operations, clientOf), operation: (row) => operations[row]! };
+  return {
+    ...builder.columns(),
+    client: Int32Array.from(operations, clientOf),
+    operation: (row) => operations[row]!,
+  };
 }
 
 /** Columns that are still growing. Public, because a method call per value would be slow. */
@@ -294,7 +320,14 @@ export class OperationTable {
   }
 
   /** Adds a row for an open operation. */
-  add(process: number, f: number, key: number, value: number, invoked: number, time: number): number {
+  add(
+    process: number,
+    f: number,
+    key: number,
+    value: number,
+    invoked: number,
+    time: number,
+  ): number {
     if (this.count === this.process.length) this.#grow(2 * this.count);
     const row = this.count++;
     this.set(row, process, f, key, value, invoked, time);
@@ -302,7 +335,15 @@ export class OperationTable {
   }
 
   /** Stores an operation that begins in an existing row. */
-  set(row: number, process: number, f: number, key: number, value: number, invoked: number, time: number): void {
+  set(
+    row: number,
+    process: number,
+    f: number,
+    key: number,
+    value: number,
+    invoked: number,
+    time: number,
+  ): void {
     this.process[row] = process;
     this.type[row] = txn.INFO;
     this.f[row] = f;
@@ -330,7 +371,10 @@ export class OperationTable {
   }
 
   /** `clients`: see `countClients`. */
-  columns(transactions: txn.TxnHistory | null = null, clients: number | null = null): OperationColumns {
+  columns(
+    transactions: txn.TxnHistory | null = null,
+    clients: number | null = null,
+  ): OperationColumns {
     const { count } = this;
     const process = this.process.subarray(0, count);
     const columns: OperationColumns = {

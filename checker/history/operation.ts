@@ -6,11 +6,17 @@ import type { FaultEvent, Json, RunEvent } from "./event.js";
 /** An invocation together with its completion, if there is one. */
 export interface Operation {
   readonly process: number;
-  /** In runs of kvtest: the client thread, which gets a new process after each unknown outcome. See `clientOf`. */
+  /**
+   * In runs of kvtest: the client thread, which gets a new process after each unknown outcome. See
+   * `clientOf`.
+   */
   readonly client?: number;
   readonly f: string;
   readonly key: string | null;
-  /** `ok`: it happened. `fail`: it did not happen. `info`: unknown, also if the history ends before it completes. */
+  /**
+   * `ok`: it happened. `fail`: it did not happen. `info`: unknown, also if the history ends before
+   * it completes.
+   */
   readonly type: "ok" | "fail" | "info";
   /** The argument, as invoked. */
   readonly value: Json;
@@ -18,7 +24,9 @@ export interface Operation {
   readonly result: Json;
   /** Index of the invocation. */
   readonly invoked: number;
-  /** Index of the completion; null if there is none. An `info` may take effect later, see `endOf`. */
+  /**
+   * Index of the completion; null if there is none. An `info` may take effect later, see `endOf`.
+   */
   readonly completed: number | null;
   /** Nanoseconds since the start of the run. */
   readonly invokedTime: number;
@@ -29,8 +37,8 @@ export interface Operation {
 }
 
 /**
- * Copies an operation to a plain object, with some fields changed. `{ ...op }` would be empty, because operations from
- * files read their fields from columns.
+ * Copies an operation to a plain object, with some fields changed. `{ ...op }` would be empty,
+ * because operations from files read their fields from columns.
  */
 export const copyOperation = (op: Operation, changes: Partial<Operation> = {}): Operation => ({
   process: op.process,
@@ -54,7 +62,10 @@ export const copyOperation = (op: Operation, changes: Partial<Operation> = {}): 
 export interface History {
   readonly operations: readonly Operation[];
   readonly faults: readonly FaultEvent[];
-  /** The states of replicas, in the order of their invocations. No client asked for them, so they are not among the operations. */
+  /**
+   * The states of replicas, in the order of their invocations. No client asked for them, so they
+   * are not among the operations.
+   */
   readonly dumps?: readonly Operation[];
   /** Only in histories that kvtest recorded. */
   readonly run?: readonly RunEvent[];
@@ -67,8 +78,15 @@ export const DUMP = "dump";
 
 export const isDump = ({ f }: { readonly f: string }): boolean => f === DUMP;
 
-/** The events before the one with this index, without the operations that `isKept` rejects. None may be open at that event. */
-export const cutHistory = (history: History, to: number, isKept: (op: Operation) => boolean = () => true): History => ({
+/**
+ * The events before the one with this index, without the operations that `isKept` rejects. None may
+ * be open at that event.
+ */
+export const cutHistory = (
+  history: History,
+  to: number,
+  isKept: (op: Operation) => boolean = () => true,
+): History => ({
   operations: history.operations.filter((op) => op.invoked < to && isKept(op)),
   faults: history.faults.filter(({ index }) => index < to),
   dumps: history.dumps?.filter(({ invoked }) => invoked < to),
@@ -77,9 +95,13 @@ export const cutHistory = (history: History, to: number, isKept: (op: Operation)
 });
 
 /** The number by which sentences, pictures and lanes name the client of an operation. */
-export const clientOf = (op: Pick<Operation, "process" | "client">): number => op.client ?? op.process;
+export const clientOf = (op: Pick<Operation, "process" | "client">): number =>
+  op.client ?? op.process;
 
-/** The number of client threads in a run of kvtest, where process p belongs to thread p % count. Otherwise null. */
+/**
+ * The number of client threads in a run of kvtest, where process p belongs to thread p % count.
+ * Otherwise null.
+ */
 export function countClients(run: readonly RunEvent[] = []): number | null {
   const plan = run.find(({ f }) => f === "start")?.value ?? null;
   const load = isObject(plan) ? (plan["load"] ?? null) : null;
@@ -87,7 +109,9 @@ export function countClients(run: readonly RunEvent[] = []): number | null {
   return typeof clients === "number" && Number.isInteger(clients) && clients > 0 ? clients : null;
 }
 
-/** The last index at which the operation can take effect: its completion, or infinity for `info`. */
+/**
+ * The last index at which the operation can take effect: its completion, or infinity for `info`.
+ */
 export const endOf = (op: Pick<Operation, "type" | "completed">): number =>
   op.type === "info" || op.completed === null ? Number.POSITIVE_INFINITY : op.completed;
 

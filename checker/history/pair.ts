@@ -1,8 +1,9 @@
 /**
  * Pairs invocations with their completions.
  *
- * A process executes one operation at a time and ends after an `info`, so a completion belongs to the open operation of
- * its process. `f` and `key` are repeated in completions for readability, and are checked here.
+ * A process executes one operation at a time and ends after an `info`, so a completion belongs to
+ * the open operation of its process. `f` and `key` are repeated in completions for readability, and
+ * are checked here.
  */
 
 import { isCount } from "../base/json.js";
@@ -16,7 +17,9 @@ type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 /** State of a process: its open operation, or why it has none. */
 type Standing = Writable<Operation> | "idle" | "retired";
 
-/** Pairs invocations and completions, one event at a time. `pairEvents` does it for a whole list. */
+/**
+ * Pairs invocations and completions, one event at a time. `pairEvents` does it for a whole list.
+ */
 export class Pairing {
   readonly #operations: Operation[] = [];
   readonly #dumps: Operation[] = [];
@@ -30,9 +33,13 @@ export class Pairing {
   add(event: HistoryEvent): string | null {
     const incomplete = findMissingMember(event);
     if (incomplete !== null) return incomplete;
-    if (event.index < this.#events) return `its index must be above ${this.#events - 1}, that of the event before it`;
+    if (event.index < this.#events) {
+      return `its index must be above ${this.#events - 1}, that of the event before it`;
+    }
     this.#events = event.index + 1;
-    if (isOpEvent(event)) return event.type === "invoke" ? this.#invoke(event) : this.#complete(event);
+    if (isOpEvent(event)) {
+      return event.type === "invoke" ? this.#invoke(event) : this.#complete(event);
+    }
     if (event.phase === "run") this.#run.push(event);
     else this.#faults.push(event);
     this.#clients ??= countClients(this.#run);
@@ -42,7 +49,13 @@ export class Pairing {
   history(): History {
     const run = this.#run.length === 0 ? {} : { run: this.#run };
     const dumps = this.#dumps.length === 0 ? {} : { dumps: this.#dumps };
-    return { operations: this.#operations, faults: this.#faults, ...dumps, ...run, events: this.#events };
+    return {
+      operations: this.#operations,
+      faults: this.#faults,
+      ...dumps,
+      ...run,
+      events: this.#events,
+    };
   }
 
   #invoke(event: OpEvent): string | null {
@@ -98,7 +111,10 @@ export class Pairing {
 
 const TYPES: readonly string[] = ["invoke", "ok", "fail", "info"];
 
-/** Callers in JavaScript may pass events as a file has them. Only the reader of files can complete and convert those. */
+/**
+ * Callers in JavaScript may pass events as a file has them. Only the reader of files can complete
+ * and convert those.
+ */
 function findMissingMember(event: HistoryEvent): string | null {
   const describe = (name: string, expected: string): string =>
     `"${name}" must be ${expected} (checkHistory accepts a list of events as in a file, without pairEvents)`;
@@ -111,18 +127,22 @@ function findMissingMember(event: HistoryEvent): string | null {
   return typeof (event.key ?? "") === "string" ? null : describe("key", "a text or null");
 }
 
-const nameOf = (f: string, key: Json): string => (key === null ? f : `${f} of ${JSON.stringify(key)}`);
+const nameOf = (f: string, key: Json): string =>
+  key === null ? f : `${f} of ${JSON.stringify(key)}`;
 
 /**
- * Builds a history from events in memory, for example of a run or a test. Throws on the first invalid event, because
- * that is a bug of the caller. Each event needs a time and an index, which ascends. A missing key or value is null.
+ * Builds a history from events in memory, for example of a run or a test. Throws on the first
+ * invalid event, because that is a bug of the caller. Each event needs a time and an index, which
+ * ascends. A missing key or value is null.
  */
 export function pairEvents(events: Iterable<HistoryEvent>): History {
   const pairing = new Pairing();
   let position = 0;
   for (const event of events) {
     const problem = pairing.add(event);
-    if (problem !== null) throw new Error(`event ${isCount(event.index) ? event.index : position}: ${problem}`);
+    if (problem !== null) {
+      throw new Error(`event ${isCount(event.index) ? event.index : position}: ${problem}`);
+    }
     position++;
   }
   return pairing.history();

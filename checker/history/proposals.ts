@@ -1,4 +1,6 @@
-/** The names and words from which kvtest proposes a mapping. Every proposal that is used is printed. */
+/**
+ * The names and words from which kvtest proposes a mapping. Every proposal that is used is printed.
+ */
 
 import type { Field } from "./history-record.js";
 import type { Outcome } from "./mapping.js";
@@ -31,14 +33,25 @@ const AT_TOP: Names = {
 const NAMES = {
   top: AT_TOP,
   input: { f: `${AT_TOP.f} type`, key: AT_TOP.key, value: "value v", expected: "expected" },
-  output: { result: "value v", type: "outcome status ok success", error: AT_TOP.error, unknown: AT_TOP.unknown },
+  output: {
+    result: "value v",
+    type: "outcome status ok success",
+    error: AT_TOP.error,
+    unknown: AT_TOP.unknown,
+  },
 } satisfies { readonly [place: string]: Names };
 export type Place = keyof typeof NAMES;
 
 const plainName = (name: string): string => name.toLowerCase().replace(/[-_ ]/g, "");
 
-/** The field that a name usually stands for. Case, `_` and `-` are ignored. Names with a lower rank are preferred. */
-export function proposeField(name: string, place: Place): { readonly field: Field; readonly rank: number } | null {
+/**
+ * The field that a name usually stands for. Case, `_` and `-` are ignored. Names with a lower rank
+ * are preferred.
+ */
+export function proposeField(
+  name: string,
+  place: Place,
+): { readonly field: Field; readonly rank: number } | null {
   for (const [field, names] of Object.entries<string | undefined>(NAMES[place])) {
     const rank = names?.split(" ").indexOf(plainName(name)) ?? -1;
     // The keys of these tables are fields.
@@ -58,10 +71,19 @@ export const NUMBERED_OPERATIONS = ["get", "put", "append"];
 
 const WORDS: readonly (readonly [Outcome, RegExp])[] = [
   ["invoke", /^(?:invoke|invocation|call|start|begin)$/],
-  ["ok", /^(?:ok|success|succeeded|return|returned|response|complete|completed|commit|committed|end)$/],
+  [
+    "ok",
+    /^(?:ok|success|succeeded|return|returned|response|complete|completed|commit|committed|end)$/,
+  ],
   ["fail", /^(?:fail|failed|failure|abort|aborted|rejected)$/],
-  ["no", /^(?:err)?(?:(?:key)?(?:notfound|doesnotexist)|no(?:such)?key|version|mismatch|preconditionfailed)$/],
-  ["info", /^(?:err)?(?:info|unknown|indeterminate|crashed|maybe)$|timed?out|deadline|connection|unavailable/],
+  [
+    "no",
+    /^(?:err)?(?:(?:key)?(?:notfound|doesnotexist)|no(?:such)?key|version|mismatch|preconditionfailed)$/,
+  ],
+  [
+    "info",
+    /^(?:err)?(?:info|unknown|indeterminate|crashed|maybe)$|timed?out|deadline|connection|unavailable/,
+  ],
 ];
 
 /** The outcome that a word usually stands for; null for other texts. */

@@ -59,19 +59,30 @@ export type Format = keyof typeof FORMATS;
 
 /** How a file is interpreted. By default everything is detected. */
 export interface ReadOptions {
-  /** Rules that correct the proposed mapping, such as `key=path,error:ErrNoKey=no`. See src/docs/reference/histories.md. */
+  /**
+   * Rules that correct the proposed mapping, such as `key=path,error:ErrNoKey=no`. See
+   * src/docs/reference/histories.md.
+   */
   readonly map?: string | undefined;
   /** Converts each record of JSON, EDN or a table before the mapping applies. */
   readonly mapRecord?: RecordFunction | undefined;
-  /** Results are data whatever the operation is called, as a user's model needs them. Default: false. */
+  /**
+   * Results are data whatever the operation is called, as a user's model needs them. Default:
+   * false.
+   */
   readonly keepResults?: boolean;
   /** The kind of transactions. Default: detected from the first micro-operations. */
   readonly workload?: TransactionWorkload | undefined;
   /** Accept a file that ends within an event, as left by a killed process. Default: false. */
   readonly allowTruncatedTail?: boolean;
-  /** The file contains all events, so a missing index is a lost line. Default: see `Irregularities`. */
+  /**
+   * The file contains all events, so a missing index is a lost line. Default: see `Irregularities`.
+   */
   readonly isComplete?: boolean;
-  /** Reject histories in which a value is written twice to a key (`distinct-values.ts`). Default: false. */
+  /**
+   * Reject histories in which a value is written twice to a key (`distinct-values.ts`). Default:
+   * false.
+   */
   readonly distinctValues?: boolean;
   /** Size of the whole input, if known, to allocate memory at once. */
   readonly bytes?: number;
@@ -113,14 +124,19 @@ export type ReadResult =
 /** The format is detected from this many bytes or lines, or from the first line if it is longer. */
 const HEAD_BYTES = 4096;
 const HEAD_LINES = 100;
-/** The beginning of an object that has the list of events as a member, such as `{"seed": 1, "events": [`. */
+/**
+ * The beginning of an object that has the list of events as a member, such as
+ * `{"seed": 1, "events": [`.
+ */
 const AROUND_EVENTS =
   /^\s*\{\s*(?:"[^"]*"\s*:\s*(?:"[^"]*"|[\d.]+|true|false|null)\s*,\s*)*[":](?:history|events)"?\s*:?\s*(?=\[)/;
 /** Number of events from which the size of all events is estimated. */
 const EVENTS_SHOWN = 1000;
 const NEWLINE = 0x0a;
 
-/** Reads a history in pieces: `push` each chunk of bytes, then call `end`. The format is detected. */
+/**
+ * Reads a history in pieces: `push` each chunk of bytes, then call `end`. The format is detected.
+ */
 export class HistoryReader {
   readonly #options: ReadOptions;
   readonly #input: Input;
@@ -141,7 +157,12 @@ export class HistoryReader {
     const micro = new MicroOperations(transactions);
     const scanner = new Scanner(values);
     const wrong: string[] = [];
-    const mapper = new Mapper(parseMapping(options.map ?? "", wrong), values, problems, options.keepResults === true);
+    const mapper = new Mapper(
+      parseMapping(options.map ?? "", wrong),
+      values,
+      problems,
+      options.keepResults === true,
+    );
     for (const message of wrong) problems.add(0, message);
     const operations = new HistoryBuilder(values, transactions, micro, problems, {
       mapper,
@@ -165,9 +186,11 @@ export class HistoryReader {
     const bytes = typeof chunk === "string" ? encodeUtf8(chunk) : chunk;
     const { scanner } = this.#input;
     const unread = scanner.end - scanner.at;
-    // A partial last line waits for its end: V8 discards optimized code whenever a piece ends at a new place in a record.
+    // A partial last line waits for its end: V8 discards optimized code whenever a piece ends at a
+    // new place in a record.
     const whole = bytes.lastIndexOf(NEWLINE) + 1 || bytes.length;
-    // An incomplete record is parsed again only when its length has doubled, so that long ones take linear time.
+    // An incomplete record is parsed again only when its length has doubled, so that long ones take
+    // linear time.
     if (this.#waitingBytes + whole < unread) {
       this.#waiting.push(new Uint8Array(bytes));
       this.#waitingBytes += bytes.length;
@@ -180,7 +203,10 @@ export class HistoryReader {
     if (!this.#hasRoom) this.#reserve((this.#readBytes += scanner.at));
   }
 
-  /** Allocates memory for the whole file, estimated from the first `read` bytes. Unused memory costs nothing. */
+  /**
+   * Allocates memory for the whole file, estimated from the first `read` bytes. Unused memory costs
+   * nothing.
+   */
   #reserve(read: number): void {
     const { operations, transactions } = this.#input;
     if (read === 0 || operations.events < EVENTS_SHOWN) return;
@@ -200,7 +226,12 @@ export class HistoryReader {
     const { problems, operations, transactions, mapper, calls } = this.#input;
     const format = this.#format;
     if (format === null || this.#reader === null) {
-      return { ok: false, format: null, problems: [{ line: 1, message: this.#refused ?? "" }], problemCount: 1 };
+      return {
+        ok: false,
+        format: null,
+        problems: [{ line: 1, message: this.#refused ?? "" }],
+        problemCount: 1,
+      };
     }
     const truncated = this.#reader.isCut;
     const tolerated = truncated && this.#options.allowTruncatedTail === true ? 1 : 0;
@@ -217,21 +248,26 @@ export class HistoryReader {
     if (problems.count > tolerated) return refusal();
     const rest = operations.rest();
     const clients = countClients(rest.run);
-    const found = transactions.count === 0 ? null : transactions.finish(table.columns(null, clients));
+    const found =
+      transactions.count === 0 ? null : transactions.finish(table.columns(null, clients));
     translateWorkloads(table);
     splitTuples(table, problems);
     if (this.#options.keepResults !== true) markEmptyAnswers(mapper, table);
     const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
-    if (assigned > 0)
+    if (assigned > 0) {
       assumed.push(
         `${formatCount(assigned, "operation")} without a value or an answer may have stored what nobody else did`,
       );
+    }
     const literal = historyOf(table.columns(found, clients), rest);
     const { values, ties, returns } = mapper.mapping;
     const numbered = values === "numbers" ? withNumbers(literal) : literal;
     const history = returns === "state" ? withReturnedStates(numbered) : numbered;
-    if (this.#options.distinctValues === true)
-      for (const { line, message } of findRepeatedValues(columnsOf(history))) problems.add(line, message);
+    if (this.#options.distinctValues === true) {
+      for (const { line, message } of findRepeatedValues(columnsOf(history))) {
+        problems.add(line, message);
+      }
+    }
     if (problems.count > tolerated) return refusal();
     // kvtest's own records leave nothing open.
     const isRun = (history.run?.length ?? 0) > 0;
@@ -249,11 +285,17 @@ export class HistoryReader {
             ...doubtOutcomes(mapper, operations.guessed),
             ...(this.#options.keepResults === true
               ? []
-              : [...doubtResults(mapper), ...doubtEchoes(mapper, operations.hasEchoes), doubtVersions(mapper)]),
+              : [
+                  ...doubtResults(mapper),
+                  ...doubtEchoes(mapper, operations.hasEchoes),
+                  doubtVersions(mapper),
+                ]),
             ...(values === undefined && this.#options.keepResults !== true
               ? [doubtTextsOfNumbers(mapper.isJepsen || format === "log")]
               : []),
-            ...(calls.strictOrder === null || ties !== undefined ? [] : [doubtTies(calls.strictOrder)]),
+            ...(calls.strictOrder === null || ties !== undefined
+              ? []
+              : [doubtTies(calls.strictOrder)]),
             ...(this.#input.micro.hasDeletes ? [ABSENT_ROWS] : []),
             doubtUnusedAnswers(mapper, history),
             ...doubtUnusedFields(mapper, history, operations.unused.view()),
@@ -309,7 +351,9 @@ export class HistoryReader {
 
   #readerOf(format: Format, isMember: boolean): FormatReader {
     const input = this.#input;
-    if (format === "json" || format === "edn") return new RecordFormat(input, { isEdn: format === "edn", isMember });
+    if (format === "json" || format === "edn") {
+      return new RecordFormat(input, { isEdn: format === "edn", isMember });
+    }
     if (format === "log") return new LogFormat(input);
     return new TableFormat(input);
   }
@@ -330,7 +374,9 @@ export function readHistory(content: string | Uint8Array, options: ReadOptions =
 
 /** Detects the format of a file that begins with `head`, or returns why that is impossible. */
 function recognise(head: string, hasMapping: boolean): string {
-  if (head.startsWith("\u001F\u008B") || head.startsWith("(\u00B5/\u00FD")) return "is compressed: unpack it first";
+  if (head.startsWith("\u001F\u008B") || head.startsWith("(\u00B5/\u00FD")) {
+    return "is compressed: unpack it first";
+  }
   if (/^(?:\u00FF\u00FE|\u00FE\u00FF)/.test(head)) return "is UTF-16 (expected UTF-8)";
   const lines = head
     .split("\n")
@@ -357,19 +403,28 @@ function recognise(head: string, hasMapping: boolean): string {
 function notesOn(found: Irregularities): string[] {
   const notes: string[] = [];
   if (found.missing > 0) {
-    notes.push(`${formatCount(found.missing, "event")} missing in the file (first before line ${found.missingAt})`);
+    notes.push(
+      `${formatCount(found.missing, "event")} missing in the file (first before line ${found.missingAt})`,
+    );
   }
   if (found.backwards > 0) {
-    const by = found.backwardsNs < 1e6 ? `${found.backwardsNs} ns` : `${Math.round(found.backwardsNs / 1e6)} ms`;
+    const by =
+      found.backwardsNs < 1e6
+        ? `${found.backwardsNs} ns`
+        : `${Math.round(found.backwardsNs / 1e6)} ms`;
     notes.push(
       `time goes back ${formatCount(found.backwards, "time")}, by up to ${by}; the order of the lines is used`,
     );
   }
   if (found.named.size > 0) {
-    const names = [...found.named].slice(0, 5).map(([name, number]) => `${JSON.stringify(name)} is client ${number}`);
+    const names = [...found.named]
+      .slice(0, 5)
+      .map(([name, number]) => `${JSON.stringify(name)} is client ${number}`);
     notes.push(`${names.join(", ")}${found.named.size > 5 ? ", ..." : ""}`);
   }
-  if (found.unnamed) notes.push("no event names a client; completions were matched with open operations");
+  if (found.unnamed) {
+    notes.push("no event names a client; completions were matched with open operations");
+  }
   if (found.resumed > 0) {
     notes.push(
       `${formatCount(found.resumed, "client")} continued after an operation with an unknown outcome, and counts as a new client`,
@@ -378,6 +433,8 @@ function notesOn(found: Irregularities): string[] {
   if (found.completions > 0) {
     notes.push("no transaction has an invocation, so only the order within each client is known");
   }
-  for (const [what, number] of found.skipped) notes.push(`${formatCount(number, "operation")} left out: ${what}`);
+  for (const [what, number] of found.skipped) {
+    notes.push(`${formatCount(number, "operation")} left out: ${what}`);
+  }
   return notes;
 }

@@ -1,4 +1,7 @@
-/** The constants in the hottest loop of `record.ts`. The bundler replaces them by their values only if their file has no imports. */
+/**
+ * The constants in the hottest loop of `record.ts`. The bundler replaces them by their values only
+ * if their file has no imports.
+ */
 
 /** Code of a missing field. */
 export const ABSENT = -0x80000000;
@@ -19,12 +22,18 @@ export const FAULT = 11;
 export const TIME = 17;
 export const START = 18;
 export const END = 19;
-/** For names that a rule ignores, that no rule mentions, and whose members have columns of their own. */
+/**
+ * For names that a rule ignores, that no rule mentions, and whose members have columns of their
+ * own.
+ */
 export const IGNORED = 20;
 export const UNUSED = 21;
 export const NESTED = 22;
 
-/** Bytes are compared after XOR with the digit 0, so that digits are 0 to 9 and all others are larger. */
+/**
+ * Bytes are compared after XOR with the digit 0, so that digits are 0 to 9 and all others are
+ * larger.
+ */
 export const ZERO = 0x30;
 export const ZEROS = 0x30303030;
 export const QUOTE = 0x22 ^ ZERO;

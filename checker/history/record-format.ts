@@ -5,7 +5,16 @@
  */
 
 import type { FormatReader, Input } from "./input.js";
-import { CLOSE_LIST, CLOSE_MAP, COMMA, HASH, Incomplete, Malformed, OPEN_LIST, OPEN_MAP } from "./scanner.js";
+import {
+  CLOSE_LIST,
+  CLOSE_MAP,
+  COMMA,
+  HASH,
+  Incomplete,
+  Malformed,
+  OPEN_LIST,
+  OPEN_MAP,
+} from "./scanner.js";
 import { decodeUtf8 } from "./utf8.js";
 
 const OPEN_ROUND = 0x28;
@@ -27,7 +36,10 @@ export class RecordFormat implements FormatReader {
   #isPassing = false;
 
   /** `isMember`: the list of events is a member of an object. Its other members are ignored. */
-  constructor(input: Input, { isEdn, isMember }: { readonly isEdn: boolean; readonly isMember: boolean }) {
+  constructor(
+    input: Input,
+    { isEdn, isMember }: { readonly isEdn: boolean; readonly isMember: boolean },
+  ) {
     this.#input = input;
     this.#isMember = isMember;
     input.scanner.isEdn = isEdn;
@@ -55,7 +67,9 @@ export class RecordFormat implements FormatReader {
     }
     if (!isLast) return;
     if (this.#close !== 0 && !this.#isClosed && !this.isCut && !operations.isBroken) {
-      this.#cut(`the file ends before the ${String.fromCharCode(this.#close)} that closes its list of events`);
+      this.#cut(
+        `the file ends before the ${String.fromCharCode(this.#close)} that closes its list of events`,
+      );
     }
   }
 
@@ -134,7 +148,8 @@ export class RecordFormat implements FormatReader {
   }
 
   /**
-   * Skips an invalid record up to the next line that begins with a record. Returns false if that has not arrived yet.
+   * Skips an invalid record up to the next line that begins with a record. Returns false if that
+   * has not arrived yet.
    */
   #passBad(): boolean {
     const { scanner } = this.#input;

@@ -1,8 +1,8 @@
 /**
  * Reads the records of a history file.
  *
- * Records of a file usually have the same fields in the same order. So a field is recognised by comparing its name with
- * the one that followed last time.
+ * Records of a file usually have the same fields in the same order. So a field is recognised by
+ * comparing its name with the one that followed last time.
  */
 
 import type { Json } from "./event.js";
@@ -27,7 +27,15 @@ import {
   ZERO,
   ZEROS,
 } from "./record-constants.js";
-import { CLOSE_MAP, HASH, Malformed, OPEN_MAP, type Origin, QUOTE as QUOTATION_MARK, type Scanner } from "./scanner.js";
+import {
+  CLOSE_MAP,
+  HASH,
+  Malformed,
+  OPEN_MAP,
+  type Origin,
+  QUOTE as QUOTATION_MARK,
+  type Scanner,
+} from "./scanner.js";
 import { NULL, TXN } from "./values.js";
 import { errorMessage } from "../base/text.js";
 
@@ -46,8 +54,9 @@ class Member {
   readonly field: number;
   following: Member = this;
   /**
-   * The length of the text before the value, and its first and last bytes: eight each, or four each if it is shorter
-   * than nine. As floating-point numbers, which are compared faster than the bytes one by one. NaN matches nothing.
+   * The length of the text before the value, and its first and last bytes: eight each, or four each
+   * if it is shorter than nine. As floating-point numbers, which are compared faster than the bytes
+   * one by one. NaN matches nothing.
    */
   length = TEXT_MIN;
   head = Number.NaN;
@@ -83,7 +92,10 @@ export class RecordReader {
     this.#mapper = mapper;
   }
 
-  /** Reads the map at the scanner's position, possibly after a tag. @throws Malformed, Incomplete */
+  /**
+   * Reads the map at the scanner's position, possibly after a tag.
+   * @throws Malformed, Incomplete
+   */
   read(): void {
     const scanner = this.#scanner;
     const { record } = this;
@@ -93,8 +105,9 @@ export class RecordReader {
       scanner.at++;
       scanner.passTag();
     }
-    if (scanner.bytes[scanner.at] !== OPEN_MAP)
+    if (scanner.bytes[scanner.at] !== OPEN_MAP) {
       scanner.fail("expected an event: an object with process, type, f and value");
+    }
     if (!this.#hasBegun) this.#begin();
     this.#members();
     if (this.#later !== -1) {
@@ -106,27 +119,38 @@ export class RecordReader {
     if (!this.#mapper.isPlain || !isType(record.type) || record.f === TXN) this.translate();
   }
 
-  /** Applies the mapping to the record. Transactions of calls stay values, because their events are created later. */
+  /**
+   * Applies the mapping to the record. Transactions of calls stay values, because their events are
+   * created later.
+   */
   translate(): void {
     const { record } = this;
     if (!this.#mapper.isPlain || !isType(record.type)) this.#mapper.apply(record);
     if (!this.#mapper.hasCalls) this.#micro.describe(record);
   }
 
-  /** Reads what a function of the user makes of a record. Returns false if it is left out. @throws Malformed */
+  /**
+   * Reads what a function of the user makes of a record. Returns false if it is left out.
+   * @throws Malformed
+   */
   readConverted(value: Json, convert: RecordFunction): boolean {
     const scanner = this.#scanner;
     const { isEdn } = scanner;
     let text: string;
     try {
       // Records are maps. A copy, because values are shared.
-      text = JSON.stringify(convert(JSON.parse(JSON.stringify(value)) as Parameters<RecordFunction>[0]) ?? null);
+      text = JSON.stringify(
+        convert(JSON.parse(JSON.stringify(value)) as Parameters<RecordFunction>[0]) ?? null,
+      );
     } catch (error) {
       throw new Malformed(`the function of --map failed: ${errorMessage(error)}`);
     }
     if (text === "null") return false;
-    if (!text.startsWith("{"))
-      throw new Malformed(`the function of --map returned ${text.slice(0, 40)} (expected an object or null)`);
+    if (!text.startsWith("{")) {
+      throw new Malformed(
+        `the function of --map returned ${text.slice(0, 40)} (expected an object or null)`,
+      );
+    }
     scanner.isEdn = false;
     try {
       scanner.within(text, () => this.read());
@@ -141,13 +165,17 @@ export class RecordReader {
     const scanner = this.#scanner;
     const { at, line, values } = scanner;
     const members = values.entriesOf(scanner.code()) ?? [];
-    this.#mapper.begin(new Map(members.map(([name, code]) => [values.text(name), code])), scanner.isEdn);
+    this.#mapper.begin(
+      new Map(members.map(([name, code]) => [values.text(name), code])),
+      scanner.isEdn,
+    );
     [scanner.at, scanner.line, this.#hasBegun] = [at, line, true];
   }
 
   /**
-   * The hottest loop of the reader. It handles members that follow each other as before, and values that are short
-   * integers, times, strings or null. Everything else goes through `#otherMember` and `#otherValue`.
+   * The hottest loop of the reader. It handles members that follow each other as before, and values
+   * that are short integers, times, strings or null. Everything else goes through `#otherMember`
+   * and `#otherValue`.
    */
   #members(): void {
     const scanner = this.#scanner;
@@ -160,8 +188,10 @@ export class RecordReader {
       const { length } = next;
       const isSame =
         length > 8
-          ? view.getFloat64(at, true) === next.head && view.getFloat64(at + length - 8, true) === next.tail
-          : view.getInt32(at, true) === next.head && view.getInt32(at + length - 4, true) === next.tail;
+          ? view.getFloat64(at, true) === next.head &&
+            view.getFloat64(at + length - 8, true) === next.tail
+          : view.getInt32(at, true) === next.head &&
+            view.getInt32(at + length - 4, true) === next.tail;
       if (isSame) {
         member = next;
         at += length;
@@ -180,7 +210,11 @@ export class RecordReader {
       if (first <= 9) {
         let number = 0;
         // Four digits at once, as long as no byte is more than 9.
-        for (; (((word + 0x76767676) | word) & 0x80808080) === 0; word = view.getInt32(at, true) ^ ZEROS) {
+        for (
+          ;
+          (((word + 0x76767676) | word) & 0x80808080) === 0;
+          word = view.getInt32(at, true) ^ ZEROS
+        ) {
           const pairs = Math.imul(word, 10) + (word >>> 8);
           number = number * 1e4 + ((pairs & 0xff) * 100 + ((pairs >>> 16) & 0xff));
           at += 4;
@@ -218,7 +252,10 @@ export class RecordReader {
     }
   }
 
-  /** Reads the name of a member, and remembers it as the successor of `previous`. Returns null at the end of the record. */
+  /**
+   * Reads the name of a member, and remembers it as the successor of `previous`. Returns null at
+   * the end of the record.
+   */
   #otherMember(previous: Member): Member | null {
     const scanner = this.#scanner;
     const { at, line, view } = scanner;
@@ -234,7 +271,8 @@ export class RecordReader {
     previous.following = member;
     member.length = length;
     member.head = length > 8 ? view.getFloat64(at, true) : view.getInt32(at, true);
-    member.tail = length > 8 ? view.getFloat64(scanner.at - 8, true) : view.getInt32(scanner.at - 4, true);
+    member.tail =
+      length > 8 ? view.getFloat64(scanner.at - 8, true) : view.getInt32(scanner.at - 4, true);
     return member;
   }
 
@@ -265,15 +303,21 @@ export class RecordReader {
     const { at, bytes } = this.#scanner;
     const time = this.#time();
     // Only null, nil and "" say that there is no time.
-    const isWrong = Number.isNaN(time) && bytes[at] !== LETTER_N && bytes[at + 1] !== QUOTATION_MARK;
+    const isWrong =
+      Number.isNaN(time) && bytes[at] !== LETTER_N && bytes[at + 1] !== QUOTATION_MARK;
     this.#setTime(field, isWrong ? Number.NEGATIVE_INFINITY : time);
   }
 
   /** Reads a time from its text: a number, a date, or "" for none. */
   parseTime(field: number, text: string): void {
     const isNumber = /^-?\d+(?:\.\d+)?$/.test(text);
-    if (isNumber && text.length <= TIME_DIGITS && this.origin === NO_ORIGIN) this.#setTime(field, Number(text));
-    else this.#scanner.within(`${isNumber ? text : JSON.stringify(text)} `, () => this.#readTime(field));
+    if (isNumber && text.length <= TIME_DIGITS && this.origin === NO_ORIGIN) {
+      this.#setTime(field, Number(text));
+    } else {
+      this.#scanner.within(`${isNumber ? text : JSON.stringify(text)} `, () =>
+        this.#readTime(field),
+      );
+    }
   }
 
   #setTime(field: number, time: number): void {
@@ -322,7 +366,8 @@ export class RecordReader {
   #transaction(): void {
     const scanner = this.#scanner;
     const { at, line } = scanner;
-    this.record.isTransaction = isType(this.record.type) && this.#micro.read(scanner, this.record.type);
+    this.record.isTransaction =
+      isType(this.record.type) && this.#micro.read(scanner, this.record.type);
     if (this.record.isTransaction) return;
     [scanner.at, scanner.line] = [at, line];
     this.record.value = scanner.code();
@@ -334,7 +379,9 @@ function digitsOf(text: string): string | null {
   if (/^\d+(?:\.\d+)?$/.test(text)) return text;
   const [, seconds, fraction = "", zone = "Z"] =
     /^(\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d)(?:[.,](\d{1,9}))?(Z|[-+]\d\d:?\d\d)?$/.exec(text) ?? [];
-  return seconds === undefined ? null : `${Date.parse(`${seconds}${zone}`) / 1000}${fraction.padEnd(9, "0")}`;
+  return seconds === undefined
+    ? null
+    : `${Date.parse(`${seconds}${zone}`) / 1000}${fraction.padEnd(9, "0")}`;
 }
 
 const NO_ORIGIN: Origin = { high: 0, low: 0 };

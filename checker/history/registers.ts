@@ -1,8 +1,8 @@
 /**
  * Views a history as registers: the reads and writes of each key, with values as small integers.
  *
- * A write is a `write` or a successful `cas` (of its second argument) that did not fail. A read is an ok `read` or an
- * ok `cas` (of its first argument).
+ * A write is a `write` or a successful `cas` (of its second argument) that did not fail. A read is
+ * an ok `read` or an ok `cas` (of its first argument).
  */
 
 import { accessesByKey, INITIAL_ID, type KeyAccesses, NONE } from "./accesses.js";
@@ -17,7 +17,10 @@ export { INITIAL_ID };
 interface Spans {
   /** Indexes into `history.operations`. */
   readonly rows: Int32Array;
-  /** Index of the invocation, and of the last event at which the operation can take effect (`endOf`). */
+  /**
+   * Index of the invocation, and of the last event at which the operation can take effect
+   * (`endOf`).
+   */
   readonly start: Float64Array;
   readonly end: Float64Array;
 }
@@ -38,7 +41,10 @@ export interface Register {
   readonly valueCount: number;
   /** Further siblings that a read returned, by position in `reads`. */
   readonly siblings: ReadonlyMap<number, readonly number[]>;
-  /** Whether other operations than read, write and cas may have changed it. Then its value is unknown. */
+  /**
+   * Whether other operations than read, write and cas may have changed it. Then its value is
+   * unknown.
+   */
   readonly isForeign: boolean;
   /** The operation of a row. */
   operation(row: number): Operation;
@@ -50,7 +56,10 @@ export const registersOf = memoize((history: History): readonly Register[] => {
   const keys = accessesByKey(columns);
   // An operation without a key may have written any key.
   const all = keys.some(({ key, foreign }) => key === null && foreign.length > 0);
-  return keys.map((accesses) => new ColumnRegister(history, columns, accesses, all || accesses.foreign.length > 0));
+  return keys.map(
+    (accesses) =>
+      new ColumnRegister(history, columns, accesses, all || accesses.foreign.length > 0),
+  );
 });
 
 class ColumnRegister implements Register {
@@ -69,7 +78,12 @@ class ColumnRegister implements Register {
   #reads: readonly Operation[] | null = null;
   #values: readonly Json[] | null = null;
 
-  constructor(history: History, columns: OperationColumns, accesses: KeyAccesses, isForeign: boolean) {
+  constructor(
+    history: History,
+    columns: OperationColumns,
+    accesses: KeyAccesses,
+    isForeign: boolean,
+  ) {
     const { from, to, end } = accesses;
     this.#history = history;
     this.#columns = columns;
@@ -130,7 +144,10 @@ const spansAt = ({ rows, start, end }: KeyAccesses, positions: Int32Array): Span
   return spans;
 };
 
-/** The siblings that reads returned, by position, as numbers of values. Some occur in no other operation. */
+/**
+ * The siblings that reads returned, by position, as numbers of values. Some occur in no other
+ * operation.
+ */
 function siblingsOf(
   { siblings, values }: OperationColumns,
   rows: Int32Array,

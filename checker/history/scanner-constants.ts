@@ -1,4 +1,7 @@
-/** The bytes that the scanner looks for. Without imports, so that the bundler replaces them by their values. */
+/**
+ * The bytes that the scanner looks for. Without imports, so that the bundler replaces them by their
+ * values.
+ */
 
 export const QUOTE = 0x22;
 export const HASH = 0x23;

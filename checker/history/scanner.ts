@@ -1,9 +1,9 @@
 /**
  * Reads JSON and EDN values from bytes directly to their codes, without creating objects.
  *
- * Both formats use the same scanner, so that they follow the same rules. EDN (github.com/edn-format/edn) is converted
- * to JSON: keywords, symbols and strings with the same name are equal, sets are lists in a fixed order, and tags are
- * ignored.
+ * Both formats use the same scanner, so that they follow the same rules. EDN
+ * (github.com/edn-format/edn) is converted to JSON: keywords, symbols and strings with the same
+ * name are equal, sets are lists in a fixed order, and tags are ignored.
  */
 
 import { Bytes, Ints } from "./growable.js";
@@ -35,7 +35,16 @@ import {
   ZERO,
 } from "./scanner-constants.js";
 
-export { QUOTE, HASH, COMMA, COLON, OPEN_LIST, CLOSE_LIST, OPEN_MAP, CLOSE_MAP } from "./scanner-constants.js";
+export {
+  QUOTE,
+  HASH,
+  COMMA,
+  COLON,
+  OPEN_LIST,
+  CLOSE_LIST,
+  OPEN_MAP,
+  CLOSE_MAP,
+} from "./scanner-constants.js";
 
 /** The text at the scanner's position is invalid. */
 export class Malformed extends Error {}
@@ -44,7 +53,10 @@ export class Incomplete extends Error {}
 /** A shared instance, because it is thrown at the end of every piece of a file. */
 const INCOMPLETE = new Incomplete("the text ends before the value does");
 
-/** Number of zeros after the text. Every loop ends at the first one, and known text can be compared without the end. */
+/**
+ * Number of zeros after the text. Every loop ends at the first one, and known text can be compared
+ * without the end.
+ */
 export const PADDING = 24;
 
 export class Scanner {
@@ -71,13 +83,18 @@ export class Scanner {
   /** Reads from another, complete text, and then returns to the previous position. */
   within<Result>(text: string, read: () => Result): Result {
     const { bytes, view, at, end, line } = this;
-    const spare = this.#spare.pop() ?? { text: new Bytes(), view: new DataView(new ArrayBuffer(0)) };
+    const spare = this.#spare.pop() ?? {
+      text: new Bytes(),
+      view: new DataView(new ArrayBuffer(0)),
+    };
     const encoded = spare.text;
     encoded.length = 0;
     appendUtf8(text, encoded);
     const { length } = encoded;
     for (let i = 0; i < PADDING; i++) encoded.push(0);
-    if (spare.view.byteLength !== encoded.buffer.length) spare.view = new DataView(encoded.buffer.buffer);
+    if (spare.view.byteLength !== encoded.buffer.length) {
+      spare.view = new DataView(encoded.buffer.buffer);
+    }
     this.open(encoded.buffer, length, spare.view);
     try {
       return read();
@@ -89,8 +106,15 @@ export class Scanner {
     }
   }
 
-  /** Starts reading `bytes[0..end-1]`, which must be followed by `PADDING` zeros. `view`: of the same bytes. */
-  open(bytes: Uint8Array, end: number, view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)): void {
+  /**
+   * Starts reading `bytes[0..end-1]`, which must be followed by `PADDING` zeros. `view`: of the
+   * same bytes.
+   */
+  open(
+    bytes: Uint8Array,
+    end: number,
+    view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length),
+  ): void {
     this.bytes = bytes;
     this.view = view;
     this.at = 0;
@@ -157,7 +181,12 @@ export class Scanner {
         byte = bytes[++at]!;
       }
       const digits = at - start;
-      if (digits <= SHORT_INTEGER && (first !== ZERO || digits === 1) && isDelimiter(byte) && at < this.end) {
+      if (
+        digits <= SHORT_INTEGER &&
+        (first !== ZERO || digits === 1) &&
+        isDelimiter(byte) &&
+        at < this.end
+      ) {
         this.at = at;
         return value;
       }
@@ -168,21 +197,29 @@ export class Scanner {
   }
 
   #other(first: number): number {
-    if (!this.isEdn && this.view.getInt32(this.at, true) === NULL_TEXT && isDelimiter(this.bytes[this.at + 4]!)) {
+    if (
+      !this.isEdn &&
+      this.view.getInt32(this.at, true) === NULL_TEXT &&
+      isDelimiter(this.bytes[this.at + 4]!)
+    ) {
       this.at += 4;
       return NULL;
     }
     if (first === OPEN_LIST) return this.#list(CLOSE_LIST);
     if (first === OPEN_MAP) return this.#map();
     const second = this.bytes[this.at + 1]!;
-    if (first === MINUS && (!this.isEdn || (second >= ZERO && second <= NINE))) return this.#number();
+    if (first === MINUS && (!this.isEdn || (second >= ZERO && second <= NINE))) {
+      return this.#number();
+    }
     if (first === PLUS && this.isEdn && second >= ZERO && second <= NINE) return this.#number();
     if (!this.isEdn) {
       const word = this.#token();
       if (word === "true") return TRUE;
       if (word === "false") return FALSE;
       if (this.at < this.end) this.at -= word.length;
-      return this.fail(word === "" ? `unexpected ${String.fromCharCode(first)}` : `${word} is not a JSON value`);
+      return this.fail(
+        word === "" ? `unexpected ${String.fromCharCode(first)}` : `${word} is not a JSON value`,
+      );
     }
     if (first === OPEN_ROUND) return this.#list(CLOSE_ROUND);
     if (first === HASH) return this.#dispatch();
@@ -191,7 +228,9 @@ export class Scanner {
     return this.#symbol();
   }
 
-  /** Reads a number and subtracts `origin`. Exact for 64-bit integers. NaN if it is not a number. */
+  /**
+   * Reads a number and subtracts `origin`. Exact for 64-bit integers. NaN if it is not a number.
+   */
   number(origin: Origin): number {
     const bytes = this.bytes;
     const start = this.at;
@@ -237,12 +276,19 @@ export class Scanner {
     }
   }
 
-  /** After a member of a list or map: moves to the next one, or skips the closing bracket and returns false. */
+  /**
+   * After a member of a list or map: moves to the next one, or skips the closing bracket and
+   * returns false.
+   */
   hasMore(close: number): boolean {
     const { bytes, at } = this;
     const byte = bytes[at]!;
-    if (byte !== close && (byte !== COMMA || bytes[at + 1]! <= 0x20 || bytes[at + 1] === close || this.isEdn))
+    if (
+      byte !== close &&
+      (byte !== COMMA || bytes[at + 1]! <= 0x20 || bytes[at + 1] === close || this.isEdn)
+    ) {
       return this.#hasMoreAfterSpace(close);
+    }
     this.at = at + 1;
     return byte === COMMA;
   }
@@ -277,9 +323,10 @@ export class Scanner {
     if (++this.#depth > DEPTH_MAX) throw new Malformed(`nests deeper than ${DEPTH_MAX}`);
     this.at++;
     if (this.next() === close) this.at++;
-    else
+    else {
       do this.#codes.push(this.code());
       while (this.hasMore(close));
+    }
     this.#depth--;
   }
 
@@ -289,13 +336,14 @@ export class Scanner {
     const names = new Set<string>();
     this.at++;
     if (this.next() === CLOSE_MAP) this.at++;
-    else
+    else {
       do {
         const name = this.values.text(this.name());
         if (names.has(name)) this.fail(`${name} is there twice`);
         names.add(name);
         members.push([name, this.code()]);
       } while (this.hasMore(CLOSE_MAP));
+    }
     this.#depth--;
     return this.values.ofMap(members);
   }
@@ -325,7 +373,8 @@ export class Scanner {
       second &= (quote << 1) - 1;
     } else first &= (quote << 1) - 1;
     end -= Math.clz32(quote) >> 3;
-    const slot = 3 * (Math.imul(first ^ Math.imul(second, 0x85ebca6b), 0x9e3779b1) >>> (32 - SHORT_BITS));
+    const slot =
+      3 * (Math.imul(first ^ Math.imul(second, 0x85ebca6b), 0x9e3779b1) >>> (32 - SHORT_BITS));
     const short = this.#short;
     if (short[slot] === first && short[slot + 1] === second) {
       this.at = end;
@@ -376,7 +425,10 @@ export class Scanner {
   }
 
   #symbol(): number {
-    if ((this.view.getInt32(this.at, true) & 0xffffff) === NIL_TEXT && isDelimiter(this.bytes[this.at + 3]!)) {
+    if (
+      (this.view.getInt32(this.at, true) & 0xffffff) === NIL_TEXT &&
+      isDelimiter(this.bytes[this.at + 3]!)
+    ) {
       this.at += 3;
       return NULL;
     }
@@ -401,7 +453,8 @@ export class Scanner {
       const found = bytes[at] === 0 ? "end" : String.fromCharCode(bytes[at]!);
       this.fail(prefix === "" ? `unexpected ${found}` : "a keyword has no name");
     }
-    // Within a form, the last token is followed by a bracket, so the token is complete only if something follows.
+    // Within a form, the last token is followed by a bracket, so the token is complete only if
+    // something follows.
     this.at = at;
     if (isPlain === 0 || start === 0) return this.values.code(decodeUtf8(bytes, start, at));
     // Strings are stored with their quotes. Borrowing the neighbouring bytes for them saves a copy.
@@ -429,7 +482,10 @@ export class Scanner {
     return this.code();
   }
 
-  /** Skips a tag such as `#jepsen.history.Op` or `#:namespace` after its `#`, and moves to the tagged form. */
+  /**
+   * Skips a tag such as `#jepsen.history.Op` or `#:namespace` after its `#`, and moves to the
+   * tagged form.
+   */
   passTag(): void {
     const tag = this.#token();
     if (!/^:?[A-Za-z]/.test(tag)) this.fail(`#${tag} is not a tag`);
@@ -444,7 +500,9 @@ export class Scanner {
       name.length === 1
         ? name
         : (CHARACTERS[name] ??
-          (/^u[0-9a-fA-F]{4}$/.test(name) ? String.fromCharCode(Number.parseInt(name.slice(1), 16)) : null));
+          (/^u[0-9a-fA-F]{4}$/.test(name)
+            ? String.fromCharCode(Number.parseInt(name.slice(1), 16))
+            : null));
     if (value === null) return this.fail(`\\${name} is not a character`);
     return this.values.code(value);
   }
@@ -493,7 +551,12 @@ const IS_PLAIN = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte >= 0x20 && byte < 0x80 && byte !== QUOTE && byte !== BACKSLASH ? 1 : 0,
 );
 
-const CHARACTERS: { readonly [name: string]: string } = { newline: "\n", return: "\r", space: " ", tab: "\t" };
+const CHARACTERS: { readonly [name: string]: string } = {
+  newline: "\n",
+  return: "\r",
+  space: " ",
+  tab: "\t",
+};
 
 const IS_DELIMITER = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte <= 0x20 || ',;"[]{}()'.includes(String.fromCharCode(byte)) ? 1 : 0,
@@ -501,8 +564,12 @@ const IS_DELIMITER = Uint8Array.from({ length: 256 }, (_, byte) =>
 /** Whether a byte ends a number, a keyword or a symbol. */
 const isDelimiter = (byte: number): boolean => IS_DELIMITER[byte] !== 0;
 
-/** Integers in ascending order, then the others in their original order, so that a set always gives the same list. */
-const byCode = (a: number, b: number): number => (a < 0 ? 1 : 0) - (b < 0 ? 1 : 0) || Math.abs(a) - Math.abs(b);
+/**
+ * Integers in ascending order, then the others in their original order, so that a set always gives
+ * the same list.
+ */
+const byCode = (a: number, b: number): number =>
+  (a < 0 ? 1 : 0) - (b < 0 ? 1 : 0) || Math.abs(a) - Math.abs(b);
 
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
 const EDN_NUMBER = /^[+-]?(?:0|[1-9]\d*)(?:N|(?:\.\d*)?(?:[eE][+-]?\d+)?M?)$/;
@@ -510,7 +577,8 @@ const HEXADECIMAL = /^[+-]?0[xX][0-9a-fA-F]+N?$/;
 const RATIO = /^[+-]?\d+\/\d+$/;
 
 /**
- * The value of a numeric token, as a string if a JavaScript number would change it. Returns a problem if it is invalid.
+ * The value of a numeric token, as a string if a JavaScript number would change it. Returns a
+ * problem if it is invalid.
  */
 function parseNumber(token: string, isEdn: boolean): { readonly kind: number | string } | string {
   if (isEdn && HEXADECIMAL.test(token)) {
@@ -522,19 +590,29 @@ function parseNumber(token: string, isEdn: boolean): { readonly kind: number | s
   const text = token.replace(/[NM]$/, "").replace(/^\+/, "");
   if (/^-?\d+$/.test(text)) return { kind: ofInteger(BigInt(text)) };
   const value = Number(text);
-  if (!Number.isFinite(value)) return `${cut(token)} is beyond what a 64-bit floating-point number can hold`;
+  if (!Number.isFinite(value)) {
+    return `${cut(token)} is beyond what a 64-bit floating-point number can hold`;
+  }
   return { kind: isExact(text, value) ? value : text };
 }
 
 const ofInteger = (value: bigint): number | string =>
-  value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER) ? Number(value) : `${value}`;
+  value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER)
+    ? Number(value)
+    : `${value}`;
 
-/** Whether the decimal is the canonical one for this double, so that different decimals stay different. */
+/**
+ * Whether the decimal is the canonical one for this double, so that different decimals stay
+ * different.
+ */
 function isExact(text: string, value: number): boolean {
   const digits = decimalOf(text).replace(/e.*$/, "").length;
   // Up to 15 digits, different decimals are different doubles.
   if (digits <= 15) return true;
-  return digits <= 100 && [`${value}`, value.toPrecision(digits)].some((other) => decimalOf(other) === decimalOf(text));
+  return (
+    digits <= 100 &&
+    [`${value}`, value.toPrecision(digits)].some((other) => decimalOf(other) === decimalOf(text))
+  );
 }
 
 /** The significant digits and the exponent. Equal texts mean equal numbers. */
@@ -569,7 +647,10 @@ function parseString(text: string, isEdn: boolean): string {
     }
   }
   return text.slice(1, -1).replace(/\\(u[0-9a-fA-F]{4}|[^])/g, (_, escape: string) => {
-    const value = escape.length > 1 ? String.fromCharCode(Number.parseInt(escape.slice(1), 16)) : EDN_ESCAPES[escape];
+    const value =
+      escape.length > 1
+        ? String.fromCharCode(Number.parseInt(escape.slice(1), 16))
+        : EDN_ESCAPES[escape];
     if (value === undefined) throw new Malformed(`a string has the unknown escape \\${escape}`);
     return value;
   });

@@ -1,4 +1,7 @@
-/** Suggests the model of a history from the names of its operations and, if several fit, from their results. */
+/**
+ * Suggests the model of a history from the names of its operations and, if several fit, from their
+ * results.
+ */
 
 import { MODEL_NAMES, type ModelName } from "../model/models.js";
 import { MODEL_OPERATIONS } from "../model/signatures.js";
@@ -7,22 +10,29 @@ import { columnsOf, OK, type OperationColumns } from "./operation-columns.js";
 import { transactionsOf } from "./transactions.js";
 import { FALSE, TRUE } from "./values.js";
 
-/** Of the models that support all operations, the one with the fewest others; null if there is none. */
+/**
+ * Of the models that support all operations, the one with the fewest others; null if there is none.
+ */
 export function suggestModel(history: History): ModelName | null {
   const columns = columnsOf(history);
   const { names } = columns;
   if (names.length === 0) return "register";
   if (names.includes("txn") && transactionsOf(history)?.workload === "list-append") return null;
   const size = (model: ModelName): number => Object.keys(MODEL_OPERATIONS[model]).length;
-  const fitting = MODEL_NAMES.filter((model) => names.every((name) => Object.hasOwn(MODEL_OPERATIONS[model], name)));
+  const fitting = MODEL_NAMES.filter((model) =>
+    names.every((name) => Object.hasOwn(MODEL_OPERATIONS[model], name)),
+  );
   // Reads that list written values belong to a table or a log.
   if (fitting.includes("register")) return listsWritten(columns) ? null : "register";
   // Sets and semaphores share names with counters. Their answers distinguish them.
   if (fitting.includes("counter")) {
-    if (fitting.includes("set"))
+    if (fitting.includes("set")) {
       return someAnswer(columns, "read", (code) => isNumber(columns, code)) ? "counter" : "set";
+    }
     const isFlag = (code: number): boolean => code === TRUE || code === FALSE;
-    return fitting.includes("semaphore") && someAnswer(columns, "decrement", isFlag) ? "semaphore" : "counter";
+    return fitting.includes("semaphore") && someAnswer(columns, "decrement", isFlag)
+      ? "semaphore"
+      : "counter";
   }
   return fitting.toSorted((a, b) => size(a) - size(b))[0] ?? null;
 }
@@ -39,7 +49,8 @@ function listsWritten(columns: OperationColumns): boolean {
   );
 }
 
-const isNumber = ({ values }: OperationColumns, code: number): boolean => typeof values.value(code) === "number";
+const isNumber = ({ values }: OperationColumns, code: number): boolean =>
+  typeof values.value(code) === "number";
 
 function someAnswer(
   { names, f, type, result }: OperationColumns,

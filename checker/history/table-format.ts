@@ -1,5 +1,6 @@
 /**
- * CSV and TSV: a header that names the columns, then one record a line (RFC 4180, with commas, semicolons or tabs).
+ * CSV and TSV: a header that names the columns, then one record a line (RFC 4180, with commas,
+ * semicolons or tabs).
  *
  *     client,op,key,value,start,end
  *     0,write,x,1,100,200
@@ -43,8 +44,9 @@ export class TableFormat implements FormatReader {
         operations.lose(scanner.line, error instanceof Malformed ? error.message : "is not UTF-8");
       }
     });
-    if (isLast && this.#open.length > 0)
+    if (isLast && this.#open.length > 0) {
       operations.lose(scanner.line - this.#open.length, "a quoted cell does not end");
+    }
   }
 
   /** A quoted cell may have several lines. */
@@ -61,7 +63,9 @@ export class TableFormat implements FormatReader {
     if (this.#header === null) {
       this.#separator = separatorOf(text);
       this.#header = cellsOf(text, this.#separator).map((name) => name.trim());
-      if (new Set(this.#header).size < this.#header.length) operations.lose(line, "two columns have the same name");
+      if (new Set(this.#header).size < this.#header.length) {
+        operations.lose(line, "two columns have the same name");
+      }
       return;
     }
     const header = this.#header;
@@ -77,9 +81,12 @@ export class TableFormat implements FormatReader {
     record.line = line;
     if (convert === null) this.#assign(header, cells);
     else {
-      const members = header.map((name, i) => [name, scanner.values.value(this.#code(cells[i]!))] as const);
-      if (!records.readConverted(Object.fromEntries(members), convert))
+      const members = header.map(
+        (name, i) => [name, scanner.values.value(this.#code(cells[i]!))] as const,
+      );
+      if (!records.readConverted(Object.fromEntries(members), convert)) {
         return operations.skip("the function of --map returned nothing");
+      }
     }
     if (mapper.hasCalls) calls.take(record);
     else operations.take(record);
@@ -113,13 +120,18 @@ export class TableFormat implements FormatReader {
     return code;
   }
 
-  /** Lists, maps and quoted strings are parsed as JSON. A number is one only in its shortest notation: 1.10 is not 1.1. */
+  /**
+   * Lists, maps and quoted strings are parsed as JSON. A number is one only in its shortest
+   * notation: 1.10 is not 1.1.
+   */
   #parse(cell: string): number {
     const { scanner } = this.#input;
     const text = cell.trim();
     if (NOTHING.test(text)) return NULL;
     if (/^(?:true|false)$/i.test(text)) return scanner.values.code(text.toLowerCase() === "true");
-    if (`${Number(text)}` === text && Number.isFinite(Number(text))) return scanner.values.code(Number(text));
+    if (`${Number(text)}` === text && Number.isFinite(Number(text))) {
+      return scanner.values.code(Number(text));
+    }
     if (!/^[[{"]/.test(text)) return scanner.values.code(text);
     return scanner.within(`${text} `, () => {
       try {
@@ -133,15 +145,20 @@ export class TableFormat implements FormatReader {
   }
 }
 
-/** Whether a line is a header: it has a few columns, and two usual names unless the user has said what they mean. */
+/**
+ * Whether a line is a header: it has a few columns, and two usual names unless the user has said
+ * what they mean.
+ */
 export function isHeader(line: string, hasMapping: boolean): boolean {
   const names = cellsOf(line, separatorOf(line));
   return (
-    names.length >= 3 && (hasMapping || names.filter((name) => proposeField(name.trim(), "top") !== null).length >= 2)
+    names.length >= 3 &&
+    (hasMapping || names.filter((name) => proposeField(name.trim(), "top") !== null).length >= 2)
   );
 }
 
-const separatorOf = (line: string): string => SEPARATORS.find((separator) => line.includes(separator)) ?? ",";
+const separatorOf = (line: string): string =>
+  SEPARATORS.find((separator) => line.includes(separator)) ?? ",";
 
 /** Whether the last cell of a line has an opening quote but no closing one. */
 function endsInQuotes(line: string, separator: string): boolean {

@@ -1,8 +1,9 @@
 /**
- * Builds the micro-operations of a `TxnHistory`, numbers its keys and values, and reports violations of what the checker
- * assumes.
+ * Builds the micro-operations of a `TxnHistory`, numbers its keys and values, and reports
+ * violations of what the checker assumes.
  *
- * Callers describe the micro-operations of an event with `write` and `read...`, and then call `add` or `complete`.
+ * Callers describe the micro-operations of an event with `write` and `read...`, and then call `add`
+ * or `complete`.
  */
 
 import type { Predicate, Row } from "../model/predicate.js";
@@ -45,7 +46,10 @@ export class TransactionBuilder {
   /** For each transaction, the position and number of its micro-operations. */
   readonly #start = new Ints();
   readonly #length = new Ints();
-  /** The micro-operations of all transactions up to `#begin`, and those of the current event up to `#end`. */
+  /**
+   * The micro-operations of all transactions up to `#begin`, and those of the current event up to
+   * `#end`.
+   */
   #kinds = new Uint8Array(64);
   #keyOf = new Int32Array(64);
   #targets = new Int32Array(64);
@@ -72,7 +76,9 @@ export class TransactionBuilder {
 
   /** Multiplies the capacity by `times`. */
   reserve(times: number): void {
-    for (const column of [this.#start, this.#length]) column.reserve(Math.ceil(times * column.length));
+    for (const column of [this.#start, this.#length]) {
+      column.reserve(Math.ceil(times * column.length));
+    }
     this.#grow(Math.max(this.#kinds.length, Math.ceil(times * this.#end)));
   }
 
@@ -122,12 +128,17 @@ export class TransactionBuilder {
 
   /** `request`: the codes of the name and the argument. */
   readRows(request: readonly number[], predicate: Predicate, rows: readonly Row[]): void {
-    const codes = predicate.returned === undefined ? request : [...request, this.values.code(predicate.returned)];
+    const codes =
+      predicate.returned === undefined
+        ? request
+        : [...request, this.values.code(predicate.returned)];
     const step = this.key(this.values.ofList(codes, 0, codes.length));
     this.#predicates.set(step, predicate);
     this.#requests.set(step, request.join());
     this.#describe(READ, step, NOTHING, rows.length);
-    for (const [key, value] of rows) this.readRegister(this.key(this.values.code(key)), this.values.code(value));
+    for (const [key, value] of rows) {
+      this.readRegister(this.key(this.values.code(key)), this.values.code(value));
+    }
   }
 
   #describe(kind: number, key: number, target: number, length: number): void {
@@ -146,7 +157,10 @@ export class TransactionBuilder {
     this.#lengths = widened(this.#lengths, new Int32Array(size));
   }
 
-  /** Adds a transaction with the described micro-operations. `line` is used for problems. Returns its number. */
+  /**
+   * Adds a transaction with the described micro-operations. `line` is used for problems. Returns
+   * its number.
+   */
   add(line: number): number {
     const txn = this.#start.length;
     this.#start.push(0);
@@ -156,8 +170,8 @@ export class TransactionBuilder {
   }
 
   /**
-   * Adds the results of a transaction. Returns false if the described micro-operations are not those of its invocation,
-   * which may only leave out the values that it writes, or be empty.
+   * Adds the results of a transaction. Returns false if the described micro-operations are not
+   * those of its invocation, which may only leave out the values that it writes, or be empty.
    */
   complete(txn: number, line: number): boolean {
     const start = this.#begin;
@@ -170,11 +184,14 @@ export class TransactionBuilder {
       if (at >= end || this.#kinds[at] !== this.#kinds[asked]) return false;
       if (this.#keyOf[at] !== this.#keyOf[asked]) {
         const request = this.#requests.get(this.#keyOf[at]!);
-        if (request === undefined || request !== this.#requests.get(this.#keyOf[asked]!)) return false;
+        if (request === undefined || request !== this.#requests.get(this.#keyOf[asked]!)) {
+          return false;
+        }
         isSame = false;
       }
-      if (this.#predicates.size > 0 && this.#predicates.has(this.#keyOf[at]!)) at += this.#lengths[at]!;
-      else if (this.#kinds[at] !== READ && this.#targets[at] !== this.#targets[asked]) {
+      if (this.#predicates.size > 0 && this.#predicates.has(this.#keyOf[at]!)) {
+        at += this.#lengths[at]!;
+      } else if (this.#kinds[at] !== READ && this.#targets[at] !== this.#targets[asked]) {
         if (this.#elements.codes.buffer[this.#targets[asked]!] !== NULL) return false;
         isSame = false;
       }
@@ -217,7 +234,10 @@ export class TransactionBuilder {
     if (earlier >= 0 || this.#elements.codes.buffer[element] === NULL) this.#repeats.set(txn, line);
   }
 
-  /** The order of a list is known from its elements, so one is appended again only as a retry after a failure or a timeout. */
+  /**
+   * The order of a list is known from its elements, so one is appended again only as a retry after
+   * a failure or a timeout.
+   */
   #reportRepeatedAppends(txnType: Uint8Array): void {
     const appender = new Int32Array(this.#writer.length).fill(-1);
     for (let txn = 0; txn < this.count; txn++) {
@@ -237,20 +257,27 @@ export class TransactionBuilder {
     }
   }
 
-  /** `operations` are all operations of the history. Those that are transactions have a number in `transaction`. */
+  /**
+   * `operations` are all operations of the history. Those that are transactions have a number in
+   * `transaction`.
+   */
   finish(operations: OperationColumns): TxnHistory {
     const { values } = this;
     const names = this.#keyCodes.view();
     const codes = this.#elements.codes.view();
     const { transaction } = operations;
     const isTransaction = (_: number, row: number): boolean => (transaction?.[row] ?? -1) !== -1;
-    const ofTransactions = <Column extends Int32Array | Uint8Array | Float64Array>(column: Column): Column =>
+    const ofTransactions = <Column extends Int32Array | Uint8Array | Float64Array>(
+      column: Column,
+    ): Column =>
       operations.count === this.count ? column : (column.filter(isTransaction) as Column);
     const process = ofTransactions(operations.process);
     const invoked = ofTransactions(operations.invoked);
     const completed = ofTransactions(operations.completed);
     const txnType = ofTransactions(operations.type);
-    if (this.workload === "list-append" && this.#repeats.size > 0) this.#reportRepeatedAppends(txnType);
+    if (this.workload === "list-append" && this.#repeats.size > 0) {
+      this.#reportRepeatedAppends(txnType);
+    }
     let byCompletion: Int32Array | undefined;
     return {
       workload: this.workload ?? "rw-register",
@@ -284,13 +311,18 @@ export class TransactionBuilder {
   }
 }
 
-/** If only the completion of a transaction is known, it counts as its invocation in the columns of the operations. */
+/**
+ * If only the completion of a transaction is known, it counts as its invocation in the columns of
+ * the operations.
+ */
 function invocationsOf(
   process: Int32Array,
   invoked: Int32Array,
   completed: Int32Array,
 ): Pick<TxnHistory, "txnInvoked" | "txnBegun"> {
-  if (!invoked.some((event, txn) => event === completed[txn])) return { txnInvoked: invoked, txnBegun: invoked };
+  if (!invoked.some((event, txn) => event === completed[txn])) {
+    return { txnInvoked: invoked, txnBegun: invoked };
+  }
   const txnInvoked = invoked.map((event, txn) => (event === completed[txn] ? NOT_INVOKED : event));
   const txnBegun = txnInvoked.slice();
   const last = new Map<number, number>();

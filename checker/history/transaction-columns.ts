@@ -1,10 +1,10 @@
 /**
  * A history of transactions in a few typed arrays instead of millions of objects.
  *
- * Transactions, keys and elements have consecutive numbers. An *element* is one value of one key (the 7 of key "x"), so
- * that the writer of a value is found by one array access. Almost all lists that reads returned are prefixes of the
- * longest list of their key, so a read is stored as (list, length). For a million transactions, this takes 0.2 GB
- * instead of 10 GB.
+ * Transactions, keys and elements have consecutive numbers. An *element* is one value of one key
+ * (the 7 of key "x"), so that the writer of a value is found by one array access. Almost all lists
+ * that reads returned are prefixes of the longest list of their key, so a read is stored as (list,
+ * length). For a million transactions, this takes 0.2 GB instead of 10 GB.
  */
 
 import { isArray } from "../base/json.js";
@@ -29,10 +29,15 @@ export const WRITE = 1;
 export const NOTHING = -1;
 export const EMPTY_LIST = -2;
 
-/** In `mopLength`: the read stands for a row that a predicate did not return (`../isolation/predicates.ts`). */
+/**
+ * In `mopLength`: the read stands for a row that a predicate did not return
+ * (`../isolation/predicates.ts`).
+ */
 export const MISSED = -1;
 
-/** In `txnInvoked`: the invocation is missing. The transaction may have begun at any earlier time. */
+/**
+ * In `txnInvoked`: the invocation is missing. The transaction may have begun at any earlier time.
+ */
 export const NOT_INVOKED = -1;
 /** In `txnCompleted`: the transaction did not complete. Its type is `info`. */
 export const NEVER = -1;
@@ -50,10 +55,16 @@ export interface TxnHistory {
   readonly problems: readonly Problem[];
   /** Total number of problems. `problems` contains the first hundred. */
   readonly problemCount: number;
-  /** Whether a read may have several possible writers: a value is written to a key again, or null to a register. */
+  /**
+   * Whether a read may have several possible writers: a value is written to a key again, or null to
+   * a register.
+   */
   readonly hasRepeats: boolean;
 
-  /** Number of transactions, in the order in which they first occur. All `txn...` arrays have this length. */
+  /**
+   * Number of transactions, in the order in which they first occur. All `txn...` arrays have this
+   * length.
+   */
   readonly txns: number;
   readonly txnProcess: Int32Array;
   /** For display only; see `clientOf`. */
@@ -63,8 +74,8 @@ export interface TxnHistory {
   readonly txnInvoked: Int32Array;
   readonly txnCompleted: Int32Array;
   /**
-   * All events before this index precede the transaction. It is the invocation or, if that is missing, the event after
-   * the previous completion of the same process.
+   * All events before this index precede the transaction. It is the invocation or, if that is
+   * missing, the event after the previous completion of the same process.
    */
   readonly txnBegun: Int32Array;
   /** Nanoseconds, if the event is known. For display only. */
@@ -77,16 +88,20 @@ export interface TxnHistory {
   readonly mopKind: Uint8Array;
   readonly mopKey: Int32Array;
   /**
-   * For a write: the element. For a read of a register: the element or NOTHING. For a read of a list: the list, NOTHING
-   * or EMPTY_LIST.
+   * For a write: the element. For a read of a register: the element or NOTHING. For a read of a
+   * list: the list, NOTHING or EMPTY_LIST.
    */
   readonly mopTarget: Int32Array;
-  /** For reads of lists: the number of elements that the read returned. For a predicate: the number of its rows. */
+  /**
+   * For reads of lists: the number of elements that the read returned. For a predicate: the number
+   * of its rows.
+   */
   readonly mopLength: Int32Array;
 
   /**
-   * A read by predicate is a read of a key of its own, [name, argument], which nobody writes. The reads of its rows follow
-   * it. These are the predicates by those keys. `Predicate.returned`, if there is any, is a third member of the key.
+   * A read by predicate is a read of a key of its own, [name, argument], which nobody writes. The
+   * reads of its rows follow it. These are the predicates by those keys. `Predicate.returned`, if
+   * there is any, is a third member of the key.
    */
   readonly predicates: ReadonlyMap<number, Predicate>;
 
@@ -110,7 +125,10 @@ export const listRead = (history: TxnHistory, mop: number): readonly number[] =>
   return list < 0 ? [] : (history.lists[list] ?? []).slice(0, history.mopLength[mop]);
 };
 
-/** The event by which texts refer to a transaction: its completion, or its invocation if it never completed. */
+/**
+ * The event by which texts refer to a transaction: its completion, or its invocation if it never
+ * completed.
+ */
 export const eventOf = (history: TxnHistory, txn: number): number => {
   const completed = history.txnCompleted[txn] ?? NEVER;
   return completed === NEVER ? (history.txnInvoked[txn] ?? NOT_INVOKED) : completed;
@@ -127,11 +145,17 @@ export const eventsOf = (history: TxnHistory, txns: readonly number[]): readonly
 };
 
 /** Formats a transaction like Jepsen: [["append", "x", 1], ["r", "y", [2, 3]]]. */
-export const txnValue = (history: TxnHistory, txn: number): readonly (readonly [string, Json, Json])[] =>
+export const txnValue = (
+  history: TxnHistory,
+  txn: number,
+): readonly (readonly [string, Json, Json])[] =>
   listSteps(history, txn).map((mop) => mopValue(history, mop));
 
 /** The micro-operations of a transaction, without the reads of the rows of its predicates. */
-function listSteps({ mopStart, mopCount, mopKey, mopLength, predicates }: TxnHistory, txn: number): number[] {
+function listSteps(
+  { mopStart, mopCount, mopKey, mopLength, predicates }: TxnHistory,
+  txn: number,
+): number[] {
   const steps: number[] = [];
   for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
     steps.push(mop);
@@ -152,20 +176,31 @@ export const mopValue = (history: TxnHistory, mop: number): readonly [string, Js
       .map((row) => mopValue(history, row))
       .map(([, name, value]): [string, Json] => [nameKey(name), value]);
     // A map would hide that a row was returned twice.
-    return [nameKey(key[0]!), key[1]!, new Map(rows).size < rows.length ? rows : Object.fromEntries(rows)];
+    return [
+      nameKey(key[0]!),
+      key[1]!,
+      new Map(rows).size < rows.length ? rows : Object.fromEntries(rows),
+    ];
   }
   const target = history.mopTarget[mop] ?? NOTHING;
   const list = history.workload === "list-append";
-  if (history.mopKind[mop] === WRITE) return [list ? "append" : "w", key, history.elementValue(target)];
+  if (history.mopKind[mop] === WRITE) {
+    return [list ? "append" : "w", key, history.elementValue(target)];
+  }
   if (target === NOTHING) return ["r", key, history.initialValue?.(history.mopKey[mop]!) ?? null];
   return [
     "r",
     key,
-    list ? listRead(history, mop).map((element) => history.elementValue(element)) : history.elementValue(target),
+    list
+      ? listRead(history, mop).map((element) => history.elementValue(element))
+      : history.elementValue(target),
   ];
 };
 
-/** Whether the answer of a transaction repeats its steps. The request may be empty, or leave out values. */
+/**
+ * Whether the answer of a transaction repeats its steps. The request may be empty, or leave out
+ * values.
+ */
 export function repeatsSteps(request: Json, answer: Json): boolean {
   if (!isArray(request) || request.length === 0 || !isArray(answer)) return true;
   return (

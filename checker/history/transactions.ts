@@ -5,7 +5,12 @@ import type { History, Operation } from "./operation.js";
 import { columnsFrom, columnsOf } from "./operation-columns.js";
 import { MicroOperations } from "./micro-operations.js";
 import { TransactionBuilder } from "./transaction-builder.js";
-import { describeOtherSteps, repeatsSteps, type TxnHistory, type TransactionWorkload } from "./transaction-columns.js";
+import {
+  describeOtherSteps,
+  repeatsSteps,
+  type TxnHistory,
+  type TransactionWorkload,
+} from "./transaction-columns.js";
 import { Values } from "./values.js";
 import { isArray } from "../base/json.js";
 import { ISOLATION_STEPS } from "../model/signatures.js";
@@ -25,19 +30,30 @@ export function transactionsAs(history: History, workload: TransactionWorkload):
   return found?.workload === workload ? found : fromOperations(history.operations, workload);
 }
 
-/** Determines the workload from the micro-operations; null if they are not transactions on registers or lists. */
+/**
+ * Determines the workload from the micro-operations; null if they are not transactions on registers
+ * or lists.
+ */
 function workloadOf(operations: readonly Operation[]): TransactionWorkload | null {
   const names = new Set<Json>();
   for (const { f, value } of operations) {
     if (f !== "txn" || !isArray(value)) continue;
     for (const mop of value) names.add(isArray(mop) ? (mop[0] ?? null) : null);
   }
-  if (names.size === 0 || [...names].some((name) => !ISOLATION_STEPS.some((step) => step === name))) return null;
+  if (
+    names.size === 0 ||
+    [...names].some((name) => !ISOLATION_STEPS.some((step) => step === name))
+  ) {
+    return null;
+  }
   return names.has("append") ? "list-append" : "rw-register";
 }
 
 /** The transactions among the operations. Event n is reported as line n + 1. */
-export function fromOperations(operations: readonly Operation[], workload: TransactionWorkload): TxnHistory {
+export function fromOperations(
+  operations: readonly Operation[],
+  workload: TransactionWorkload,
+): TxnHistory {
   const values = new Values();
   const builder = new TransactionBuilder(values, workload);
   const micro = new MicroOperations(builder);
@@ -47,12 +63,14 @@ export function fromOperations(operations: readonly Operation[], workload: Trans
     const line = invoked + 1;
     const isAnswer = result !== null && repeatsSteps(value, result);
     let problem: string | null;
-    if (type !== "ok" || isAnswer) problem = micro.readValue(isAnswer ? result : value, values.code(type));
-    else if (result === null) problem = "a transaction that ended ok has no result";
+    if (type !== "ok" || isAnswer) {
+      problem = micro.readValue(isAnswer ? result : value, values.code(type));
+    } else if (result === null) problem = "a transaction that ended ok has no result";
     else problem = describeOtherSteps(`event ${invoked}`);
 
-    if (problem !== null) builder.problem(line, "malformed", `${JSON.stringify(value)}: ${problem}`);
-    else if (micro.problem !== null) builder.problem(line, "unexpected-operation", micro.problem);
+    if (problem !== null) {
+      builder.problem(line, "malformed", `${JSON.stringify(value)}: ${problem}`);
+    } else if (micro.problem !== null) builder.problem(line, "unexpected-operation", micro.problem);
     builder.add(line);
   }
   return builder.finish(columnsFrom(transactions));

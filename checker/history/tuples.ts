@@ -1,8 +1,9 @@
 /**
  * Splits Jepsen's independent keys: values `[key value]` for operations on one of many objects.
  *
- * A history has such tuples if no event has a key and some pair can be nothing else: reads are invoked as `[key nil]`,
- * compare-and-set as `[key [from to]]` or `[key from to]`. Then every operation that matters must have one.
+ * A history has such tuples if no event has a key and some pair can be nothing else: reads are
+ * invoked as `[key nil]`, compare-and-set as `[key [from to]]` or `[key from to]`. Then every
+ * operation that matters must have one.
  */
 
 import { returnsValue, signatureOf } from "../model/signatures.js";
@@ -44,14 +45,22 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
     // Some clients choose the key of a read when they execute it.
     const tuple = argument === NULL && isRead[f[row]!] === true ? answer : argument;
     if (!isTuple(tuple, row)) {
-      if (type[row] === OK || (type[row] !== FAIL && isRead[f[row]!] === false))
-        problems.add(lineOf(row), `this ${names.names[f[row]!]} has no key, but line ${lineOf(shown)} has [key value]`);
+      if (type[row] === OK || (type[row] !== FAIL && isRead[f[row]!] === false)) {
+        problems.add(
+          lineOf(row),
+          `this ${names.names[f[row]!]} has no key, but line ${lineOf(shown)} has [key value]`,
+        );
+      }
       continue;
     }
     const on = values.member(tuple, 0);
     key[row] = table.keys.number(values.text(on));
-    if (tuple === argument)
-      value[row] = values.lengthOf(tuple) === 3 ? values.ofList(values.itemsOf(tuple), 1, 3) : values.member(tuple, 1);
+    if (tuple === argument) {
+      value[row] =
+        values.lengthOf(tuple) === 3
+          ? values.ofList(values.itemsOf(tuple), 1, 3)
+          : values.member(tuple, 1);
+    }
     // An error may not repeat the key. Other results stay as they are.
     if (values.lengthOf(answer) !== 2 || values.member(answer, 0) !== on) continue;
     result[row] = values.member(answer, 1);

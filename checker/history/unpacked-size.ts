@@ -17,6 +17,8 @@ export class UnpackedSize {
   addUnpacked(bytes: number): void {
     this.#unpacked += bytes;
     if (this.#unpacked <= Math.max(FREE_BYTES, RATIO_MAX * this.#packed)) return;
-    throw new RangeError(`it unpacks to more than ${RATIO_MAX} times its size, which no history does`);
+    throw new RangeError(
+      `it unpacks to more than ${RATIO_MAX} times its size, which no history does`,
+    );
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Encodes and decodes UTF-8 with the platform's functions. Every JavaScript runtime has them, but this folder's type
- * libraries do not.
+ * Encodes and decodes UTF-8 with the platform's functions. Every JavaScript runtime has them, but
+ * this folder's type libraries do not.
  */
 
 import type { Bytes } from "./growable.js";
@@ -32,8 +32,9 @@ export function appendUtf8(text: string, bytes: Bytes): void {
 export function decodeLatin1(bytes: Uint8Array): string {
   let text = "";
   // The number of arguments is limited, and spreading them is slow.
-  for (let at = 0; at < bytes.length; at += 4096)
+  for (let at = 0; at < bytes.length; at += 4096) {
     text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 4096));
+  }
   return text;
 }
 

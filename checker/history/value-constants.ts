@@ -1,4 +1,7 @@
-/** The codes of the values in `KNOWN` (values.ts). Without imports, so that the bundler replaces them by their values. */
+/**
+ * The codes of the values in `KNOWN` (values.ts). Without imports, so that the bundler replaces
+ * them by their values.
+ */
 
 export const NULL = -1;
 export const TRUE = -2;

@@ -1,9 +1,10 @@
 /**
- * Encodes values as integers, so that columns can store them. Two values are equal exactly if their codes are.
+ * Encodes values as integers, so that columns can store them. Two values are equal exactly if their
+ * codes are.
  *
- * Integers from 0 to 2^30 are their own codes. Everything else has a negative code and is stored once: scalars as JSON
- * text, lists and maps as codes of their members. Integers beyond 2^53, which a JavaScript number would round, are
- * stored as strings.
+ * Integers from 0 to 2^30 are their own codes. Everything else has a negative code and is stored
+ * once: scalars as JSON text, lists and maps as codes of their members. Integers beyond 2^53, which
+ * a JavaScript number would round, are stored as strings.
  */
 
 import type { Json } from "./event.js";
@@ -51,7 +52,10 @@ const KNOWN = [
   "append",
   "add",
 ].map((value) => encodeUtf8(JSON.stringify(value)));
-/** Whether a value is the text of a number that is exact as a double, such as "15" or "1.50" but not "015". */
+/**
+ * Whether a value is the text of a number that is exact as a double, such as "15" or "1.50" but not
+ * "015".
+ */
 export const isNumberText = (value: Json): boolean =>
   typeof value === "string" &&
   value.length <= 16 &&
@@ -74,7 +78,10 @@ export class Values {
   readonly #hash = new Ints();
   readonly #text = new Bytes();
   readonly #members = new Ints();
-  /** A separate table, because there are few texts and they are looked up often, so it stays in the CPU cache. */
+  /**
+   * A separate table, because there are few texts and they are looked up often, so it stays in the
+   * CPU cache.
+   */
   readonly #texts = new Slots(this.#hash);
   readonly #structures = new Slots(this.#hash);
   readonly #encoded = new Bytes();
@@ -98,7 +105,10 @@ export class Values {
       const codes = value.map((member) => this.code(member));
       return this.ofList(codes, 0, codes.length);
     }
-    const members = Object.entries(value).map(([name, member]): [string, number] => [name, this.code(member)]);
+    const members = Object.entries(value).map(([name, member]): [string, number] => [
+      name,
+      this.code(member),
+    ]);
     return this.ofMap(members);
   }
 
@@ -169,8 +179,9 @@ export class Values {
   entriesOf(code: number): (readonly [name: number, value: number])[] | null {
     if (code >= 0 || this.#kind.buffer[-1 - code] !== MAP) return null;
     const entries: [number, number][] = [];
-    for (let i = 0; i < this.#length.buffer[-1 - code]!; i += 2)
+    for (let i = 0; i < this.#length.buffer[-1 - code]!; i += 2) {
       entries.push([this.member(code, i), this.member(code, i + 1)]);
+    }
     return entries;
   }
 
@@ -199,11 +210,15 @@ export class Values {
     const length = this.#length.buffer[entry]!;
     const kind = this.#kind.buffer[entry];
     // Everything stored was written by this class, so it is valid JSON.
-    if (kind === TEXT) return JSON.parse(decodeUtf8(this.#text.buffer, start, start + length)) as Json;
+    if (kind === TEXT) {
+      return JSON.parse(decodeUtf8(this.#text.buffer, start, start + length)) as Json;
+    }
     const members = this.#members.buffer.subarray(start, start + length);
     if (kind === LIST) return Array.from(members, (code) => this.value(code));
     const entries: [string, Json][] = [];
-    for (let i = 0; i < length; i += 2) entries.push([this.text(members[i]!), this.value(members[i + 1]!)]);
+    for (let i = 0; i < length; i += 2) {
+      entries.push([this.text(members[i]!), this.value(members[i + 1]!)]);
+    }
     // Not by assignment, because a member named __proto__ must stay a member.
     return Object.fromEntries(entries);
   }
@@ -212,7 +227,9 @@ export class Values {
     if (Number.isInteger(value) && value >= 0 && value <= CODE_MAX) return value + 0;
     if (!Number.isFinite(value)) throw new RangeError(`${value} is not a finite number`);
     const exact =
-      Number.isInteger(value) && !Number.isSafeInteger(value) ? `"${BigInt(value)}"` : JSON.stringify(value);
+      Number.isInteger(value) && !Number.isSafeInteger(value)
+        ? `"${BigInt(value)}"`
+        : JSON.stringify(value);
     return this.#ofJson(exact);
   }
 
@@ -224,7 +241,9 @@ export class Values {
 
   #ofMembers(kind: number, codes: ArrayLike<number>, start: number, end: number): number {
     let hash = kind;
-    for (let at = start; at < end; at++) hash = Math.imul(hash ^ codes[at]!, 0x9e3779b1) ^ (hash >>> 15);
+    for (let at = start; at < end; at++) {
+      hash = Math.imul(hash ^ codes[at]!, 0x9e3779b1) ^ (hash >>> 15);
+    }
     const length = end - start;
     const { slots } = this.#structures;
     const mask = slots.length - 1;

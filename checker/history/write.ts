@@ -1,4 +1,7 @@
-/** Formats an event as a line of JSON. Members always have the same order, so that equal histories are equal files. */
+/**
+ * Formats an event as a line of JSON. Members always have the same order, so that equal histories
+ * are equal files.
+ */
 
 import type { HistoryEvent } from "./event.js";
 import { isOpEvent } from "./event.js";
@@ -6,8 +9,8 @@ import { isOpEvent } from "./event.js";
 /**
  * Formats the line of an event, without a newline. Omits `key` if it is null.
  *
- * Written by hand because it runs for every event while latencies are measured: numbers need no quoting, and only
- * external strings need JSON.stringify.
+ * Written by hand because it runs for every event while latencies are measured: numbers need no
+ * quoting, and only external strings need JSON.stringify.
  */
 export function lineOf(event: HistoryEvent): string {
   const head = `{"index":${event.index},"time":${event.time},"process":`;
@@ -25,7 +28,8 @@ export function lineOf(event: HistoryEvent): string {
   return `${line}}`;
 }
 
-const quote = (text: string): string => (/^[\w-]*$/.test(text) ? `"${text}"` : JSON.stringify(text));
+const quote = (text: string): string =>
+  /^[\w-]*$/.test(text) ? `"${text}"` : JSON.stringify(text);
 
 /** JSON has neither NaN nor infinity. JSON.stringify writes null for them. */
 const numberOf = (value: number): string => (Number.isFinite(value) ? `${value}` : "null");

@@ -1,9 +1,11 @@
 /**
- * Checks causal consistency: a transaction sees everything that is visible to the transactions that it read from.
+ * Checks causal consistency: a transaction sees everything that is visible to the transactions that
+ * it read from.
  *
- * What a transaction sees of a process is a prefix of it, so a vector clock describes it, and only the last writer of a
- * key matters per process. If the processes do not order their transactions, or there are too many, sets of versions
- * are propagated instead, 32 at a time. That is slower but needs less memory.
+ * What a transaction sees of a process is a prefix of it, so a vector clock describes it, and only
+ * the last writer of a key matters per process. If the processes do not order their transactions,
+ * or there are too many, sets of versions are propagated instead, 32 at a time. That is slower but
+ * needs less memory.
  */
 
 import { type Digraph, EdgeList, topological } from "../graph/digraph.js";
@@ -15,13 +17,22 @@ import type { Requirements } from "./requirements.js";
 /** Maximum size of all vector clocks together: half a gigabyte. */
 const CLOCKS_MAX = 2 ** 27;
 
-/** Adds everything that causality requires. Returns false if that would take more than `workMax` steps. */
-export const requireCausal = (committed: Committed, order: Order, found: Requirements, workMax: number): boolean => {
+/**
+ * Adds everything that causality requires. Returns false if that would take more than `workMax`
+ * steps.
+ */
+export const requireCausal = (
+  committed: Committed,
+  order: Order,
+  found: Requirements,
+  workMax: number,
+): boolean => {
   const graph = visibilityGraph(committed, order);
   const sequence = topological(graph)?.reverse();
   // A cycle is also found in the commit order.
   if (sequence === undefined) return true;
-  found.between = (writer, reader) => pathBetween(graph, writer, reader).filter((node) => node < committed.txns);
+  found.between = (writer, reader) =>
+    pathBetween(graph, writer, reader).filter((node) => node < committed.txns);
   const chains = order === null ? null : chainsOf(committed);
   if (chains === null || chains.count * graph.nodes > CLOCKS_MAX) {
     return passSets(committed, graph, sequence, found, workMax);
@@ -31,11 +42,12 @@ export const requireCausal = (committed: Committed, order: Order, found: Require
 };
 
 /**
- * The graph of visibility, backwards: from each transaction to those that it sees. After the transactions come nodes for
- * real time, and for lists a node for each prefix.
+ * The graph of visibility, backwards: from each transaction to those that it sees. After the
+ * transactions come nodes for real time, and for lists a node for each prefix.
  */
 const visibilityGraph = (committed: Committed, order: Order): Digraph => {
-  const { txns, cumulative, readStart, readVersion, readWriter, versionWriter, versionKey } = committed;
+  const { txns, cumulative, readStart, readVersion, readWriter, versionWriter, versionKey } =
+    committed;
   const links = linksOf(committed, order);
   const prefix = txns + links;
   const edges = new EdgeList(3 * txns + readVersion.length + versionWriter.length);
@@ -49,8 +61,9 @@ const visibilityGraph = (committed: Committed, order: Order): Digraph => {
   }
   for (let version = 0; cumulative && version < versionWriter.length; version++) {
     edges.add(versionWriter[version]!, prefix + version);
-    if (version > 0 && versionKey[version - 1] === versionKey[version])
+    if (version > 0 && versionKey[version - 1] === versionKey[version]) {
       edges.add(prefix + version - 1, prefix + version);
+    }
   }
   return edges.backwards(prefix + (cumulative ? versionWriter.length : 0));
 };
@@ -73,7 +86,8 @@ const chainsOf = ({ txns, process, ended }: Committed): Chains => {
     if (chain === undefined) {
       chain = length.length;
       length.push(0);
-      // A transaction with an unknown outcome may take effect later, so it does not precede the others of its process.
+      // A transaction with an unknown outcome may take effect later, so it does not precede the
+      // others of its process.
       if (ended[txn] !== OPEN_END) known.set(process[txn]!, chain);
     }
     of[txn] = chain;
@@ -96,7 +110,8 @@ const passClocks = (
   const next = nextInChains(sequence, chains);
   // For each transaction: it sees everything before this position of the sequence.
   const complete = new Int32Array(txns);
-  // The versions of each key so far, and the positions of their writers. Usually, only the last few matter to a read.
+  // The versions of each key so far, and the positions of their writers. Usually, only the last few
+  // matter to a read.
   const written = new Int32Array(writeVersion.length);
   const writtenAt = new Int32Array(writeVersion.length);
   const end = versionStart.slice();
@@ -133,8 +148,15 @@ const passClocks = (
       runs ??= runsOf(committed, chains);
       for (let run = runs.ofKey[key]!; run < runs.ofKey[key + 1]!; run++) {
         const chain = runs.chain[run]!;
-        const last = lastUpTo(runs.place, runs.start[run]!, runs.start[run + 1]!, clocks[clock + chain]!);
-        if (last < 0 || (writer >= 0 && runs.place[last]! <= clocks[writer * count + chain]!)) continue;
+        const last = lastUpTo(
+          runs.place,
+          runs.start[run]!,
+          runs.start[run + 1]!,
+          clocks[clock + chain]!,
+        );
+        if (last < 0 || (writer >= 0 && runs.place[last]! <= clocks[writer * count + chain]!)) {
+          continue;
+        }
         found.require(runs.version[last]!, node, read);
       }
     }
@@ -152,7 +174,10 @@ const passClocks = (
   }
 };
 
-/** The position of each transaction in the sequence, by chains, with a high number at the end of each chain. */
+/**
+ * The position of each transaction in the sequence, by chains, with a high number at the end of
+ * each chain.
+ */
 const nextInChains = (
   sequence: Int32Array,
   { count, of, place }: Chains,
@@ -184,7 +209,9 @@ const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
   const version = new Int32Array(versionWriter.length);
   const next = versionStart.slice();
   for (const txn of sortedBy(of)) {
-    for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) version[next[writeKey[i]!]!++] = writeVersion[i]!;
+    for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
+      version[next[writeKey[i]!]!++] = writeVersion[i]!;
+    }
   }
   const ofKey = new Int32Array(keys + 1);
   const start: number[] = [];
@@ -199,10 +226,18 @@ const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
     ofKey[key + 1] = start.length;
   }
   start.push(version.length);
-  return { version, place: version.map((each) => place[versionWriter[each]!]!), ofKey, start, chain };
+  return {
+    version,
+    place: version.map((each) => place[versionWriter[each]!]!),
+    ofKey,
+    start,
+    chain,
+  };
 };
 
-/** The index of the last number up to `limit` in an ascending part of an array; -1 if there is none. */
+/**
+ * The index of the last number up to `limit` in an ascending part of an array; -1 if there is none.
+ */
 const lastUpTo = (numbers: Int32Array, start: number, end: number, limit: number): number => {
   let low = start;
   let high = end;
@@ -223,11 +258,21 @@ const passSets = (
   found: Requirements,
   workMax: number,
 ): boolean => {
-  const { txns, readStart, readKey, readVersion, versionWriter, versionStart, writeStart, writeVersion } = committed;
+  const {
+    txns,
+    readStart,
+    readKey,
+    readVersion,
+    versionWriter,
+    versionStart,
+    writeStart,
+    writeVersion,
+  } = committed;
   const versions = versionWriter.length;
   if ((versions / SET) * (to.length + readVersion.length) > workMax) return false;
   const sets = new Int32Array(nodes);
-  // For each version that was read, and for the initial version of each key: what is already required to precede it.
+  // For each version that was read, and for the initial version of each key: what is already
+  // required to precede it.
   const known = new Int32Array(versions + committed.keys);
   for (let low = 0; low < versions; low += SET) {
     known.fill(0);

@@ -1,9 +1,11 @@
 /**
- * Decides a level if some reads have several possible writers: it holds if it holds for some choice of them.
+ * Decides a level if some reads have several possible writers: it holds if it holds for some choice
+ * of them.
  *
- * Starts from the likeliest choice. Each violation shows which few choices do not go together, and the last of these
- * reads then takes another writer. If it has none left, the reasons against all of them are a reason against an earlier
- * choice (dynamic backtracking with a fixed order of variables: Ginsberg, JAIR 1993). Sound, and complete within the budget.
+ * Starts from the likeliest choice. Each violation shows which few choices do not go together, and
+ * the last of these reads then takes another writer. If it has none left, the reasons against all
+ * of them are a reason against an earlier choice (dynamic backtracking with a fixed order of
+ * variables: Ginsberg, JAIR 1993). Sound, and complete within the budget.
  */
 
 import { countWhile } from "../base/lists.js";
@@ -19,11 +21,15 @@ interface Conflict {
   readonly txns: ReadonlySet<number>;
 }
 
-/** Long histories are first repaired in overlapping windows of this many transactions, which is cheaper. */
+/**
+ * Long histories are first repaired in overlapping windows of this many transactions, which is
+ * cheaper.
+ */
 const WINDOW = 64;
 
 /** What a decision costs in steps, before any search. */
-export const countPassSteps = ({ txns, readKey }: Committed): number => 15_000 + 200 * (txns + readKey.length);
+export const countPassSteps = ({ txns, readKey }: Committed): number =>
+  15_000 + 200 * (txns + readKey.length);
 
 /** `decideChosen` decides a history without alternatives. */
 export function searchChoices(
@@ -39,7 +45,10 @@ export function searchChoices(
     left -= countPassSteps(part);
     return left < 0 ? { kind: "unknown" } : decideChosen(part, left);
   };
-  /** Changes choices until the transactions, and those drawn in by the changes, have the level. null if they then do. */
+  /**
+   * Changes choices until the transactions, and those drawn in by the changes, have the level. null
+   * if they then do.
+   */
   const repair = (txns: readonly number[]): Decision | null => {
     const all = new Set(txns);
     for (let members = txns; ; ) {
@@ -51,7 +60,11 @@ export function searchChoices(
         continue;
       }
       const suspects = decision.txns.map((txn) => members[txn]!);
-      const core = minimalTransactions(chosen, suspects, (part) => decidePart(part).kind === "violated");
+      const core = minimalTransactions(
+        chosen,
+        suspects,
+        (part) => decidePart(part).kind === "violated",
+      );
       const changed = choices.avoid(core);
       if ("txns" in changed) return { kind: "violated", txns: ascending(changed.txns) };
       members = ascending(new Set([...core, ...changed]));
@@ -61,7 +74,9 @@ export function searchChoices(
   };
   for (let first = 0; whole.txns > WINDOW && first < whole.txns; first += WINDOW / 2) {
     const end = Math.min(first + WINDOW, whole.txns);
-    const writers = chosen.readWriter.subarray(whole.readStart[first], whole.readStart[end]).filter((txn) => txn >= 0);
+    const writers = chosen.readWriter
+      .subarray(whole.readStart[first], whole.readStart[end])
+      .filter((txn) => txn >= 0);
     const failure = repair(
       ascending(new Set([...Array.from({ length: end - first }, (_, i) => first + i), ...writers])),
     );
@@ -69,8 +84,9 @@ export function searchChoices(
   }
   for (;;) {
     const decision = decidePart(chosen);
-    if (decision.kind !== "violated")
+    if (decision.kind !== "violated") {
       return decision.kind === "holds" ? { ...decision, chosen: copyChoices(chosen) } : decision;
+    }
     const failure = repair(decision.txns);
     if (failure !== null) return failure;
   }
@@ -83,7 +99,10 @@ const copyChoices = (committed: Committed): Committed => ({
   readWriter: committed.readWriter.slice(),
 });
 
-/** The search for one level starts from the choices that the previous one left, most of which are right. */
+/**
+ * The search for one level starts from the choices that the previous one left, most of which are
+ * right.
+ */
 const latestChoices = memoize(copyChoices);
 
 const ascending = (numbers: Iterable<number>): number[] => [...numbers].sort((a, b) => a - b);
@@ -93,8 +112,14 @@ class Choices {
   readonly chosen: Committed;
   readonly #whole: Committed;
   readonly #level: Level;
-  /** For each read that was in a conflict: its possible versions, the likeliest first, and why some are ruled out. */
-  readonly #domains = new Map<number, { readonly versions: number[]; readonly ruledOut: Map<number, Conflict> }>();
+  /**
+   * For each read that was in a conflict: its possible versions, the likeliest first, and why some
+   * are ruled out.
+   */
+  readonly #domains = new Map<
+    number,
+    { readonly versions: number[]; readonly ruledOut: Map<number, Conflict> }
+  >();
   /** For each read, the later reads that have a version ruled out because of its current one. */
   readonly #dependents = new Map<number, Set<number>>();
 
@@ -105,15 +130,24 @@ class Choices {
   }
 
   /**
-   * Changes a choice on which the violation of `core` depends. Returns the transactions of the changed reads, or the
-   * proof that no choice is left.
+   * Changes a choice on which the violation of `core` depends. Returns the transactions of the
+   * changed reads, or the proof that no choice is left.
    */
   avoid(core: readonly number[]): readonly number[] | Conflict {
     const { readStart, readWriter } = this.chosen;
     const txns = new Set(core);
     const reads = core
-      .flatMap((txn) => Array.from({ length: readStart[txn + 1]! - readStart[txn]! }, (_, i) => readStart[txn]! + i))
-      .filter((read) => this.#whole.alternatives!.has(read) && (readWriter[read]! < 0 || txns.has(readWriter[read]!)));
+      .flatMap((txn) =>
+        Array.from(
+          { length: readStart[txn + 1]! - readStart[txn]! },
+          (_, i) => readStart[txn]! + i,
+        ),
+      )
+      .filter(
+        (read) =>
+          this.#whole.alternatives!.has(read) &&
+          (readWriter[read]! < 0 || txns.has(readWriter[read]!)),
+      );
     const touched: number[] = [];
     for (let conflict: Conflict = { reads: new Set(reads), txns }; ; ) {
       if (conflict.reads.size === 0) return conflict;
@@ -121,7 +155,9 @@ class Choices {
       const { versions, ruledOut } = this.#findDomain(read);
       ruledOut.set(this.chosen.readVersion[read]!, conflict);
       for (const other of conflict.reads) {
-        if (other !== read) this.#dependents.set(other, (this.#dependents.get(other) ?? new Set()).add(read));
+        if (other !== read) {
+          this.#dependents.set(other, (this.#dependents.get(other) ?? new Set()).add(read));
+        }
       }
       touched.push(read);
       if (versions.some((version) => !ruledOut.has(version))) break;
@@ -137,7 +173,10 @@ class Choices {
     return touched.reverse().flatMap((read) => this.#chooseNext(read));
   }
 
-  /** Takes the first version that is not ruled out, if there is one. Returns the reader and the writer. */
+  /**
+   * Takes the first version that is not ruled out, if there is one. Returns the reader and the
+   * writer.
+   */
   #chooseNext(read: number): readonly number[] {
     const { versions, ruledOut } = this.#findDomain(read);
     const version = versions.find((one) => !ruledOut.has(one)) ?? this.chosen.readVersion[read]!;
@@ -162,8 +201,11 @@ class Choices {
         if (txn < 0) return -1;
         return ended[txn] === OPEN_END ? begun[txn]! : ended[txn]!;
       };
-      const distance = (version: number): number => Math.abs(timeOf(versionWriter[version] ?? -1) - begun[reader]!);
-      const versions = alternatives!.get(read)!.filter((version) => versionWriter[version] !== reader);
+      const distance = (version: number): number =>
+        Math.abs(timeOf(versionWriter[version] ?? -1) - begun[reader]!);
+      const versions = alternatives!
+        .get(read)!
+        .filter((version) => versionWriter[version] !== reader);
       domain = {
         versions: versions.sort((a, b) => distance(a) - distance(b)),
         ruledOut: this.#ruleOutByTime(read, versions),
@@ -173,22 +215,41 @@ class Choices {
     return domain;
   }
 
-  /** If the reader must see what completed before it began: rules out what was overwritten by then, or written later. */
+  /**
+   * If the reader must see what completed before it began: rules out what was overwritten by then,
+   * or written later.
+   */
   #ruleOutByTime(read: number, versions: readonly number[]): Map<number, Conflict> {
     const ruledOut = new Map<number, Conflict>();
     const { order, rule } = this.#level;
-    if (order !== "realtime" || rule === "uncommitted" || rule === "committed" || rule === "monotonic") return ruledOut;
+    if (
+      order !== "realtime" ||
+      rule === "uncommitted" ||
+      rule === "committed" ||
+      rule === "monotonic"
+    ) {
+      return ruledOut;
+    }
     const { readKey, versionStart, versionWriter, begun, ended } = this.#whole;
     const reader = this.#findReader(read);
-    const writers = versionWriter.subarray(versionStart[readKey[read]!], versionStart[readKey[read]! + 1]);
+    const writers = versionWriter.subarray(
+      versionStart[readKey[read]!],
+      versionStart[readKey[read]! + 1],
+    );
     let last = -1;
-    for (const txn of writers) if (ended[txn]! < begun[reader]! && (last < 0 || begun[txn]! > begun[last]!)) last = txn;
+    for (const txn of writers) {
+      if (ended[txn]! < begun[reader]! && (last < 0 || begun[txn]! > begun[last]!)) last = txn;
+    }
     for (const version of versions) {
       const [writer] = this.#listWriter(version);
       const isLate = writer !== undefined && ended[reader]! < begun[writer]!;
       const isOverwritten = last >= 0 && (writer === undefined || ended[writer]! < begun[last]!);
-      if (isLate || isOverwritten)
-        ruledOut.set(version, { reads: new Set(), txns: new Set(isLate ? [reader] : [reader, last]) });
+      if (isLate || isOverwritten) {
+        ruledOut.set(version, {
+          reads: new Set(),
+          txns: new Set(isLate ? [reader] : [reader, last]),
+        });
+      }
     }
     return ruledOut;
   }

@@ -1,8 +1,9 @@
 /**
- * Is there an order of commits that explains what transactions read? Serializability, snapshot isolation, prefix
- * consistency and parallel snapshot isolation, decided completely.
+ * Is there an order of commits that explains what transactions read? Serializability, snapshot
+ * isolation, prefix consistency and parallel snapshot isolation, decided completely.
  *
- * Each level says what must happen before what, once it is known which version of a key came after which:
+ * Each level says what must happen before what, once it is known which version of a key came after
+ * which:
  *
  * | level                       | u's version is followed by v's | r read u's version, v's came next |
  * | --------------------------- | ------------------------------ | --------------------------------- |
@@ -11,11 +12,12 @@
  * | prefix                      | u commits before v commits     | r begins before v commits         |
  * | parallel snapshot isolation | v sees u                       | r sees nothing that saw v         |
  *
- * The history has the level exactly if the versions can be ordered so that this is acyclic (Cerone and Gotsman,
- * "Analysing snapshot isolation", JACM 2018; for registers that is the polygraph of Papadimitriou, JACM 1979). The
- * problem is NP-complete, but a history knows more than a puzzle does: the order in which transactions completed is
- * nearly right. So a first order is guessed from it and replayed. Only pairs of versions that the replay finds in the way
- * of a read become questions for the solver, the order is repaired, and replayed again.
+ * The history has the level exactly if the versions can be ordered so that this is acyclic (Cerone
+ * and Gotsman, "Analysing snapshot isolation", JACM 2018; for registers that is the polygraph of
+ * Papadimitriou, JACM 1979). The problem is NP-complete, but a history knows more than a puzzle
+ * does: the order in which transactions completed is nearly right. So a first order is guessed from
+ * it and replayed. Only pairs of versions that the replay finds in the way of a read become
+ * questions for the solver, the order is repaired, and replayed again.
  */
 
 import { type Digraph, EdgeList } from "../graph/digraph.js";
@@ -31,7 +33,10 @@ import { type Choice, opposite, OrderSolver } from "./order-solver.js";
 import { type Readers, readersOf } from "./readers.js";
 
 export type CommitOrder =
-  /** `events`: 2t for the begin of transaction t and 2t + 1 for its commit, in an order that explains the history. */
+  /**
+   * `events`: 2t for the begin of transaction t and 2t + 1 for its commit, in an order that
+   * explains the history.
+   */
   | { readonly kind: "order"; readonly events: Int32Array }
   /** No order explains these transactions, whatever else the history contains. Not minimal. */
   | { readonly kind: "contradiction"; readonly txns: readonly number[] }
@@ -46,7 +51,9 @@ export const findCommitOrder = (
 ): CommitOrder & { readonly work: number } => {
   const events = new Events(committed, rule, order);
   const position = firstOrder(events);
-  if (position === null) return { kind: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)), work: 0 };
+  if (position === null) {
+    return { kind: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)), work: 0 };
+  }
   const search = new Search(events, position, workMax);
   return { ...search.run(), work: search.work };
 };
@@ -95,7 +102,10 @@ class Events {
     }
   }
 
-  /** Connects the versions with a known order, and the last of them with the versions whose order is open. */
+  /**
+   * Connects the versions with a known order, and the last of them with the versions whose order is
+   * open.
+   */
   #addKnownVersions(edges: EdgeList): void {
     const { versionWriter, versionKey, versionStart, ordered } = this.committed;
     const add = (from: number, to: number): void => edges.add(from, to);
@@ -115,8 +125,8 @@ class Events {
   }
 
   /**
-   * Transactions that read the last ordered version of a key (usually the initial one) precede all versions whose order
-   * is open.
+   * Transactions that read the last ordered version of a key (usually the initial one) precede all
+   * versions whose order is open.
    */
   #addFirstOpenVersions(edges: EdgeList, knot: number): void {
     const { txns, keys, versionWriter, versionStart, ordered } = this.committed;
@@ -126,7 +136,8 @@ class Events {
       const last = versionStart[key + 1]!;
       if (first === last) continue;
       for (let version = first; version < last; version++) writes[versionWriter[version]!] = key;
-      // A transaction that replaced this version must not precede itself if its begin and its commit are one event.
+      // A transaction that replaced this version must not precede itself if its begin and its
+      // commit are one event.
       const updaters: number[] = [];
       let readers = 0;
       this.readers.each(key, ordered[key] === 0 ? INITIAL_VERSION : first - 1, (reader) => {
@@ -165,15 +176,18 @@ class Events {
 
   txnsOf(nodes: Iterable<number>): readonly number[] {
     const found = new Set<number>();
-    for (const node of nodes) if (this.txnOf(node) < this.committed.txns) found.add(this.txnOf(node));
+    for (const node of nodes) {
+      if (this.txnOf(node) < this.committed.txns) found.add(this.txnOf(node));
+    }
     return [...found].sort((a, b) => a - b);
   }
 }
 
 /**
- * Builds an order that satisfies all required edges, and probably most reads. It replays the history: of the events
- * whose predecessors have happened, the one with the earliest deadline is next, unless it would replace a version that
- * others have yet to read, or come before an older version. Returns null if there is a cycle.
+ * Builds an order that satisfies all required edges, and probably most reads. It replays the
+ * history: of the events whose predecessors have happened, the one with the earliest deadline is
+ * next, unless it would replace a version that others have yet to read, or come before an older
+ * version. Returns null if there is a cycle.
  */
 const firstOrder = (events: Events): Int32Array | null => {
   const { committed, nodes, forwards } = events;
@@ -206,26 +220,32 @@ const firstOrder = (events: Events): Int32Array | null => {
         continue;
       }
     } else {
-      // All remaining events wait for each other. One is placed anyway, and the search repairs the resulting conflicts.
+      // All remaining events wait for each other. One is placed anyway, and the search repairs the
+      // resulting conflicts.
       do node = held.pop();
       while (node >= 0 && position[node]! >= 0);
       if (node < 0) return placed === nodes ? position : null;
     }
     position[node] = placed++;
     obstacles.pass(node);
-    for (let edge = start[node]!; edge < start[node + 1]!; edge++)
+    for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       if (--missing[to[edge]!]! === 0) ready.push(to[edge]!);
-    for (let each = firstWaiting[node]!; each >= 0; each = nextWaiting[each]!)
+    }
+    for (let each = firstWaiting[node]!; each >= 0; each = nextWaiting[each]!) {
       if (position[each]! < 0) ready.push(each);
+    }
   }
 };
 
 /**
- * What should happen before an event, though no edge says so. In a strictly serializable history, this is nearly always
- * right: versions are ordered by when they were observed (Gibbons and Korach, 1997).
+ * What should happen before an event, though no edge says so. In a strictly serializable history,
+ * this is nearly always right: versions are ordered by when they were observed (Gibbons and Korach,
+ * 1997).
  */
 class Obstacles {
-  /** For each transaction, when it must have taken effect at the latest, because others observed it. */
+  /**
+   * For each transaction, when it must have taken effect at the latest, because others observed it.
+   */
   readonly deadline: Int32Array;
   readonly #events: Events;
   readonly #position: Int32Array;
@@ -242,17 +262,29 @@ class Obstacles {
   constructor(events: Events, position: Int32Array) {
     this.#events = events;
     this.#position = position;
-    const { txns, keys, begun, ended, versionStart, versionWriter, readStart, readVersion, readWriter } =
-      events.committed;
+    const {
+      txns,
+      keys,
+      begun,
+      ended,
+      versionStart,
+      versionWriter,
+      readStart,
+      readVersion,
+      readWriter,
+    } = events.committed;
     this.deadline = ended.map((end, txn) => (end === OPEN_END ? begun[txn]! : end));
     this.#until = pickRows(begun, versionWriter);
-    // Backwards, so that the deadline of a reader is usually final before it becomes that of the writer.
+    // Backwards, so that the deadline of a reader is usually final before it becomes that of the
+    // writer.
     for (let txn = txns - 1; txn >= 0; txn--) {
       for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
         const version = readVersion[read]!;
         const writer = readWriter[read]!;
         if (version < 0) continue;
-        if (this.deadline[txn]! < this.deadline[writer]!) this.deadline[writer] = this.deadline[txn]!;
+        if (this.deadline[txn]! < this.deadline[writer]!) {
+          this.deadline[writer] = this.deadline[txn]!;
+        }
         if (begun[txn]! > this.#until[version]!) this.#until[version] = begun[txn]!;
       }
     }
@@ -276,7 +308,8 @@ class Obstacles {
 
   /** An event that should happen before this one; -1 if there is none. */
   of(node: number): number {
-    const { txns, versionStart, ordered, writeStart, writeKey, writeVersion } = this.#events.committed;
+    const { txns, versionStart, ordered, writeStart, writeKey, writeVersion } =
+      this.#events.committed;
     const txn = this.#events.txnOf(node);
     if (txn >= txns) return -1;
     const isCommit = node === this.#events.end(txn);
@@ -303,8 +336,8 @@ class Obstacles {
     this.#unwritten[key] = first;
     const deadline = this.deadline[versionWriter[version]!]!;
     const until = this.#until[version]!;
-    // Versions are in the order in which their writers began. The closest obstacle comes first, so that those who wait
-    // form a chain.
+    // Versions are in the order in which their writers began. The closest obstacle comes first, so
+    // that those who wait form a chain.
     let other = version;
     while (other + 1 < last && begun[versionWriter[other + 1]!]! <= deadline) other++;
     for (; other >= first; other--) {
@@ -318,7 +351,9 @@ class Obstacles {
   /** With snapshot isolation, transactions that write the same key do not overlap. */
   #openWriter(key: number): number {
     const holder = this.#holder[key]!;
-    return holder >= 0 && this.#position[this.#events.end(holder)]! < 0 ? this.#events.end(holder) : -1;
+    return holder >= 0 && this.#position[this.#events.end(holder)]! < 0
+      ? this.#events.end(holder)
+      : -1;
   }
 
   /** Another transaction that has yet to read the current version of a key. */
@@ -331,7 +366,8 @@ class Obstacles {
     let first = this.#unread[at]!;
     while (first < last && hasBegun(txn[first]!)) first++;
     this.#unread[at] = first;
-    // Ignores readers that began later, because they would move half of the history before this transaction.
+    // Ignores readers that began later, because they would move half of the history before this
+    // transaction.
     for (; first < last && begun[txn[first]!]! <= ended[writer]!; first++) {
       if (txn[first] !== writer && !hasBegun(txn[first]!)) return this.#events.begin(txn[first]!);
     }
@@ -361,13 +397,22 @@ class Search {
   /** The versions by key in the current order, and for each version the next one of its key. */
   readonly #inOrder: Int32Array;
   readonly #next: Int32Array;
-  /** For each key, whether to check its reads: it has conflicts, or transactions that access it were moved. */
+  /**
+   * For each key, whether to check its reads: it has conflicts, or transactions that access it were
+   * moved.
+   */
   readonly #isOutdated: Uint8Array;
-  /** For each pair that conflicts with a read, the choice that moves fewer transactions; -1 after it was tried. */
+  /**
+   * For each pair that conflicts with a read, the choice that moves fewer transactions; -1 after it
+   * was tried.
+   */
   readonly #shorter: Choice[] = [];
   /** For each version, the next one that is already a pair of the solver. */
   readonly #asked: Int32Array;
-  /** Whether the current order explains all reads. If not, `#required` may contain further edges to add. */
+  /**
+   * Whether the current order explains all reads. If not, `#required` may contain further edges to
+   * add.
+   */
   #explained = true;
   #required: (() => void)[] = [];
 
@@ -384,7 +429,11 @@ class Search {
   /** Created for the first conflict. Most histories of correct databases have none. */
   #repairing(): { readonly order: IncrementalOrder; readonly solver: OrderSolver } {
     if (this.#repair !== null) return this.#repair;
-    const order = new IncrementalOrder(this.#events.forwards, this.#events.backwards(), this.#position);
+    const order = new IncrementalOrder(
+      this.#events.forwards,
+      this.#events.backwards(),
+      this.#position,
+    );
     const solver = new OrderSolver(order, {
       add: (choice) => this.#addEdges(choice),
       suggest: (pair) => this.#suggest(pair),
@@ -420,11 +469,14 @@ class Search {
       this.#explained = true;
       this.#required = [];
       this.#checkReads();
-      if (this.#explained) return { kind: "order", events: this.#eventsIn(inverse(this.#position)) };
+      if (this.#explained) {
+        return { kind: "order", events: this.#eventsIn(inverse(this.#position)) };
+      }
       if (this.#isOutOfBudget) return { kind: "out of budget" };
       if (isLocal && this.#repair?.solver.extend() === true) continue;
       const more = this.#pairLow.length - asked;
-      // No further measures are needed as long as each repair leaves fewer conflicts than the previous one.
+      // No further measures are needed as long as each repair leaves fewer conflicts than the
+      // previous one.
       stalled = more >= latest ? stalled + 1 : 0;
       if (isLocal && stalled === STALLED_ROUNDS) {
         isLocal = false;
@@ -436,20 +488,29 @@ class Search {
       for (const require of this.#required) require();
       const conflictsMax = isLocal ? CONFLICTS + asked : CONFLICTS;
       let solved = this.#solver.solve(workMax, conflictsMax);
-      while (solved.kind === "undecided" && this.#lookAhead()) solved = this.#solver.solve(workMax, conflictsMax);
-      if (solved.kind === "undecided") solved = this.#solver.solve(workMax, Number.POSITIVE_INFINITY);
+      while (solved.kind === "undecided" && this.#lookAhead()) {
+        solved = this.#solver.solve(workMax, conflictsMax);
+      }
+      if (solved.kind === "undecided") {
+        solved = this.#solver.solve(workMax, Number.POSITIVE_INFINITY);
+      }
       if (solved.kind === "undecided") return { kind: "out of budget" };
       if (solved.kind === "contradiction") {
-        const asked = [...solved.pairs].flatMap((pair) => [this.#pairLow[pair]!, this.#pairHigh[pair]!]);
-        const writers = asked.map((version) => this.#events.begin(this.#events.committed.versionWriter[version]!));
+        const asked = [...solved.pairs].flatMap((pair) => [
+          this.#pairLow[pair]!,
+          this.#pairHigh[pair]!,
+        ]);
+        const writers = asked.map((version) =>
+          this.#events.begin(this.#events.committed.versionWriter[version]!),
+        );
         return { kind: "contradiction", txns: this.#events.txnsOf([...solved.nodes, ...writers]) };
       }
     }
   }
 
   /**
-   * Adds every pair of successive versions, even without a conflict. The solver then knows what keeps them in order,
-   * and a repair at one end of the history does not affect the other.
+   * Adds every pair of successive versions, even without a conflict. The solver then knows what
+   * keeps them in order, and a repair at one end of the history does not affect the other.
    */
   #askAll(): void {
     this.#next.forEach((next, version) => {
@@ -477,8 +538,12 @@ class Search {
     for (const node of this.#repair?.order.takeMoved() ?? []) {
       const txn = this.#events.txnOf(node);
       if (txn >= txns) continue;
-      for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) this.#isOutdated[readKey[read]!] = 1;
-      for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) this.#isOutdated[writeKey[i]!] = 1;
+      for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
+        this.#isOutdated[readKey[read]!] = 1;
+      }
+      for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
+        this.#isOutdated[writeKey[i]!] = 1;
+      }
     }
     for (let key = 0; key < this.#isOutdated.length; key++) {
       if (this.#isOutdated[key] === 1 && this.#checkKey(key)) this.#isOutdated[key] = 0;
@@ -490,8 +555,8 @@ class Search {
   }
 
   /**
-   * Every transaction must read a version before the next one replaces it. Otherwise, these two are a conflict. Returns
-   * whether there is none.
+   * Every transaction must read a version before the next one replaces it. Otherwise, these two are
+   * a conflict. Returns whether there is none.
    */
   #checkKey(key: number): boolean {
     const { readers, rule, committed } = this.#events;
@@ -514,7 +579,11 @@ class Search {
         });
       }
       // Another transaction committed this key in the meantime.
-      if (rule === "snapshot" && version >= 0 && this.#placeOf(version) > position[this.#events.begin(writer)]!) {
+      if (
+        rule === "snapshot" &&
+        version >= 0 &&
+        this.#placeOf(version) > position[this.#events.begin(writer)]!
+      ) {
         isExplained = false;
         this.#choice(version, after);
       }
@@ -538,7 +607,10 @@ class Search {
     }
   }
 
-  /** Parallel snapshot isolation: a transaction must not see anything that saw a later version than it read. */
+  /**
+   * Parallel snapshot isolation: a transaction must not see anything that saw a later version than
+   * it read.
+   */
   #checkVisibility(txn: number): void {
     const { readStart, readKey, readVersion, versionWriter } = this.#events.committed;
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
@@ -556,7 +628,8 @@ class Search {
   }
 
   /**
-   * Moves the reader before the later version, or the later version before the one that was read, whichever is closer.
+   * Moves the reader before the later version, or the later version before the one that was read,
+   * whichever is closer.
    */
   #prefer(version: number, after: number, reader: number): void {
     const choice = this.#choice(version, after);
@@ -568,14 +641,20 @@ class Search {
   }
 
   /**
-   * How the effects of one transaction become visible to another: through reads, given orders and successive versions.
-   * null if they do not.
+   * How the effects of one transaction become visible to another: through reads, given orders and
+   * successive versions. null if they do not.
    */
-  #pathBetween(from: number, to: number): { readonly nodes: readonly number[]; readonly choices: Set<Choice> } | null {
+  #pathBetween(
+    from: number,
+    to: number,
+  ): { readonly nodes: readonly number[]; readonly choices: Set<Choice> } | null {
     const position = this.#position;
     if (position[from]! > position[to]!) return null;
     const { txns, writeStart, writeVersion, versionWriter } = this.#events.committed;
-    const parent = new Map<number, { readonly node: number; readonly versions: readonly [number, number] | null }>();
+    const parent = new Map<
+      number,
+      { readonly node: number; readonly versions: readonly [number, number] | null }
+    >();
     const queue = [from];
     const reach = (node: number, by: number, versions: readonly [number, number] | null): void => {
       if (node === from || parent.has(node) || position[node]! > position[to]!) return;
@@ -600,7 +679,9 @@ class Search {
     const choices = new Set<Choice>();
     for (let at = parent.get(to); at !== undefined; at = parent.get(at.node)) {
       nodes.push(at.node);
-      if (at.versions !== null && this.#isOpen(...at.versions)) choices.add(this.#choice(...at.versions));
+      if (at.versions !== null && this.#isOpen(...at.versions)) {
+        choices.add(this.#choice(...at.versions));
+      }
     }
     return { nodes, choices };
   }
@@ -613,7 +694,8 @@ class Search {
   /** Whether the order of these two versions depends only on the solver. */
   #isOpen(version: number, after: number): boolean {
     const { versionStart, versionKey, ordered } = this.#events.committed;
-    const known = (one: number): boolean => one < versionStart[versionKey[one]!]! + ordered[versionKey[one]!]!;
+    const known = (one: number): boolean =>
+      one < versionStart[versionKey[one]!]! + ordered[versionKey[one]!]!;
     return version >= 0 && !known(version) && !known(after);
   }
 
@@ -645,22 +727,35 @@ class Search {
     this.#shorter[pair] = -1;
     if (shorter >= 0) return shorter;
     const { versionWriter } = this.#events.committed;
-    const at = (version: number): number => this.#position[this.#events.end(versionWriter[version]!)]!;
+    const at = (version: number): number =>
+      this.#position[this.#events.end(versionWriter[version]!)]!;
     return at(this.#pairLow[pair]!) < at(this.#pairHigh[pair]!) ? 2 * pair : 2 * pair + 1;
   }
 
   #arranged(): Int32Array {
     const { versionWriter } = this.#events.committed;
-    const at = (version: number): number => this.#position[this.#events.end(versionWriter[version]!)]!;
-    return sortedBy(Int32Array.from(this.#pairLow, (low, pair) => Math.max(at(low), at(this.#pairHigh[pair]!))));
+    const at = (version: number): number =>
+      this.#position[this.#events.end(versionWriter[version]!)]!;
+    return sortedBy(
+      Int32Array.from(this.#pairLow, (low, pair) => Math.max(at(low), at(this.#pairHigh[pair]!))),
+    );
   }
 
   #addEdges(choice: Choice): Cycle | null {
-    return this.#eachEdge(...this.#versions(choice), (from, to) => this.#order.add(from, to, choice));
+    return this.#eachEdge(...this.#versions(choice), (from, to) =>
+      this.#order.add(from, to, choice),
+    );
   }
 
-  /** Visits the edges that follow if one version precedes the other. Stops at the first result that is not null. */
-  #eachEdge<T>(earlier: number, later: number, visit: (from: number, to: number) => T | null): T | null {
+  /**
+   * Visits the edges that follow if one version precedes the other. Stops at the first result that
+   * is not null.
+   */
+  #eachEdge<T>(
+    earlier: number,
+    later: number,
+    visit: (from: number, to: number) => T | null,
+  ): T | null {
     const { versionWriter, versionKey } = this.#events.committed;
     const writer = versionWriter[earlier]!;
     const next = versionWriter[later]!;
@@ -673,8 +768,9 @@ class Search {
   }
 
   /**
-   * One-step lookahead: if one order of two versions closes a cycle, the other one is correct. A reachability table
-   * avoids searching. For long histories, the table covers a sliding window. Returns false if nothing new was found.
+   * One-step lookahead: if one order of two versions closes a cycle, the other one is correct. A
+   * reachability table avoids searching. For long histories, the table covers a sliding window.
+   * Returns false if nothing new was found.
    */
   #lookAhead(): boolean {
     this.#solver.reset();
@@ -685,7 +781,9 @@ class Search {
       const nodes = sequence.subarray(start, start + WINDOW);
       const reach = new Reach(this.#order, nodes);
       this.#order.work += reach.work;
-      for (const versions of this.#openVersions(nodes)) changed = this.#proveOrders(versions, reach) || changed;
+      for (const versions of this.#openVersions(nodes)) {
+        changed = this.#proveOrders(versions, reach) || changed;
+      }
     }
     this.#solver.settle();
     return changed;
@@ -713,7 +811,9 @@ class Search {
     const closing = (earlier: number, later: number): readonly [number, number] | null =>
       this.#eachEdge(earlier, later, (from, to) => (reach.has(to, from) ? [from, to] : null));
     const isNews = (earlier: number, later: number): boolean =>
-      this.#eachEdge(earlier, later, (from, to) => (from === to || reach.has(from, to) ? null : true)) === true;
+      this.#eachEdge(earlier, later, (from, to) =>
+        from === to || reach.has(from, to) ? null : true,
+      ) === true;
     for (let i = 0; i < versions.length; i++) {
       for (let j = i + 1; j < Math.min(versions.length, i + NEIGHBOURS); j++) {
         const a = versions[i]!;

@@ -1,10 +1,11 @@
 /**
- * The committed transactions of a history, reduced to what isolation levels depend on: the versions of keys that each
- * one read from others, and those that it wrote.
+ * The committed transactions of a history, reduced to what isolation levels depend on: the versions
+ * of keys that each one read from others, and those that it wrote.
  *
- * A *version* is what one transaction left under one key. Transactions, keys and versions are numbered, and everything
- * is in typed arrays, because a history may have millions of each. Transactions with an unknown outcome count as
- * committed if another one read what they wrote, and as aborted otherwise.
+ * A *version* is what one transaction left under one key. Transactions, keys and versions are
+ * numbered, and everything is in typed arrays, because a history may have millions of each.
+ * Transactions with an unknown outcome count as committed if another one read what they wrote, and
+ * as aborted otherwise.
  */
 
 import { memoize } from "../base/memoize.js";
@@ -43,19 +44,22 @@ export interface Committed {
   readonly cumulative: boolean;
 
   /**
-   * The versions that transaction t read from others, in program order: readVersion[readStart[t]] ..
-   * readVersion[readStart[t + 1] - 1].
+   * The versions that transaction t read from others, in program order: readVersion[readStart[t]]
+   * .. readVersion[readStart[t + 1] - 1].
    */
   readonly readStart: Int32Array;
   readonly readKey: Int32Array;
   readonly readVersion: Int32Array;
   /** The writer of each version that was read; -1 for the initial one. */
   readonly readWriter: Int32Array;
-  /** For reads that several versions can explain, all of these; the reader's own does not count. null: there are none. */
+  /**
+   * For reads that several versions can explain, all of these; the reader's own does not count.
+   * null: there are none.
+   */
   readonly alternatives: ReadonlyMap<number, readonly number[]> | null;
   /**
-   * For each read, twice the micro-operation of its step, which the rows of a predicate share; plus 1 for a row that was
-   * not returned. null: there are no predicates.
+   * For each read, twice the micro-operation of its step, which the rows of a predicate share; plus
+   * 1 for a row that was not returned. null: there are no predicates.
    */
   readonly readStep: Int32Array | null;
   /** The versions that it wrote, in the same format, ascending. */
@@ -64,7 +68,10 @@ export interface Committed {
   readonly writeVersion: Int32Array;
 }
 
-/** `history`: without reads of own writes. `versions`: the order of elements for lists, null for registers. */
+/**
+ * `history`: without reads of own writes. `versions`: the order of elements for lists, null for
+ * registers.
+ */
 export const committedTransactions = (
   history: TxnHistory,
   writers: Writers,
@@ -73,8 +80,9 @@ export const committedTransactions = (
 ): Committed => {
   const isObserved = findObservedWriters(history, writers, versions);
   // A transaction of unknown outcome that no read chooses does no harm, because it can come last.
-  for (const element of [...new Set(sources.values())].flat())
+  for (const element of [...new Set(sources.values())].flat()) {
     if (element >= 0) isObserved[writers.writer[element]!] = 1;
+  }
   const { id, indexOf, ended } = numberCommitted(history, isObserved);
   const elementWriter = pickRows(indexOf, writers.writer);
   const { ofElement, ...table } = versionTable(history, writers, versions, elementWriter);
@@ -88,13 +96,23 @@ export const committedTransactions = (
     keyId: new Int32Array(history.keys).map((_, key) => key),
     cumulative: versions !== null,
     ...table,
-    ...externalReads(history, writers, versions, { txns: id.length, indexOf, elementWriter, ofElement, sources }),
+    ...externalReads(history, writers, versions, {
+      txns: id.length,
+      indexOf,
+      elementWriter,
+      ofElement,
+      sources,
+    }),
     ...versionsByWriter(table, id.length),
   };
 };
 
 /** For each transaction with an unknown outcome, 1 if something that it wrote was read. */
-const findObservedWriters = (history: TxnHistory, writers: Writers, versions: VersionLists | null): Uint8Array => {
+const findObservedWriters = (
+  history: TxnHistory,
+  writers: Writers,
+  versions: VersionLists | null,
+): Uint8Array => {
   const { txns, txnType, mopTarget, lists } = history;
   const { reads, txnOf } = writers.mops;
   const isObserved = new Uint8Array(txns);
@@ -130,7 +148,8 @@ const numberCommitted = (
   return { id: id.subarray(0, count), ended: ended.subarray(0, count), indexOf };
 };
 
-interface VersionTable extends Pick<Committed, "versionStart" | "versionKey" | "versionWriter" | "ordered"> {
+interface VersionTable
+  extends Pick<Committed, "versionStart" | "versionKey" | "versionWriter" | "ordered"> {
   /** The version that each element belongs to; -1 if no committed transaction wrote it. */
   readonly ofElement: Int32Array;
 }
@@ -161,13 +180,23 @@ const versionTable = (
   for (let i = 0; i < writes.length; i++) add(mopTarget[writes[i]!]!);
   accumulate(versionStart);
   const versionKey = new Int32Array(versionStart[keys]!);
-  const table = { versionStart, versionKey, versionWriter: new Int32Array(versionKey.length), ordered, ofElement };
+  const table = {
+    versionStart,
+    versionKey,
+    versionWriter: new Int32Array(versionKey.length),
+    ordered,
+    ofElement,
+  };
   placeVersions(table, elementKey, elementWriter);
   return table;
 };
 
 /** Replaces the numbers of versions within their keys by those in the whole table. */
-const placeVersions = (table: VersionTable, elementKey: Int32Array, elementWriter: Int32Array): void => {
+const placeVersions = (
+  table: VersionTable,
+  elementKey: Int32Array,
+  elementWriter: Int32Array,
+): void => {
   const { versionStart, versionKey, versionWriter, ofElement } = table;
   for (let element = 0; element < ofElement.length; element++) {
     if (ofElement[element]! < 0) continue;
@@ -194,15 +223,18 @@ interface Numbering {
 }
 
 /**
- * Reads of uncommitted values are left out, and so are lists that contradict the order of versions: no version stands
- * for what they contain. Both are reported separately.
+ * Reads of uncommitted values are left out, and so are lists that contradict the order of versions:
+ * no version stands for what they contain. Both are reported separately.
  */
 const externalReads = (
   history: TxnHistory,
   { mops: { reads, txnOf } }: Writers,
   versions: VersionLists | null,
   { txns, indexOf, elementWriter, ofElement, sources }: Numbering,
-): Pick<Committed, "readStart" | "readKey" | "readVersion" | "readWriter" | "alternatives" | "readStep"> => {
+): Pick<
+  Committed,
+  "readStart" | "readKey" | "readVersion" | "readWriter" | "alternatives" | "readStep"
+> => {
   const { txnType, mopKey, mopTarget, mopLength } = history;
   const isList = versions !== null;
   const readStart = new Int32Array(txns + 1);
@@ -230,7 +262,9 @@ const externalReads = (
     if (element >= 0 && (writer < 0 || writer === reader)) continue;
     if (isList && element >= 0 && mopLength[mop]! > versions.agreed[mopTarget[mop]!]!) continue;
     readStart[reader + 1]!++;
-    if (alternatives !== null && sources.has(mop)) alternatives.set(count, versionsOf(sources.get(mop)!));
+    if (alternatives !== null && sources.has(mop)) {
+      alternatives.set(count, versionsOf(sources.get(mop)!));
+    }
     readKey[count] = mopKey[mop]!;
     readWriter[count] = writer;
     readVersion[count++] = element < 0 ? INITIAL_VERSION : ofElement[element]!;
@@ -247,17 +281,25 @@ const externalReads = (
 };
 
 /** Whether a read stands for a row that a predicate did not return. */
-export const isMissedRow = ({ readStep }: Committed, read: number): boolean => ((readStep?.[read] ?? 0) & 1) === 1;
+export const isMissedRow = ({ readStep }: Committed, read: number): boolean =>
+  ((readStep?.[read] ?? 0) & 1) === 1;
 
 /** What repeatable read must serialize. */
-export const withoutMissedRows = (whole: Committed): Committed => restrict(whole, [...whole.id.keys()], false);
+export const withoutMissedRows = (whole: Committed): Committed =>
+  restrict(whole, [...whole.id.keys()], false);
 
 /**
- * The history restricted to some transactions. It has every level that the whole history has, because an order that
- * explains the whole also explains the part. Reads of a register that a removed writer can explain are dropped, and lists lose the
- * elements of removed writers. `members`: ascending. `hasMissedRows`: false drops the reads of rows that predicates did not return.
+ * The history restricted to some transactions. It has every level that the whole history has,
+ * because an order that explains the whole also explains the part. Reads of a register that a
+ * removed writer can explain are dropped, and lists lose the elements of removed writers.
+ * `members`: ascending. `hasMissedRows`: false drops the reads of rows that predicates did not
+ * return.
  */
-export const restrict = (whole: Committed, members: readonly number[], hasMissedRows = true): Committed => {
+export const restrict = (
+  whole: Committed,
+  members: readonly number[],
+  hasMissedRows = true,
+): Committed => {
   const kept = new Map(members.map((txn, index) => [txn, index]));
   const keyOf = new Map<number, number>();
   const versionsOfKey: number[][] = [];
@@ -284,7 +326,12 @@ export const restrict = (whole: Committed, members: readonly number[], hasMissed
   const readStep: number[] = [];
   // Reads may add keys that have no versions.
   const reads = members.map((txn) => {
-    const rows: (readonly [key: number, version: number, step: number, possible?: readonly number[]])[] = [];
+    const rows: (readonly [
+      key: number,
+      version: number,
+      step: number,
+      possible?: readonly number[],
+    ])[] = [];
     for (let i = whole.readStart[txn]!; i < whole.readStart[txn + 1]!; i++) {
       if (!hasMissedRows && isMissedRow(whole, i)) continue;
       rows.push([
@@ -323,7 +370,8 @@ export const restrict = (whole: Committed, members: readonly number[], hasMissed
       let place = version === INITIAL_VERSION ? INITIAL_VERSION : placeOf.get(version);
       if (place === undefined && whole.cumulative) {
         // Elements that the reader appended itself do not count.
-        const isLeft = (other: number): boolean => other < version && whole.versionWriter[other] !== members[reader];
+        const isLeft = (other: number): boolean =>
+          other < version && whole.versionWriter[other] !== members[reader];
         const before = versionsOfKey[key]!.findLast(isLeft);
         place = before === undefined ? INITIAL_VERSION : placeOf.get(before)!;
       }
@@ -334,7 +382,10 @@ export const restrict = (whole: Committed, members: readonly number[], hasMissed
     }
     readStart.push(readKey.length);
   }
-  const table = { versionKey: Int32Array.from(versionKey), versionWriter: Int32Array.from(versionWriter) };
+  const table = {
+    versionKey: Int32Array.from(versionKey),
+    versionWriter: Int32Array.from(versionWriter),
+  };
   const pick = (column: Int32Array): Int32Array => Int32Array.from(members, (txn) => column[txn]!);
   return {
     txns: members.length,
@@ -351,7 +402,9 @@ export const restrict = (whole: Committed, members: readonly number[], hasMissed
     readStart: Int32Array.from(readStart),
     readKey: Int32Array.from(readKey),
     readVersion: Int32Array.from(readVersion),
-    readWriter: Int32Array.from(readVersion, (version) => (version < 0 ? -1 : versionWriter[version]!)),
+    readWriter: Int32Array.from(readVersion, (version) =>
+      version < 0 ? -1 : versionWriter[version]!,
+    ),
     readStep: whole.readStep && Int32Array.from(readStep),
     alternatives: alternatives.size === 0 ? null : alternatives,
     ...versionsByWriter(table, members.length),

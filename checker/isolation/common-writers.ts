@@ -1,18 +1,18 @@
 /**
- * For lists: finds a read that shows a transaction's append to one key while another read misses its append to a second
- * key.
+ * For lists: finds a read that shows a transaction's append to one key while another read misses
+ * its append to a second key.
  *
- * A read shows all appends before its last element, so it may show thousands of transactions. For each pair of keys
- * that some transactions appended to, this stores the latest version of the second key that each prefix of the first
- * implies.
+ * A read shows all appends before its last element, so it may show thousands of transactions. For
+ * each pair of keys that some transactions appended to, this stores the latest version of the
+ * second key that each prefix of the first implies.
  */
 
 import { type Committed, INITIAL_VERSION } from "./committed.js";
 
 interface Implied {
   /**
-   * Versions of the first key at which a later version of the other key is implied, ascending; that version; and the
-   * transaction that wrote both.
+   * Versions of the first key at which a later version of the other key is implied, ascending; that
+   * version; and the transaction that wrote both.
    */
   readonly at: number[];
   readonly version: number[];
@@ -24,11 +24,23 @@ export class CommonWriters {
   readonly #writer: Int32Array;
   readonly #implied = new Map<number, Implied>();
 
-  constructor({ keys, versionStart, versionWriter, versionKey, ordered, writeStart, writeVersion }: Committed) {
+  constructor({
+    keys,
+    versionStart,
+    versionWriter,
+    versionKey,
+    ordered,
+    writeStart,
+    writeVersion,
+  }: Committed) {
     this.#keys = keys;
     this.#writer = versionWriter;
     for (let key = 0; key < keys; key++) {
-      for (let version = versionStart[key]!; version < versionStart[key]! + ordered[key]!; version++) {
+      for (
+        let version = versionStart[key]!;
+        version < versionStart[key]! + ordered[key]!;
+        version++
+      ) {
         const writer = versionWriter[version]!;
         for (let i = writeStart[writer]!; i < writeStart[writer + 1]!; i++) {
           const other = writeVersion[i]!;
@@ -49,8 +61,8 @@ export class CommonWriters {
   }
 
   /**
-   * A transaction that the read of `key` shows, but whose append to `other` the second read misses; -1 if there is
-   * none.
+   * A transaction that the read of `key` shows, but whose append to `other` the second read misses;
+   * -1 if there is none.
    */
   missedBy(key: number, version: number, other: number, otherVersion: number): number {
     if (version === INITIAL_VERSION) return -1;

@@ -1,5 +1,6 @@
 /**
- * Decides which levels a history has. Each level has its own procedure, unless the result for another level implies it.
+ * Decides which levels a history has. Each level has its own procedure, unless the result for
+ * another level implies it.
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
@@ -19,7 +20,10 @@ import { listOrder } from "./list-order.js";
 import { replay } from "./replay.js";
 import { findVisibilityOrder } from "./visibility.js";
 
-/** `workMax`: maximum number of steps of the search. All steps are taken from `budget`, which does not limit them. */
+/**
+ * `workMax`: maximum number of steps of the search. All steps are taken from `budget`, which does
+ * not limit them.
+ */
 export const decide = (
   committed: Committed,
   level: Level,
@@ -34,7 +38,9 @@ export const decide = (
     return found.kind === "holds" ? { chosen: items, ...found } : found;
   }
   if (committed.alternatives !== null) {
-    return searchChoices(committed, level, workMax, (chosen, left) => decide(chosen, level, left, budget));
+    return searchChoices(committed, level, workMax, (chosen, left) =>
+      decide(chosen, level, left, budget),
+    );
   }
   budget.left -= countPassSteps(committed);
   const { rule, order } = level;
@@ -42,7 +48,9 @@ export const decide = (
     // Correct databases need no search.
     const txns = rule === "serializable" && committed.cumulative ? listOrder(committed) : null;
     const events = txns === null ? null : serialEvents(txns);
-    if (events !== null && replay(committed, level, events) === true) return { kind: "holds", events, replayed: level };
+    if (events !== null && replay(committed, level, events) === true) {
+      return { kind: "holds", events, replayed: level };
+    }
     const found = findCommitOrder(committed, rule, order, workMax);
     budget.left -= found.work;
     if (found.kind === "order") return { kind: "holds", events: found.events };
@@ -69,23 +77,32 @@ const violated = (txns: readonly number[]): Decision => ({
 });
 
 const isCommitRule = (rule: VisibilityRule | CommitRule): rule is CommitRule =>
-  rule === "serializable" || rule === "snapshot" || rule === "prefix" || rule === "parallel-snapshot";
+  rule === "serializable" ||
+  rule === "snapshot" ||
+  rule === "prefix" ||
+  rule === "parallel-snapshot";
 
 export interface Questions {
   /** The weakest first. */
   readonly levels: readonly Level[];
   readonly known: ReadonlyMap<Level, Decision>;
   readonly stepsMax: (level: Level) => number;
-  /** Whether a level says something about a claim. The others share `passesMax` searches for an order of commits. */
+  /**
+   * Whether a level says something about a claim. The others share `passesMax` searches for an
+   * order of commits.
+   */
   readonly isNeeded: (level: Level) => boolean;
   readonly passesMax: number;
-  /** Once these levels are decided, a long history is checked only for the levels below causal, which are cheap. Default: all levels. */
+  /**
+   * Once these levels are decided, a long history is checked only for the levels below causal,
+   * which are cheap. Default: all levels.
+   */
   readonly wanted?: readonly Level[];
 }
 
 /**
- * Decides all levels with as few searches as possible: a stronger level that holds, or a weaker one that is violated,
- * decides others.
+ * Decides all levels with as few searches as possible: a stronger level that holds, or a weaker one
+ * that is violated, decides others.
  */
 export const decideAll = (
   committed: Committed,
@@ -96,31 +113,51 @@ export const decideAll = (
   const settle = (level: Level, decision: Decision): void => {
     found.set(level, decision);
     for (const other of levels.filter(isOpen)) {
-      if (decision.kind === "holds" ? implies(level, other) : decision.kind === "violated" && implies(other, level)) {
+      if (
+        decision.kind === "holds"
+          ? implies(level, other)
+          : decision.kind === "violated" && implies(other, level)
+      ) {
         found.set(other, decision);
       }
     }
   };
-  /** The few transactions that violate one level often violate others, whose search in the whole history is harder. */
+  /**
+   * The few transactions that violate one level often violate others, whose search in the whole
+   * history is harder.
+   */
   const refuteWith = (txns: readonly number[]): void => {
     const part = restrict(committed, txns);
     for (const level of levels) {
-      if (isOpen(level) && decide(part, level, stepsMax(level)).kind === "violated") settle(level, violated(txns));
+      if (isOpen(level) && decide(part, level, stepsMax(level)).kind === "violated") {
+        settle(level, violated(txns));
+      }
     }
   };
   for (const [level, decision] of known) settle(level, decision);
   let passes = 0;
   // Starts with the strongest level, because databases usually keep their promises.
-  for (let next = levels.at(-1); next !== undefined; next = nextOf(levels.filter((level) => !found.has(level)))) {
+  for (
+    let next = levels.at(-1);
+    next !== undefined;
+    next = nextOf(levels.filter((level) => !found.has(level)))
+  ) {
     if (found.has(next)) continue;
     const isAnswered = committed.txns > PART_MAX && !wanted.some(isOpen);
     const isSkipped = isCommitRule(next.rule)
       ? isAnswered || (!isNeeded(next) && ++passes > passesMax)
       : isAnswered && next.rule === "causal";
-    const decision: Decision = isSkipped ? { kind: "unknown" } : decide(committed, next, stepsMax(next));
+    const decision: Decision = isSkipped
+      ? { kind: "unknown" }
+      : decide(committed, next, stepsMax(next));
     settle(next, decision);
-    if (decision.kind === "violated" && committed.txns > PART_MAX && decision.txns.length <= PART_MAX)
+    if (
+      decision.kind === "violated" &&
+      committed.txns > PART_MAX &&
+      decision.txns.length <= PART_MAX
+    ) {
       refuteWith(decision.txns);
+    }
   }
   return found;
 };
@@ -128,7 +165,10 @@ export const decideAll = (
 /** Up to this many transactions, every search is fast. */
 const PART_MAX = 200;
 
-/** Easier levels often decide the harder ones. Nothing guides the search for a level without a given order. */
+/**
+ * Easier levels often decide the harder ones. Nothing guides the search for a level without a given
+ * order.
+ */
 const difficulty = ({ rule, order }: Level): number => {
   if (!isCommitRule(rule) && (rule !== "causal" || order !== null)) return 0;
   return (order === null ? 2 : 0) + (rule === "prefix" || rule === "parallel-snapshot" ? 1 : 0);

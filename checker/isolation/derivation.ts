@@ -1,9 +1,9 @@
 /**
- * Explains why a few transactions contradict a level: by a cycle of dependencies that the level forbids, whichever
- * version of a key came first.
+ * Explains why a few transactions contradict a level: by a cycle of dependencies that the level
+ * forbids, whichever version of a key came first.
  *
- * Intended for minimal violations. If the order of two versions is unknown, both are tried: if one leads to a forbidden
- * cycle, the other must hold. If both do, that is the contradiction.
+ * Intended for minimal violations. If the order of two versions is unknown, both are tried: if one
+ * leads to a forbidden cycle, the other must hold. If both do, that is the contradiction.
  */
 
 import { addTo } from "../base/lists.js";
@@ -26,8 +26,8 @@ export interface Dependency {
 export type Cycle = readonly Dependency[];
 
 /**
- * One of two transactions that wrote the same keys came first: for the given reasons, or because the opposite order
- * leads to this cycle.
+ * One of two transactions that wrote the same keys came first: for the given reasons, or because
+ * the opposite order leads to this cycle.
  */
 interface Forced {
   readonly earlier: number;
@@ -49,22 +49,30 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
   if (dependencies(committed, level.order, known).length > DEPENDENCIES_MAX) return null;
   const forced: Forced[] = [];
   const force = (earlier: number, later: number, because: readonly Dependency[]): void => {
-    forced.push({ earlier: committed.versionWriter[earlier]!, later: committed.versionWriter[later]!, because });
+    forced.push({
+      earlier: committed.versionWriter[earlier]!,
+      later: committed.versionWriter[later]!,
+      because,
+    });
     known.set(earlier, later);
   };
-  const cycle = (): Cycle | null => forbiddenCycle(dependencies(committed, level.order, known), level.rule);
+  const cycle = (): Cycle | null =>
+    forbiddenCycle(dependencies(committed, level.order, known), level.rule);
   const assuming = (earlier: number, later: number): Cycle | null => {
     known.set(earlier, later);
     const found = cycle();
     known.unset(earlier, later);
     return found;
   };
-  // Obvious orders first: a transaction that read from another one, or follows it in the given order, wrote after it.
+  // Obvious orders first: a transaction that read from another one, or follows it in the given
+  // order, wrote after it.
   for (const [a, b] of known.open()) {
     const before = (one: number, other: number): Dependency | undefined =>
       dependencies(committed, level.order, known).find(
         ({ kind, from, to }) =>
-          kind !== "rw" && from === committed.versionWriter[one] && to === committed.versionWriter[other],
+          kind !== "rw" &&
+          from === committed.versionWriter[one] &&
+          to === committed.versionWriter[other],
       );
     const first = before(a, b);
     const second = before(b, a);
@@ -74,7 +82,9 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
   for (let changed = true; changed; ) {
     changed = false;
     const found = cycle();
-    if (found !== null) return { forced: needed(committed, forced, [found]), cycles: [found], either: null };
+    if (found !== null) {
+      return { forced: needed(committed, forced, [found]), cycles: [found], either: null };
+    }
     let shortest: Derivation | null = null;
     for (const [a, b] of known.open()) {
       const first = assuming(a, b);
@@ -82,7 +92,11 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
       if (first !== null && second !== null) {
         const length = first.length + second.length;
         if (shortest === null || length < shortest.cycles[0]!.length + shortest.cycles[1]!.length) {
-          shortest = { forced: needed(committed, forced, [first, second]), cycles: [first, second], either: [a, b] };
+          shortest = {
+            forced: needed(committed, forced, [first, second]),
+            cycles: [first, second],
+            either: [a, b],
+          };
         }
       } else if (shortest === null && (first !== null || second !== null)) {
         if (first === null) force(a, b, second!);
@@ -98,11 +112,17 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
 const DEPENDENCIES_MAX = 2000;
 
 /** Removes the derived orders that the cycles do not depend on. */
-const needed = (committed: Committed, forced: readonly Forced[], cycles: readonly Cycle[]): readonly Forced[] => {
+const needed = (
+  committed: Committed,
+  forced: readonly Forced[],
+  cycles: readonly Cycle[],
+): readonly Forced[] => {
   const kept: Forced[] = [];
   const used = cycles.flat();
   for (const one of forced.toReversed()) {
-    if (!used.some((dependency) => restsOn(committed, dependency, one.earlier, one.later))) continue;
+    if (!used.some((dependency) => restsOn(committed, dependency, one.earlier, one.later))) {
+      continue;
+    }
     kept.unshift(one);
     used.push(...one.because);
   }
@@ -122,7 +142,8 @@ export const restsOn = (
   versionWriter[next] === later;
 
 /**
- * The known order of versions. If two transactions both wrote several keys, their order is the same for all of them.
+ * The known order of versions. If two transactions both wrote several keys, their order is the same
+ * for all of them.
  */
 class VersionOrder {
   readonly #committed: Committed;
@@ -170,7 +191,11 @@ class VersionOrder {
   }
 }
 
-const dependencies = (committed: Committed, order: Order, known: VersionOrder): readonly Dependency[] => {
+const dependencies = (
+  committed: Committed,
+  order: Order,
+  known: VersionOrder,
+): readonly Dependency[] => {
   const { txns, keys, process, begun, ended, cumulative, versionStart, versionWriter } = committed;
   const { readStart, readKey, readVersion } = committed;
   const found: Dependency[] = [];
@@ -181,7 +206,15 @@ const dependencies = (committed: Committed, order: Order, known: VersionOrder): 
     for (let version = versionStart[key]!; version < versionStart[key + 1]!; version++) {
       for (let next = versionStart[key]!; next < versionStart[key + 1]!; next++) {
         if (!known.isBefore(version, next)) continue;
-        add({ kind: "ww", from: versionWriter[version]!, to: versionWriter[next]!, key, version, next, read: -1 });
+        add({
+          kind: "ww",
+          from: versionWriter[version]!,
+          to: versionWriter[next]!,
+          key,
+          version,
+          next,
+          read: -1,
+        });
       }
     }
   }
@@ -190,8 +223,20 @@ const dependencies = (committed: Committed, order: Order, known: VersionOrder): 
       const key = readKey[read]!;
       const version = readVersion[read]!;
       // A read of a list shows all previous appends.
-      for (let seen = cumulative ? versionStart[key]! : version; seen >= 0 && seen <= version; seen++) {
-        add({ kind: "wr", from: versionWriter[seen]!, to: txn, key, version: seen, next: seen, read });
+      for (
+        let seen = cumulative ? versionStart[key]! : version;
+        seen >= 0 && seen <= version;
+        seen++
+      ) {
+        add({
+          kind: "wr",
+          from: versionWriter[seen]!,
+          to: txn,
+          key,
+          version: seen,
+          next: seen,
+          read,
+        });
       }
       for (let next = versionStart[key]!; next < versionStart[key + 1]!; next++) {
         if (!known.isBefore(version, next)) continue;
@@ -200,7 +245,12 @@ const dependencies = (committed: Committed, order: Order, known: VersionOrder): 
     }
     for (let other = 0; order !== null && other < txns; other++) {
       const sameProcess = process[txn] === process[other] && txn < other;
-      if (ended[txn] === OPEN_END || (order === "process" ? !sameProcess : ended[txn]! >= begun[other]!)) continue;
+      if (
+        ended[txn] === OPEN_END ||
+        (order === "process" ? !sameProcess : ended[txn]! >= begun[other]!)
+      ) {
+        continue;
+      }
       add({ kind: order, from: txn, to: other, key: -1, version: -1, next: -1, read: -1 });
     }
   }
@@ -208,7 +258,8 @@ const dependencies = (committed: Committed, order: Order, known: VersionOrder): 
 };
 
 /**
- * An automaton over the dependencies of a cycle that decides whether a level forbids it. null: it permits the cycle.
+ * An automaton over the dependencies of a cycle that decides whether a level forbids it. null: it
+ * permits the cycle.
  */
 interface Watch {
   readonly antis: number;
@@ -226,21 +277,34 @@ const forbiddenCycle = (all: readonly Dependency[], rule: Rule): Cycle | null =>
   for (const one of all) addTo(from, one.from, one);
   let best: Cycle | null = null;
   for (const first of all) {
-    const found = shortestFrom(first, from, rule, best === null ? Number.POSITIVE_INFINITY : best.length);
+    const found = shortestFrom(
+      first,
+      from,
+      rule,
+      best === null ? Number.POSITIVE_INFINITY : best.length,
+    );
     if (found !== null && (best === null || found.length < best.length)) best = found;
   }
   return best;
 };
 
-/** A transaction sees one effect of another one (for monotonic atomic view: earlier), and misses a second one. */
-const partialVisibility = (all: readonly Dependency[], rule: "atomic" | "monotonic"): Cycle | null => {
+/**
+ * A transaction sees one effect of another one (for monotonic atomic view: earlier), and misses a
+ * second one.
+ */
+const partialVisibility = (
+  all: readonly Dependency[],
+  rule: "atomic" | "monotonic",
+): Cycle | null => {
   for (const missed of all) {
     if (missed.kind !== "rw") continue;
     const seen = all.find(
       ({ kind, from, to, read }) =>
         from === missed.to &&
         to === missed.from &&
-        (kind === "wr" ? rule === "atomic" || read < missed.read : kind !== "ww" && kind !== "rw" && rule === "atomic"),
+        (kind === "wr"
+          ? rule === "atomic" || read < missed.read
+          : kind !== "ww" && kind !== "rw" && rule === "atomic"),
     );
     if (seen !== undefined) return [missed, seen];
   }
@@ -253,9 +317,12 @@ const shortestFrom = (
   rule: Rule,
   limit: number,
 ): Cycle | null => {
-  // For these levels, the cycle must begin with another dependency, because anti-dependencies may not follow each
-  // other.
-  const begun = first.kind === "rw" && (rule === "snapshot" || rule === "prefix") ? null : follow(null, first, rule);
+  // For these levels, the cycle must begin with another dependency, because anti-dependencies may
+  // not follow each other.
+  const begun =
+    first.kind === "rw" && (rule === "snapshot" || rule === "prefix")
+      ? null
+      : follow(null, first, rule);
   if (begun === null) return null;
   interface Step {
     readonly by: Dependency;

@@ -1,7 +1,13 @@
 /** Details of the isolation verdict, for reports and verdict.json. */
 
 import type { Json } from "../history/event.js";
-import { FAIL, INFO, OK, type TransactionWorkload, type TxnHistory } from "../history/transaction-columns.js";
+import {
+  FAIL,
+  INFO,
+  OK,
+  type TransactionWorkload,
+  type TxnHistory,
+} from "../history/transaction-columns.js";
 
 /** A transaction of an anomaly, under the name that its edges and sentences use. */
 export interface ShownTransaction {
@@ -16,7 +22,10 @@ export interface ShownTransaction {
   /** The number of its client: `clientOf`. */
   readonly process: number;
   readonly type: "ok" | "info" | "fail";
-  /** Micro-operations [f, key, value], as in the history. Long lists are complete, because they are the proof. */
+  /**
+   * Micro-operations [f, key, value], as in the history. Long lists are complete, because they are
+   * the proof.
+   */
   readonly value: readonly (readonly [string, Json, Json])[];
 }
 
@@ -24,10 +33,20 @@ export interface ShownEdge {
   readonly from: string;
   readonly to: string;
   /**
-   * Besides dependencies and orders: something that the transaction did earlier (`own`), or two reads that contradict
-   * each other (`differs`).
+   * Besides dependencies and orders: something that the transaction did earlier (`own`), or two
+   * reads that contradict each other (`differs`).
    */
-  readonly kind: "ww" | "wr" | "rw" | "wwp" | "wrp" | "rwp" | "process" | "realtime" | "own" | "differs";
+  readonly kind:
+    | "ww"
+    | "wr"
+    | "rw"
+    | "wwp"
+    | "wrp"
+    | "rwp"
+    | "process"
+    | "realtime"
+    | "own"
+    | "differs";
   /** "T1 < T2, because ..." */
   readonly because: string;
   readonly key: Json;
@@ -45,12 +64,15 @@ export interface ExplainedAnomaly {
   readonly because: string;
   readonly transactions: readonly ShownTransaction[];
   /**
-   * For a cycle, its edges in order; the last one leads back to the first transaction. For a lost update, which
-   * transaction missed whose write. For anomalies that single reads prove, edges from the writes to the reads.
-   * Otherwise empty.
+   * For a cycle, its edges in order; the last one leads back to the first transaction. For a lost
+   * update, which transaction missed whose write. For anomalies that single reads prove, edges from
+   * the writes to the reads. Otherwise empty.
    */
   readonly edges: readonly ShownEdge[];
-  /** Number of transactions that are not shown: those of a cycle beyond the first hundred, or of a group beyond six. */
+  /**
+   * Number of transactions that are not shown: those of a cycle beyond the first hundred, or of a
+   * group beyond six.
+   */
   readonly omitted: number;
 }
 
@@ -58,10 +80,16 @@ export interface ExplainedAnomaly {
 export interface Certificate {
   /** The level that it proves, and with it all weaker ones. */
   readonly level: string;
-  /** Whether the order was also verified by a replay, which is impossible for levels below prefix consistency. */
+  /**
+   * Whether the order was also verified by a replay, which is impossible for levels below prefix
+   * consistency.
+   */
   readonly replayed: boolean;
   readonly transactions: number;
-  /** Indexes of completions (or invocations, if they are missing) in commit order; null if there are too many. */
+  /**
+   * Indexes of completions (or invocations, if they are missing) in commit order; null if there are
+   * too many.
+   */
   readonly commits: readonly number[] | null;
 }
 
@@ -92,7 +120,10 @@ export interface IsolationDetails {
   readonly anomalies: readonly ExplainedAnomaly[];
   /** Steps that were used to find and minimize them. Absent if nothing was decided. */
   readonly explainSteps?: number;
-  /** The weakest levels that the history violates, then the stronger ones, whether or not they were claimed. */
+  /**
+   * The weakest levels that the history violates, then the stronger ones, whether or not they were
+   * claimed.
+   */
   readonly not: readonly string[];
   readonly alsoNot: readonly string[];
   /** The strongest levels that hold. */
@@ -102,7 +133,11 @@ export interface IsolationDetails {
   /** Proof of the strongest level that holds; null if none was requested. */
   readonly certificate: Certificate | null;
   /** Problems of the input, at most a hundred. There is no verdict then. */
-  readonly problems: readonly { readonly line: number; readonly kind: string; readonly message: string }[];
+  readonly problems: readonly {
+    readonly line: number;
+    readonly kind: string;
+    readonly message: string;
+  }[];
   readonly problemCount: number;
 }
 

@@ -1,9 +1,10 @@
 /**
- * Orders that a level may require besides the reads: program order of each process, and real time, which includes it.
+ * Orders that a level may require besides the reads: program order of each process, and real time,
+ * which includes it.
  *
- * Edges between all transactions would be quadratic for real time. Instead there is a chain of link nodes, one per
- * completion: each transaction leads to the link of its completion, each link to the next one, and the last link before
- * a transaction began leads to that transaction.
+ * Edges between all transactions would be quadratic for real time. Instead there is a chain of link
+ * nodes, one per completion: each transaction leads to the link of its completion, each link to the
+ * next one, and the last link before a transaction began leads to that transaction.
  */
 
 import type { EdgeList } from "../graph/digraph.js";
@@ -37,7 +38,9 @@ const completionsOf = ({ txns, begun, ended }: Times): Completions => {
 export const sortedBy = (values: Int32Array): Int32Array => {
   const last = findLast(values);
   // Counting would take time for every number up to the last one.
-  if (last > 16 * values.length) return values.map((_, i) => i).sort((a, b) => values[a]! - values[b]! || a - b);
+  if (last > 16 * values.length) {
+    return values.map((_, i) => i).sort((a, b) => values[a]! - values[b]! || a - b);
+  }
   const groups = new Int32Array(values.length);
   for (let i = 0; i < values.length; i++) groups[i] = Math.min(values[i]!, last + 1) + 1;
   return groupRows(groups, last + 3).rows;
@@ -46,18 +49,25 @@ export const sortedBy = (values: Int32Array): Int32Array => {
 /** The largest value other than OPEN_END. */
 const findLast = (values: Int32Array): number => {
   let last = -1;
-  for (let i = 0; i < values.length; i++) if (values[i] !== OPEN_END) last = Math.max(last, values[i]!);
+  for (let i = 0; i < values.length; i++) {
+    if (values[i] !== OPEN_END) last = Math.max(last, values[i]!);
+  }
   return last;
 };
 
 /** Number of nodes that `addGivenOrder` needs besides the transactions. */
-export const linksOf = (committed: Committed, order: Order): number => (order === "realtime" ? committed.txns : 0);
+export const linksOf = (committed: Committed, order: Order): number =>
+  order === "realtime" ? committed.txns : 0;
 
 /** `begin` and `end`: the nodes of a transaction's begin and end. `link`: the first link node. */
 export const addGivenOrder = (
   committed: Times,
   order: Order,
-  nodes: { readonly begin: (txn: number) => number; readonly end: (txn: number) => number; readonly link: number },
+  nodes: {
+    readonly begin: (txn: number) => number;
+    readonly end: (txn: number) => number;
+    readonly link: number;
+  },
   edges: EdgeList,
 ): void => {
   const { begin, end, link } = nodes;

@@ -1,4 +1,6 @@
-/** What the inference finds, by transaction and element numbers. `../counterexample` describes them. */
+/**
+ * What the inference finds, by transaction and element numbers. `../counterexample` describes them.
+ */
 
 /** A version of a key: an element, or the initial state. */
 export const INITIAL = -1;
@@ -13,10 +15,15 @@ export type InferredAnomaly =
       readonly element: number;
     }
   /** A read contains an invalid element: repeated, from the future, or never written. */
-  | { readonly kind: "odd-element"; readonly txn: number; readonly mop: number; readonly element: number }
+  | {
+      readonly kind: "odd-element";
+      readonly txn: number;
+      readonly mop: number;
+      readonly element: number;
+    }
   /**
-   * A read contradicts an earlier operation of the same transaction. `expected`: null for nothing. `prefix`: more
-   * elements may precede.
+   * A read contradicts an earlier operation of the same transaction. `expected`: null for nothing.
+   * `prefix`: more elements may precede.
    */
   | {
       readonly kind: "internal";
@@ -40,9 +47,22 @@ export type InferredAnomaly =
       readonly mops: readonly number[];
     }
   /** All of `txns` read this version of the key and then wrote the key. */
-  | { readonly kind: "lost-update"; readonly key: number; readonly txns: readonly number[]; readonly version: number }
-  /** A cycle that violates the model exists among these transactions, but none of the reported cycles shows it. */
-  | { readonly kind: "exists"; readonly model: string; readonly txns: readonly number[]; readonly size: number };
+  | {
+      readonly kind: "lost-update";
+      readonly key: number;
+      readonly txns: readonly number[];
+      readonly version: number;
+    }
+  /**
+   * A cycle that violates the model exists among these transactions, but none of the reported
+   * cycles shows it.
+   */
+  | {
+      readonly kind: "exists";
+      readonly model: string;
+      readonly txns: readonly number[];
+      readonly size: number;
+    };
 
 /** All transactions of the finding. */
 export const txnsOf = (finding: InferredAnomaly): readonly number[] => {

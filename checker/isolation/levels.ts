@@ -1,17 +1,17 @@
 /**
  * The isolation levels that are decided, and the implications between them.
  *
- * There are nine levels, each in three strengths: plain; "strong session", where a transaction also sees what its
- * process did before; and "strong", where it sees everything that had completed when it began (Daudjee and Salem, VLDB
- * 2006).
+ * There are nine levels, each in three strengths: plain; "strong session", where a transaction also
+ * sees what its process did before; and "strong", where it sees everything that had completed when
+ * it began (Daudjee and Salem, VLDB 2006).
  */
 
 /** The order of transactions that a level respects: real time, that of each client, or none. */
 export type Order = "realtime" | "process" | null;
 
 /**
- * What a transaction must see: nothing, what it read, all of a transaction that it saw a part of, or also what those
- * saw.
+ * What a transaction must see: nothing, what it read, all of a transaction that it saw a part of,
+ * or also what those saw.
  */
 export type VisibilityRule = "uncommitted" | "committed" | "monotonic" | "atomic" | "causal";
 
@@ -36,7 +36,11 @@ const RULES = [
   { name: "parallel-snapshot-isolation", rule: "parallel-snapshot", implies: ["causal"] },
   { name: "snapshot-isolation", rule: "snapshot", implies: ["prefix", "parallel-snapshot"] },
   { name: "serializable", rule: "serializable", implies: ["snapshot"] },
-] as const satisfies readonly { readonly name: string; readonly rule: Rule; readonly implies: readonly Rule[] }[];
+] as const satisfies readonly {
+  readonly name: string;
+  readonly rule: Rule;
+  readonly implies: readonly Rule[];
+}[];
 
 const STRENGTHS = [
   [null, ""],
@@ -53,21 +57,33 @@ const RENAMED: { readonly [name: string]: string } = {
 
 /** The usual spelling of a level. */
 export type LevelName =
-  `${(typeof STRENGTHS)[number][1]}${(typeof RULES)[number]["name"]}` | "strict-serializable" | "causal";
+  | `${(typeof STRENGTHS)[number][1]}${(typeof RULES)[number]["name"]}`
+  | "strict-serializable"
+  | "causal";
 
 /** The weakest first. */
 export const LEVELS: readonly Level[] = RULES.flatMap(({ name, rule }) =>
-  STRENGTHS.map(([order, prefix]) => ({ name: RENAMED[prefix + name] ?? prefix + name, rule, order })),
+  STRENGTHS.map(([order, prefix]) => ({
+    name: RENAMED[prefix + name] ?? prefix + name,
+    rule,
+    order,
+  })),
 );
 
 /**
- * Adya's PL-2.99: read committed, and serializable apart from the rows that predicates did not return. It is a level of its
- * own only in histories with predicates.
+ * Adya's PL-2.99: read committed, and serializable apart from the rows that predicates did not
+ * return. It is a level of its own only in histories with predicates.
  */
-export const REPEATABLE_READ: Level = { name: "repeatable-read", rule: "serializable", order: null };
+export const REPEATABLE_READ: Level = {
+  name: "repeatable-read",
+  rule: "serializable",
+  order: null,
+};
 export const READ_COMMITTED: Level = LEVELS.find(({ name }) => name === "read-committed")!;
 
-/** Other names of the same levels. For single keys, repeatable read is the same as serializability. */
+/**
+ * Other names of the same levels. For single keys, repeatable read is the same as serializability.
+ */
 const ALIASES: { readonly [name: string]: string } = {
   "PL-1": "read-uncommitted",
   "PL-2": "read-committed",
@@ -101,7 +117,8 @@ const REFUSED: { readonly [name: string]: string } = {
   "monotonic-writes": `${SINGLE} causal`,
   "read-your-writes": `${SINGLE} causal`,
   "writes-follow-reads": `${SINGLE} causal`,
-  "cursor-stability": "depends on cursors, which a history does not show; use read-committed or snapshot-isolation",
+  "cursor-stability":
+    "depends on cursors, which a history does not show; use read-committed or snapshot-isolation",
   "monotonic-view": "is not supported; use monotonic-atomic-view or parallel-snapshot-isolation",
   "monotonic-snapshot-read": "depends on when the database took a snapshot; use prefix",
   "forward-consistent-view": "depends on when the database took a snapshot; use prefix",
@@ -117,8 +134,9 @@ export type NamedLevel =
 const byName = new Map(LEVELS.map((level) => [level.name, level]));
 
 export const levelNamed = (name: string, hasPredicates = false): NamedLevel => {
-  if (hasPredicates && (name === REPEATABLE_READ.name || name === "PL-2.99"))
+  if (hasPredicates && (name === REPEATABLE_READ.name || name === "PL-2.99")) {
     return { kind: "level", level: REPEATABLE_READ };
+  }
   const level = byName.get(ALIASES[name] ?? name);
   if (level !== undefined) return { kind: "level", level };
   const because = REFUSED[name];
@@ -137,7 +155,9 @@ export const levelProblems = (names: readonly string[]): readonly string[] =>
 
 const impliedRules = (rule: Rule): ReadonlySet<Rule> => {
   const all = new Set<Rule>([rule]);
-  for (const one of all) for (const weaker of RULES.find((each) => each.rule === one)?.implies ?? []) all.add(weaker);
+  for (const one of all) {
+    for (const weaker of RULES.find((each) => each.rule === one)?.implies ?? []) all.add(weaker);
+  }
   return all;
 };
 const implied = new Map(RULES.map(({ rule }) => [rule, impliedRules(rule)] as const));

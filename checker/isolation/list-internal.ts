@@ -1,9 +1,16 @@
 /**
- * Finds reads of lists that contradict operations of their own transaction: earlier ones (internal) or later ones
- * (future-read).
+ * Finds reads of lists that contradict operations of their own transaction: earlier ones (internal)
+ * or later ones (future-read).
  */
 
-import { EMPTY_LIST, listRead, NOTHING, OK, READ, type TxnHistory } from "../history/transaction-columns.js";
+import {
+  EMPTY_LIST,
+  listRead,
+  NOTHING,
+  OK,
+  READ,
+  type TxnHistory,
+} from "../history/transaction-columns.js";
 import type { InferredAnomaly, InferredAnomalies } from "./inferred-anomaly.js";
 import type { VersionLists } from "./version-lists.js";
 import type { MopIndex, Writers } from "./writers.js";
@@ -31,14 +38,19 @@ export const checkListInternal = (
     }
     const element = mopTarget[mop]!;
     for (let read = before[mop]!; read >= 0 && txn !== lastFuture; read = before[read]!) {
-      if (mopKind[read] !== READ || !contains(history, versions, mopKey[mop]!, read, element)) continue;
+      if (mopKind[read] !== READ || !contains(history, versions, mopKey[mop]!, read, element)) {
+        continue;
+      }
       lastFuture = txn;
       findings.add("future-read", { kind: "odd-element", txn, mop: read, element });
     }
   }
 };
 
-/** Whether a read returned the transaction's previous read of the key, if any, followed by its appends since then. */
+/**
+ * Whether a read returned the transaction's previous read of the key, if any, followed by its
+ * appends since then.
+ */
 const isExpected = (history: TxnHistory, { before }: MopIndex, mop: number): boolean => {
   const { mopKind, mopTarget, mopLength, lists } = history;
   const list = mopTarget[mop]!;
@@ -50,11 +62,17 @@ const isExpected = (history: TxnHistory, { before }: MopIndex, mop: number): boo
   if (other < 0) return true;
   if (length !== mopLength[other]) return false;
   if (list === mopTarget[other]) return true;
-  for (let i = 0; i < length; i++) if (lists[list]![i] !== lists[mopTarget[other]!]![i]) return false;
+  for (let i = 0; i < length; i++) {
+    if (lists[list]![i] !== lists[mopTarget[other]!]![i]) return false;
+  }
   return true;
 };
 
-const describeInternal = (history: TxnHistory, { before, txnOf }: MopIndex, mop: number): InferredAnomaly => {
+const describeInternal = (
+  history: TxnHistory,
+  { before, txnOf }: MopIndex,
+  mop: number,
+): InferredAnomaly => {
   const { mopKind, mopTarget } = history;
   const appended: number[] = [];
   let read = before[mop]!;
@@ -63,13 +81,21 @@ const describeInternal = (history: TxnHistory, { before, txnOf }: MopIndex, mop:
   return { kind: "internal", txn: txnOf[mop]!, mop, expected, prefix: read < 0 };
 };
 
-const contains = (history: TxnHistory, versions: VersionLists, key: number, read: number, element: number): boolean => {
+const contains = (
+  history: TxnHistory,
+  versions: VersionLists,
+  key: number,
+  read: number,
+  element: number,
+): boolean => {
   const list = history.mopTarget[read] ?? NOTHING;
   if (list === NOTHING || list === EMPTY_LIST) return false;
   const length = history.mopLength[read]!;
   const elements = history.lists[list] ?? [];
   // If this list is the version order, in which elements are distinct, the position is known.
-  if (elements === versions.order[key]) return versions.position[element]! >= 0 && versions.position[element]! < length;
+  if (elements === versions.order[key]) {
+    return versions.position[element]! >= 0 && versions.position[element]! < length;
+  }
   const at = elements.indexOf(element);
   return at >= 0 && at < length;
 };

@@ -1,9 +1,10 @@
 /**
  * Finds a serial order for a correct history of lists in linear time.
  *
- * Reads of lists show the order of their versions, so everything that must precede a transaction is known: the writers
- * of what it read, and for each version that it wrote, the previous one with its readers. Transactions are placed in
- * the order in which they completed, each after those that must precede it.
+ * Reads of lists show the order of their versions, so everything that must precede a transaction is
+ * known: the writers of what it read, and for each version that it wrote, the previous one with its
+ * readers. Transactions are placed in the order in which they completed, each after those that must
+ * precede it.
  */
 
 import { type Committed, INITIAL_VERSION } from "./committed.js";
@@ -11,8 +12,8 @@ import { sortedBy } from "./given-order.js";
 import { readersOf } from "./readers.js";
 
 /**
- * All transactions, in an order that explains what they read; null if there is none or it was not found. Program order
- * and real time are not checked, but hold in a strictly serializable history.
+ * All transactions, in an order that explains what they read; null if there is none or it was not
+ * found. Program order and real time are not checked, but hold in a strictly serializable history.
  */
 export const listOrder = (committed: Committed): Int32Array | null => {
   const { txns, ended, versionKey, versionStart, ordered } = committed;
@@ -23,7 +24,10 @@ export const listOrder = (committed: Committed): Int32Array | null => {
 
   /** For each version, the first of its readers that is not placed. */
   const unread = readers.start.slice();
-  /** A reader of this version that is not placed, except the transaction itself; -1 if there is none. */
+  /**
+   * A reader of this version that is not placed, except the transaction itself; -1 if there is
+   * none.
+   */
   const missingReader = (slot: number, txn: number): number => {
     let last = readers.start[slot + 1]! - 1;
     while (unread[slot]! <= last) {
@@ -53,7 +57,10 @@ export const listOrder = (committed: Committed): Int32Array | null => {
       // Versions that no read shows follow the others, in any order.
       const before = Math.min(version, first + ordered[key]!) - 1;
       if (before >= first && isPlaced[versionWriter[before]!] === 0) return versionWriter[before]!;
-      const reader = missingReader(readers.slot(key, before < first ? INITIAL_VERSION : before), txn);
+      const reader = missingReader(
+        readers.slot(key, before < first ? INITIAL_VERSION : before),
+        txn,
+      );
       if (reader >= 0) return reader;
     }
     return -1;

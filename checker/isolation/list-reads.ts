@@ -1,6 +1,6 @@
 /**
- * Finds anomalies that single reads of lists prove: aborted, intermediate, repeated and unwritten elements, and reads
- * that contradict each other.
+ * Finds anomalies that single reads of lists prove: aborted, intermediate, repeated and unwritten
+ * elements, and reads that contradict each other.
  */
 
 import { countBelow } from "../base/lists.js";
@@ -28,7 +28,11 @@ export const checkListReads = (
   const { writer, failed, overwriter } = writers;
   const { reads, txnOf } = writers.mops;
   const invalid = findInvalidElements(history, writers);
-  const report = (txn: number, mop: number, { aborted, unwritten, repeated, skipping }: InvalidElements): void => {
+  const report = (
+    txn: number,
+    mop: number,
+    { aborted, unwritten, repeated, skipping }: InvalidElements,
+  ): void => {
     const length = mopLength[mop]!;
     const first = (positions: readonly number[]): number => lists[mopTarget[mop]!]![positions[0]!]!;
     const odd = (positions: readonly number[]): InferredAnomaly => ({
@@ -42,7 +46,13 @@ export const checkListReads = (
     if (txnType[txn] !== OK) return;
     if (countBelow(skipping, length) > 0) {
       const element = first(skipping);
-      findings.add("skipped-append", { kind: "bad-read", txn, mop, writer: writer[element]!, element });
+      findings.add("skipped-append", {
+        kind: "bad-read",
+        txn,
+        mop,
+        writer: writer[element]!,
+        element,
+      });
     }
     findings.addMany("G1a", countBelow(aborted, length), () => {
       const element = first(aborted);
@@ -57,8 +67,9 @@ export const checkListReads = (
     const found = invalid[mopTarget[mop]!]!;
     if (found !== null) report(txn, mop, found);
     const over = overwriter[last]!;
-    if (over >= 0 && over !== txn && txnType[txn] === OK)
+    if (over >= 0 && over !== txn && txnType[txn] === OK) {
       findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element: last });
+    }
   }
   checkAgreement(history, writers, versions, findings);
 };
@@ -87,7 +98,9 @@ const findInvalidElements = (
   });
 };
 
-/** Lists of one key must be prefixes of each other. Reports one finding per key where they are not. */
+/**
+ * Lists of one key must be prefixes of each other. Reports one finding per key where they are not.
+ */
 const checkAgreement = (
   history: TxnHistory,
   writers: Writers,
@@ -107,7 +120,8 @@ const checkAgreement = (
   for (const [key, branches] of ofKey) {
     const odd = disagreement(branches, lists, versions.observed);
     if (odd === null) continue;
-    // Finding the reads takes a pass over all of them, so it is done only for findings that are kept.
+    // Finding the reads takes a pass over all of them, so it is done only for findings that are
+    // kept.
     findings.addMany("incompatible-order", 1, () => {
       const mops = odd.map((list) => shortestReadBeyond(history, writers, list, odd));
       return { kind: "disagreement", key, txns: mops.map((mop) => writers.mops.txnOf[mop]!), mops };

@@ -3,7 +3,10 @@
 import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { type Committed, restrict } from "./committed.js";
 
-/** `txns` must contradict the level. `contradicts` decides that for a part. It counts its steps in `budget`, if there is one. */
+/**
+ * `txns` must contradict the level. `contradicts` decides that for a part. It counts its steps in
+ * `budget`, if there is one.
+ */
 export const minimalTransactions = (
   committed: Committed,
   txns: readonly number[],
@@ -12,6 +15,7 @@ export const minimalTransactions = (
 ): readonly number[] => {
   // Restricts the history first, because these are usually few transactions of a long history.
   const part = restrict(committed, txns);
-  const keep = (rest: readonly number[]) => (rest.length > 0 && contradicts(restrict(part, rest)) ? rest : null);
+  const keep = (rest: readonly number[]) =>
+    rest.length > 0 && contradicts(restrict(part, rest)) ? rest : null;
   return minimize([...txns.keys()], keep, budget).map((i) => txns[i]!);
 };

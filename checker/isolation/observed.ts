@@ -40,5 +40,10 @@ export const observe = ({ history, sources }: Separated): Observed => {
   checkListInternal(history, writers, versions, findings);
   checkDirtyUpdates(history, writers, versions, findings);
   checkLostUpdates(history, writers, findings);
-  return { findings, writers, missedOwnWrites: missed, committed: committedTransactions(others, writers, versions) };
+  return {
+    findings,
+    writers,
+    missedOwnWrites: missed,
+    committed: committedTransactions(others, writers, versions),
+  };
 };

@@ -1,10 +1,11 @@
 /**
- * Chooses one of two directions for every undecided pair such that a graph stays acyclic, or proves that this is
- * impossible.
+ * Chooses one of two directions for every undecided pair such that a graph stays acyclic, or proves
+ * that this is impossible.
  *
- * A conflict-driven search (Marques-Silva and Sakallah, "GRASP", 1996) whose conflicts are cycles: each choice adds
- * edges to an `IncrementalOrder`, and the choices on a cycle are never made together again. An undecided pair is first
- * tried in the direction of the current order, which is almost always correct (an idea of VeriStrong).
+ * A conflict-driven search (Marques-Silva and Sakallah, "GRASP", 1996) whose conflicts are cycles:
+ * each choice adds edges to an `IncrementalOrder`, and the choices on a cycle are never made
+ * together again. An undecided pair is first tried in the direction of the current order, which is
+ * almost always correct (an idea of VeriStrong).
  */
 
 import { Heap } from "../graph/heap.js";
@@ -30,14 +31,20 @@ interface Clause {
   readonly nodes: readonly number[];
   /** Clauses that it was derived from. */
   readonly from: readonly Clause[];
-  /** Alternatively, the edge that would have closed a cycle, and the number of edges at that time. */
+  /**
+   * Alternatively, the edge that would have closed a cycle, and the number of edges at that time.
+   */
   readonly closing?: { readonly from: number; readonly to: number; readonly added: number };
 }
 
 export type Solved =
   | { readonly kind: "ordered" }
   /** All nodes and pairs of the proof. */
-  | { readonly kind: "contradiction"; readonly nodes: ReadonlySet<number>; readonly pairs: ReadonlySet<number> }
+  | {
+      readonly kind: "contradiction";
+      readonly nodes: ReadonlySet<number>;
+      readonly pairs: ReadonlySet<number>;
+    }
   | { readonly kind: "undecided" };
 
 const UNDECIDED = 2;
@@ -92,10 +99,18 @@ export class OrderSolver {
     this.#learn({ choices: [...choices], nodes, from: [] });
   }
 
-  /** Adds a proven choice: its opposite would add this edge, which would close a cycle. Only after `reset`. */
+  /**
+   * Adds a proven choice: its opposite would add this edge, which would close a cycle. Only after
+   * `reset`.
+   */
   prove(choice: Choice, from: number, to: number): void {
     if (this.#value[choice] !== UNDECIDED) return;
-    this.#take(choice, { choices: [choice], nodes: [], from: [], closing: { from, to, added: this.#order.added } });
+    this.#take(choice, {
+      choices: [choice],
+      nodes: [],
+      from: [],
+      closing: { from, to, added: this.#order.added },
+    });
   }
 
   /** Adds the edges of the proven choices. */
@@ -108,8 +123,8 @@ export class OrderSolver {
   }
 
   /**
-   * Decides new pairs without changing the latest solution. Returns false if there is none, or if that is impossible for
-   * all of them.
+   * Decides new pairs without changing the latest solution. Returns false if there is none, or if
+   * that is impossible for all of them.
    */
   extend(): boolean {
     if (this.#levelTrail.length === 0) return false;
@@ -171,13 +186,15 @@ export class OrderSolver {
   }
 
   /**
-   * Tries each new pair separately before the search. Most choices that the current order suggests wrongly contradict
-   * proven ones, and learning that during the search would undo everything each time.
+   * Tries each new pair separately before the search. Most choices that the current order suggests
+   * wrongly contradict proven ones, and learning that during the search would undo everything each
+   * time.
    */
   #tryNewPairs(): void {
     if (this.#tried === this.#level.length) return;
     this.#backTo(0);
-    // Conflicting pairs are usually close to each other. Deciding them in order limits how much has to be undone.
+    // Conflicting pairs are usually close to each other. Deciding them in order limits how much has
+    // to be undone.
     this.#open = new Heap(this.#rank);
     const arranged = this.#edges.arranged();
     this.#lowest -= arranged.length;
@@ -192,7 +209,12 @@ export class OrderSolver {
       const before = this.#order.added;
       const cycle = this.#edges.add(choice);
       this.#order.removeTo(before);
-      if (cycle === null || cycle.labels.some((label) => label !== choice && this.#level[label >> 1] !== 0)) continue;
+      if (
+        cycle === null ||
+        cycle.labels.some((label) => label !== choice && this.#level[label >> 1] !== 0)
+      ) {
+        continue;
+      }
       this.#take(opposite(choice), this.#clauseOf(cycle));
       this.#contradiction = this.#propagate();
     }
@@ -263,11 +285,12 @@ export class OrderSolver {
   }
 
   /**
-   * Learns from a conflicting clause (first unique implication point), and returns to the level where it decides
-   * something.
+   * Learns from a conflicting clause (first unique implication point), and returns to the level
+   * where it decides something.
    */
   #resolve(conflict: Clause): void {
-    const levelOf = (choice: Choice): number => (this.#isCertain(choice >> 1) ? 0 : this.#level[choice >> 1]!);
+    const levelOf = (choice: Choice): number =>
+      this.#isCertain(choice >> 1) ? 0 : this.#level[choice >> 1]!;
     const top = conflict.choices.reduce((most, choice) => Math.max(most, levelOf(choice)), 0);
     if (top === 0) {
       this.#contradiction = conflict;
@@ -300,8 +323,8 @@ export class OrderSolver {
       from.push(clause);
     }
     const back = learned.reduce((most, choice) => Math.max(most, levelOf(choice)), 0);
-    // Returning further than necessary would undo thousands of unrelated choices (Nadel and Ryvchin, "Chronological
-    // backtracking", SAT 2018).
+    // Returning further than necessary would undo thousands of unrelated choices (Nadel and
+    // Ryvchin, "Chronological backtracking", SAT 2018).
     this.#backTo(top - back > FAR ? top - 1 : back);
     this.#learn({ choices: [opposite(decided), ...learned], nodes: [], from });
   }
@@ -378,15 +401,25 @@ export class OrderSolver {
       }
       for (const choice of clause.choices) {
         pairs.add(choice >> 1);
-        if (this.#isCertain(choice >> 1)) for (const before of this.#proved(choice >> 1)) clauses.add(before);
+        if (this.#isCertain(choice >> 1)) {
+          for (const before of this.#proved(choice >> 1)) clauses.add(before);
+        }
       }
     }
     return { kind: "contradiction", nodes, pairs };
   }
 
-  /** Explains how the edge would have closed a cycle: adds the nodes of the path, and returns its labels. */
-  #path({ from, to, added }: NonNullable<Clause["closing"]>, nodes: Set<number>): readonly number[] {
-    const reached = new Map<number, readonly [node: number, label: number]>([[to, [-1, PERMANENT]]]);
+  /**
+   * Explains how the edge would have closed a cycle: adds the nodes of the path, and returns its
+   * labels.
+   */
+  #path(
+    { from, to, added }: NonNullable<Clause["closing"]>,
+    nodes: Set<number>,
+  ): readonly number[] {
+    const reached = new Map<number, readonly [node: number, label: number]>([
+      [to, [-1, PERMANENT]],
+    ]);
     for (const node of reached.keys()) {
       if (node === from) break;
       const visit = (next: number, label: number): void => {

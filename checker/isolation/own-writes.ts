@@ -1,5 +1,6 @@
 /**
- * Checks that transactions read their own writes, and removes these reads, which say nothing about other transactions.
+ * Checks that transactions read their own writes, and removes these reads, which say nothing about
+ * other transactions.
  */
 
 import { OK, READ, type TxnHistory } from "../history/transaction-columns.js";
@@ -9,7 +10,10 @@ import type { Writers } from "./writers.js";
 export interface WithoutOwnWrites {
   /** The same history. Reads of lists do not contain what the reader appended itself before. */
   readonly history: TxnHistory;
-  /** Reads that did not return the transaction's own latest write of the key. At most one per transaction. */
+  /**
+   * Reads that did not return the transaction's own latest write of the key. At most one per
+   * transaction.
+   */
   readonly missed: InferredAnomalies;
 }
 
@@ -20,7 +24,8 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
   const mopLength = isList ? history.mopLength.slice() : history.mopLength;
   const missed = new InferredAnomalies();
   let reported = -1;
-  // For the current transaction: its latest write of each key and, for lists, the previous own element of each element.
+  // For the current transaction: its latest write of each key and, for lists, the previous own
+  // element of each element.
   const latest = new Int32Array(keys);
   const appendedBefore = new Int32Array(isList ? elements : 0).fill(-1);
   for (let i = 0; i < revisits.length; i++) {
@@ -50,7 +55,9 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
     if ((isList ? own < 0 : own === target) || txn === reported) continue;
     reported = txn;
     const expected: number[] = [];
-    for (own = latest[key]!; own >= 0; own = isList ? appendedBefore[own]! : -1) expected.unshift(own);
+    for (own = latest[key]!; own >= 0; own = isList ? appendedBefore[own]! : -1) {
+      expected.unshift(own);
+    }
     missed.add("internal", { kind: "internal", txn, mop, expected, prefix: isList });
   }
   return { history: { ...history, mopLength }, missed };

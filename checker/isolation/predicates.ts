@@ -1,18 +1,35 @@
 /**
- * Reduces reads by predicate to reads of single keys (Adya 1999, section 3.1.3: the version set of a predicate).
+ * Reduces reads by predicate to reads of single keys (Adya 1999, section 3.1.3: the version set of
+ * a predicate).
  *
- * Such a read sees one version of every key. The rows that it returned are ordinary reads. Of each other key it saw some
- * version that does not match, perhaps the initial one or a deletion. That is a read with several possible writers, which
- * `repeats.ts` and `choices.ts` decide. Keys that never match are left out, because any of their versions will do.
+ * Such a read sees one version of every key. The rows that it returned are ordinary reads. Of each
+ * other key it saw some version that does not match, perhaps the initial one or a deletion. That is
+ * a read with several possible writers, which `repeats.ts` and `choices.ts` decide. Keys that never
+ * match are left out, because any of their versions will do.
  */
 
 import { Ints } from "../history/growable.js";
-import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
+import {
+  MISSED,
+  NOTHING,
+  OK,
+  READ,
+  type TxnHistory,
+  WRITE,
+} from "../history/transaction-columns.js";
 import { indexRows, nameKey, type Predicate } from "../model/predicate.js";
 import type { InferredAnomalies } from "./inferred-anomaly.js";
 
-/** Whether the predicate of a read selects a version of a key: an element, or NOTHING for the initial one. */
-export const selectsVersion = (history: TxnHistory, predicate: number, key: number, element: number): boolean =>
+/**
+ * Whether the predicate of a read selects a version of a key: an element, or NOTHING for the
+ * initial one.
+ */
+export const selectsVersion = (
+  history: TxnHistory,
+  predicate: number,
+  key: number,
+  element: number,
+): boolean =>
   history.predicates.get(predicate)!(
     nameKey(history.keyName(key)),
     element === NOTHING ? (history.initialValue?.(key) ?? null) : history.elementValue(element),
@@ -49,15 +66,31 @@ export function withMissedRows(history: TxnHistory): TxnHistory {
       for (const other of candidates.get(key)!) {
         // An own write that does not match explains why the row is missing.
         const own = ownWrites.get(other);
-        if (returned.has(other) || (own !== undefined && !selectsVersion(history, key, other, own))) continue;
+        if (
+          returned.has(other) ||
+          (own !== undefined && !selectsVersion(history, key, other, own))
+        ) {
+          continue;
+        }
         add(READ, other, NOTHING, MISSED);
         lengths.buffer[at]!++;
       }
     }
     mopCount[txn] = kinds.length - mopStart[txn]!;
   }
-  const columns = { mopKind: Uint8Array.from(kinds.view()), mopKey: keys.view(), mopTarget: targets.view() };
-  return { ...history, ...columns, mopLength: lengths.view(), mopStart, mopCount, hasRepeats: true };
+  const columns = {
+    mopKind: Uint8Array.from(kinds.view()),
+    mopKey: keys.view(),
+    mopTarget: targets.view(),
+  };
+  return {
+    ...history,
+    ...columns,
+    mopLength: lengths.view(),
+    mopStart,
+    mopCount,
+    hasRepeats: true,
+  };
 }
 
 /** For each predicate, the keys with a version that it selects. */
@@ -67,27 +100,42 @@ function findCandidates(history: TxnHistory): ReadonlyMap<number, readonly numbe
     name: nameKey(history.keyName(key)),
     versions: [history.initialValue?.(key) ?? null],
   }));
-  for (const [element, key] of history.elementKey.entries()) all[key]!.versions.push(history.elementValue(element));
+  for (const [element, key] of history.elementKey.entries()) {
+    all[key]!.versions.push(history.elementValue(element));
+  }
   const findRows = indexRows(all.filter(({ key }) => !history.predicates.has(key)));
   const search = (selects: Predicate): readonly number[] =>
     findRows(selects)
       .filter(({ name, versions }) => versions.some((value) => selects(name, value)))
       .map(({ key }) => key);
-  return new Map([...history.predicates].map(([predicate, selects]) => [predicate, search(selects)]));
+  return new Map(
+    [...history.predicates].map(([predicate, selects]) => [predicate, search(selects)]),
+  );
 }
 
-/** Finds rows that a read returned twice or although they do not match, and missed rows that matched all the time. */
+/**
+ * Finds rows that a read returned twice or although they do not match, and missed rows that matched
+ * all the time.
+ */
 export function checkRows(history: TxnHistory, findings: InferredAnomalies): void {
   const { txns, txnType, mopStart, mopCount, mopKey, mopTarget, mopLength, predicates } = history;
   for (let txn = 0; predicates.size > 0 && txn < txns; txn++) {
-    for (let step = mopStart[txn]!; txnType[txn] === OK && step < mopStart[txn]! + mopCount[txn]!; step++) {
+    for (
+      let step = mopStart[txn]!;
+      txnType[txn] === OK && step < mopStart[txn]! + mopCount[txn]!;
+      step++
+    ) {
       if (!predicates.has(mopKey[step]!)) continue;
       const seen = new Set<number>();
       for (let mop = step + 1; mop <= step + mopLength[step]!; mop++) {
         const key = mopKey[mop]!;
         const element = mopTarget[mop]!;
-        if (seen.has(key) || selectsVersion(history, mopKey[step]!, key, element) === (mopLength[mop] === MISSED))
+        if (
+          seen.has(key) ||
+          selectsVersion(history, mopKey[step]!, key, element) === (mopLength[mop] === MISSED)
+        ) {
           findings.add("wrong-row", { kind: "odd-element", txn, mop, element });
+        }
         seen.add(key);
       }
     }

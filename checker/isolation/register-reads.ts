@@ -1,13 +1,24 @@
 /**
- * Finds anomalies of single transactions over registers: aborted, intermediate, unwritten, future and contradictory
- * reads.
+ * Finds anomalies of single transactions over registers: aborted, intermediate, unwritten, future
+ * and contradictory reads.
  */
 
-import { MISSED, NOTHING, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
+import {
+  MISSED,
+  NOTHING,
+  OK,
+  READ,
+  type TxnHistory,
+  WRITE,
+} from "../history/transaction-columns.js";
 import type { InferredAnomalies } from "./inferred-anomaly.js";
 import type { Writers } from "./writers.js";
 
-export const checkRegisterReads = (history: TxnHistory, writers: Writers, findings: InferredAnomalies): void => {
+export const checkRegisterReads = (
+  history: TxnHistory,
+  writers: Writers,
+  findings: InferredAnomalies,
+): void => {
   const { txnType, mopTarget } = history;
   const { writer, failed, overwriter } = writers;
   const { reads, txnOf } = writers.mops;
@@ -20,15 +31,22 @@ export const checkRegisterReads = (history: TxnHistory, writers: Writers, findin
     const aborted = failed[element]!;
     const over = overwriter[element]!;
     if (aborted >= 0) findings.add("G1a", { kind: "bad-read", txn, mop, writer: aborted, element });
-    else if (writer[element]! < 0) findings.add("garbage-read", { kind: "odd-element", txn, mop, element });
-    if (over !== txn && over >= 0) findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element });
+    else if (writer[element]! < 0) {
+      findings.add("garbage-read", { kind: "odd-element", txn, mop, element });
+    }
+    if (over !== txn && over >= 0) {
+      findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element });
+    }
     if (writer[element] === txn) ofOwnWrites.push(mop);
   }
   checkInternal(history, writers, findings);
   checkFuture(history, writers, ofOwnWrites, findings);
 };
 
-/** Reads of another value than the transaction last read or wrote. At most one finding per transaction. */
+/**
+ * Reads of another value than the transaction last read or wrote. At most one finding per
+ * transaction.
+ */
 const checkInternal = (
   { txnType, mopKind, mopTarget, mopLength }: TxnHistory,
   { mops }: Writers,
@@ -40,11 +58,24 @@ const checkInternal = (
     const mop = revisits[i]!;
     const txn = txnOf[mop]!;
     const known = mopTarget[before[mop]!]!;
-    if (txnType[txn] !== OK || txn === reported || mopKind[mop] !== READ || known === mopTarget[mop]) continue;
+    if (
+      txnType[txn] !== OK ||
+      txn === reported ||
+      mopKind[mop] !== READ ||
+      known === mopTarget[mop]
+    ) {
+      continue;
+    }
     // The version of a missed row is only a guess.
     if (mopLength[mop] === MISSED || mopLength[before[mop]!] === MISSED) continue;
     reported = txn;
-    findings.add("internal", { kind: "internal", txn, mop, expected: known === NOTHING ? [] : [known], prefix: false });
+    findings.add("internal", {
+      kind: "internal",
+      txn,
+      mop,
+      expected: known === NOTHING ? [] : [known],
+      prefix: false,
+    });
   }
 };
 
@@ -60,7 +91,11 @@ const checkFuture = (
   for (const mop of reads) {
     const txn = mops.txnOf[mop]!;
     const element = mopTarget[mop]!;
-    for (let later = mop + 1; txn !== reported && later < mopStart[txn]! + mopCount[txn]!; later++) {
+    for (
+      let later = mop + 1;
+      txn !== reported && later < mopStart[txn]! + mopCount[txn]!;
+      later++
+    ) {
       if (mopKind[later] !== WRITE || mopTarget[later] !== element) continue;
       reported = txn;
       findings.add("future-read", { kind: "odd-element", txn, mop, element });

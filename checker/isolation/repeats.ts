@@ -1,25 +1,40 @@
 /**
- * Prepares a history in which a value is written to a key more than once, or a register is deleted (a write of null).
+ * Prepares a history in which a value is written to a key more than once, or a register is deleted
+ * (a write of null).
  *
- * Each such write gets an element of its own, as if all values were distinct. A read that several writes can explain
- * gets the likeliest one, and `choices.ts` searches the others.
+ * Each such write gets an element of its own, as if all values were distinct. A read that several
+ * writes can explain gets the likeliest one, and `choices.ts` searches the others.
  */
 
 import { addTo, countBelow, countWhile } from "../base/lists.js";
 import { canonical } from "../history/canonical.js";
-import { FAIL, INFO, MISSED, NOTHING, OK, READ, type TxnHistory } from "../history/transaction-columns.js";
+import {
+  FAIL,
+  INFO,
+  MISSED,
+  NOTHING,
+  OK,
+  READ,
+  type TxnHistory,
+} from "../history/transaction-columns.js";
 import { selectsVersion } from "./predicates.js";
 
 export interface Separated {
   readonly history: TxnHistory;
-  /** For each ambiguous read (a micro-operation), the elements that it may have returned. NOTHING: the initial state. */
+  /**
+   * For each ambiguous read (a micro-operation), the elements that it may have returned. NOTHING:
+   * the initial state.
+   */
   readonly sources: ReadonlyMap<number, readonly number[]>;
 }
 
 interface Write {
   readonly txn: number;
   readonly element: number;
-  /** Whether other transactions may read it: it is the last write of the key, in a transaction that did not fail. */
+  /**
+   * Whether other transactions may read it: it is the last write of the key, in a transaction that
+   * did not fail.
+   */
   isVisible: boolean;
 }
 
@@ -35,7 +50,10 @@ export function separateWrites(history: TxnHistory): Separated {
   const writes = new Map<number, Write[]>();
   // Transactions that did not fail come first, so that the elements of lists stay theirs.
   const all = Array.from({ length: txns }, (_, txn) => txn);
-  for (const txn of [...all.filter((one) => txnType[one] !== FAIL), ...all.filter((one) => txnType[one] === FAIL)]) {
+  for (const txn of [
+    ...all.filter((one) => txnType[one] !== FAIL),
+    ...all.filter((one) => txnType[one] === FAIL),
+  ]) {
     const latest = new Map<number, Write>();
     for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       if (mopKind[mop] === READ) continue;
@@ -49,19 +67,24 @@ export function separateWrites(history: TxnHistory): Separated {
     }
   }
   const separated = { ...withCopiedElements(history, originals), hasRepeats: false, mopTarget };
-  const sources = history.workload === "list-append" ? new Map() : assignReads(history, mopTarget, writes);
+  const sources =
+    history.workload === "list-append" ? new Map() : assignReads(history, mopTarget, writes);
   return { history: separated, sources };
 }
 
 /** The same history with further elements, which have the keys and values of `originals`. */
 export function withCopiedElements(history: TxnHistory, originals: readonly number[]): TxnHistory {
   const { elements } = history;
-  const originalOf = (element: number): number => (element < elements ? element : originals[element - elements]!);
+  const originalOf = (element: number): number =>
+    element < elements ? element : originals[element - elements]!;
   const count = elements + originals.length;
   return {
     ...history,
     elements: count,
-    elementKey: Int32Array.from({ length: count }, (_, element) => history.elementKey[originalOf(element)]!),
+    elementKey: Int32Array.from(
+      { length: count },
+      (_, element) => history.elementKey[originalOf(element)]!,
+    ),
     elementValue: (element) => history.elementValue(originalOf(element)),
   };
 }
@@ -72,10 +95,12 @@ function assignReads(
   mopTarget: Int32Array,
   writes: ReadonlyMap<number, readonly Write[]>,
 ): Separated["sources"] {
-  const { txns, txnType, txnBegun, txnCompleted, mopStart, mopCount, mopKind, mopKey, elementKey } = history;
+  const { txns, txnType, txnBegun, txnCompleted, mopStart, mopCount, mopKind, mopKey, elementKey } =
+    history;
   const deletes = new Map<number, number>();
-  for (const element of writes.keys())
+  for (const element of writes.keys()) {
     if (history.elementValue(element) === null) deletes.set(elementKey[element]!, element);
+  }
   const timeOf = (txn: number): number => {
     if (txn < 0) return -1;
     return txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!;
@@ -87,66 +112,93 @@ function assignReads(
     { readonly visible: readonly Write[]; readonly elements: readonly number[] }
   >();
   const collect = (name: number | string, originals: readonly number[], isInitial: boolean) => {
-    const visible = originals.flatMap((original) => writes.get(original) ?? []).filter(({ isVisible }) => isVisible);
+    const visible = originals
+      .flatMap((original) => writes.get(original) ?? [])
+      .filter(({ isVisible }) => isVisible);
     if (isInitial) visible.push({ txn: -1, element: NOTHING, isVisible: true });
     visible.sort((a, b) => timeOf(a.txn) - timeOf(b.txn));
     return known.set(name, { visible, elements: visible.map(({ element }) => element) }).get(name)!;
   };
   const isInitial = (original: number): boolean =>
-    canonical(history.initialValue?.(elementKey[original]!) ?? null) === canonical(history.elementValue(original));
-  const findVisible = (original: number) => known.get(original) ?? collect(original, [original], isInitial(original));
+    canonical(history.initialValue?.(elementKey[original]!) ?? null) ===
+    canonical(history.elementValue(original));
+  const findVisible = (original: number) =>
+    known.get(original) ?? collect(original, [original], isInitial(original));
   /** A row that a predicate did not return had any version that does not match. */
   const findUnselected = (predicate: number, key: number) => {
     const isOther = (element: number): boolean => !selectsVersion(history, predicate, key, element);
     const name = `${predicate} ${key}`;
-    return known.get(name) ?? collect(name, (byKey.get(key) ?? []).filter(isOther), isOther(NOTHING));
+    return (
+      known.get(name) ?? collect(name, (byKey.get(key) ?? []).filter(isOther), isOther(NOTHING))
+    );
   };
   const findLastOverwrite = indexOverwrites(history);
   const sources = new Map<number, readonly number[]>();
   for (let txn = 0; txn < txns; txn++) {
     const ownWrites = new Map<number, number>();
     let predicate = -1;
-    for (let mop = mopStart[txn]!; txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!; mop++) {
+    for (
+      let mop = mopStart[txn]!;
+      txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!;
+      mop++
+    ) {
       const key = mopKey[mop]!;
       if (mopKind[mop] !== READ) ownWrites.set(key, mop);
       if (history.predicates.has(key)) predicate = key;
       const isMissed = history.mopLength[mop] === MISSED;
-      const original = history.mopTarget[mop] === NOTHING && !isMissed ? deletes.get(key) : history.mopTarget[mop];
+      const original =
+        history.mopTarget[mop] === NOTHING && !isMissed ? deletes.get(key) : history.mopTarget[mop];
       if (mopKind[mop] !== READ || original === undefined) continue;
       const own = ownWrites.get(key);
       if (own !== undefined && history.mopTarget[own] === original) {
         mopTarget[mop] = mopTarget[own]!;
         continue;
       }
-      const { visible, elements } = isMissed ? findUnselected(predicate, key) : findVisible(original);
-      // Of the writes around the reader's completion, one that real time allows, with a known outcome if possible.
+      const { visible, elements } = isMissed
+        ? findUnselected(predicate, key)
+        : findVisible(original);
+      // Of the writes around the reader's completion, one that real time allows, with a known
+      // outcome if possible.
       const at = countWhile(visible.length, (i) => timeOf(visible[i]!.txn) < timeOf(txn));
-      const near = [...visible.slice(Math.max(0, at - NEAR), at).reverse(), ...visible.slice(at, at + NEAR)].filter(
-        (write) => write.txn !== txn,
-      );
+      const near = [
+        ...visible.slice(Math.max(0, at - NEAR), at).reverse(),
+        ...visible.slice(at, at + NEAR),
+      ].filter((write) => write.txn !== txn);
       const overwritten = findLastOverwrite(key, txnBegun[txn]!);
       const possible = near.filter(
         (write) =>
           (txnBegun[write.txn] ?? -1) < timeOf(txn) &&
           (txnType[write.txn] === INFO || timeOf(write.txn) >= overwritten),
       );
-      const likeliest = possible.find((write) => txnType[write.txn] !== INFO) ?? possible[0] ?? near[0];
+      const likeliest =
+        possible.find((write) => txnType[write.txn] !== INFO) ?? possible[0] ?? near[0];
       // Without a visible write it is an aborted, intermediate, future or garbage read.
       mopTarget[mop] = likeliest?.element ?? original;
-      if (visible.length > 2 || (visible.length === 2 && visible.every((write) => write.txn !== txn)))
+      if (
+        visible.length > 2 ||
+        (visible.length === 2 && visible.every((write) => write.txn !== txn))
+      ) {
         sources.set(mop, elements);
+      }
     }
   }
   return sources;
 }
 
-/** Returns a function for the latest invocation of a write of a key that completed before an event; -1 if there is none. */
+/**
+ * Returns a function for the latest invocation of a write of a key that completed before an event;
+ * -1 if there is none.
+ */
 function indexOverwrites(history: TxnHistory): (key: number, event: number) => number {
   const { txnType, txnBegun, txnCompleted, mopStart, mopCount, mopKind, mopKey } = history;
   const ends = new Map<number, number[]>();
   const begins = new Map<number, number[]>();
   for (const txn of history.byCompletion()) {
-    for (let mop = mopStart[txn]!; txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!; mop++) {
+    for (
+      let mop = mopStart[txn]!;
+      txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!;
+      mop++
+    ) {
       if (mopKind[mop] === READ) continue;
       addTo(ends, mopKey[mop]!, txnCompleted[txn]!);
       addTo(begins, mopKey[mop]!, Math.max(txnBegun[txn]!, begins.get(mopKey[mop]!)?.at(-1) ?? -1));

@@ -8,8 +8,9 @@ import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
 import type { Level } from "./levels.js";
 
 /**
- * `events`: 2t for the begin of transaction t, 2t + 1 for its commit. Supports the levels in which a transaction sees
- * everything that had committed when it began: serializable, snapshot isolation and prefix. Returns null for others.
+ * `events`: 2t for the begin of transaction t, 2t + 1 for its commit. Supports the levels in which
+ * a transaction sees everything that had committed when it began: serializable, snapshot isolation
+ * and prefix. Returns null for others.
  */
 export const replay = (committed: Committed, level: Level, events: Int32Array): boolean | null => {
   const { rule } = level;
@@ -34,17 +35,28 @@ export const replay = (committed: Committed, level: Level, events: Int32Array): 
       const version = writeVersion[i]!;
       const key = versionKey[version]!;
       const before = current[key]!;
-      if (rule === "snapshot" && before >= 0 && commits[versionWriter[before]!]! > began[txn]!) return false;
+      if (rule === "snapshot" && before >= 0 && commits[versionWriter[before]!]! > began[txn]!) {
+        return false;
+      }
       // A list grows in the order that its reads show.
       const place = version - versionStart[key]!;
-      if (cumulative && place < ordered[key]! && before !== (place === 0 ? INITIAL_VERSION : version - 1)) return false;
+      if (
+        cumulative &&
+        place < ordered[key]! &&
+        before !== (place === 0 ? INITIAL_VERSION : version - 1)
+      ) {
+        return false;
+      }
       current[key] = version;
     }
   }
   return !commits.includes(-1) && respects(committed, level, began, commits);
 };
 
-/** Whether everything that the level's given order puts before a transaction had committed when it began. */
+/**
+ * Whether everything that the level's given order puts before a transaction had committed when it
+ * began.
+ */
 const respects = (
   { txns, process, begun, ended }: Committed,
   { order }: Level,

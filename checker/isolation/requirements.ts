@@ -7,7 +7,10 @@ import type { Committed } from "./committed.js";
 export class Requirements {
   /** From transactions to those that must commit later. */
   readonly edges: EdgeList;
-  /** For each of the first edges, the transaction that had to see the earlier version and read the later one. */
+  /**
+   * For each of the first edges, the transaction that had to see the earlier version and read the
+   * later one.
+   */
   readonly #readers: Ints;
   /** Transactions that no commit order explains. */
   contradiction: readonly number[] | null = null;
@@ -22,14 +25,23 @@ export class Requirements {
   }
 
   /**
-   * `reader` must see a version of a key, but read another one. `read`: the index of that read in `Committed`.
-   * `earlier`: the writer of `seen`, if it is at hand, because looking it up misses the cache.
+   * `reader` must see a version of a key, but read another one. `read`: the index of that read in
+   * `Committed`. `earlier`: the writer of `seen`, if it is at hand, because looking it up misses
+   * the cache.
    */
-  require(seen: number, reader: number, read: number, earlier = this.#committed.versionWriter[seen]!): void {
+  require(
+    seen: number,
+    reader: number,
+    read: number,
+    earlier = this.#committed.versionWriter[seen]!,
+  ): void {
     const { cumulative, readVersion, readWriter } = this.#committed;
     const later = readWriter[read]!;
-    if (earlier === later || earlier === reader || (cumulative && seen <= readVersion[read]!)) return;
-    // No version precedes the initial one. For lists, a read of a version also shows the previous ones.
+    if (earlier === later || earlier === reader || (cumulative && seen <= readVersion[read]!)) {
+      return;
+    }
+    // No version precedes the initial one. For lists, a read of a version also shows the previous
+    // ones.
     if (later < 0 || cumulative) {
       this.contradiction ??= [earlier, reader, ...this.between(earlier, reader)];
       return;

@@ -1,9 +1,10 @@
 /**
- * Lists in which an element is appended again after a timeout. Each of its appends may have taken effect, and a read does
- * not show which one it contains.
+ * Lists in which an element is appended again after a timeout. Each of its appends may have taken
+ * effect, and a read does not show which one it contains.
  *
- * Given the order of these appends, the first occurrence in a list is that of the first one, and so on, and the history is
- * one with distinct elements. A claim holds if it does for some orders. Only those are varied that a violation depends on.
+ * Given the order of these appends, the first occurrence in a list is that of the first one, and so
+ * on, and the history is one with distinct elements. A claim holds if it does for some orders. Only
+ * those are varied that a violation depends on.
  */
 
 import { addTo, countEach } from "../base/lists.js";
@@ -25,8 +26,13 @@ export function findRetries(history: TxnHistory): Retries {
   const { txns, txnType, mopStart, mopCount, mopKind, mopTarget } = history;
   const appends = new Map<number, Append[]>();
   for (let txn = 0; history.hasRepeats && history.workload === "list-append" && txn < txns; txn++) {
-    for (let mop = mopStart[txn]!; txnType[txn] !== FAIL && mop < mopStart[txn]! + mopCount[txn]!; mop++)
+    for (
+      let mop = mopStart[txn]!;
+      txnType[txn] !== FAIL && mop < mopStart[txn]! + mopCount[txn]!;
+      mop++
+    ) {
       if (mopKind[mop] !== READ) addTo(appends, mopTarget[mop]!, { txn, mop });
+    }
   }
   return new Map([...appends].filter(([, all]) => all.length > 1));
 }
@@ -35,19 +41,29 @@ export function findRetries(history: TxnHistory): Retries {
 const CHECK_STEPS = 1e5;
 const ITEM_STEPS = 200;
 
-/** `check` decides a history without retries. The levels that are not claimed stay undecided unless they hold. */
+/**
+ * `check` decides a history without retries. The levels that are not claimed stay undecided unless
+ * they hold.
+ */
 export function checkRetries(
   history: TxnHistory,
   retries: Retries,
   {
     check,
     stepsMax,
-  }: { readonly check: (history: TxnHistory) => Verdict<IsolationDetails>; readonly stepsMax: number },
+  }: {
+    readonly check: (history: TxnHistory) => Verdict<IsolationDetails>;
+    readonly stepsMax: number;
+  },
 ): Verdict<IsolationDetails> {
   const orders = guessOrders(history, retries);
   let left = stepsMax;
-  /** Varies the orders that are not fixed. `reasons`: the fixed ones that a violation depends on. */
-  const search = (fixed: ReadonlySet<number>): { verdict: Verdict<IsolationDetails>; reasons: readonly number[] } => {
+  /**
+   * Varies the orders that are not fixed. `reasons`: the fixed ones that a violation depends on.
+   */
+  const search = (
+    fixed: ReadonlySet<number>,
+  ): { verdict: Verdict<IsolationDetails>; reasons: readonly number[] } => {
     left -= CHECK_STEPS + ITEM_STEPS * history.mopKind.length;
     const verdict = check(withDistinctElements(history, orders));
     if (verdict.status !== "invalid") return { verdict, reasons: [] };
@@ -55,7 +71,8 @@ export function checkRetries(
       .map(({ transactions, omitted }) => {
         const events = new Set(transactions.map(({ invoked, completed }) => completed ?? invoked));
         return [...retries.keys()].filter(
-          (one) => omitted > 0 || retries.get(one)!.some(({ txn }) => events.has(eventOf(history, txn))),
+          (one) =>
+            omitted > 0 || retries.get(one)!.some(({ txn }) => events.has(eventOf(history, txn))),
         );
       })
       .sort((a, b) => a.length - b.length);
@@ -83,26 +100,43 @@ export function checkRetries(
   if (verdict.status === "invalid") return { ...verdict, details: { ...details, broken } };
   if (broken.length === 0) return { ...verdict, details };
   const because = `the order of appends that were repeated after a timeout could not be decided within ${stepsMax} steps`;
-  return { ...verdict, because, witness: [], details: { ...details, anomalies: [], anomalyTypes: [], counts: {} } };
+  return {
+    ...verdict,
+    because,
+    witness: [],
+    details: { ...details, anomalies: [], anomalyTypes: [], counts: {} },
+  };
 }
 
-/** If no list has an element as often as it was appended, the attempts without an answer probably had no effect. */
-function guessOrders({ lists, txnType }: TxnHistory, retries: Retries): Map<number, readonly Append[]> {
+/**
+ * If no list has an element as often as it was appended, the attempts without an answer probably
+ * had no effect.
+ */
+function guessOrders(
+  { lists, txnType }: TxnHistory,
+  retries: Retries,
+): Map<number, readonly Append[]> {
   const complete = new Set<number>();
   for (const list of lists) {
-    for (const [element, count] of countEach(list.filter((one) => retries.has(one))))
+    for (const [element, count] of countEach(list.filter((one) => retries.has(one)))) {
       if (count >= retries.get(element)!.length) complete.add(element);
+    }
   }
   const rank = ({ txn }: Append): number => Number(txnType[txn] !== OK);
   return new Map(
-    [...retries].map(([one, all]) => [one, complete.has(one) ? all : all.toSorted((a, b) => rank(a) - rank(b))]),
+    [...retries].map(([one, all]) => [
+      one,
+      complete.has(one) ? all : all.toSorted((a, b) => rank(a) - rank(b)),
+    ]),
   );
 }
 
 /** The given order first. */
 function* permute<Item>(items: readonly Item[]): Generator<readonly Item[]> {
   if (items.length === 0) yield [];
-  for (const [i, item] of items.entries()) for (const rest of permute(items.toSpliced(i, 1))) yield [item, ...rest];
+  for (const [i, item] of items.entries()) {
+    for (const rest of permute(items.toSpliced(i, 1))) yield [item, ...rest];
+  }
 }
 
 /** The first append of each order keeps its element, and the others get new ones. */
@@ -110,8 +144,9 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
   const { txnType, mopStart, mopCount, mopKind, mopKey, mopLength, elements } = history;
   const mopTarget = history.mopTarget.slice();
   const originals: number[] = [];
-  for (const [element, order] of orders)
+  for (const [element, order] of orders) {
     for (const { mop } of order.slice(1)) mopTarget[mop] = elements + originals.push(element) - 1;
+  }
   const rename = (list: readonly number[]): number[] => {
     const seen = new Map<number, number>();
     return list.map((element) => {
@@ -127,15 +162,24 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
   // A list ends with the reader's own appends, even if it lacks an earlier attempt of them.
   for (const txn of new Set([...orders.values()].flat().map((append) => append.txn))) {
     const own = new Map<number, number[]>();
-    for (let mop = mopStart[txn]!; txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!; mop++) {
+    for (
+      let mop = mopStart[txn]!;
+      txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!;
+      mop++
+    ) {
       if (mopKind[mop] !== READ) addTo(own, mopKey[mop]!, mop);
       const appends = own.get(mopKey[mop]!);
-      if (mopKind[mop] !== READ || appends === undefined || mopLength[mop]! < appends.length) continue;
+      if (mopKind[mop] !== READ || appends === undefined || mopLength[mop]! < appends.length) {
+        continue;
+      }
       const read = history.lists[mopTarget[mop]!]!;
       const others = mopLength[mop]! - appends.length;
       if (appends.some((append, i) => read[others + i] !== history.mopTarget[append])) continue;
       mopTarget[mop] =
-        lists.push([...rename(read.slice(0, others)), ...appends.map((append) => mopTarget[append]!)]) - 1;
+        lists.push([
+          ...rename(read.slice(0, others)),
+          ...appends.map((append) => mopTarget[append]!),
+        ]) - 1;
       listKey.push(mopKey[mop]!);
     }
   }

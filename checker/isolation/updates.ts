@@ -1,9 +1,18 @@
 /**
- * Finds invalid updates: of aborted writes (dirty update), and of the same version by several transactions (lost
- * update).
+ * Finds invalid updates: of aborted writes (dirty update), and of the same version by several
+ * transactions (lost update).
  */
 
-import { FAIL, INFO, listRead, NOTHING, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
+import {
+  FAIL,
+  INFO,
+  listRead,
+  NOTHING,
+  OK,
+  READ,
+  WRITE,
+  type TxnHistory,
+} from "../history/transaction-columns.js";
 import { type InferredAnomalies, INITIAL } from "./inferred-anomaly.js";
 import { lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
@@ -23,7 +32,8 @@ export const checkDirtyUpdates = (
     for (const element of order) {
       const failed = writers.failed[element]!;
       const writer = failed >= 0 ? failed : writers.writer[element]!;
-      // Values that were never written are reported separately, and say nothing about the order of writes.
+      // Values that were never written are reported separately, and say nothing about the order of
+      // writes.
       const type = writer < 0 ? INFO : (history.txnType[writer] ?? INFO);
       if (type === INFO) {
         if (aborted && writer >= 0) {
@@ -52,7 +62,10 @@ export const checkDirtyUpdates = (
   });
 };
 
-/** Committed transactions that read the same version of a key and then wrote the key. `ambiguous`: reads whose version is unknown. */
+/**
+ * Committed transactions that read the same version of a key and then wrote the key. `ambiguous`:
+ * reads whose version is unknown.
+ */
 export const checkLostUpdates = (
   history: TxnHistory,
   { mops }: Writers,
@@ -64,7 +77,8 @@ export const checkLostUpdates = (
   const list = history.workload === "list-append";
   const branches = new Int32Array(history.keys);
   for (const key of history.listKey) branches[key] = branches[key]! + 1;
-  // The first transaction that updated each version. Groups are created only if there is a second one.
+  // The first transaction that updated each version. Groups are created only if there is a second
+  // one.
   const first = new Int32Array(elements + history.keys).fill(-1);
   const groups = new Map<number | string, { key: number; version: number; txns: number[] }>();
   for (let i = 0; i < revisits.length; i++) {
@@ -78,7 +92,8 @@ export const checkLostUpdates = (
     const key = mopKey[mop]!;
     const version = list ? lastRead(history, read) : (history.mopTarget[read] ?? NOTHING);
     const slot = version === INITIAL ? elements + key : version;
-    // If reads of a key contradict each other, versions with the same last element may still differ.
+    // If reads of a key contradict each other, versions with the same last element may still
+    // differ.
     const several = list && branches[key]! > 1;
     const name = several ? `${slot} ${JSON.stringify(listRead(history, read))}` : slot;
     const group = groups.get(name);

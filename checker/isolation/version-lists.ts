@@ -1,8 +1,9 @@
 /**
- * Determines the version order of list-append keys: the longest list that was read is the order of the appends.
+ * Determines the version order of list-append keys: the longest list that was read is the order of
+ * the appends.
  *
- * Sound, because a read returns the whole list and appends only add to its end. Appends that no read shows follow in an
- * unknown order (Kingsbury and Alvaro, "Elle", VLDB 2020, section 4.2.3).
+ * Sound, because a read returns the whole list and appends only add to its end. Appends that no
+ * read shows follow in an unknown order (Kingsbury and Alvaro, "Elle", VLDB 2020, section 4.2.3).
  */
 
 import { FAIL, type TxnHistory } from "../history/transaction-columns.js";
@@ -11,14 +12,20 @@ import type { Writers } from "./writers.js";
 
 export interface VersionLists {
   /**
-   * For each key, the distinct appended elements in order. May be shared with the history, so it must not be changed.
+   * For each key, the distinct appended elements in order. May be shared with the history, so it
+   * must not be changed.
    */
   readonly order: readonly (readonly number[])[];
   /** The position of each element in the order of its key; -1 if no read shows it. */
   readonly position: Int32Array;
-  /** For each list, how many of its elements were read. Further ones may come from aborted reads. */
+  /**
+   * For each list, how many of its elements were read. Further ones may come from aborted reads.
+   */
   readonly observed: Int32Array;
-  /** For each list, how many of its elements agree with the order. A longer read of it contradicts the order. */
+  /**
+   * For each list, how many of its elements agree with the order. A longer read of it contradicts
+   * the order.
+   */
   readonly agreed: Int32Array;
 }
 
@@ -59,30 +66,47 @@ export const agreedLength = (a: readonly number[], b: readonly number[]): number
   return i;
 };
 
-const findLongestReads = ({ txnType, mopTarget, mopLength, lists }: TxnHistory, { mops }: Writers): Int32Array => {
+const findLongestReads = (
+  { txnType, mopTarget, mopLength, lists }: TxnHistory,
+  { mops }: Writers,
+): Int32Array => {
   const { reads, txnOf } = mops;
   const longest = new Int32Array(lists.length);
   for (let i = 0; i < reads.length; i++) {
     const mop = reads[i]!;
     const list = mopTarget[mop]!;
-    if (list >= 0 && txnType[txnOf[mop]!] !== FAIL) longest[list] = Math.max(longest[list]!, mopLength[mop]!);
+    if (list >= 0 && txnType[txnOf[mop]!] !== FAIL) {
+      longest[list] = Math.max(longest[list]!, mopLength[mop]!);
+    }
   }
   return longest;
 };
 
-/** For each key, the element of its only append that did not fail; -1 if there is none, -2 if there are several. */
-const findOnlyAppends = ({ txnType, mopTarget, mopKey, keys }: TxnHistory, { mops }: Writers): Int32Array => {
+/**
+ * For each key, the element of its only append that did not fail; -1 if there is none, -2 if there
+ * are several.
+ */
+const findOnlyAppends = (
+  { txnType, mopTarget, mopKey, keys }: TxnHistory,
+  { mops }: Writers,
+): Int32Array => {
   const { writes, txnOf } = mops;
   const only = new Int32Array(keys).fill(-1);
   for (let i = 0; i < writes.length; i++) {
     const mop = writes[i]!;
-    if (txnType[txnOf[mop]!] !== FAIL) only[mopKey[mop]!] = only[mopKey[mop]!] === -1 ? mopTarget[mop]! : -2;
+    if (txnType[txnOf[mop]!] !== FAIL) {
+      only[mopKey[mop]!] = only[mopKey[mop]!] === -1 ? mopTarget[mop]! : -2;
+    }
   }
   return only;
 };
 
 /** Stores the positions of the first `count` elements, each at its first occurrence. */
-const distinct = (list: readonly number[], count: number, position: Int32Array): readonly number[] => {
+const distinct = (
+  list: readonly number[],
+  count: number,
+  position: Int32Array,
+): readonly number[] => {
   let next = 0;
   for (let i = 0; i < count; i++) {
     const element = list[i]!;

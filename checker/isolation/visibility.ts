@@ -1,13 +1,14 @@
 /**
- * Decides the levels that only define which effects a transaction must see: read uncommitted and committed, monotonic
- * atomic view, read atomic, causal. Complete, in nearly linear time.
+ * Decides the levels that only define which effects a transaction must see: read uncommitted and
+ * committed, monotonic atomic view, read atomic, causal. Complete, in nearly linear time.
  *
- * A history has such a level exactly if its commits can be ordered such that, whenever a transaction must see one
- * version of a key and read another one, it read the later one (Biswas and Enea, "On the complexity of checking
- * transactional consistency", OOPSLA 2019). What a transaction must see does not depend on that order. So each such
- * read orders two writers, and the level is violated exactly if there is a cycle. The selection of pairs that must be
- * compared follows Møldrup and Pavlogiannis, "AWDIT" (PLDI 2025). The versions of lists are already ordered, so there
- * each read is either correct or not.
+ * A history has such a level exactly if its commits can be ordered such that, whenever a
+ * transaction must see one version of a key and read another one, it read the later one (Biswas and
+ * Enea, "On the complexity of checking transactional consistency", OOPSLA 2019). What a transaction
+ * must see does not depend on that order. So each such read orders two writers, and the level is
+ * violated exactly if there is a cycle. The selection of pairs that must be compared follows
+ * Møldrup and Pavlogiannis, "AWDIT" (PLDI 2025). The versions of lists are already ordered, so
+ * there each read is either correct or not.
  */
 
 import { type EdgeList, topological } from "../graph/digraph.js";
@@ -35,20 +36,31 @@ export const findVisibilityOrder = (
 ): VisibilityOrder => {
   const found = new Requirements(committed);
   if (rule === "monotonic" || rule === "atomic") {
-    (committed.cumulative ? requireWholeAppends : requireWholeWrites)(committed, rule === "atomic", found);
+    (committed.cumulative ? requireWholeAppends : requireWholeWrites)(
+      committed,
+      rule === "atomic",
+      found,
+    );
     if (rule === "atomic" && order === "process") requireOwnProcess(committed, found);
     if (rule === "atomic" && order === "realtime") requireCompleted(committed, found);
-  } else if (rule === "causal" && !requireCausal(committed, order, found, workMax)) return { kind: "out of budget" };
+  } else if (rule === "causal" && !requireCausal(committed, order, found, workMax)) {
+    return { kind: "out of budget" };
+  }
   if (found.contradiction !== null) return { kind: "contradiction", txns: found.contradiction };
   const { txns, readStart, readWriter } = committed;
   const { edges } = found;
   const nodes = txns + linksOf(committed, order);
   addKnownOrder(committed, order, edges);
   // Writers precede their readers. The reads are such a graph already, backwards.
-  const reads = rule === "uncommitted" ? undefined : { nodes: txns, start: readStart, to: readWriter };
+  const reads =
+    rule === "uncommitted" ? undefined : { nodes: txns, start: readStart, to: readWriter };
   const sequence = topological(edges.backwards(nodes), reads)?.reverse();
-  if (sequence !== undefined)
-    return { kind: "order", txns: nodes === txns ? sequence : sequence.filter((node) => node < txns) };
+  if (sequence !== undefined) {
+    return {
+      kind: "order",
+      txns: nodes === txns ? sequence : sequence.filter((node) => node < txns),
+    };
+  }
   for (let txn = 0; reads !== undefined && txn < txns; txn++) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       if (readWriter[read]! >= 0) edges.add(readWriter[read]!, txn);
@@ -59,17 +71,26 @@ export const findVisibilityOrder = (
 };
 
 /**
- * A transaction that saw one effect of another one sees all of them: in its later reads, or in all if `isAtomic`. For
- * lists.
+ * A transaction that saw one effect of another one sees all of them: in its later reads, or in all
+ * if `isAtomic`. For lists.
  */
-const requireWholeAppends = (committed: Committed, isAtomic: boolean, found: Requirements): void => {
+const requireWholeAppends = (
+  committed: Committed,
+  isAtomic: boolean,
+  found: Requirements,
+): void => {
   const { txns, readStart, readKey, readVersion } = committed;
   const common = new CommonWriters(committed);
   for (let txn = 0; txn < txns; txn++) {
     const end = readStart[txn + 1]!;
     for (let read = readStart[txn]!; read < end; read++) {
       for (let other = isAtomic ? readStart[txn]! : read + 1; other < end; other++) {
-        const missed = common.missedBy(readKey[read]!, readVersion[read]!, readKey[other]!, readVersion[other]!);
+        const missed = common.missedBy(
+          readKey[read]!,
+          readVersion[read]!,
+          readKey[other]!,
+          readVersion[other]!,
+        );
         if (missed >= 0) found.contradiction ??= [missed, txn];
       }
     }
@@ -78,8 +99,19 @@ const requireWholeAppends = (committed: Committed, isAtomic: boolean, found: Req
 
 /** The same for registers. */
 const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requirements): void => {
-  const { txns, keys, readStart, readKey, readWriter, readStep, writeStart, writeKey, writeVersion } = committed;
-  // For each key, the first read of the current transaction that must see the writer. Then the next one with another result.
+  const {
+    txns,
+    keys,
+    readStart,
+    readKey,
+    readWriter,
+    readStep,
+    writeStart,
+    writeKey,
+    writeVersion,
+  } = committed;
+  // For each key, the first read of the current transaction that must see the writer. Then the next
+  // one with another result.
   const first = new Int32Array(keys).fill(-1);
   const second = new Int32Array(keys);
   const firstReadFrom = new Int32Array(txns).fill(-1);
@@ -102,7 +134,11 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
       if (!isAtomic) continue;
       addRead(read, start);
       const other = second[readKey[read]!]!;
-      if (other >= 0) found.contradiction ??= [txn, readWriter[read]!, readWriter[other]!].filter((each) => each >= 0);
+      if (other >= 0) {
+        found.contradiction ??= [txn, readWriter[read]!, readWriter[other]!].filter(
+          (each) => each >= 0,
+        );
+      }
     }
     for (let read = end - 1, later = end; read >= start; read--) {
       const writer = readWriter[read]!;
@@ -120,21 +156,36 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
         }
       }
       // The rows of one predicate were read in an unknown order.
-      if (isAtomic || (readStep !== null && read > start && readStep[read]! >> 1 === readStep[read - 1]! >> 1))
+      if (
+        isAtomic ||
+        (readStep !== null && read > start && readStep[read]! >> 1 === readStep[read - 1]! >> 1)
+      ) {
         continue;
+      }
       while (later > read) addRead(--later, start);
     }
   }
 };
 
-/** Larger transactions are not compared with their readers by `findCandidates`, which would take quadratic time. */
+/**
+ * Larger transactions are not compared with their readers by `findCandidates`, which would take
+ * quadratic time.
+ */
 const COMPARED_MAX = 32;
 
 /**
- * The transactions that may have seen only a part of another one, because they read its keys more than once. Most do not,
- * and counting is several times faster than finding the reads.
+ * The transactions that may have seen only a part of another one, because they read its keys more
+ * than once. Most do not, and counting is several times faster than finding the reads.
  */
-const findCandidates = ({ txns, keys, readStart, readKey, readWriter, writeStart, writeKey }: Committed): number[] => {
+const findCandidates = ({
+  txns,
+  keys,
+  readStart,
+  readKey,
+  readWriter,
+  writeStart,
+  writeKey,
+}: Committed): number[] => {
   const candidates: number[] = [];
   const readsOf = new Int32Array(keys);
   for (let txn = 0; txn < txns; txn++) {
@@ -156,7 +207,10 @@ const findCandidates = ({ txns, keys, readStart, readKey, readWriter, writeStart
   return candidates;
 };
 
-/** The index of a transaction's write of a key; -1 if there is none. Its keys are ascending, like its versions. */
+/**
+ * The index of a transaction's write of a key; -1 if there is none. Its keys are ascending, like
+ * its versions.
+ */
 const findWrite = ({ writeStart, writeKey }: Committed, writer: number, key: number): number => {
   let low = writeStart[writer]!;
   let high = writeStart[writer + 1]!;
@@ -188,7 +242,9 @@ const requireOwnProcess = (committed: Committed, found: Requirements): void => {
     if (process[at] !== process[first]) first = at;
     for (let read = readStart[at]!; read < readEnd[at]!; read++) {
       const key = readKey[read]!;
-      if (latestAt[key]! >= first) found.require(latest[key]!, order[at]!, read, order[latestAt[key]!]);
+      if (latestAt[key]! >= first) {
+        found.require(latest[key]!, order[at]!, read, order[latestAt[key]!]);
+      }
     }
     if (ended[at] === OPEN_END) continue;
     for (let i = writeStart[at]!; i < writeEnd[at]!; i++) {
@@ -200,13 +256,24 @@ const requireOwnProcess = (committed: Committed, found: Requirements): void => {
 
 /** A transaction sees what had completed before it began. */
 const requireCompleted = (committed: Committed, found: Requirements): void => {
-  const { begun, ended, cumulative, readStart, readKey, readVersion, versionWriter, versionStart, versionKey } =
-    committed;
-  // The versions of each key in order of their writers' completions, and how many writers have completed so far.
+  const {
+    begun,
+    ended,
+    cumulative,
+    readStart,
+    readKey,
+    readVersion,
+    versionWriter,
+    versionStart,
+    versionKey,
+  } = committed;
+  // The versions of each key in order of their writers' completions, and how many writers have
+  // completed so far.
   const byKey = new Int32Array(versionWriter.length);
   const filled = versionStart.slice();
-  for (const version of sortedBy(versionWriter.map((txn) => ended[txn]!)))
+  for (const version of sortedBy(versionWriter.map((txn) => ended[txn]!))) {
     byKey[filled[versionKey[version]!]!++] = version;
+  }
   const completed = versionStart.slice();
   const highest = new Int32Array(committed.keys).fill(-1);
   // For each version, up to which position the previous ones are already required to precede it.
@@ -216,7 +283,11 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
       const key = readKey[read]!;
       const version = readVersion[read]!;
       let count = completed[key]!;
-      for (; count < versionStart[key + 1]! && ended[versionWriter[byKey[count]!]!]! < begun[txn]!; count++) {
+      for (
+        ;
+        count < versionStart[key + 1]! && ended[versionWriter[byKey[count]!]!]! < begun[txn]!;
+        count++
+      ) {
         highest[key] = Math.max(highest[key]!, byKey[count]!);
       }
       completed[key] = count;
@@ -224,7 +295,8 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
         if (highest[key]! >= 0) found.require(highest[key]!, txn, read);
         continue;
       }
-      // Versions whose writers completed before the writer of this version began precede it in real time.
+      // Versions whose writers completed before the writer of this version began precede it in real
+      // time.
       const since = begun[versionWriter[version]!]!;
       for (let i = count - 1; i >= required[version]! && i >= versionStart[key]!; i--) {
         if (ended[versionWriter[byKey[i]!]!]! < since) break;
@@ -242,7 +314,11 @@ const addKnownOrder = (committed: Committed, order: Order, edges: EdgeList): voi
   addGivenOrder(committed, order, { begin: itself, end: itself, link: txns }, edges);
   for (let key = 0; key < keys; key++) {
     const last = versionStart[key]! + ordered[key]! - 1;
-    for (let version = versionStart[key]! + 1; ordered[key]! > 0 && version < versionStart[key + 1]!; version++) {
+    for (
+      let version = versionStart[key]! + 1;
+      ordered[key]! > 0 && version < versionStart[key + 1]!;
+      version++
+    ) {
       edges.add(versionWriter[Math.min(version - 1, last)]!, versionWriter[version]!);
     }
   }

@@ -3,7 +3,10 @@
 import { FAIL, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
 
 export interface Writers {
-  /** The transaction that wrote the element and did not fail, preferably an ok one; -1 if there is none. */
+  /**
+   * The transaction that wrote the element and did not fail, preferably an ok one; -1 if there is
+   * none.
+   */
   readonly writer: Int32Array;
   /** The transaction that wrote it and failed; -1 if there is none. */
   readonly failed: Int32Array;
@@ -15,15 +18,21 @@ export interface Writers {
 }
 
 /**
- * Lists of micro-operations in the order of their transactions. A loop over such a list is several times faster than
- * one that tests every micro-operation of every transaction, because the processor cannot predict those tests.
+ * Lists of micro-operations in the order of their transactions. A loop over such a list is several
+ * times faster than one that tests every micro-operation of every transaction, because the
+ * processor cannot predict those tests.
  */
 export interface MopIndex {
   readonly reads: Int32Array;
   readonly writes: Int32Array;
-  /** Those on a key that their transaction used before. Only they can contradict or overwrite it. */
+  /**
+   * Those on a key that their transaction used before. Only they can contradict or overwrite it.
+   */
   readonly revisits: Int32Array;
-  /** For each micro-operation: its transaction, and the previous one of that transaction on the same key or -1. */
+  /**
+   * For each micro-operation: its transaction, and the previous one of that transaction on the same
+   * key or -1.
+   */
   readonly txnOf: Int32Array;
   readonly before: Int32Array;
 }
@@ -79,7 +88,10 @@ const indexMops = ({ txns, mopStart, mopCount, mopKind, mopKey, keys }: TxnHisto
   };
 };
 
-const findWriters = ({ txnType, mopTarget }: TxnHistory, { writer, failed, mops }: Writers): void => {
+const findWriters = (
+  { txnType, mopTarget }: TxnHistory,
+  { writer, failed, mops }: Writers,
+): void => {
   const { writes, txnOf } = mops;
   for (let i = 0; i < writes.length; i++) {
     const txn = txnOf[writes[i]!]!;
@@ -89,7 +101,10 @@ const findWriters = ({ txnType, mopTarget }: TxnHistory, { writer, failed, mops 
   }
 };
 
-const findOverwriters = ({ mopKind, mopTarget }: TxnHistory, { overwriter, preceding, mops }: Writers): void => {
+const findOverwriters = (
+  { mopKind, mopTarget }: TxnHistory,
+  { overwriter, preceding, mops }: Writers,
+): void => {
   const { revisits, txnOf, before } = mops;
   for (let i = 0; i < revisits.length; i++) {
     const mop = revisits[i]!;

@@ -2,18 +2,27 @@
 
 import { Ints } from "../history/growable.js";
 import type { Operation } from "../history/operation.js";
-import { builtInName, INCONSISTENT, type Model, ModelError, type OperationEffect } from "../model/model.js";
+import {
+  builtInName,
+  INCONSISTENT,
+  type Model,
+  ModelError,
+  type OperationEffect,
+} from "../model/model.js";
 import { hashState, isPrimitive, isSameState, mixHash } from "../model/state.js";
 import { NONE } from "./register-history.js";
 
 /** Returned if the operation is not possible in this state. */
 export const NO_STEP = -1;
-/** A state that can do nothing that another one cannot, so an optional operation that leads to it never helps. */
+/**
+ * A state that can do nothing that another one cannot, so an optional operation that leads to it
+ * never helps.
+ */
 export const LOST = -2;
 
 /**
- * The transitions of an object. State 0 is the initial state. A *class* contains all operations that behave the same in
- * every state.
+ * The transitions of an object. State 0 is the initial state. A *class* contains all operations
+ * that behave the same in every state.
  */
 export interface Automaton {
   /** The class of each operation. */
@@ -24,9 +33,15 @@ export interface Automaton {
   next(state: number, cls: number): number;
   /** The state in the model's own representation. */
   stateOf(state: number): unknown;
-  /** Approximate size of the tables, in units of 4 bytes. Grows with the states that the search reaches. */
+  /**
+   * Approximate size of the tables, in units of 4 bytes. Grows with the states that the search
+   * reaches.
+   */
   readonly weight: number;
-  /** Whether states with different numbers behave alike, and a hash that is the same for those. Default: they never do. */
+  /**
+   * Whether states with different numbers behave alike, and a hash that is the same for those.
+   * Default: they never do.
+   */
   readonly isAlike?: (a: number, b: number) => boolean;
   readonly hashOf?: (state: number) => number;
   /** @throws ModelError if the steps so far cannot be trusted */
@@ -38,7 +53,9 @@ export class RegisterAutomaton implements Automaton {
   readonly classOf: Int32Array;
   readonly effects: readonly OperationEffect[];
   readonly weight = 0;
-  /** For each class, the value that it requires and the value that it writes; NONE if there is none. */
+  /**
+   * For each class, the value that it requires and the value that it writes; NONE if there is none.
+   */
   readonly #needs: readonly number[];
   readonly #leaves: readonly number[];
 
@@ -97,13 +114,19 @@ export class ModelAutomaton<State> implements Automaton {
   readonly #model: Model<State>;
   readonly #examples: Operation[] = [];
   readonly #states: State[] = [];
-  /** For each state: the hash of its structure when it was created, and the previous state with the same key. */
+  /**
+   * For each state: the hash of its structure when it was created, and the previous state with the
+   * same key.
+   */
   readonly #fingerprints = new Ints();
   readonly #earlier = new Ints();
   /** The latest state for each key: the state itself if it is a primitive, otherwise its hash. */
   readonly #latest = new Map<unknown, number>();
   readonly #size = { units: 0 };
-  /** Triples of state, class + 1 and the state after it. A table of all steps would need quadratic memory. */
+  /**
+   * Triples of state, class + 1 and the state after it. A table of all steps would need quadratic
+   * memory.
+   */
   readonly #cache: Int32Array;
   readonly #mask: number;
 
@@ -112,7 +135,8 @@ export class ModelAutomaton<State> implements Automaton {
     const ids = new Map<string, number>();
     this.classOf = Int32Array.from(operations, (op) => {
       const identity = model.identity?.(op);
-      const id = (identity === undefined ? undefined : ids.get(identity)) ?? this.#examples.push(op) - 1;
+      const id =
+        (identity === undefined ? undefined : ids.get(identity)) ?? this.#examples.push(op) - 1;
       if (identity !== undefined) ids.set(identity, id);
       return id;
     });
@@ -144,7 +168,10 @@ export class ModelAutomaton<State> implements Automaton {
     return (cache[at + 2] = id);
   }
 
-  /** Finds changed states by their hashes. Changes of private fields show when a step answers differently later. */
+  /**
+   * Finds changed states by their hashes. Changes of private fields show when a step answers
+   * differently later.
+   */
   verify(): void {
     const model = this.#model;
     if (builtInName(model) !== null) return;
@@ -157,7 +184,12 @@ export class ModelAutomaton<State> implements Automaton {
     for (let at = 0; at < Math.min(cache.length, 3 * REPEATED_MAX); at += 3) {
       const op = this.#examples[cache[at + 1]! - 1];
       if (op === undefined) continue;
-      if ((model.step(this.#states[cache[at]!]!, op) === INCONSISTENT) === (cache[at + 2] === NO_STEP)) continue;
+      if (
+        (model.step(this.#states[cache[at]!]!, op) === INCONSISTENT) ===
+        (cache[at + 2] === NO_STEP)
+      ) {
+        continue;
+      }
       throw new ModelError(
         `the step function of the model ${model.name} changed a state or depends on something else: it gave two answers for ${op.f} (#${op.invoked})`,
       );
@@ -168,11 +200,15 @@ export class ModelAutomaton<State> implements Automaton {
     const before = this.#states[state]!;
     // A later step may undo a change before `verify` sees it.
     if (Object.is(after, before)) {
-      if (this.effects[cls] !== "read" && hashState(after) !== this.#fingerprints.buffer[state]) this.verify();
+      if (this.effects[cls] !== "read" && hashState(after) !== this.#fingerprints.buffer[state]) {
+        this.verify();
+      }
       return state;
     }
     if (this.effects[cls] !== "read") return this.#intern(after);
-    if (this.#isEqual(before, after) || hashState(after) === this.#fingerprints.buffer[state]) return state;
+    if (this.#isEqual(before, after) || hashState(after) === this.#fingerprints.buffer[state]) {
+      return state;
+    }
     const { f, invoked } = this.#examples[cls]!;
     throw new ModelError(
       `the model ${this.#model.name} declares ${f} (#${invoked}) readonly, but it led to another state`,
@@ -189,7 +225,11 @@ export class ModelAutomaton<State> implements Automaton {
     // Small integers are the fastest keys.
     const key = this.#model.hash?.(state) ?? (isPrimitive(state) ? state : fingerprint >> 2);
     const latest = this.#latest.get(key) ?? NONE;
-    for (let id = latest, left = COMPARED_MAX; id !== NONE && left > 0; id = this.#earlier.buffer[id]!, left--) {
+    for (
+      let id = latest, left = COMPARED_MAX;
+      id !== NONE && left > 0;
+      id = this.#earlier.buffer[id]!, left--
+    ) {
       if (this.#isEqual(this.#states[id]!, state)) return id;
     }
     this.#latest.set(key, this.#states.length);

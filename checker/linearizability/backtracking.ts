@@ -1,13 +1,15 @@
 /**
- * The search of Wing and Gong (1993) with Lowe's memory of visited states ("Testing for linearizability", 2017): places
- * one operation after the other, in order of invocation, and backtracks when one completes that is not placed.
+ * The search of Wing and Gong (1993) with Lowe's memory of visited states ("Testing for
+ * linearizability", 2017): places one operation after the other, in order of invocation, and
+ * backtracks when one completes that is not placed.
  *
- * It complements `search.ts`, which delays every operation as long as it can. An operation of unknown outcome usually
- * took effect at once or never, and a queue shows that only much later. Both are sound and complete.
+ * It complements `search.ts`, which delays every operation as long as it can. An operation of
+ * unknown outcome usually took effect at once or never, and a queue shows that only much later.
+ * Both are sound and complete.
  *
- * It leaves out what cannot help: alternatives to a read that matches, and operations of unknown outcome that change
- * nothing or that equal an earlier one. A visited node takes 24 bytes however long the history is, because its set of
- * placed operations is its path in the search tree.
+ * It leaves out what cannot help: alternatives to a read that matches, and operations of unknown
+ * outcome that change nothing or that equal an earlier one. A visited node takes 24 bytes however
+ * long the history is, because its set of placed operations is its path in the search tree.
  */
 
 import { Ints } from "../history/growable.js";
@@ -35,7 +37,10 @@ export class Backtracking implements Searcher {
   readonly #input: SearchInput;
   readonly #numbersMax: number;
   readonly #n: number;
-  /** Events that are not placed, as a ring with the head 2n: invocations (position) and completions (position + n). */
+  /**
+   * Events that are not placed, as a ring with the head 2n: invocations (position) and completions
+   * (position + n).
+   */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #isRead: Uint8Array;
@@ -76,7 +81,8 @@ export class Backtracking implements Searcher {
     this.#owed = byEnd.sort((a, b) => end[a]! - end[b]!).length;
     let last = (this.#resume = 2 * n);
     for (let begun = 0, ended = 0; ended < byEnd.length; ) {
-      const event = begun === n || end[byEnd[ended]!]! < start[begun]! ? n + byEnd[ended++]! : begun++;
+      const event =
+        begun === n || end[byEnd[ended]!]! < start[begun]! ? n + byEnd[ended++]! : begun++;
       this.#previous[event] = last;
       last = this.#next[last] = event;
     }
@@ -96,7 +102,9 @@ export class Backtracking implements Searcher {
   get order(): number[] {
     const nodes: Int32Array = this.#nodes.buffer;
     const order: number[] = [];
-    for (let node = this.#node; node !== ROOT; node = nodes[node + PARENT]!) order.push(nodes[node + OPERATION]!);
+    for (let node = this.#node; node !== ROOT; node = nodes[node + PARENT]!) {
+      order.push(nodes[node + OPERATION]!);
+    }
     return order.reverse();
   }
 
@@ -111,7 +119,10 @@ export class Backtracking implements Searcher {
     return this.answer;
   }
 
-  /** Moves to the next child of the current node that was not visited. Returns false if there is none. */
+  /**
+   * Moves to the next child of the current node that was not visited. Returns false if there is
+   * none.
+   */
   #advance(): boolean {
     const { automaton, end, pruner = null } = this.#input;
     const n = this.#n;
@@ -124,13 +135,22 @@ export class Backtracking implements Searcher {
     for (; event < n; event = next[event]!) {
       this.#looks++;
       if (!isNew || this.#isRead[event] === 0) continue;
-      if (automaton.next(state, automaton.classOf[event]!) !== NO_STEP) return this.#visit(event, state);
+      if (automaton.next(state, automaton.classOf[event]!) !== NO_STEP) {
+        return this.#visit(event, state);
+      }
     }
     const due = event - n;
-    if (this.stuckAt === NONE || end[due]! > end[this.stuckAt]!) [this.stuckAt, this.stuckState] = [due, state];
+    if (this.stuckAt === NONE || end[due]! > end[this.stuckAt]!) {
+      [this.stuckAt, this.stuckState] = [due, state];
+    }
     if (isNew && pruner?.allows(automaton.stateOf(state), due, end[due]!) === false) return false;
     for (let i = next[this.#resume]!; i < n; i = next[i]!) {
-      if (this.#isRead[i] === 1 || (this.#twin[i] !== NONE && this.#isPlaced[this.#twin[i]!] === 0)) continue;
+      if (
+        this.#isRead[i] === 1 ||
+        (this.#twin[i] !== NONE && this.#isPlaced[this.#twin[i]!] === 0)
+      ) {
+        continue;
+      }
       const after = automaton.next(state, automaton.classOf[i]!);
       if (after === NO_STEP) continue;
       if (end[i] === Number.POSITIVE_INFINITY && (after === state || after === LOST)) continue;
@@ -151,7 +171,10 @@ export class Backtracking implements Searcher {
       this.#looks++;
       if (nodes.buffer[node + HASH] !== hash) continue;
       const other = nodes.buffer[node + STATE]!;
-      if ((other === state || automaton.isAlike?.(other, state) === true) && this.#hasSameOperations(node, i)) {
+      if (
+        (other === state || automaton.isAlike?.(other, state) === true) &&
+        this.#hasSameOperations(node, i)
+      ) {
         return false;
       }
     }
@@ -173,15 +196,25 @@ export class Backtracking implements Searcher {
     return true;
   }
 
-  /** Whether `node` has placed the operations of the current node and `i`. Compares them up to their common ancestor. */
+  /**
+   * Whether `node` has placed the operations of the current node and `i`. Compares them up to their
+   * common ancestor.
+   */
   #hasSameOperations(node: number, i: number): boolean {
     const nodes = this.#nodes.buffer;
     let other = node;
     let own = this.#node;
-    // Paths have no repetitions, so two of the same length have the same operations if one contains the other.
-    for (; nodes[other + PARENT] !== own; other = nodes[other + PARENT]!, own = nodes[own + PARENT]!) {
+    // Paths have no repetitions, so two of the same length have the same operations if one contains
+    // the other.
+    for (
+      ;
+      nodes[other + PARENT] !== own;
+      other = nodes[other + PARENT]!, own = nodes[own + PARENT]!
+    ) {
       const operation = nodes[other + OPERATION]!;
-      if (own === ROOT || other === ROOT || (operation !== i && this.#isPlaced[operation] === 0)) return false;
+      if (own === ROOT || other === ROOT || (operation !== i && this.#isPlaced[operation] === 0)) {
+        return false;
+      }
       this.#looks++;
     }
     return nodes[other + OPERATION] === i || this.#isPlaced[nodes[other + OPERATION]!] === 1;

@@ -1,30 +1,32 @@
 /**
- * A configuration of the search between two completions: the state of the object, and which open operations can still
- * take effect.
+ * A configuration of the search between two completions: the state of the object, and which open
+ * operations can still take effect.
  *
  * An open operation has one of three states, encoded in two bits:
  * - *owed*: available, and must take effect before it completes;
- * - *optional*: available, but need not take effect, because it can be placed earlier where nobody observed it;
+ * - *optional*: available, but need not take effect, because it can be placed earlier where nobody
+ *   observed it;
  * - neither: it has taken effect, or is a read that has been satisfied.
- * Operations with an unknown outcome stay available forever. For these, only the number of used ones per class is
- * stored.
+ * Operations with an unknown outcome stay available forever. For these, only the number of used
+ * ones per class is stored.
  *
- * Everything is in one Int32Array: state, flag, available bits, owed bits, counts. Its size depends on the number of
- * open operations, not on the length of the history.
+ * Everything is in one Int32Array: state, flag, available bits, owed bits, counts. Its size depends
+ * on the number of open operations, not on the length of the history.
  */
 
 export type Configuration = Int32Array;
 
 export const STATE = 0;
 /**
- * 1: the last operation was blind and nobody has observed it yet. Another blind operation directly after it would be
- * pointless.
+ * 1: the last operation was blind and nobody has observed it yet. Another blind operation directly
+ * after it would be pointless.
  */
 export const UNSEEN = 1;
 export const AVAILABLE = 2;
 
 /**
- * Sizes for one search: number of 32-bit words for the open operations, and number of classes of crashed operations.
+ * Sizes for one search: number of 32-bit words for the open operations, and number of classes of
+ * crashed operations.
  */
 export interface Layout {
   readonly words: number;
@@ -35,8 +37,9 @@ export const initialConfiguration = ({ words, counts }: Layout): Configuration =
   new Int32Array(AVAILABLE + 2 * words + counts);
 
 /**
- * Whether `a` can do everything that `b` can: the same state, at least the same available operations, no additional
- * obligations, and no more crashed operations used. Then `b` need not be explored.
+ * Whether `a` can do everything that `b` can: the same state, at least the same available
+ * operations, no additional obligations, and no more crashed operations used. Then `b` need not be
+ * explored.
  */
 function dominates(a: Configuration, b: Configuration, words: number): boolean {
   if (a[UNSEEN]! > b[UNSEEN]!) return false;

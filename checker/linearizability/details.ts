@@ -3,8 +3,8 @@
 import type { Json } from "../history/event.js";
 
 /**
- * One operation of a counterexample, with everything needed to draw it. Times in ns; `end` is null if it never
- * completed.
+ * One operation of a counterexample, with everything needed to draw it. Times in ns; `end` is null
+ * if it never completed.
  */
 export interface ShownOperation {
   readonly invoked: number;
@@ -25,28 +25,37 @@ export interface Counterexample {
   readonly key: string | null;
   /** One sentence that explains the violation and names the operations by index. */
   readonly because: string;
-  /** A part of the history that is not linearizable by itself, as small as could be found. In order of invocation. */
+  /**
+   * A part of the history that is not linearizable by itself, as small as could be found. In order
+   * of invocation.
+   */
   readonly operations: readonly ShownOperation[];
-  /** For objects other than registers: where the operations begin, if all of them would be too many. */
+  /**
+   * For objects other than registers: where the operations begin, if all of them would be too many.
+   */
   readonly context?: Context;
-  /** Invocations of those `operations` that only show how the state came about. The explanation is about the others. */
+  /**
+   * Invocations of those `operations` that only show how the state came about. The explanation is
+   * about the others.
+   */
   readonly causes?: readonly number[];
   /** Name of the pattern, if it has one: "stale read", "lost update", "new-old inversion", ... */
   readonly pattern: string;
   /**
-   * The counterexample ends at this event. Operations that complete later count as having an unknown outcome. Absent:
-   * no limit.
+   * The counterexample ends at this event. Operations that complete later count as having an
+   * unknown outcome. Absent: no limit.
    */
   readonly until?: number;
   /** The counterexample considers only these elements (as texts) of the operations. Absent: all. */
   readonly only?: readonly string[];
   /**
-   * Invocations of further operations that are not shown because there are too many. The shown operations have no
-   * order, whether or not these take effect in between.
+   * Invocations of further operations that are not shown because there are too many. The shown
+   * operations have no order, whether or not these take effect in between.
    */
   readonly beside?: readonly number[];
   /**
-   * How far the possible orders of the operations get, the longest first. At most four; `deadEndCount` has the total.
+   * How far the possible orders of the operations get, the longest first. At most four;
+   * `deadEndCount` has the total.
    */
   readonly deadEnds?: readonly ShownDeadEnd[];
   readonly deadEndCount?: number;
@@ -54,13 +63,19 @@ export interface Counterexample {
   readonly longestOrder?: LongestOrder;
 }
 
-/** The last steps of a legal order that has every operation up to the first one that no order can pass. States are JSON texts. */
+/**
+ * The last steps of a legal order that has every operation up to the first one that no order can
+ * pass. States are JSON texts.
+ */
 export interface LongestOrder {
   /** Number of steps before those that are listed, and the state after them. */
   readonly earlier: number;
   readonly before: string;
   readonly steps: readonly (OrderedOperation & { readonly state: string })[];
-  /** The other operations that had begun by then and succeeded. The model rejects each in the last state. */
+  /**
+   * The other operations that had begun by then and succeeded. The model rejects each in the last
+   * state.
+   */
   readonly rejected: readonly OrderedOperation[];
 }
 
@@ -70,7 +85,10 @@ interface OrderedOperation {
   readonly text: string;
 }
 
-/** An order that is legal as far as it goes, and why it cannot continue. Operations are named by their invocations. */
+/**
+ * An order that is legal as far as it goes, and why it cannot continue. Operations are named by
+ * their invocations.
+ */
 export interface ShownDeadEnd {
   readonly order: readonly number[];
   /** Description of the state that is reached. */
@@ -80,15 +98,15 @@ export interface ShownDeadEnd {
 }
 
 /**
- * One moment in the history. The operations of the counterexample that were open at that moment or began later have no
- * order from any state that the object can have had.
+ * One moment in the history. The operations of the counterexample that were open at that moment or
+ * began later have no order from any state that the object can have had.
  */
 export interface Context {
   /** The moment is between this event and the next one. */
   readonly at: number;
   /**
-   * All states in which the completed operations can have left the object. The operations in `done` had taken effect;
-   * other open operations had not.
+   * All states in which the completed operations can have left the object. The operations in `done`
+   * had taken effect; other open operations had not.
    */
   readonly starts: readonly ShownStart[];
 }
@@ -107,7 +125,8 @@ export interface LinearizabilityDetails {
   readonly keys: number;
   readonly operations: number;
   /**
-   * Keys that are not linearizable, and keys that were not decided within the budget. Sorted, at most a hundred each.
+   * Keys that are not linearizable, and keys that were not decided within the budget. Sorted, at
+   * most a hundred each.
    */
   readonly invalidKeys: readonly string[];
   readonly unknownKeys: readonly string[];
@@ -119,8 +138,12 @@ export interface LinearizabilityDetails {
   readonly steps: number;
   readonly stepsMax: number;
   /**
-   * If requested, for each valid key the invocations in a legal order. Operations that need not have taken effect may be
-   * missing. null: the key is valid, but no order was found within the budget.
+   * If requested, for each valid key the invocations in a legal order. Operations that need not
+   * have taken effect may be missing. null: the key is valid, but no order was found within the
+   * budget.
    */
-  readonly orders?: readonly { readonly key: string | null; readonly order: readonly number[] | null }[];
+  readonly orders?: readonly {
+    readonly key: string | null;
+    readonly order: readonly number[] | null;
+  }[];
 }

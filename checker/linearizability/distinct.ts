@@ -1,16 +1,19 @@
 /**
  * Decides registers in which every value is written once by sorting, without a search.
  *
- * All operations on one value (its write and its reads) form a cluster. In a legal order, the clusters of a register
- * follow one another. A cluster is described by `f`, its earliest completion, and `s`, its latest invocation. If f < s,
- * the register provably held the value during [f, s]. Two clusters A and B contradict each other exactly if f(A) < s(B)
- * and f(B) < s(A). A cas belongs to the cluster of its `from` and to that of its `to`, which must follow immediately,
- * so clusters become chains.
+ * All operations on one value (its write and its reads) form a cluster. In a legal order, the
+ * clusters of a register follow one another. A cluster is described by `f`, its earliest
+ * completion, and `s`, its latest invocation. If f < s, the register provably held the value during
+ * [f, s]. Two clusters A and B contradict each other exactly if f(A) < s(B) and f(B) < s(A). A cas
+ * belongs to the cluster of its `from` and to that of its `to`, which must follow immediately, so
+ * clusters become chains.
  *
- * Source: Gibbons and Korach, "Testing shared memories" (SIAM J. Computing 26, 1997), section 3 (zones). The comments
- * below describe the extension to chains of cas and to operations with an unknown outcome.
+ * Source: Gibbons and Korach, "Testing shared memories" (SIAM J. Computing 26, 1997), section 3
+ * (zones). The comments below describe the extension to chains of cas and to operations with an
+ * unknown outcome.
  *
- * Sound and complete for the histories that it does not decline. O(n log n) for sorting the clusters.
+ * Sound and complete for the histories that it does not decline. O(n log n) for sorting the
+ * clusters.
  */
 
 import { findOverlaps } from "../base/overlaps.js";
@@ -20,7 +23,10 @@ export type DistinctAnswer =
   | { readonly kind: "valid" }
   /** Some value is written twice, or the initial value is written. This check does not apply. */
   | { readonly kind: "declined" }
-  /** Positions of operations that contradict each other, together with the writes of the values that they returned. */
+  /**
+   * Positions of operations that contradict each other, together with the writes of the values that
+   * they returned.
+   */
   | { readonly kind: "invalid"; readonly positions: readonly number[] };
 
 /** Bounds of a cluster or chain, and the operations that define them (NONE: the initial state). */
@@ -35,11 +41,16 @@ interface Zone {
 export function checkDistinct(history: RegisterNumbers): DistinctAnswer {
   const keep = markRelevant(history);
   const answer = findContradiction(history, keep);
-  return Array.isArray(answer) ? { kind: "invalid", positions: addWitnesses(history, keep, answer) } : { kind: answer };
+  return Array.isArray(answer)
+    ? { kind: "invalid", positions: addWitnesses(history, keep, answer) }
+    : { kind: answer };
 }
 
 /** Finds operations that contradict each other. */
-function findContradiction(history: RegisterNumbers, keep: Uint8Array): "valid" | "declined" | number[] {
+function findContradiction(
+  history: RegisterNumbers,
+  keep: Uint8Array,
+): "valid" | "declined" | number[] {
   const writer = findWriters(history, keep);
   if (writer === null) return "declined";
   const impossible = findImpossibleRead(history, keep, writer);
@@ -53,18 +64,32 @@ function findContradiction(history: RegisterNumbers, keep: Uint8Array): "valid" 
 }
 
 /**
- * For each operation with an unknown outcome, adds one that observed its effect, because the proof needs to show that
- * it took effect. If that is a crashed cas, it needs a witness as well; there is one, because it would not have been
- * kept otherwise.
+ * For each operation with an unknown outcome, adds one that observed its effect, because the proof
+ * needs to show that it took effect. If that is a crashed cas, it needs a witness as well; there is
+ * one, because it would not have been kept otherwise.
  */
-function addWitnesses({ from, to, end }: RegisterNumbers, keep: Uint8Array, positions: readonly number[]): number[] {
+function addWitnesses(
+  { from, to, end }: RegisterNumbers,
+  keep: Uint8Array,
+  positions: readonly number[],
+): number[] {
   const all = [...positions];
   for (let at = 0; at < all.length; at++) {
     const i = all[at]!;
     if (end[i] !== Number.POSITIVE_INFINITY) continue;
     let witness = NONE;
-    for (let j = 0; j < from.length && (witness === NONE || end[witness] === Number.POSITIVE_INFINITY); j++) {
-      if (from[j] === to[i] && keep[j] === 1 && (witness === NONE || end[j] !== Number.POSITIVE_INFINITY)) witness = j;
+    for (
+      let j = 0;
+      j < from.length && (witness === NONE || end[witness] === Number.POSITIVE_INFINITY);
+      j++
+    ) {
+      if (
+        from[j] === to[i] &&
+        keep[j] === 1 &&
+        (witness === NONE || end[j] !== Number.POSITIVE_INFINITY)
+      ) {
+        witness = j;
+      }
     }
     if (witness !== NONE && !all.includes(witness)) all.push(witness);
   }
@@ -84,7 +109,11 @@ function findWriters({ to, valueCount }: RegisterNumbers, keep: Uint8Array): Int
 }
 
 /** Finds a value that was read but never written, or read before its write began. */
-function findImpossibleRead(history: RegisterNumbers, keep: Uint8Array, writer: Int32Array): number[] | null {
+function findImpossibleRead(
+  history: RegisterNumbers,
+  keep: Uint8Array,
+  writer: Int32Array,
+): number[] | null {
   const { from, start, end } = history;
   for (let i = 0; i < from.length; i++) {
     const seen = from[i]!;
@@ -96,7 +125,10 @@ function findImpossibleRead(history: RegisterNumbers, keep: Uint8Array, writer: 
   return null;
 }
 
-/** The cas that replaced each value. If there are two, returns them and the write between them that is missing. */
+/**
+ * The cas that replaced each value. If there are two, returns them and the write between them that
+ * is missing.
+ */
 function findSuccessors(
   { from, to, valueCount }: RegisterNumbers,
   keep: Uint8Array,
@@ -113,7 +145,10 @@ function findSuccessors(
   return next;
 }
 
-function buildClusters({ from, to, start, end, valueCount }: RegisterNumbers, keep: Uint8Array): Zone[] {
+function buildClusters(
+  { from, to, start, end, valueCount }: RegisterNumbers,
+  keep: Uint8Array,
+): Zone[] {
   const zones: Zone[] = Array.from({ length: valueCount }, () => ({
     begunBy: Number.POSITIVE_INFINITY,
     lastsUntil: Number.NEGATIVE_INFINITY,
@@ -122,8 +157,8 @@ function buildClusters({ from, to, start, end, valueCount }: RegisterNumbers, ke
   }));
   for (let i = 0; i < from.length; i++) {
     if (keep[i] === 0) continue;
-    // A cas belongs to the cluster of the value that it wrote. The chains ensure that it directly follows the value
-    // that it read.
+    // A cas belongs to the cluster of the value that it wrote. The chains ensure that it directly
+    // follows the value that it read.
     const made = to[i]!;
     const zone = zones[made === NONE ? from[i]! : made];
     if (zone === undefined) continue;
@@ -138,8 +173,8 @@ function buildClusters({ from, to, start, end, valueCount }: RegisterNumbers, ke
 }
 
 /**
- * Joins clusters that are connected by cas into one zone per chain. A chain must begin with a plain write, and its
- * clusters must be in order.
+ * Joins clusters that are connected by cas into one zone per chain. A chain must begin with a plain
+ * write, and its clusters must be in order.
  */
 function buildChains(
   { from, to }: RegisterNumbers,
@@ -162,14 +197,18 @@ function buildChains(
       // An operation of a later cluster ended before one of an earlier cluster began.
       if (link.begunBy < chain.lastsUntil) return { positions: [link.fAt, chain.sAt] };
       if (link.begunBy < chain.begunBy) [chain.begunBy, chain.fAt] = [link.begunBy, link.fAt];
-      if (link.lastsUntil > chain.lastsUntil) [chain.lastsUntil, chain.sAt] = [link.lastsUntil, link.sAt];
+      if (link.lastsUntil > chain.lastsUntil) {
+        [chain.lastsUntil, chain.sAt] = [link.lastsUntil, link.sAt];
+      }
       cas = next[made]!;
     }
     zones.push(chain);
   }
   const links = next.filter((cas) => cas !== NONE);
   // Every cas follows another one, and none follows a write: this is a cycle.
-  if (chained < links.length) return { positions: findCycle({ from, to }, links, { writer, next }) };
+  if (chained < links.length) {
+    return { positions: findCycle({ from, to }, links, { writer, next }) };
+  }
   return zones;
 }
 

@@ -19,9 +19,9 @@ export interface Elements {
 }
 
 /**
- * The elements of a history. "invalid" if an element was removed that was never added, was removed twice, or was
- * removed before it was added. "declined" if an element was added twice, if there are operations that only read, or if
- * it is unknown what was removed.
+ * The elements of a history. "invalid" if an element was removed that was never added, was removed
+ * twice, or was removed before it was added. "declined" if an element was added twice, if there are
+ * operations that only read, or if it is unknown what was removed.
  *
  * Ignores elements that were added with an unknown outcome and never removed.
  */
@@ -62,7 +62,8 @@ const NEVER = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
 
 /** Whether an operation found the object empty while it certainly contained something. */
 export function isEmptyWhileFull(empties: Elements["empties"], held: readonly Span[]): boolean {
-  // Spans are disjoint and ascending, so only the last one that begins before the operation can contain it.
+  // Spans are disjoint and ascending, so only the last one that begins before the operation can
+  // contain it.
   return empties.some(({ start, end }) => {
     const span = held[countWhile(held.length, (i) => held[i]!.from < start) - 1];
     return span !== undefined && end < span.to;
@@ -77,11 +78,13 @@ export interface Span {
 }
 
 /**
- * Times in which the object certainly contained at least one element: the unions of overlapping intervals (putEnd,
- * takeStart), ascending.
+ * Times in which the object certainly contained at least one element: the unions of overlapping
+ * intervals (putEnd, takeStart), ascending.
  */
 export function computeSpans(elements: readonly Element[]): Span[] {
-  const inside = elements.filter(({ putEnd, takeStart }) => putEnd < takeStart).sort((a, b) => a.putEnd - b.putEnd);
+  const inside = elements
+    .filter(({ putEnd, takeStart }) => putEnd < takeStart)
+    .sort((a, b) => a.putEnd - b.putEnd);
   const spans: { from: number; to: number; elements: Element[] }[] = [];
   for (const element of inside) {
     const last = spans.at(-1);
@@ -109,7 +112,9 @@ export function isInOrder(intervals: readonly Ranked[]): boolean {
   let least = Number.NEGATIVE_INFINITY;
   let next = 0;
   for (const { start, high } of intervals.toSorted((a, b) => a.start - b.start)) {
-    for (; next < byEnd.length && byEnd[next]!.end < start; next++) least = Math.max(least, byEnd[next]!.low);
+    for (; next < byEnd.length && byEnd[next]!.end < start; next++) {
+      least = Math.max(least, byEnd[next]!.low);
+    }
     if (high < least) return false;
   }
   return true;

@@ -18,14 +18,19 @@ export abstract class KeyCheck {
   isOpen = true;
   /** The event up to which an order was found. Meaningful while the answer is unknown. */
   reached = 0;
-  /** If the search found a violation: the position of the operation that no order could pass, and a state there. */
+  /**
+   * If the search found a violation: the position of the operation that no order could pass, and a
+   * state there.
+   */
   protected stuckAt = -1;
   protected stuckState: unknown;
   #search: Portfolio | null = null;
 
   protected abstract createInput(): SearchInput;
 
-  /** Returns an illegal part, which is minimal unless the budget runs out. Only for invalid keys. */
+  /**
+   * Returns an illegal part, which is minimal unless the budget runs out. Only for invalid keys.
+   */
   abstract explain(budget: RemainingSteps): Counterexample;
 
   /** Uses about `stepsMax` steps. @throws ModelError */
@@ -35,7 +40,9 @@ export abstract class KeyCheck {
     this.answer = search.run(stepsMax);
     this.steps += search.steps - before;
     this.reached = search.reached;
-    if (search.stuck !== null) [this.stuckAt, this.stuckState] = [search.stuck.position, search.stuck.state];
+    if (search.stuck !== null) {
+      [this.stuckAt, this.stuckState] = [search.stuck.position, search.stuck.state];
+    }
     this.isOpen = this.answer === "unknown" && !search.exhausted;
     // Frees the large tables of the searches, which are no longer needed.
     if (!this.isOpen) this.#search = null;

@@ -1,6 +1,7 @@
 /**
- * An automaton for a key whose value is a string (`isText`). Its states are the prefixes of the strings that gets
- * returned, as a trie. All other strings are one state, LOST, because no get can follow them until the next put.
+ * An automaton for a key whose value is a string (`isText`). Its states are the prefixes of the
+ * strings that gets returned, as a trie. All other strings are one state, LOST, because no get can
+ * follow them until the next put.
  */
 
 import { Ints } from "../history/growable.js";
@@ -18,7 +19,10 @@ export class TextAutomaton implements Automaton {
   /** For each class: its text, and for a get or put the state of that text. */
   readonly #texts: string[] = [];
   readonly #states: number[] = [];
-  /** For each state: its last character, its length, a goal that begins with it, its first child and its next sibling. */
+  /**
+   * For each state: its last character, its length, a goal that begins with it, its first child and
+   * its next sibling.
+   */
   readonly #character = new Ints();
   readonly #length = new Ints();
   readonly #goal = new Ints();
@@ -75,7 +79,9 @@ export class TextAutomaton implements Automaton {
 
   #findChild(state: number, character: number): number {
     let child = this.#child.buffer[state]!;
-    while (child !== NO_NODE && this.#character.buffer[child] !== character) child = this.#sibling.buffer[child]!;
+    while (child !== NO_NODE && this.#character.buffer[child] !== character) {
+      child = this.#sibling.buffer[child]!;
+    }
     return child;
   }
 

@@ -1,9 +1,10 @@
 /**
- * Finds two operations on a string that contradict each other, whatever else happened. While no put can take effect,
- * the string only grows. So a get must return everything that was appended before it began, and everything that an
- * earlier get returned.
+ * Finds two operations on a string that contradict each other, whatever else happened. While no put
+ * can take effect, the string only grows. So a get must return everything that was appended before
+ * it began, and everything that an earlier get returned.
  *
- * Sound but not complete. It quickly finds the errors that most broken stores make, and leaves the rest to the search.
+ * Sound but not complete. It quickly finds the errors that most broken stores make, and leaves the
+ * rest to the search.
  */
 
 import { endOf, type Operation } from "../history/operation.js";
@@ -20,7 +21,10 @@ export interface KvContradiction {
 /** How many gets are compared with each append or earlier get. */
 const LOOKS_MAX = 4;
 
-/** `operations`: of one key, in order of invocation, without failed ones. Returns the first contradiction, or null. */
+/**
+ * `operations`: of one key, in order of invocation, without failed ones. Returns the first
+ * contradiction, or null.
+ */
 export function findKvContradiction(operations: readonly Operation[]): KvContradiction | null {
   const gets = operations.filter((op) => isGet(op) && op.type === "ok");
   const puts = new Puts(operations.filter(isPut));

@@ -1,10 +1,11 @@
 /**
- * The moments at which the search makes decisions: one *level* for each completion of an operation with a known
- * outcome.
+ * The moments at which the search makes decisions: one *level* for each completion of an operation
+ * with a known outcome.
  *
- * Just-in-time linearization (Lowe, "Testing for linearizability", 2017): an operation takes effect only when it is
- * about to complete, together with those that must precede it. So nothing is decided between two completions. The open
- * operations of a level are the same for all configurations, and are stored here once.
+ * Just-in-time linearization (Lowe, "Testing for linearizability", 2017): an operation takes effect
+ * only when it is about to complete, together with those that must precede it. So nothing is
+ * decided between two completions. The open operations of a level are the same for all
+ * configurations, and are stored here once.
  */
 
 import type { Automaton } from "./automaton.js";
@@ -16,26 +17,41 @@ export interface SearchInput {
   readonly start: ArrayLike<number>;
   /** +Infinity if the outcome is unknown. */
   readonly end: ArrayLike<number>;
-  /** Like `end`, but for an operation of unknown outcome the event at which its client gave up, if it did. Absent: unknown. */
+  /**
+   * Like `end`, but for an operation of unknown outcome the event at which its client gave up, if
+   * it did. Absent: unknown.
+   */
   readonly recordedEnd?: ArrayLike<number>;
   /** Whether an operation may also complete without an effect. Absent: none may. */
   readonly isOptional?: (position: number) => boolean;
-  /** For each class: no operation that completes after this index can observe its effect. Absent: unknown. */
+  /**
+   * For each class: no operation that completes after this index can observe its effect. Absent:
+   * unknown.
+   */
   readonly seenUntil?: ArrayLike<number>;
   /** Absent: the search does not look ahead. */
   readonly pruner?: Pruner | null;
 }
 
-/** Uses plain arrays. A level has many of them with a few numbers each, and creating small typed arrays is slow. */
+/**
+ * Uses plain arrays. A level has many of them with a few numbers each, and creating small typed
+ * arrays is slow.
+ */
 export interface Level {
-  /** The operation that completes here: its position, its class, and its slot among the open operations. */
+  /**
+   * The operation that completes here: its position, its class, and its slot among the open
+   * operations.
+   */
   readonly position: number;
   readonly cls: number;
   readonly slot: number;
   /** Index of the completion. */
   readonly end: number;
   readonly isRead: boolean;
-  /** Bits of the operations invoked since the previous level: those that must take effect, and those that are not reads. */
+  /**
+   * Bits of the operations invoked since the previous level: those that must take effect, and those
+   * that are not reads.
+   */
   readonly newOwed: readonly number[];
   readonly newAvailable: readonly number[];
   readonly hasNew: boolean;

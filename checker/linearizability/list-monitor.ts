@@ -1,10 +1,10 @@
 /**
- * Decides append-only lists of distinct elements. The reads show the order of the appends, which must agree with real
- * time. O(n log n), plus the total length of the lists.
+ * Decides append-only lists of distinct elements. The reads show the order of the appends, which
+ * must agree with real time. O(n log n), plus the total length of the lists.
  *
- * Each operation gets a rank: the append of the i-th element comes before the reads that return i elements, and after
- * those that return fewer. Appends that no read returned come last. A legal order exists exactly if no operation ended
- * before another one with a lower rank began.
+ * Each operation gets a rank: the append of the i-th element comes before the reads that return i
+ * elements, and after those that return fewer. Appends that no read returned come last. A legal
+ * order exists exactly if no operation ended before another one with a lower rank began.
  */
 
 import { canonical, Interner } from "../history/canonical.js";
@@ -16,7 +16,10 @@ import type { MonitorAnswer } from "./monitor-answer.js";
 export function checkList(operations: readonly Operation[]): MonitorAnswer {
   const reads = operations.filter(({ f, type }) => f === "read" && type === "ok");
   const lists = reads.map(({ result }) => (isArray(result) ? result : []).map(canonical));
-  const longest = lists.reduce<readonly string[]>((most, list) => (list.length > most.length ? list : most), []);
+  const longest = lists.reduce<readonly string[]>(
+    (most, list) => (list.length > most.length ? list : most),
+    [],
+  );
   if (lists.some((list) => list.some((element, i) => element !== longest[i]))) return "invalid";
   const placeOf = new Map(longest.map((element, i) => [element, 2 * i + 1]));
   if (placeOf.size < longest.length) return "declined";
@@ -41,13 +44,18 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
 }
 
 /**
- * Decides a set to which distinct elements are added, and which is read as a whole. Each read must contain all smaller
- * ones, and an addition ranks directly before the smallest read that contains it.
+ * Decides a set to which distinct elements are added, and which is read as a whole. Each read must
+ * contain all smaller ones, and an addition ranks directly before the smallest read that contains
+ * it.
  */
 export function checkGrowingSet(operations: readonly Operation[]): MonitorAnswer {
   const elements = new Interner();
   const adds = operations.filter(({ f }) => f !== "read");
-  if (adds.some((op, i) => op.f !== "add" || op.result === false || elements.intern(op.value) < i)) return "declined";
+  if (
+    adds.some((op, i) => op.f !== "add" || op.result === false || elements.intern(op.value) < i)
+  ) {
+    return "declined";
+  }
   const reads = operations
     .filter(({ f, type }) => f === "read" && type === "ok")
     .map((op) => ({ op, members: isArray(op.result) ? op.result : [] }))
@@ -64,7 +72,12 @@ export function checkGrowingSet(operations: readonly Operation[]): MonitorAnswer
     }
     if (seen > members.length) return "invalid";
   }
-  const rank = (op: Operation, at: number): Ranked => ({ start: op.invoked, end: endOf(op), low: at, high: at });
+  const rank = (op: Operation, at: number): Ranked => ({
+    start: op.invoked,
+    end: endOf(op),
+    low: at,
+    high: at,
+  });
   const ranked = [
     ...adds.map((op, i) => rank(op, ranks[i]!)),
     ...reads.map(({ op, members }) => rank(op, members.length)),

@@ -19,8 +19,8 @@ export const countWork = (checks: readonly KeyCheck[]): number =>
   checks.reduce((sum, { operations, steps }) => sum + 12 * operations + steps, 0);
 
 /**
- * The one budget for all counterexamples of a history: enough for any short one, and otherwise in proportion to what the
- * verdict cost, so that a violation is not much slower than a pass.
+ * The one budget for all counterexamples of a history: enough for any short one, and otherwise in
+ * proportion to what the verdict cost, so that a violation is not much slower than a pass.
  */
 export const createExplainBudget = (checks: readonly KeyCheck[]): RemainingSteps => ({
   left: SHORT_EXPLAIN_STEPS + countWork(checks),
@@ -34,7 +34,12 @@ interface Found {
   readonly problem: string | null;
 }
 
-export function mergeResults({ model, results, stepsMax, problem }: Found): Verdict<LinearizabilityDetails> {
+export function mergeResults({
+  model,
+  results,
+  stepsMax,
+  problem,
+}: Found): Verdict<LinearizabilityDetails> {
   const invalid = results.filter(({ answer }) => answer === "invalid");
   const unknown = results.filter(({ answer }) => answer === "unknown");
   const counterexamples = invalid
@@ -43,7 +48,9 @@ export function mergeResults({ model, results, stepsMax, problem }: Found): Verd
     .slice(0, EXPLAINED_MAX);
   const orders = results.flatMap(({ key, order }) => (order === undefined ? [] : [{ key, order }]));
   const events = counterexamples.flatMap(({ operations }) =>
-    operations.flatMap(({ invoked, completed }) => (completed === null ? [invoked] : [invoked, completed])),
+    operations.flatMap(({ invoked, completed }) =>
+      completed === null ? [invoked] : [invoked, completed],
+    ),
   );
   const conclude = (): readonly [status: Validity, because: string] => {
     if (problem !== null) return ["unknown", problem];
@@ -94,7 +101,9 @@ function unknownBecause(unknown: readonly KeyResult[], count: number, stepsMax: 
   const full = unknown.filter(({ isOutOfMemory }) => isOutOfMemory).length;
   const memory = "within 1 GB of memory (more steps would not help)";
   const limit =
-    full === unknown.length ? memory : `within ${stepsMax} steps${full === 0 ? "" : `, ${full} of them not ${memory}`}`;
+    full === unknown.length
+      ? memory
+      : `within ${stepsMax} steps${full === 0 ? "" : `, ${full} of them not ${memory}`}`;
   return `${unknown.length} of ${count} keys were not decided ${limit}${progress}`;
 }
 

@@ -1,8 +1,8 @@
 /**
  * Monitors decide objects with distinct elements by comparing intervals, without a search.
  *
- * A monitor declines histories that it does not support, for example if an element is added twice or a result is
- * unknown.
+ * A monitor declines histories that it does not support, for example if an element is added twice
+ * or a result is unknown.
  */
 
 import type { Operation } from "../history/operation.js";
@@ -18,8 +18,13 @@ export type Monitor = (operations: readonly Operation[]) => MonitorAnswer;
 const MONITORS: ReadonlyMap<string, Monitor> = new Map<string, Monitor>([
   ["queue", checkQueue],
   ["stack", checkStack],
-  ["set", (operations) => (operations.some(({ f }) => f === "read") ? checkGrowingSet : checkSetElement)(operations)],
+  [
+    "set",
+    (operations) =>
+      (operations.some(({ f }) => f === "read") ? checkGrowingSet : checkSetElement)(operations),
+  ],
   ["list", checkList],
 ]);
 
-export const monitorOf = (model: string | null): Monitor | null => MONITORS.get(model ?? "") ?? null;
+export const monitorOf = (model: string | null): Monitor | null =>
+  MONITORS.get(model ?? "") ?? null;

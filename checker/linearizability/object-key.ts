@@ -1,4 +1,6 @@
-/** Checks one part of any object: by a monitor if there is one for its model, otherwise by search. */
+/**
+ * Checks one part of any object: by a monitor if there is one for its model, otherwise by search.
+ */
 
 import { countWhile } from "../base/lists.js";
 import type { RemainingSteps } from "../base/minimize.js";
@@ -27,7 +29,9 @@ export class ObjectKey extends KeyCheck {
   readonly operations: number;
   readonly #model: Model<unknown>;
   readonly #all: readonly Operation[];
-  /** The operations to which `stuckAt` refers: all, or a stretch of them that is illegal by itself. */
+  /**
+   * The operations to which `stuckAt` refers: all, or a stretch of them that is illegal by itself.
+   */
   #kept: readonly Operation[];
   readonly #isText: boolean;
   readonly #monitor: Monitor | null;
@@ -61,8 +65,9 @@ export class ObjectKey extends KeyCheck {
   }
 
   /**
-   * A search finds an order up to a violation quickly, but must then try every order of all earlier operations. So when it
-   * makes no progress, or has found a violation, the stretch around its furthest point is checked by itself.
+   * A search finds an order up to a violation quickly, but must then try every order of all earlier
+   * operations. So when it makes no progress, or has found a violation, the stretch around its
+   * furthest point is checked by itself.
    */
   override search(stepsMax: number): void {
     const until = this.steps + stepsMax;
@@ -99,9 +104,12 @@ export class ObjectKey extends KeyCheck {
 
   /** Operations that complete after `until` count as never completed. */
   protected createInput(operations = this.#kept, until = Number.POSITIVE_INFINITY): SearchInput {
-    const cutOff = (end: number | null): number => (end === null || end > until ? Number.POSITIVE_INFINITY : end);
+    const cutOff = (end: number | null): number =>
+      end === null || end > until ? Number.POSITIVE_INFINITY : end;
     return {
-      automaton: this.#isText ? new TextAutomaton(operations) : new ModelAutomaton(this.#model, operations),
+      automaton: this.#isText
+        ? new TextAutomaton(operations)
+        : new ModelAutomaton(this.#model, operations),
       start: operations.map((op) => op.invoked),
       end: operations.map(endOf).map(cutOff),
       recordedEnd: operations.map(({ completed }) => cutOff(completed)),
@@ -115,7 +123,12 @@ export class ObjectKey extends KeyCheck {
       const { operations, pattern, because } = this.#contradiction;
       const shown = new Set([...operations, ...findLatestSources(this.#kept, operations)]);
       const sorted = [...shown].sort((a, b) => a.invoked - b.invoked);
-      return { key: this.key, because: prefix + because, operations: sorted.map(shownOperation), pattern };
+      return {
+        key: this.key,
+        because: prefix + because,
+        operations: sorted.map(shownOperation),
+        pattern,
+      };
     }
     let proofSteps = this.steps;
     // Shrinking leaves half of the budget to the search for the causes.
@@ -136,7 +149,8 @@ export class ObjectKey extends KeyCheck {
       spend(part.length);
       if (this.#monitor !== null) return this.#monitor(part) === "invalid";
       if (this.#clash !== null) return typeof checkText(part) !== "string";
-      // Without the removed operations, a search can take much longer. If it exceeds this limit, they are kept.
+      // Without the removed operations, a search can take much longer. If it exceeds this limit,
+      // they are kept.
       return search(
         part,
         until,
@@ -151,7 +165,9 @@ export class ObjectKey extends KeyCheck {
         })
       : null;
     const { operations, until } =
-      text === null ? this.#illegalBeginning(isIllegal) : { operations: text, until: Number.POSITIVE_INFINITY };
+      text === null
+        ? this.#illegalBeginning(isIllegal)
+        : { operations: text, until: Number.POSITIVE_INFINITY };
     const shrunk =
       text === null
         ? shrinkObjectHistory(operations, this.#model, {
@@ -174,22 +190,32 @@ export class ObjectKey extends KeyCheck {
       history: this.#all,
       shrunk,
       until,
-      stuck: stuck === undefined || this.#isText ? null : { operation: stuck, state: this.stuckState },
-      isIllegal: (part) => budget.left > 0 && search(part, Number.POSITIVE_INFINITY, TRY_STEPS_MAX + 50 * part.length),
+      stuck:
+        stuck === undefined || this.#isText ? null : { operation: stuck, state: this.stuckState },
+      isIllegal: (part) =>
+        budget.left > 0 && search(part, Number.POSITIVE_INFINITY, TRY_STEPS_MAX + 50 * part.length),
       budget,
     });
     return longestOrder === null ? example : { ...example, longestOrder };
   }
 
-  /** Where the violation of a string may be: the clash, or more and more operations around the one that is stuck. */
+  /**
+   * Where the violation of a string may be: the clash, or more and more operations around the one
+   * that is stuck.
+   */
   #findSuspects(): readonly (readonly Operation[])[] {
     if (this.#clash !== null) return [[...new Set(this.#clash)]];
     const at = this.#kept.findLastIndex((op) => op.invoked < endOf(this.#kept[this.stuckAt]!));
     return WIDTHS.map((width) => this.#kept.slice(Math.max(0, at - width), at + width));
   }
 
-  /** The shortest beginning of the history that is illegal, starting at the event that no order could pass. */
-  #illegalBeginning(isIllegal: (part: readonly Operation[], until: number) => boolean): IllegalPart {
+  /**
+   * The shortest beginning of the history that is illegal, starting at the event that no order
+   * could pass.
+   */
+  #illegalBeginning(
+    isIllegal: (part: readonly Operation[], until: number) => boolean,
+  ): IllegalPart {
     const all = { operations: this.#kept, until: Number.POSITIVE_INFINITY };
     if (this.stuckAt === -1) return all;
     const stuck = endOf(this.#kept[this.stuckAt]!);
@@ -198,7 +224,8 @@ export class ObjectKey extends KeyCheck {
       .map(endOf)
       .filter((end) => end >= stuck && end !== Number.POSITIVE_INFINITY)
       .sort((a, b) => a - b);
-    // Looking ahead may have rejected an order because of later operations, which must then be included.
+    // Looking ahead may have rejected an order because of later operations, which must then be
+    // included.
     for (let more = 1; more < ends.length; more *= 2) {
       const until = ends[more - 1]!;
       const operations = this.#until(until);
@@ -209,7 +236,9 @@ export class ObjectKey extends KeyCheck {
 
   /** The operations that had begun by then. Those that complete later count as still open. */
   #until(moment: number): readonly Operation[] {
-    return this.#kept.filter((op) => op.invoked < moment && (endOf(op) <= moment || this.#model.effect(op) !== "read"));
+    return this.#kept.filter(
+      (op) => op.invoked < moment && (endOf(op) <= moment || this.#model.effect(op) !== "read"),
+    );
   }
 }
 
@@ -218,7 +247,10 @@ interface IllegalPart {
   readonly until: number;
 }
 
-/** Numbers of operations before and after the furthest point of a search, among which a violation is looked for. */
+/**
+ * Numbers of operations before and after the furthest point of a search, among which a violation is
+ * looked for.
+ */
 const WIDTHS = [16, 64, 256];
 /** A step of a model takes about as long as this many steps of a register. */
 const STEP_COST = 4;

@@ -1,9 +1,11 @@
 /**
- * Tries to find an order of a register's operations quickly: depth-first, with reads of the current value placed
- * immediately, other operations in order of invocation, and without remembering failed attempts. Most linearizable
- * registers need no more, and preparing the general search (`search.ts`) would take longer.
+ * Tries to find an order of a register's operations quickly: depth-first, with reads of the current
+ * value placed immediately, other operations in order of invocation, and without remembering failed
+ * attempts. Most linearizable registers need no more, and preparing the general search
+ * (`search.ts`) would take longer.
  *
- * Sound: an order that it finds is a proof. Not complete: it gives up after a few steps per operation.
+ * Sound: an order that it finds is a proof. Not complete: it gives up after a few steps per
+ * operation.
  */
 
 import { NONE, INIT, markRelevant, type RegisterNumbers } from "./register-history.js";
@@ -30,7 +32,10 @@ const createBuffers = (n: number) => ({
 });
 type Buffers = ReturnType<typeof createBuffers>;
 
-/** Registers with up to this many operations share their buffers, because new memory takes as long as the check. */
+/**
+ * Registers with up to this many operations share their buffers, because new memory takes as long
+ * as the check.
+ */
 const REUSED_MAX = 4096;
 const REUSED = createBuffers(REUSED_MAX);
 
@@ -41,7 +46,8 @@ function sortCompletions(end: Float64Array, byEnd: Int32Array): number | null {
   for (let i = 0; i < end.length; i++) {
     const until = end[i]!;
     if (until === Number.POSITIVE_INFINITY) continue;
-    // Insertion sort: the completions are almost sorted, because only concurrent operations are out of order.
+    // Insertion sort: the completions are almost sorted, because only concurrent operations are out
+    // of order.
     let at = completed++;
     for (; at > 0 && end[byEnd[at - 1]!]! > until; at--) {
       byEnd[at] = byEnd[at - 1]!;
@@ -52,8 +58,16 @@ function sortCompletions(end: Float64Array, byEnd: Int32Array): number | null {
   return completed;
 }
 
-/** Links invocations (position) and completions (position + n) in the order of their events, as a ring with the head 2n. */
-function linkEvents({ start, end }: RegisterNumbers, keep: Uint8Array, completed: number, buffers: Buffers): void {
+/**
+ * Links invocations (position) and completions (position + n) in the order of their events, as a
+ * ring with the head 2n.
+ */
+function linkEvents(
+  { start, end }: RegisterNumbers,
+  keep: Uint8Array,
+  completed: number,
+  buffers: Buffers,
+): void {
   const { byEnd, next, previous } = buffers;
   const n = start.length;
   let last = 2 * n;
@@ -69,7 +83,10 @@ function linkEvents({ start, end }: RegisterNumbers, keep: Uint8Array, completed
   previous[2 * n] = last;
 }
 
-/** The events as a linked list. An operation is removed when it is placed, and inserted again when that is undone. */
+/**
+ * The events as a linked list. An operation is removed when it is placed, and inserted again when
+ * that is undone.
+ */
 class Attempt {
   readonly #from: Int32Array;
   readonly #to: Int32Array;
@@ -112,7 +129,8 @@ class Attempt {
         after = this.#head;
         continue;
       }
-      // Placing a read of the current value is never wrong: whatever follows it can follow it later as well.
+      // Placing a read of the current value is never wrong: whatever follows it can follow it later
+      // as well.
       do {
         if (this.#depth === 0) return false;
         after = this.#takeBack();
@@ -151,7 +169,10 @@ class Attempt {
     this.#owed--;
   }
 
-  /** Undoes the last placement. Operations are inserted again in reverse order, so each returns to its old place. */
+  /**
+   * Undoes the last placement. Operations are inserted again in reverse order, so each returns to
+   * its old place.
+   */
   #takeBack(): number {
     const i = this.#placed[--this.#depth]!;
     this.#state = this.#before[this.#depth] ?? INIT;

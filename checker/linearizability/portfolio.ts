@@ -1,11 +1,15 @@
 /**
- * Runs several searches in turn, because each is exponential on some histories that another one finds easy:
- * - `backtracking.ts` lets operations take effect early. It is the cheapest per step, and starts first for objects.
+ * Runs several searches in turn, because each is exponential on some histories that another one
+ * finds easy:
+ * - `backtracking.ts` lets operations take effect early. It is the cheapest per step, and starts
+ *   first for objects.
  * - `search.ts` lets them take effect late, and merges more states. It starts first for registers.
- * - If operations have an unknown outcome, `search.ts` again, with these taking effect any number of times. That accepts
- *   more histories, so only its "invalid" counts, but it has much less to remember.
- * - And once more, with these taking effect before their clients gave up, or never, as most of them do. That accepts fewer
- *   histories, so only its "valid" counts. The others keep trying every subset of the operations that never took effect.
+ * - If operations have an unknown outcome, `search.ts` again, with these taking effect any number
+ *   of times. That accepts more histories, so only its "invalid" counts, but it has much less to
+ *   remember.
+ * - And once more, with these taking effect before their clients gave up, or never, as most of them
+ *   do. That accepts fewer histories, so only its "valid" counts. The others keep trying every
+ *   subset of the operations that never took effect.
  */
 
 import { RegisterAutomaton } from "./automaton.js";
@@ -17,7 +21,10 @@ interface Member {
   readonly create: () => Searcher;
   /** Which of its answers count. */
   readonly proves: "valid" | "invalid" | "both";
-  /** It waits until the others have used about this many steps. Then steps are distributed in proportion to `share`. */
+  /**
+   * It waits until the others have used about this many steps. Then steps are distributed in
+   * proportion to `share`.
+   */
   readonly delay: number;
   readonly share: number;
   search?: Searcher;
@@ -31,7 +38,10 @@ export class Portfolio {
   answer: Answer = "unknown";
   steps = 0;
   reached = 0;
-  /** If the answer is "invalid": the operation that no order can pass, and a state in which an order ends there. */
+  /**
+   * If the answer is "invalid": the operation that no order can pass, and a state in which an order
+   * ends there.
+   */
   stuck: { readonly position: number; readonly state: unknown } | null = null;
   readonly #input: SearchInput;
   #members: readonly Member[];
@@ -39,9 +49,11 @@ export class Portfolio {
   constructor(input: SearchInput) {
     this.#input = input;
     let shared: Levels | undefined;
-    const late = (unlimited: boolean) => () => new Search(input, { unlimited, levels: (shared ??= new Levels(input)) });
+    const late = (unlimited: boolean) => () =>
+      new Search(input, { unlimited, levels: (shared ??= new Levels(input)) });
     const headStart = HEAD_START * input.start.length;
-    const [earlyDelay, lateDelay] = input.automaton instanceof RegisterAutomaton ? [headStart, 0] : [0, headStart];
+    const [earlyDelay, lateDelay] =
+      input.automaton instanceof RegisterAutomaton ? [headStart, 0] : [0, headStart];
     const timely = forbidLateEffects(input);
     this.#members = [
       { create: late(false), proves: "both", delay: lateDelay, share: 1 },
@@ -49,7 +61,9 @@ export class Portfolio {
         ? [{ create: late(true), proves: "invalid", delay: lateDelay, share: 1 } as const]
         : []),
       { create: () => new Backtracking(input), proves: "both", delay: earlyDelay, share: 2 },
-      ...(timely === null ? [] : [{ create: () => new Search(timely), proves: "valid", delay: 0, share: 1 } as const]),
+      ...(timely === null
+        ? []
+        : [{ create: () => new Search(timely), proves: "valid", delay: 0, share: 1 } as const]),
     ];
   }
 
@@ -58,10 +72,14 @@ export class Portfolio {
     return !this.#members.some(({ proves }) => proves === "both");
   }
 
-  /** Continues until the answer is known or about `stepsMax` further steps are used. @throws ModelError */
+  /**
+   * Continues until the answer is known or about `stepsMax` further steps are used.
+   * @throws ModelError
+   */
   run(stepsMax: number): Answer {
     const until = this.steps + stepsMax;
-    const turnOf = ({ delay, share, search }: Member): number => delay + (search?.steps ?? 0) / share;
+    const turnOf = ({ delay, share, search }: Member): number =>
+      delay + (search?.steps ?? 0) / share;
     while (this.answer === "unknown" && !this.exhausted && this.steps < until) {
       const member = this.#members.reduce((a, b) => (turnOf(b) < turnOf(a) ? b : a));
       const before = member.search?.steps ?? 0;
@@ -71,9 +89,14 @@ export class Portfolio {
       if (member.proves !== "invalid") this.reached = Math.max(this.reached, search.reached);
       if (member.proves === "both" || member.proves === answer) this.answer = answer;
       if (this.answer === "invalid") {
-        this.stuck = { position: search.stuckAt, state: this.#input.automaton.stateOf(search.stuckState) };
+        this.stuck = {
+          position: search.stuckAt,
+          state: this.#input.automaton.stateOf(search.stuckState),
+        };
       }
-      if (answer !== "unknown" || search.exhausted) this.#members = this.#members.filter((one) => one !== member);
+      if (answer !== "unknown" || search.exhausted) {
+        this.#members = this.#members.filter((one) => one !== member);
+      }
     }
     this.#input.automaton.verify?.();
     return this.answer;
@@ -81,8 +104,8 @@ export class Portfolio {
 }
 
 /**
- * The same operations, of which those with an unknown outcome take effect before their clients gave up, or never. Any order of
- * them is also an order of `input`. null if that changes nothing.
+ * The same operations, of which those with an unknown outcome take effect before their clients gave
+ * up, or never. Any order of them is also an order of `input`. null if that changes nothing.
  */
 export function forbidLateEffects(input: SearchInput): SearchInput | null {
   const { end, recordedEnd = end } = input;

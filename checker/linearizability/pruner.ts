@@ -1,20 +1,25 @@
 /**
  * Prunes the search for append-only strings by looking ahead.
  *
- * The next `get` determines what the string must be by then. Until a `put` replaces it, the string can only grow. So if
- * no possible put fits, a state that is not a prefix of the result of that get leads nowhere.
+ * The next `get` determines what the string must be by then. Until a `put` replaces it, the string
+ * can only grow. So if no possible put fits, a state that is not a prefix of the result of that get
+ * leads nowhere.
  *
- * Without this, the search would try all orders of concurrent appends, and find out only at the next get that all but
- * one are wrong.
+ * Without this, the search would try all orders of concurrent appends, and find out only at the
+ * next get that all but one are wrong.
  */
 
 import { endOf, type Operation } from "../history/operation.js";
 import { isGet, isPut, textOf } from "../model/kv.js";
 import { addTo, countBelow } from "../base/lists.js";
 
-/** Says whether the search should continue from a state. "false" is a proof that it leads nowhere. */
+/**
+ * Says whether the search should continue from a state. "false" is a proof that it leads nowhere.
+ */
 export interface Pruner {
-  /** `position`: the operation that completes next, at event `moment`. It has not taken effect yet. */
+  /**
+   * `position`: the operation that completes next, at event `moment`. It has not taken effect yet.
+   */
   allows(state: unknown, position: number, moment: number): boolean;
 }
 
@@ -27,7 +32,10 @@ interface Goal {
 export class KvPruner implements Pruner {
   /** The goal of each get; null for other operations. */
   readonly #goals: readonly (Goal | null)[];
-  /** Positions of gets by invocation, and for each of them the get that completes first from there on. */
+  /**
+   * Positions of gets by invocation, and for each of them the get that completes first from there
+   * on.
+   */
   readonly #starts: readonly number[];
   readonly #firstFrom: readonly number[];
 
@@ -73,7 +81,10 @@ export class KvPruner implements Pruner {
   }
 }
 
-/** A put that completed before `moment` has already taken effect. `state`: as `TextAutomaton.stateOf` returns it. */
+/**
+ * A put that completed before `moment` has already taken effect. `state`: as
+ * `TextAutomaton.stateOf` returns it.
+ */
 const leadsTo = (state: unknown, goal: Goal | null, moment: number): boolean =>
   goal === null ||
   goal.restartUntil >= moment ||

@@ -1,13 +1,20 @@
 /**
- * Decides queues of distinct elements. A history is illegal exactly if an element was dequeued that was not inside, if
- * elements were dequeued in the wrong order, or if the queue was reported as empty while it certainly was not.
+ * Decides queues of distinct elements. A history is illegal exactly if an element was dequeued that
+ * was not inside, if elements were dequeued in the wrong order, or if the queue was reported as
+ * empty while it certainly was not.
  *
- * Source: Emmi and Enea ("Sound, complete, and tractable linearizability monitoring", POPL 2018) and Henzinger, Sezgin
- * and Vafeiadis (CONCUR 2013) for the patterns. The sweep takes O(n log n).
+ * Source: Emmi and Enea ("Sound, complete, and tractable linearizability monitoring", POPL 2018)
+ * and Henzinger, Sezgin and Vafeiadis (CONCUR 2013) for the patterns. The sweep takes O(n log n).
  */
 
 import type { Operation } from "../history/operation.js";
-import { collectElements, computeSpans, type Element, isEmptyWhileFull, isInOrder } from "./elements.js";
+import {
+  collectElements,
+  computeSpans,
+  type Element,
+  isEmptyWhileFull,
+  isInOrder,
+} from "./elements.js";
 import type { MonitorAnswer } from "./monitor-answer.js";
 
 export function checkQueue(operations: readonly Operation[]): MonitorAnswer {
@@ -18,18 +25,25 @@ export function checkQueue(operations: readonly Operation[]): MonitorAnswer {
     "dequeue",
   );
   if (known === "invalid" || known === "declined") return known;
-  // Dequeues of unknown outcome can only have taken elements that nobody returned. The earliest one takes the element that
-  // was inside first: no other assignment lets an element leave earlier without keeping an older one longer.
+  // Dequeues of unknown outcome can only have taken elements that nobody returned. The earliest one
+  // takes the element that was inside first: no other assignment lets an element leave earlier
+  // without keeping an older one longer.
   const takes = operations.filter(isUnknownTake);
   const isMissing = ({ takeStart }: Element): boolean => takeStart === Number.POSITIVE_INFINITY;
   const missing = known.all
     .filter(isMissing)
     .sort((a, b) => a.putEnd - b.putEnd)
     .map((element, i) => ({ ...element, takeStart: takes[i]?.invoked ?? element.takeStart }));
-  const elements = { ...known, all: [...known.all.filter((element) => !isMissing(element)), ...missing] };
-  // An element that was added after another one is not removed before the removal of that one begins.
+  const elements = {
+    ...known,
+    all: [...known.all.filter((element) => !isMissing(element)), ...missing],
+  };
+  // An element that was added after another one is not removed before the removal of that one
+  // begins.
   const ranked = elements.all.map(({ putStart, putEnd, takeStart, takeEnd }) => {
     return { start: putStart, end: putEnd, low: takeStart, high: takeEnd };
   });
-  return isInOrder(ranked) && !isEmptyWhileFull(elements.empties, computeSpans(elements.all)) ? "valid" : "invalid";
+  return isInOrder(ranked) && !isEmptyWhileFull(elements.empties, computeSpans(elements.all))
+    ? "valid"
+    : "invalid";
 }

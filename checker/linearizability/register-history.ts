@@ -1,9 +1,9 @@
 /**
  * The operations of one register in columns, for the register checks.
  *
- * Every operation is a pair (from, to) of value numbers: a read has only `from` (the result), a write only `to`, a cas
- * both. A cas from a value to itself counts as a read. The columns are in order of invocation. Failed operations and
- * reads with an unknown outcome are left out.
+ * Every operation is a pair (from, to) of value numbers: a read has only `from` (the result), a
+ * write only `to`, a cas both. A cas from a value to itself counts as a read. The columns are in
+ * order of invocation. Failed operations and reads with an unknown outcome are left out.
  */
 
 import type { Json } from "../history/event.js";
@@ -22,30 +22,46 @@ export interface RegisterHistory {
   readonly rows: Int32Array;
   readonly from: Int32Array;
   readonly to: Int32Array;
-  /** Index of the invocation and of the completion; the latter is +Infinity if the outcome is unknown. */
+  /**
+   * Index of the invocation and of the completion; the latter is +Infinity if the outcome is
+   * unknown.
+   */
   readonly start: Float64Array;
   readonly end: Float64Array;
   /** Number of values. Value 0 is the initial one. */
   readonly valueCount: number;
-  /** Values by number. Like the operations, they are created on demand, because only explanations need them. */
+  /**
+   * Values by number. Like the operations, they are created on demand, because only explanations
+   * need them.
+   */
   readonly values: readonly Json[];
   readonly operations: readonly Operation[];
   /** Writes and cas that failed. Nobody may read their values. */
   readonly failed: readonly Operation[];
 }
 
-/** The register of each key, in order of their first operations. Ignores operations other than read, write and cas. */
+/**
+ * The register of each key, in order of their first operations. Ignores operations other than read,
+ * write and cas.
+ */
 export const registersIn = (columns: OperationColumns, initial?: Json): RegisterHistory[] =>
-  accessesByKey(columns, initial).map((accesses) => new ColumnRegister(columns, removeEmptyChanges(accesses)));
+  accessesByKey(columns, initial).map(
+    (accesses) => new ColumnRegister(columns, removeEmptyChanges(accesses)),
+  );
 
-/** A cas from a value to itself changes nothing, so it becomes a read. With an unknown outcome, it is removed. */
+/**
+ * A cas from a value to itself changes nothing, so it becomes a read. With an unknown outcome, it
+ * is removed.
+ */
 function removeEmptyChanges(accesses: KeyAccesses): KeyAccesses {
   const { from, to, end } = accesses;
   const isEmpty = (i: number): boolean => from[i] === to[i];
   let first = 0;
   while (first < to.length && from[first] !== to[first]) first++;
   if (first === to.length) return accesses;
-  const kept = Int32Array.from(to.keys()).filter((i) => !isEmpty(i) || end[i] !== Number.POSITIVE_INFINITY);
+  const kept = Int32Array.from(to.keys()).filter(
+    (i) => !isEmpty(i) || end[i] !== Number.POSITIVE_INFINITY,
+  );
   return {
     ...accesses,
     rows: kept.map((i) => accesses.rows[i]!),
@@ -85,7 +101,9 @@ class ColumnRegister implements RegisterHistory {
   }
 
   get values(): readonly Json[] {
-    return (this.#values ??= Array.from(this.#accesses.codes, (code) => this.#columns.values.value(code)));
+    return (this.#values ??= Array.from(this.#accesses.codes, (code) =>
+      this.#columns.values.value(code),
+    ));
   }
 
   get operations(): readonly Operation[] {
@@ -98,9 +116,9 @@ class ColumnRegister implements RegisterHistory {
 }
 
 /**
- * Marks the operations that can matter, as 0 or 1. An operation with an unknown outcome can be ignored if nobody
- * observed its value, directly or through other such operations. Two crashed cas, from 1 to 3 and from 3 to 1, observe
- * only each other, so both can be ignored.
+ * Marks the operations that can matter, as 0 or 1. An operation with an unknown outcome can be
+ * ignored if nobody observed its value, directly or through other such operations. Two crashed cas,
+ * from 1 to 3 and from 3 to 1, observe only each other, so both can be ignored.
  */
 export function markRelevant(history: RegisterNumbers): Uint8Array {
   const { from, to, end, valueCount } = history;

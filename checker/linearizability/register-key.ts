@@ -1,5 +1,6 @@
 /**
- * Checks one register: immediately if its values are distinct or an operation contradicts itself, otherwise by search.
+ * Checks one register: immediately if its values are distinct or an operation contradicts itself,
+ * otherwise by search.
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
@@ -39,7 +40,8 @@ export class RegisterKey extends KeyCheck {
   explain(budget: RemainingSteps): Counterexample {
     const shrinker = new Shrinker(this.#history, budget);
     const stuckAt = this.#positions[this.stuckAt];
-    const smallest = stuckAt === undefined ? shrinker.smallestOf(this.#clash) : shrinker.smallestEndingAt(stuckAt);
+    const smallest =
+      stuckAt === undefined ? shrinker.smallestOf(this.#clash) : shrinker.smallestEndingAt(stuckAt);
     return explainRegister(this.#history, smallest);
   }
 
@@ -52,10 +54,14 @@ export class RegisterKey extends KeyCheck {
     const answer = checkDistinct(this.#history);
     if (answer.kind !== "declined") this.answer = answer.kind;
     if (answer.kind === "valid") return;
-    // If a single operation is impossible, that is the shortest explanation, whichever check found the violation.
+    // If a single operation is impossible, that is the shortest explanation, whichever check found
+    // the violation.
     const impossible = new Sources(this.#history).impossible();
     if (impossible.length > 0) this.#clash = impossible;
-    else this.#clash = answer.kind === "invalid" ? answer.positions : findImpossibleAfterReads(this.#history);
+    else {
+      this.#clash =
+        answer.kind === "invalid" ? answer.positions : findImpossibleAfterReads(this.#history);
+    }
     if (this.#clash.length > 0) this.answer = "invalid";
   }
 
@@ -79,8 +85,8 @@ export class RegisterKey extends KeyCheck {
 }
 
 /**
- * For each class, the last index at which its value can still be observed. A crashed cas may never have taken effect,
- * so it counts as an observer only while its own value can still be observed.
+ * For each class, the last index at which its value can still be observed. A crashed cas may never
+ * have taken effect, so it counts as an observer only while its own value can still be observed.
  */
 function seenUntil(
   { from, to, end, valueCount }: RegisterHistory,
@@ -91,7 +97,9 @@ function seenUntil(
   for (const i of positions) {
     const seen = from[i]!;
     const until = end[i]!;
-    if (seen !== NONE && until !== Number.POSITIVE_INFINITY) byValue[seen] = Math.max(byValue[seen]!, until);
+    if (seen !== NONE && until !== Number.POSITIVE_INFINITY) {
+      byValue[seen] = Math.max(byValue[seen]!, until);
+    }
   }
   const crashed = positions.filter((i) => from[i] !== NONE && end[i] === Number.POSITIVE_INFINITY);
   for (let changed = true; changed; ) {

@@ -1,7 +1,8 @@
 /**
- * Checks the keys that scans cover. Each key is first checked by itself, with the scans as reads of it, because most wrong scans
- * are wrong about a single key, and a key alone has much faster algorithms. Only a violation there counts: a scan must also
- * see all its keys at the same moment, which the search of the whole object decides.
+ * Checks the keys that scans cover. Each key is first checked by itself, with the scans as reads of
+ * it, because most wrong scans are wrong about a single key, and a key alone has much faster
+ * algorithms. Only a violation there counts: a scan must also see all its keys at the same moment,
+ * which the search of the whole object decides.
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
@@ -21,7 +22,11 @@ export class ScannedKeys extends ObjectKey {
   #singles: readonly KeyCheck[];
 
   /** `singles`: the checks of the operations that `projectToKeys` returns. */
-  constructor(model: Model<unknown>, operations: readonly Operation[], singles: readonly KeyCheck[]) {
+  constructor(
+    model: Model<unknown>,
+    operations: readonly Operation[],
+    singles: readonly KeyCheck[],
+  ) {
     super(model, null, operations);
     this.#operations = operations;
     this.#impossible = operations.find((op) => isScan(op) && findScanError(op) !== null);
@@ -41,7 +46,12 @@ export class ScannedKeys extends ObjectKey {
 
   #collectAnswers(): void {
     this.#singles = this.#singles.filter(({ answer, isOpen }) => isOpen || answer === "invalid");
-    if (this.#impossible === undefined && !this.#singles.some(({ answer }) => answer === "invalid")) return;
+    if (
+      this.#impossible === undefined &&
+      !this.#singles.some(({ answer }) => answer === "invalid")
+    ) {
+      return;
+    }
     this.answer = "invalid";
     this.isOpen = false;
   }
@@ -56,11 +66,15 @@ export class ScannedKeys extends ObjectKey {
     const operations = this.#operations.filter(({ invoked }) => named.has(invoked));
     const scans = operations
       .filter(isScan)
-      .map((scan) => `; client ${clientOf(scan)} read it with a scan of ${formatShort(scan.value)}`);
+      .map(
+        (scan) => `; client ${clientOf(scan)} read it with a scan of ${formatShort(scan.value)}`,
+      );
     return {
       ...example,
       because: example.because + scans.join(""),
-      operations: operations.map((op) => shownOperation(isScan(op) ? restrictScan(op, new Set([key])) : op)),
+      operations: operations.map((op) =>
+        shownOperation(isScan(op) ? restrictScan(op, new Set([key])) : op),
+      ),
       pattern: showsPhantom(operations) ? "phantom" : example.pattern,
       only: [key],
     };

@@ -1,31 +1,44 @@
 /**
- * The general search: is there an order of the operations, each between its invocation and its completion, that the
- * model permits?
+ * The general search: is there an order of the operations, each between its invocation and its
+ * completion, that the model permits?
  *
- * It searches configurations (`configuration.ts`) depth-first, level by level (`levels.ts`), and remembers what was
- * tried at each level. These reductions keep it small without losing answers:
- * - *Just in time.* Decisions are made only when an operation completes that has not taken effect yet. Then some
- *   sequence of open operations that ends with it takes effect.
- * - *Immediate reads.* An open read that matches the state is placed immediately, because it changes nothing.
- * - *Interchangeable operations.* Among open operations of the same class, the one that completes first is used first.
- *   Any legal order stays legal if two of them are swapped. Crashed operations complete last, and are only counted.
- * - *Hidden writes.* When a blind operation takes effect, every other open blind operation could have preceded it
- *   unobserved. From then on these are optional, so two consecutive blind operations are never tried.
- * - *Unobservable values.* An optional or crashed operation is not tried if nobody can observe its value any more.
- * - *Dominance.* If one configuration can do everything that another one can, only the first is explored.
+ * It searches configurations (`configuration.ts`) depth-first, level by level (`levels.ts`), and
+ * remembers what was tried at each level. These reductions keep it small without losing answers:
+ * - *Just in time.* Decisions are made only when an operation completes that has not taken effect
+ *   yet. Then some sequence of open operations that ends with it takes effect.
+ * - *Immediate reads.* An open read that matches the state is placed immediately, because it
+ *   changes nothing.
+ * - *Interchangeable operations.* Among open operations of the same class, the one that completes
+ *   first is used first. Any legal order stays legal if two of them are swapped. Crashed operations
+ *   complete last, and are only counted.
+ * - *Hidden writes.* When a blind operation takes effect, every other open blind operation could
+ *   have preceded it unobserved. From then on these are optional, so two consecutive blind
+ *   operations are never tried.
+ * - *Unobservable values.* An optional or crashed operation is not tried if nobody can observe its
+ *   value any more.
+ * - *Dominance.* If one configuration can do everything that another one can, only the first is
+ *   explored.
  *
- * Sound and complete. If the budget of steps runs out, the answer is "unknown", and the search can be continued later.
- * It is not recursive, so long histories do not exhaust the call stack.
+ * Sound and complete. If the budget of steps runs out, the answer is "unknown", and the search can
+ * be continued later. It is not recursive, so long histories do not exhaust the call stack.
  */
 
 import { LOST, NO_STEP } from "./automaton.js";
-import { Antichain, AVAILABLE, type Configuration, initialConfiguration, STATE, UNSEEN } from "./configuration.js";
+import {
+  Antichain,
+  AVAILABLE,
+  type Configuration,
+  initialConfiguration,
+  STATE,
+  UNSEEN,
+} from "./configuration.js";
 import { clearBit, hasBit, type Level, Levels, type SearchInput } from "./levels.js";
 
 export interface SearchOptions {
   /**
-   * Lets every crashed operation take effect any number of times. This accepts more histories, so "invalid" is still a
-   * proof but "valid" is not. It needs no counts of crashed operations, which make hopeless searches long.
+   * Lets every crashed operation take effect any number of times. This accepts more histories, so
+   * "invalid" is still a proof but "valid" is not. It needs no counts of crashed operations, which
+   * make hopeless searches long.
    */
   readonly unlimited?: boolean;
   /** Memory limit for configurations, levels and states, in units of 4 bytes. */
@@ -42,7 +55,10 @@ export interface Searcher {
   readonly steps: number;
   /** Memory ran out, so continuing is pointless. */
   readonly exhausted: boolean;
-  /** Position of the operation whose completion no order has passed, and a state in which an order ends there. */
+  /**
+   * Position of the operation whose completion no order has passed, and a state in which an order
+   * ends there.
+   */
   readonly stuckAt: number;
   readonly stuckState: number;
   /** Index of the completion up to which an order was found. */
@@ -78,8 +94,8 @@ export class Search implements Searcher {
   #stateNumbers = 0;
   #waiting = 0;
   /**
-   * The deepest level with a waiting configuration, the deepest level ever reached, and the first one whose memory is
-   * kept.
+   * The deepest level with a waiting configuration, the deepest level ever reached, and the first
+   * one whose memory is kept.
    */
   #top = -1;
   #deepest = -1;
@@ -116,7 +132,8 @@ export class Search implements Searcher {
       const before = automaton.weight;
       if (configuration === null) this.answer = "invalid";
       else this.#expand(configuration, this.#top);
-      // Large states take time. Unlimited operations can make them grow forever, in memory that all searches share.
+      // Large states take time. Unlimited operations can make them grow forever, in memory that all
+      // searches share.
       this.steps += (automaton.weight - before) >> 6;
       this.#stateNumbers += automaton.weight - before;
       this.exhausted ||= this.#unlimited && this.#stateNumbers > this.#numbersMax / 20;
@@ -146,7 +163,9 @@ export class Search implements Searcher {
     this.#numbers = 0;
   }
 
-  /** Advances a configuration, which is not used elsewhere, to the next level that needs a decision. */
+  /**
+   * Advances a configuration, which is not used elsewhere, to the next level that needs a decision.
+   */
   #enter(configuration: Configuration, from: number): void {
     let current = configuration;
     for (let i = from; i < this.#levels.count; i++) {
@@ -172,15 +191,18 @@ export class Search implements Searcher {
   #arrive(configuration: Configuration, level: Level): void {
     if (level.hasNew) {
       for (let word = 0; word < this.#levels.words; word++) {
-        configuration[AVAILABLE + word] = configuration[AVAILABLE + word]! | level.newAvailable[word]!;
+        configuration[AVAILABLE + word] =
+          configuration[AVAILABLE + word]! | level.newAvailable[word]!;
         configuration[this.#owed + word] = configuration[this.#owed + word]! | level.newOwed[word]!;
       }
       this.#satisfyReads(configuration, level);
     }
     for (let place = this.#used; place < configuration.length; place++) {
-      // Nobody can observe this class any more, so the number of used operations no longer distinguishes
-      // configurations.
-      if (!this.#canBeSeen(this.#levels.crashedClasses[place - this.#used]!, level)) configuration[place] = 0;
+      // Nobody can observe this class any more, so the number of used operations no longer
+      // distinguishes configurations.
+      if (!this.#canBeSeen(this.#levels.crashedClasses[place - this.#used]!, level)) {
+        configuration[place] = 0;
+      }
     }
   }
 
@@ -217,11 +239,15 @@ export class Search implements Searcher {
     place.waiting.push(configuration);
     this.#waiting++;
     this.#numbers += configuration.length + 20;
-    this.exhausted ||= this.#numbers + this.#levels.weight + this.#input.automaton.weight > this.#numbersMax;
+    this.exhausted ||=
+      this.#numbers + this.#levels.weight + this.#input.automaton.weight > this.#numbersMax;
     this.#top = Math.max(this.#top, i);
   }
 
-  /** Tries every operation that can come next. The most promising one is pushed last, so that it is explored first. */
+  /**
+   * Tries every operation that can come next. The most promising one is pushed last, so that it is
+   * explored first.
+   */
   #expand(configuration: Configuration, i: number): void {
     const level = this.#levels.at(i);
     this.steps += level.crashed.length >> 5;
@@ -234,7 +260,8 @@ export class Search implements Searcher {
           this.#try(configuration, i, { cls, slot });
           break;
         }
-        // Only the first optional operation to complete is tried. One that is owed and completes later is different.
+        // Only the first optional operation to complete is tried. One that is owed and completes
+        // later is different.
         if (optional) this.#try(configuration, i, { cls, slot });
         optional = false;
       }
@@ -253,7 +280,11 @@ export class Search implements Searcher {
     }
   }
 
-  #try(configuration: Configuration, i: number, chosen: { cls: number; slot: number; place?: number }): void {
+  #try(
+    configuration: Configuration,
+    i: number,
+    chosen: { cls: number; slot: number; place?: number },
+  ): void {
     const { automaton } = this.#input;
     const level = this.#levels.at(i);
     const { cls, slot, place } = chosen;
@@ -307,7 +338,9 @@ export class Search implements Searcher {
       if (fits(cls) && slots.some((slot) => hasBit(configuration, slot, AVAILABLE))) return true;
     }
     return this.#levels.crashedClasses.some(
-      (cls, place) => fits(cls) && (this.#unlimited ? 0 : configuration[this.#used + place]!) < level.crashed[place]!,
+      (cls, place) =>
+        fits(cls) &&
+        (this.#unlimited ? 0 : configuration[this.#used + place]!) < level.crashed[place]!,
     );
   }
 }

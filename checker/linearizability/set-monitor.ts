@@ -1,6 +1,7 @@
 /**
- * Decides one element of a set that is added at most once and removed at most once. It was inside from some moment
- * during `add` to some moment during `remove`, and all queries must agree with that. O(n).
+ * Decides one element of a set that is added at most once and removed at most once. It was inside
+ * from some moment during `add` to some moment during `remove`, and all queries must agree with
+ * that. O(n).
  */
 
 import { endOf, type Operation } from "../history/operation.js";
@@ -11,8 +12,8 @@ export function checkSetElement(operations: readonly Operation[]): MonitorAnswer
   let remove: Operation | null = null;
   for (const op of operations) {
     if (op.f === "contains") continue;
-    // An operation that reports no change only proves whether the element was inside. If its outcome is unknown, it may
-    // be such an operation.
+    // An operation that reports no change only proves whether the element was inside. If its
+    // outcome is unknown, it may be such an operation.
     const said = op.type !== "ok" || op.result === false;
     if (said || (op.f === "add" ? add : remove) !== null) return "declined";
     if (op.f === "add") add = op;
@@ -20,10 +21,16 @@ export function checkSetElement(operations: readonly Operation[]): MonitorAnswer
     // Unless it returned true, a remove may have found nothing.
     if (op.f === "remove" && op.result !== true) return "declined";
   }
-  return holds({ add, remove, questions: operations.filter(({ f }) => f === "contains") }) ? "valid" : "invalid";
+  return holds({ add, remove, questions: operations.filter(({ f }) => f === "contains") })
+    ? "valid"
+    : "invalid";
 }
 
-function holds(element: { add: Operation | null; remove: Operation | null; questions: readonly Operation[] }): boolean {
+function holds(element: {
+  add: Operation | null;
+  remove: Operation | null;
+  questions: readonly Operation[];
+}): boolean {
   const { add, remove } = element;
   const found = element.questions.filter(({ result }) => result === true);
   if (add === null) return remove === null && found.length === 0;
@@ -31,9 +38,12 @@ function holds(element: { add: Operation | null; remove: Operation | null; quest
   if (remove !== null && endOf(remove) < add.invoked) return false;
   const gone = remove === null ? Number.POSITIVE_INFINITY : endOf(remove);
   if (found.some((op) => endOf(op) < add.invoked || op.invoked > gone)) return false;
-  // The element was certainly inside between the first completion and the last invocation of the operations that
-  // observed it.
+  // The element was certainly inside between the first completion and the last invocation of the
+  // operations that observed it.
   const from = Math.min(...inside.map(endOf));
-  const to = remove === null ? Number.POSITIVE_INFINITY : Math.max(...inside.map((op) => op.invoked));
-  return element.questions.every((op) => op.result === true || op.invoked <= from || endOf(op) >= to);
+  const to =
+    remove === null ? Number.POSITIVE_INFINITY : Math.max(...inside.map((op) => op.invoked));
+  return element.questions.every(
+    (op) => op.result === true || op.invoked <= from || endOf(op) >= to,
+  );
 }

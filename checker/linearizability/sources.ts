@@ -1,9 +1,9 @@
 /**
  * Finds the writes that an operation may have read its value from.
  *
- * A part of a history proves something about the whole only if it contains, for every value that was read, every write
- * that may be its source. Then every order of the whole, restricted to the part, is an order of the part. So if the
- * part has no order, neither has the whole.
+ * A part of a history proves something about the whole only if it contains, for every value that
+ * was read, every write that may be its source. Then every order of the whole, restricted to the
+ * part, is an order of the part. So if the part has no order, neither has the whole.
  */
 
 import { INIT, NONE, type RegisterNumbers } from "./register-history.js";
@@ -13,7 +13,9 @@ export class Sources {
   readonly #history: RegisterNumbers;
   /** For each value, the positions of the operations that write it, in order of invocation. */
   readonly #setters: number[][] = [];
-  /** Completions of writes and cas, ascending, and the one that began last among those up to each. */
+  /**
+   * Completions of writes and cas, ascending, and the one that began last among those up to each.
+   */
   readonly #ends: number[] = [];
   readonly #latestAt: number[] = [];
   readonly #required = new Map<number, readonly number[]>();
@@ -44,8 +46,8 @@ export class Sources {
   }
 
   /**
-   * Among the writes and cas that had completed before `position` began, the one that began last. Everything that
-   * completed before its invocation had been overwritten by then.
+   * Among the writes and cas that had completed before `position` began, the one that began last.
+   * Everything that completed before its invocation had been overwritten by then.
    */
   lastBefore(position: number): number {
     const at = countBelow(this.#ends, this.#history.start[position]!) - 1;
@@ -57,7 +59,10 @@ export class Sources {
     return this.#history.from[position] === INIT && this.lastBefore(position) === NONE;
   }
 
-  /** Writes that `position` may have read from: they began before it ended, and were not provably overwritten. */
+  /**
+   * Writes that `position` may have read from: they began before it ended, and were not provably
+   * overwritten.
+   */
   candidates(position: number): readonly number[] {
     const { start, end } = this.#history;
     const overwrittenBefore = start[this.lastBefore(position)] ?? Number.NEGATIVE_INFINITY;
@@ -70,8 +75,9 @@ export class Sources {
   }
 
   /**
-   * Operations that must be kept together with `position`: its candidates. If there are none, the closest write of the
-   * value, because the counterexample would otherwise show a value that was never written.
+   * Operations that must be kept together with `position`: its candidates. If there are none, the
+   * closest write of the value, because the counterexample would otherwise show a value that was
+   * never written.
    */
   required(position: number): readonly number[] {
     let known = this.#required.get(position);
@@ -84,9 +90,9 @@ export class Sources {
   }
 
   /**
-   * Among the operations that cannot have read their value, the one that completed first, together with its closest
-   * write and the write that replaced it. This is a proof of two or three operations, found without a search. Empty if
-   * every operation has a possible source.
+   * Among the operations that cannot have read their value, the one that completed first, together
+   * with its closest write and the write that replaced it. This is a proof of two or three
+   * operations, found without a search. Empty if every operation has a possible source.
    */
   impossible(): readonly number[] {
     const { from, start, end } = this.#history;
@@ -135,8 +141,9 @@ export class Sources {
 }
 
 /**
- * Like `Sources.impossible`, but it also uses that the only write of a value had taken effect when the first read of that value
- * ended. So it sees through writes that timed out or completed late. The proof includes these reads.
+ * Like `Sources.impossible`, but it also uses that the only write of a value had taken effect when
+ * the first read of that value ended. So it sees through writes that timed out or completed late.
+ * The proof includes these reads.
  */
 export function findImpossibleAfterReads(history: RegisterNumbers): readonly number[] {
   const { from, to, start, end, valueCount } = history;
@@ -144,19 +151,29 @@ export function findImpossibleAfterReads(history: RegisterNumbers): readonly num
   const firstReader = new Int32Array(valueCount).fill(NONE);
   for (let i = 0; i < from.length; i++) {
     if (to[i] !== NONE) writes[to[i]!]!++;
-    if (from[i] !== NONE && end[i]! < (end[firstReader[from[i]!]!] ?? Number.POSITIVE_INFINITY))
+    if (from[i] !== NONE && end[i]! < (end[firstReader[from[i]!]!] ?? Number.POSITIVE_INFINITY)) {
       firstReader[from[i]!] = i;
+    }
   }
   /** The operation whose completion shows first that the one at a position had taken effect. */
   const findWitness = (i: number): number => {
     const reader = writes[to[i]!] === 1 ? firstReader[to[i]!]! : NONE;
     return reader !== NONE && end[reader]! < end[i]! ? reader : i;
   };
-  const sources = new Sources({ from, to, start, end: end.map((_, i) => end[findWitness(i)]!), valueCount });
+  const sources = new Sources({
+    from,
+    to,
+    start,
+    end: end.map((_, i) => end[findWitness(i)]!),
+    valueCount,
+  });
   const clash = sources.impossible();
   return [
     ...new Set(
-      [...clash, ...clash.slice(-1).flatMap((read) => sources.required(read))].flatMap((i) => [i, findWitness(i)]),
+      [...clash, ...clash.slice(-1).flatMap((read) => sources.required(read))].flatMap((i) => [
+        i,
+        findWitness(i),
+      ]),
     ),
   ];
 }

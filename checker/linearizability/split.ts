@@ -1,6 +1,6 @@
 /**
- * Splits a history into independent parts that can be checked separately. Linearizability is local (Herlihy and Wing,
- * 1990, theorem 1): a history is linearizable exactly if every part is.
+ * Splits a history into independent parts that can be checked separately. Linearizability is local
+ * (Herlihy and Wing, 1990, theorem 1): a history is linearizable exactly if every part is.
  */
 
 import type { Json } from "../history/event.js";
@@ -13,7 +13,10 @@ import { suggestModel } from "../history/suggest-model.js";
 import { addTo } from "../base/lists.js";
 
 export interface ModelChoice {
-  /** A name, a user-defined model (`defineModel`), or `auto` (default): detected from the names of the operations. */
+  /**
+   * A name, a user-defined model (`defineModel`), or `auto` (default): detected from the names of
+   * the operations.
+   */
   readonly model?: "auto" | ModelName | Model<unknown>;
   /** The initial state. Default: that of the model; null for a register. */
   readonly initial?: Json;
@@ -38,11 +41,18 @@ export function choose(history: History, choice: ModelChoice): Chosen {
     };
   }
   const wrong = [...columnsOf(history).initial.values()].find((value) => typeof value !== "number");
-  if ((name === "counter" || name === "semaphore") && wrong !== undefined)
-    return { kind: "none", name, because: `the initial value ${JSON.stringify(wrong)} is not a number` };
+  if ((name === "counter" || name === "semaphore") && wrong !== undefined) {
+    return {
+      kind: "none",
+      name,
+      because: `the initial value ${JSON.stringify(wrong)} is not a number`,
+    };
+  }
   const model = typeof name === "string" ? createModel(nameOf(name), choice.initial) : name;
   const problem = problemOf(history, model);
-  return problem === null ? { kind: "model", model } : { kind: "none", name: model.name, because: problem };
+  return problem === null
+    ? { kind: "model", model }
+    : { kind: "none", name: model.name, because: problem };
 }
 
 function problemOf(history: History, model: Model<unknown>): string | null {
@@ -50,16 +60,20 @@ function problemOf(history: History, model: Model<unknown>): string | null {
   if (isRegisterModel(model) && names.every((f) => declares(model, f))) {
     const cas = names.indexOf("cas");
     let row = 0;
-    if (cas !== -1) while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
+    if (cas !== -1) {
+      while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
+    }
     if (cas === -1 || row === count) return null;
   }
   const hasScans = builtInName(model) === "kv" && names.includes("scan");
   for (const op of history.operations) {
     if (op.type === "fail" && !answeredFalse(op)) continue;
-    if (model.operations !== null && !declares(model, op.f))
+    if (model.operations !== null && !declares(model, op.f)) {
       return `the model ${model.name} does not support ${op.f} (#${op.invoked})`;
-    if (hasScans && op.f !== "scan" && (op.key === null || op.f.startsWith("versioned-")))
+    }
+    if (hasScans && op.f !== "scan" && (op.key === null || op.f.startsWith("versioned-"))) {
       return `scans cannot be checked together with ${op.key === null ? "operations without a key" : "versions"} (#${op.invoked})`;
+    }
     const problem = model.problem(op);
     if (problem !== null) return problem;
   }
@@ -69,10 +83,17 @@ function problemOf(history: History, model: Model<unknown>): string | null {
 export const isRegisterModel = (model: Model<unknown>): boolean =>
   builtInName(model) === "register" || builtInName(model) === "cas-register";
 
-/** The reader records an operation that answered false as failed, because it had no effect. It is an answer all the same. */
-const answeredFalse = (op: Operation): boolean => op.type === "fail" && op.result === false && op.error === null;
+/**
+ * The reader records an operation that answered false as failed, because it had no effect. It is an
+ * answer all the same.
+ */
+const answeredFalse = (op: Operation): boolean =>
+  op.type === "fail" && op.result === false && op.error === null;
 
-/** Removes failed operations and reads with an unknown outcome. Returns plain objects, because models may copy them. */
+/**
+ * Removes failed operations and reads with an unknown outcome. Returns plain objects, because
+ * models may copy them.
+ */
 export function effective(history: History, model: Model<unknown>): readonly Operation[] {
   const emptyAnswers = builtInName(model) === null ? null : columnsOf(history).emptyAnswers;
   const kept: Operation[] = [];
@@ -89,7 +110,9 @@ export function effective(history: History, model: Model<unknown>): readonly Ope
 
 function nameOf(name: string): ModelName {
   const known = MODEL_NAMES.find((one) => one === name);
-  if (known === undefined) throw new TypeError(`unknown model: ${name} (expected one of ${MODEL_NAMES.join(", ")})`);
+  if (known === undefined) {
+    throw new TypeError(`unknown model: ${name} (expected one of ${MODEL_NAMES.join(", ")})`);
+  }
   return known;
 }
 

@@ -6,11 +6,12 @@ import { builtInName, type Model } from "../model/model.js";
 import { answerOf } from "../model/signatures.js";
 
 /**
- * The operations from the event `from` on, with the earlier writes on which they can depend. If these have no order, neither
- * has the whole history. null if no write can be left out.
+ * The operations from the event `from` on, with the earlier writes on which they can depend. If
+ * these have no order, neither has the whole history. null if no write can be left out.
  *
- * A write that replaces the value of its key hides all writes of that key that had completed before it began. This is only
- * used if no conditional write overlaps it, because that might have seen one of the hidden values.
+ * A write that replaces the value of its key hides all writes of that key that had completed before
+ * it began. This is only used if no conditional write overlaps it, because that might have seen one
+ * of the hidden values.
  */
 export function dropBeginning(
   model: Model<unknown>,
@@ -18,10 +19,13 @@ export function dropBeginning(
   from: number,
 ): readonly Operation[] | null {
   if (builtInName(model) === null) return null;
-  const replaces = (op: Operation): boolean => model.replacesKey?.(op) ?? model.effect(op) === "blind";
+  const replaces = (op: Operation): boolean =>
+    model.replacesKey?.(op) ?? model.effect(op) === "blind";
   const isRead = (op: Operation): boolean => model.effect(op) === "read";
   const byKey = new Map<string | null, Operation[]>();
-  for (const op of operations) if (op.invoked < from && op.type === "ok" && !isRead(op)) addTo(byKey, op.key, op);
+  for (const op of operations) {
+    if (op.invoked < from && op.type === "ok" && !isRead(op)) addTo(byKey, op.key, op);
+  }
   const hidden = new Set<Operation>();
   for (const writes of byKey.values()) {
     const conditional = writes.filter((op) => !replaces(op) && answerOf(op.f) !== "none");

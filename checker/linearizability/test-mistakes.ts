@@ -1,4 +1,7 @@
-/** Before a violation is reported, makes sure that it does not come from a mistake in the user's model or client. */
+/**
+ * Before a violation is reported, makes sure that it does not come from a mistake in the user's
+ * model or client.
+ */
 
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { builtInName, INCONSISTENT, type Model, ModelError } from "../model/model.js";
@@ -6,8 +9,8 @@ import { returnsValue } from "../model/signatures.js";
 import { effective, splitIntoParts } from "./split.js";
 
 /**
- * The history has null as the result of a method that returned nothing. A violation counts only if it remains without those
- * results. `isViolated` checks the history with another model.
+ * The history has null as the result of a method that returned nothing. A violation counts only if
+ * it remains without those results. `isViolated` checks the history with another model.
  *
  * @throws ModelError
  */
@@ -31,7 +34,9 @@ export function requireResults(
   let needed = names;
   if (builtInName(model) !== null) needed = names.filter(returnsValue);
   // A model that does not look at the type accepts none of them either way.
-  else if (names.length > 0 && isViolated({ ...model, step })) needed = [...tried].filter((f) => !accepted.has(f));
+  else if (names.length > 0 && isViolated({ ...model, step })) {
+    needed = [...tried].filter((f) => !accepted.has(f));
+  }
   if (needed.length === 0) return;
   throw new ModelError(
     `the client returned nothing for ${needed.join(" and ")}, but the model ${model.name} needs a result: return it, or null if there is none`,
@@ -39,8 +44,9 @@ export function requireResults(
 }
 
 /**
- * Finds a model that looks for a result in `value`: its answer depends on `value` and not on `result`, for an operation that it
- * never accepts with an argument. A model that uses `value` both as the argument and as the result is not found.
+ * Finds a model that looks for a result in `value`: its answer depends on `value` and not on
+ * `result`, for an operation that it never accepts with an argument. A model that uses `value` both
+ * as the argument and as the result is not found.
  *
  * @throws ModelError
  */
@@ -60,10 +66,11 @@ export function requireUseOfResults(model: Model<unknown>, history: History): vo
     }
   }
   const op = suspects.find(({ f }) => !takeArguments.has(f));
-  if (op !== undefined)
+  if (op !== undefined) {
     throw new ModelError(
       `the model ${model.name} looks for the result of ${op.f} in op.value, which is its argument (${JSON.stringify(op.value)}): use op.result (${JSON.stringify(op.result)})`,
     );
+  }
 }
 
 function dependsOnlyOnValue(model: Model<unknown>, state: unknown, op: Operation): boolean {
@@ -72,7 +79,11 @@ function dependsOnlyOnValue(model: Model<unknown>, state: unknown, op: Operation
   const { value, result } = op;
   const asRecorded = accepts(value, result);
   const exchanged = accepts(result, value);
-  return asRecorded !== exchanged && asRecorded === accepts(value, value) && exchanged === accepts(result, result);
+  return (
+    asRecorded !== exchanged &&
+    asRecorded === accepts(value, value) &&
+    exchanged === accepts(result, result)
+  );
 }
 
 /** A correct model may throw for operations and states that cannot occur. */

@@ -1,7 +1,8 @@
 /**
- * Decides a string with get, put and append if every result can be composed of the writes in only one way. It is then a
- * register with distinct values (`distinct.ts`): an append that some get returned is a cas from the text before it, and
- * any other write is a write of a value that nobody reads.
+ * Decides a string with get, put and append if every result can be composed of the writes in only
+ * one way. It is then a register with distinct values (`distinct.ts`): an append that some get
+ * returned is a cas from the text before it, and any other write is a write of a value that nobody
+ * reads.
  */
 
 import { endOf, type Operation } from "../history/operation.js";
@@ -9,8 +10,13 @@ import { indexPieces, isGet, isPut, textOf } from "../model/kv.js";
 import { checkDistinct } from "./distinct.js";
 import { INIT, NONE } from "./register-history.js";
 
-/** For a key that `isText`. Of a violation, returns operations that prove it together with the writes of their results. */
-export function checkText(operations: readonly Operation[]): "valid" | "declined" | readonly Operation[] {
+/**
+ * For a key that `isText`. Of a violation, returns operations that prove it together with the
+ * writes of their results.
+ */
+export function checkText(
+  operations: readonly Operation[],
+): "valid" | "declined" | readonly Operation[] {
   if (operations.some((op) => isPut(op) && textOf(op) === "")) return "declined";
   const findPieces = indexPieces(operations);
   // The value that a write produces has the number of its position + 1.
@@ -27,8 +33,13 @@ export function checkText(operations: readonly Operation[]): "valid" | "declined
     if (value === INIT) {
       const pieces = findPieces(text);
       if (text !== "" && !pieces.some(({ end }) => end === text.length)) return [get];
-      if (pieces.some(({ start, writes }, at) => writes.length > 1 || start !== (pieces[at - 1]?.end ?? 0)))
+      if (
+        pieces.some(
+          ({ start, writes }, at) => writes.length > 1 || start !== (pieces[at - 1]?.end ?? 0),
+        )
+      ) {
         return "declined";
+      }
       for (const { writes } of pieces) {
         const write = positions.get(writes[0]!)!;
         const before = isPut(writes[0]!) ? NONE : value;

@@ -1,6 +1,7 @@
 /**
- * Queue (first in, first out), stack (last in, first out) and priority queues (smallest or largest element first).
- * Taking an element from an empty container returns null. `peek` returns the next element without taking it.
+ * Queue (first in, first out), stack (last in, first out) and priority queues (smallest or largest
+ * element first). Taking an element from an empty container returns null. `peek` returns the next
+ * element without taking it.
  *
  * A take operation of unknown outcome removes the next element, whichever that is.
  */
@@ -17,12 +18,17 @@ type State = readonly Json[];
 
 const CONTAINERS = ["queue", "stack", "priority-queue", "max-priority-queue"] as const;
 
-/** The names of the operations that add and remove an element; null if the model is no container. */
-export function nameContainerOperations(model: string | null): { readonly put: string; readonly take: string } | null {
+/**
+ * The names of the operations that add and remove an element; null if the model is no container.
+ */
+export function nameContainerOperations(
+  model: string | null,
+): { readonly put: string; readonly take: string } | null {
   const name = CONTAINERS.find((one) => one === model);
   if (name === undefined) return null;
   const updates = Object.entries(MODEL_OPERATIONS[name]).filter(([, { writes }]) => writes);
-  const find = (answer: string): string => updates.find(([, signature]) => signature.answer === answer)![0];
+  const find = (answer: string): string =>
+    updates.find(([, signature]) => signature.answer === answer)![0];
   return { put: find("none"), take: find("element") };
 }
 
@@ -42,17 +48,25 @@ function createContainer(
     },
     effect: (op) => (op.f === "peek" ? "read" : "update"),
     identity: (op) =>
-      op.f === put ? `${put} ${canonical(op.value)}` : operationIdentity(copyOperation(op, { value: null })),
-    // An answer of "empty" only reads the state and can be left out. A take of unknown outcome cannot.
-    group: (op) => (op.f !== put && op.type === "ok" && op.result === null ? `read ${op.invoked}` : null),
+      op.f === put
+        ? `${put} ${canonical(op.value)}`
+        : operationIdentity(copyOperation(op, { value: null })),
+    // An answer of "empty" only reads the state and can be left out. A take of unknown outcome
+    // cannot.
+    group: (op) =>
+      op.f !== put && op.type === "ok" && op.result === null ? `read ${op.invoked}` : null,
     // Removing all operations on one element keeps a legal history legal for the other elements.
     elements: (op) => elementOf(op, put),
     restrict: (op, kept) => (elementOf(op, put).every((element) => kept.has(element)) ? op : null),
     // An element that may have been added and was never returned explains nothing.
     prepare(operations) {
-      const returned = new Set(operations.flatMap((op) => (op.f === put ? [] : elementOf(op, put))));
+      const returned = new Set(
+        operations.flatMap((op) => (op.f === put ? [] : elementOf(op, put))),
+      );
       return {
-        operations: operations.filter((op) => op.type === "ok" || op.f !== put || returned.has(canonical(op.value))),
+        operations: operations.filter(
+          (op) => op.type === "ok" || op.f !== put || returned.has(canonical(op.value)),
+        ),
       };
     },
     problem: (op) =>
@@ -67,9 +81,15 @@ const elementOf = (op: Operation, put: string): readonly string[] => {
   return op.type === "ok" && op.result !== null ? [canonical(op.result)] : [];
 };
 
-export const queueModel: Model<State> = createContainer("queue", (state, value) => [...state, value]);
+export const queueModel: Model<State> = createContainer("queue", (state, value) => [
+  ...state,
+  value,
+]);
 
-export const stackModel: Model<State> = createContainer("stack", (state, value) => [value, ...state]);
+export const stackModel: Model<State> = createContainer("stack", (state, value) => [
+  value,
+  ...state,
+]);
 
 const sortedBy =
   (isBefore: (a: Json, b: Json) => boolean) =>
@@ -95,7 +115,9 @@ function isLess(a: Json, b: Json): boolean {
 /** Integers beyond 2^53 are read as strings of their digits. */
 function toNumber(value: Json): number | bigint | null {
   if (typeof value === "number") return value;
-  return typeof value === "string" && /^-?[1-9]\d{15,}$/.test(value) && !Number.isSafeInteger(Number(value))
+  return typeof value === "string" &&
+    /^-?[1-9]\d{15,}$/.test(value) &&
+    !Number.isSafeInteger(Number(value))
     ? BigInt(value)
     : null;
 }

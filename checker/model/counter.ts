@@ -1,9 +1,9 @@
 /**
- * A counter: `increment` and `decrement` change it by the argument (default 1), `read` returns it. Initially 0, which
- * may be read as null.
+ * A counter: `increment` and `decrement` change it by the argument (default 1), `read` returns it.
+ * Initially 0, which may be read as null.
  *
- * A number that an update returns is its argument, the new count or the old count. The whole history must follow one of
- * these conventions. The result `{ count: n }` is not the argument.
+ * A number that an update returns is its argument, the new count or the old count. The whole
+ * history must follow one of these conventions. The result `{ count: n }` is not the argument.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -18,7 +18,10 @@ const NEW_COUNT = 2;
 const OLD_COUNT = 4;
 const ANY = 7;
 
-/** The count, and the bits of the conventions that are still possible once an update has returned a number. */
+/**
+ * The count, and the bits of the conventions that are still possible once an update has returned a
+ * number.
+ */
 export type CounterState = number | readonly [count: number, conventions: number];
 
 const amountOf = (op: Operation): number =>
@@ -27,7 +30,8 @@ const amountOf = (op: Operation): number =>
 const numberIn = (result: Json): Json | undefined =>
   typeof result === "object" && result !== null && "count" in result ? result["count"] : result;
 
-const returnsNumber = (op: Operation): boolean => op.type === "ok" && typeof numberIn(op.result) === "number";
+const returnsNumber = (op: Operation): boolean =>
+  op.type === "ok" && typeof numberIn(op.result) === "number";
 
 export const createCounter = (initial: number): Model<CounterState> => ({
   name: "counter",
@@ -35,12 +39,16 @@ export const createCounter = (initial: number): Model<CounterState> => ({
   operations: MODEL_OPERATIONS.counter,
   step(state, op) {
     const [count, possible] = typeof state === "number" ? [state, ANY] : state;
-    if (op.f === "read") return op.type !== "ok" || (op.result ?? 0) === count ? state : INCONSISTENT;
+    if (op.f === "read") {
+      return op.type !== "ok" || (op.result ?? 0) === count ? state : INCONSISTENT;
+    }
     const after = count + amountOf(op);
     const result = numberIn(op.result);
     if (!returnsNumber(op)) return possible === ANY ? after : [after, possible];
     const fitting =
-      (op.result === op.value ? ARGUMENT : 0) | (result === after ? NEW_COUNT : 0) | (result === count ? OLD_COUNT : 0);
+      (op.result === op.value ? ARGUMENT : 0) |
+      (result === after ? NEW_COUNT : 0) |
+      (result === count ? OLD_COUNT : 0);
     return (possible & fitting) === 0 ? INCONSISTENT : [after, possible & fitting];
   },
   effect: (op) => (op.f === "read" ? "read" : "update"),
@@ -51,7 +59,9 @@ export const createCounter = (initial: number): Model<CounterState> => ({
       : `${amountOf(op)}${returnsNumber(op) ? ` ${canonical([op.value, op.result])}` : ""}`,
   // If every update repeats its argument, the results say nothing.
   prepare: (operations) => ({
-    operations: operations.every((op) => op.f === "read" || !returnsNumber(op) || op.result === op.value)
+    operations: operations.every(
+      (op) => op.f === "read" || !returnsNumber(op) || op.result === op.value,
+    )
       ? operations.map((op) => (op.f === "read" ? op : { ...op, result: null }))
       : operations,
   }),

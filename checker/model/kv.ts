@@ -1,12 +1,13 @@
 /**
- * One key of a key-value store with any JSON values. A missing key reads as null or as the empty string.
+ * One key of a key-value store with any JSON values. A missing key reads as null or as the empty
+ * string.
  *
  * - `get` (or `read`), `put` (or `set`, `write`).
  * - `delete`: a result of true, false, 1 or 0 says whether the key existed.
  * - `append`: adds an element to a list, and text to anything else.
  * - `cas` with [from, to]: the result false says that the key did not hold `from`.
- * - `versioned-put` with [version, value]: like cas, on the version. `versioned-get` returns [value, version]. A missing
- *   key has version 0, and every change adds 1, as in etcd.
+ * - `versioned-put` with [version, value]: like cas, on the version. `versioned-get` returns
+ *   [value, version]. A missing key has version 0, and every change adds 1, as in etcd.
  * - `scan` reads a range of keys: see `predicate.ts` and `scan.ts`.
  */
 
@@ -26,7 +27,10 @@ export const isGet = ({ f }: Operation): boolean => f === "get" || f === "read";
 
 /** Whether an operation replaces the value, whatever it was. */
 export const isPut = (op: Operation): boolean =>
-  op.f === "put" || op.f === "set" || op.f === "write" || (op.f === "delete" && reportedExistence(op) === null);
+  op.f === "put" ||
+  op.f === "set" ||
+  op.f === "write" ||
+  (op.f === "delete" && reportedExistence(op) === null);
 
 /** The value that a get returned, or a put, delete or append wrote. */
 export const valueOf = (op: Operation): Json => {
@@ -41,14 +45,18 @@ const toText = (value: Json): string => {
   return typeof value === "string" ? value : canonical(value);
 };
 
-/** Whether a key is a string that is only read, replaced and extended, and on which "" and null mean the same. */
+/**
+ * Whether a key is a string that is only read, replaced and extended, and on which "" and null mean
+ * the same.
+ */
 export const isText = (initial: unknown, operations: readonly Operation[]): boolean =>
   initial === null &&
   operations.every((op) => {
     const value = valueOf(op);
     if (isGet(op)) return value === null || typeof value === "string";
     return (
-      (isPut(op) && value === null) || ((isPut(op) || op.f === "append") && typeof value === "string" && value !== "")
+      (isPut(op) && value === null) ||
+      ((isPut(op) || op.f === "append") && typeof value === "string" && value !== "")
     );
   });
 
@@ -60,8 +68,9 @@ interface Piece {
 }
 
 /**
- * For a key that `isText`: returns a function that finds the pieces of all ways to compose a text of a put or delete and
- * then appends, in order. If there is no way, it finds those of its beginning.
+ * For a key that `isText`: returns a function that finds the pieces of all ways to compose a text
+ * of a put or delete and then appends, in order. If there is no way, it finds those of its
+ * beginning.
  */
 export function indexPieces(operations: readonly Operation[]): (text: string) => readonly Piece[] {
   const puts = new Map<string, Operation[]>();
@@ -81,7 +90,9 @@ export function indexPieces(operations: readonly Operation[]): (text: string) =>
       }
     };
     findPieces(puts, 0);
-    for (let start = 0; start < text.length; start++) if (isReached.has(start)) findPieces(appends, start);
+    for (let start = 0; start < text.length; start++) {
+      if (isReached.has(start)) findPieces(appends, start);
+    }
     if (!isReached.has(text.length)) return pieces;
     const leadsToEnd = new Set([text.length]);
     return pieces
@@ -92,9 +103,12 @@ export function indexPieces(operations: readonly Operation[]): (text: string) =>
 }
 
 /** Returns a function that finds all writes that the result of a get can contain. */
-export function indexSources(operations: readonly Operation[]): (get: Operation) => readonly Operation[] {
+export function indexSources(
+  operations: readonly Operation[],
+): (get: Operation) => readonly Operation[] {
   const findPieces = indexPieces(operations);
-  return (get) => findPieces(textOf(get)).flatMap(({ writes }) => writes.filter((op) => op.invoked < endOf(get)));
+  return (get) =>
+    findPieces(textOf(get)).flatMap(({ writes }) => writes.filter((op) => op.invoked < endOf(get)));
 }
 
 function reportedExistence({ type, value, result }: Operation): boolean | null {
@@ -103,11 +117,14 @@ function reportedExistence({ type, value, result }: Operation): boolean | null {
   return result === false || result === 0 ? false : null;
 }
 
-const holds = (state: Json, value: Json): boolean => isSameValue(state, value) || (state === null && value === "");
+const holds = (state: Json, value: Json): boolean =>
+  isSameValue(state, value) || (state === null && value === "");
 
 function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
   if (isGet(op)) return op.type !== "ok" || holds(state, op.result) ? state : INCONSISTENT;
-  if (op.f === "append") return isArray(state) ? [...state, op.value] : toText(state) + toText(op.value);
+  if (op.f === "append") {
+    return isArray(state) ? [...state, op.value] : toText(state) + toText(op.value);
+  }
   if (op.f === "delete") return reportedExistence(op) === (state === null) ? INCONSISTENT : null;
   if (op.f !== "cas") return op.value;
   const [from, to] = casPair(op)!;
@@ -137,7 +154,8 @@ function problem(op: Operation): string | null {
     : null;
 }
 
-const readVersioned = (op: Operation): readonly [Json, Json] | null => casPair({ value: op.result ?? [null, 0] });
+const readVersioned = (op: Operation): readonly [Json, Json] | null =>
+  casPair({ value: op.result ?? [null, 0] });
 
 /** Counts versions only for keys that use them, because otherwise equal states would differ. */
 export const createKv = (initial: Json): Model => ({
@@ -170,7 +188,9 @@ const createVersionedKv = (initial: Json): Model<Versioned> => ({
     if (put !== null && (put[0] === state.version) === isRefused(op)) return INCONSISTENT;
     const value = put === null ? step(state.value, op) : put[1];
     if (value === INCONSISTENT) return value;
-    return effect(op) === "read" ? state : { value, version: op.f === "delete" ? 0 : state.version + 1 };
+    return effect(op) === "read"
+      ? state
+      : { value, version: op.f === "delete" ? 0 : state.version + 1 };
   },
   effect: (op) => (effect(op) === "read" ? "read" : "update"),
   identity: operationIdentity,
@@ -179,10 +199,19 @@ const createVersionedKv = (initial: Json): Model<Versioned> => ({
 
 /** On a key that is extended as text, a number stands for its digits: put 1, append 2, get 12. */
 function withNumbersAsText(initial: Json, operations: readonly Operation[]): readonly Operation[] {
-  const isPlain = (op: Operation): boolean => (isGet(op) || isPut(op) || op.f === "append") && !isArray(valueOf(op));
-  if (initial !== null || !operations.some(({ f }) => f === "append") || !operations.every(isPlain)) return operations;
+  const isPlain = (op: Operation): boolean =>
+    (isGet(op) || isPut(op) || op.f === "append") && !isArray(valueOf(op));
+  if (
+    initial !== null ||
+    !operations.some(({ f }) => f === "append") ||
+    !operations.every(isPlain)
+  ) {
+    return operations;
+  }
   return operations.map((op) =>
-    typeof valueOf(op) === "number" ? copyOperation(op, { [isGet(op) ? "result" : "value"]: textOf(op) }) : op,
+    typeof valueOf(op) === "number"
+      ? copyOperation(op, { [isGet(op) ? "result" : "value"]: textOf(op) })
+      : op,
   );
 }
 

@@ -1,4 +1,7 @@
-/** An append-only list, such as a log: `append` adds one element, `read` returns all in order. Initially empty. */
+/**
+ * An append-only list, such as a log: `append` adds one element, `read` returns all in order.
+ * Initially empty.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -14,14 +17,19 @@ export const listModel: Model<readonly Json[]> = {
   operations: MODEL_OPERATIONS.list,
   step(state, op) {
     if (op.f === "append") return [...state, op.value];
-    return op.type !== "ok" || canonical(op.result ?? []) === canonical(state) ? state : INCONSISTENT;
+    return op.type !== "ok" || canonical(op.result ?? []) === canonical(state)
+      ? state
+      : INCONSISTENT;
   },
   effect: (op) => (op.f === "read" ? "read" : "update"),
   identity: (op) => `${op.f} ${canonical(op.f === "read" ? (op.result ?? []) : op.value)}`,
-  elements: (op) => (op.f === "append" ? [canonical(op.value)] : membersOf(op.result).map(canonical)),
+  elements: (op) =>
+    op.f === "append" ? [canonical(op.value)] : membersOf(op.result).map(canonical),
   restrict(op, kept) {
     if (op.f === "append") return kept.has(canonical(op.value)) ? op : null;
-    return copyOperation(op, { result: membersOf(op.result).filter((element) => kept.has(canonical(element))) });
+    return copyOperation(op, {
+      result: membersOf(op.result).filter((element) => kept.has(canonical(element))),
+    });
   },
   problem: (op) =>
     op.f === "read" && op.type === "ok" && op.result !== null && !isArray(op.result)

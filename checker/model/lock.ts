@@ -1,6 +1,7 @@
 /**
- * A lock, initially free: `acquire` needs a free lock or answers false, `release` needs a held one; any client may
- * release it. A semaphore: `increment` adds permits, `decrement` takes them or returns false if there are not enough.
+ * A lock, initially free: `acquire` needs a free lock or answers false, `release` needs a held one;
+ * any client may release it. A semaphore: `increment` adds permits, `decrement` takes them or
+ * returns false if there are not enough.
  */
 
 import { isRefused, operationIdentity, parseInteger } from "./answer.js";
@@ -32,7 +33,8 @@ export const createSemaphore = (permits: number): Model<number> => ({
     if (op.type === "ok" && op.result === false) return count < amount ? count : INCONSISTENT;
     return count >= amount ? count - amount : INCONSISTENT;
   },
-  effect: (op) => (op.f === "decrement" && op.type === "ok" && op.result === false ? "read" : "update"),
+  effect: (op) =>
+    op.f === "decrement" && op.type === "ok" && op.result === false ? "read" : "update",
   identity: operationIdentity,
   problem: () => null,
 });

@@ -1,45 +1,65 @@
 /**
  * A sequential specification: how an object behaves when operations run one at a time.
  *
- * `init` and `step` define the behaviour. The other members give the search properties that it uses to try fewer orders.
+ * `init` and `step` define the behaviour. The other members give the search properties that it uses
+ * to try fewer orders.
  */
 
 import type { Json } from "../history/event.js";
 import type { Operation } from "../history/operation.js";
 import type { Signatures } from "./signatures.js";
 
-/** Returned by `step` if the object would not have answered as recorded: the operation cannot come next. */
+/**
+ * Returned by `step` if the object would not have answered as recorded: the operation cannot come
+ * next.
+ */
 export const INCONSISTENT: unique symbol = Symbol.for("kvtest.inconsistent");
 
-/** A user's model threw, changed a state, or broke one of its declarations. No verdict is possible then. */
+/**
+ * A user's model threw, changed a state, or broke one of its declarations. No verdict is possible
+ * then.
+ */
 export class ModelError extends Error {
   override readonly name = "ModelError";
 }
 
 /** By name, because a user's file may have loaded another copy of the class. */
-export const isModelError = (error: unknown): error is Error => error instanceof Error && error.name === "ModelError";
+export const isModelError = (error: unknown): error is Error =>
+  error instanceof Error && error.name === "ModelError";
 
 /**
  * How an operation affects any state.
  * - `read`: never changes it. The search applies it as soon as its result matches.
- * - `blind`: always possible, and the new state does not depend on the old one. Nobody can observe a blind operation
- *   that directly precedes another one.
+ * - `blind`: always possible, and the new state does not depend on the old one. Nobody can observe
+ *   a blind operation that directly precedes another one.
  * - `update`: anything else.
  */
 export type OperationEffect = "read" | "blind" | "update";
 
-/** The sequential specification of an object: its initial state and what each operation does. `defineModel` creates one. */
+/**
+ * The sequential specification of an object: its initial state and what each operation does.
+ * `defineModel` creates one.
+ */
 export interface Model<State = Json> {
   readonly name: string;
   readonly init: State;
   /** The operations that the model supports. null: all. */
   readonly operations: Signatures | null;
-  /** The state after `op`. For an operation of unknown outcome (`info`): the state if it took effect. */
+  /**
+   * The state after `op`. For an operation of unknown outcome (`info`): the state if it took
+   * effect.
+   */
   step(state: State, op: Operation): State | typeof INCONSISTENT;
   effect(op: Operation): OperationEffect;
-  /** For an object of several keys: whether an operation is `blind` as far as its own key is concerned, and changes no other. */
+  /**
+   * For an object of several keys: whether an operation is `blind` as far as its own key is
+   * concerned, and changes no other.
+   */
   replacesKey?(op: Operation): boolean;
-  /** Operations with equal identities behave alike in every state. Default: every operation is different. */
+  /**
+   * Operations with equal identities behave alike in every state. Default: every operation is
+   * different.
+   */
   identity?(op: Operation): string;
   /** Whether two states behave alike. Default: they have the same structure (`state.ts`). */
   equal?(a: State, b: State): boolean;
@@ -47,24 +67,29 @@ export interface Model<State = Json> {
   hash?(state: State): string | number;
   /** The state as explanations show it. Default: as it is. */
   show?(this: void, state: State): Json;
-  /** Rewrites the operations of one part, and perhaps the model, to an easier problem with the same answer. */
+  /**
+   * Rewrites the operations of one part, and perhaps the model, to an easier problem with the same
+   * answer.
+   */
   prepare?(operations: readonly Operation[]): {
     readonly model?: Model<unknown>;
     readonly operations: readonly Operation[];
   };
   /**
-   * Splits the object into independent parts (P-compositionality: Horn and Kroening, FORTE 2015). Returns a function that
-   * names the part of an operation. It gets all operations because some operations prevent a split. Default: by key.
+   * Splits the object into independent parts (P-compositionality: Horn and Kroening, FORTE 2015).
+   * Returns a function that names the part of an operation. It gets all operations because some
+   * operations prevent a split. Default: by key.
    */
   partition?(operations: readonly Operation[]): (op: Operation) => string | null;
   /**
-   * Operations of the same group can be removed together without making a legal history illegal, for example all
-   * operations on one element of a queue. null: the operation cannot be removed. Reads can always be removed.
+   * Operations of the same group can be removed together without making a legal history illegal,
+   * for example all operations on one element of a queue. null: the operation cannot be removed.
+   * Reads can always be removed.
    */
   group?(op: Operation): string | null;
   /**
-   * The elements that an operation reads or writes, as canonical texts. Defined together with `restrict`: a legal history
-   * stays legal if some elements are removed from all its operations.
+   * The elements that an operation reads or writes, as canonical texts. Defined together with
+   * `restrict`: a legal history stays legal if some elements are removed from all its operations.
    */
   elements?(op: Operation): readonly string[];
   /** The operation reduced to the elements in `kept`; null if nothing is left. */
@@ -74,7 +99,8 @@ export interface Model<State = Json> {
 }
 
 /** Whether a model declares an operation of this name. */
-export const declares = ({ operations }: Model<unknown>, f: string): boolean => Object.hasOwn(operations ?? {}, f);
+export const declares = ({ operations }: Model<unknown>, f: string): boolean =>
+  Object.hasOwn(operations ?? {}, f);
 
 const builtIn = new WeakSet<Model<unknown>>();
 
@@ -84,5 +110,9 @@ export function markBuiltIn<State>(model: Model<State>): Model<State> {
   return model;
 }
 
-/** The name of a model of kvtest. null for a user's model, whatever its name, also if it is a changed copy. */
-export const builtInName = (model: Model<unknown>): string | null => (builtIn.has(model) ? model.name : null);
+/**
+ * The name of a model of kvtest. null for a user's model, whatever its name, also if it is a
+ * changed copy.
+ */
+export const builtInName = (model: Model<unknown>): string | null =>
+  builtIn.has(model) ? model.name : null;

@@ -17,11 +17,13 @@ export type ModelName = keyof typeof MODEL_OPERATIONS;
 export const MODEL_NAMES = Object.keys(MODEL_OPERATIONS) as readonly ModelName[]; // the keys of this table
 
 /**
- * Creates a built-in model. `initial` is the initial value of a register or kv (default null), counter or semaphore (default
- * 0) or multi-register (an object with a value per key; default unknown).
+ * Creates a built-in model. `initial` is the initial value of a register or kv (default null),
+ * counter or semaphore (default 0) or multi-register (an object with a value per key; default
+ * unknown).
  * @throws TypeError if `initial` has the wrong type for the model
  */
-export const createModel = (name: ModelName, initial?: Json): Model<unknown> => markBuiltIn(findModel(name, initial));
+export const createModel = (name: ModelName, initial?: Json): Model<unknown> =>
+  markBuiltIn(findModel(name, initial));
 
 function findModel(name: ModelName, initial?: Json): Model<unknown> {
   if (name === "register") return createRegister(initial ?? null);
@@ -42,7 +44,9 @@ function findModel(name: ModelName, initial?: Json): Model<unknown> {
 }
 
 function numberOf(initial: Json): number {
-  if (typeof initial !== "number") throw new TypeError(`initial is ${JSON.stringify(initial)}, expected a number`);
+  if (typeof initial !== "number") {
+    throw new TypeError(`initial is ${JSON.stringify(initial)}, expected a number`);
+  }
   return initial;
 }
 

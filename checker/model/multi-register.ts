@@ -1,9 +1,10 @@
 /**
- * Several registers that one `txn` operation reads and writes atomically. Its value is a list of [f, key, value], where f
- * is read (or r) or write (or w); the completion repeats the list with the values read.
+ * Several registers that one `txn` operation reads and writes atomically. Its value is a list of
+ * [f, key, value], where f is read (or r) or write (or w); the completion repeats the list with the
+ * values read.
  *
- * If the initial value of a register is unknown, the first read defines it. A history is therefore never reported as a
- * violation if some initial values explain it.
+ * If the initial value of a register is unknown, the first read defines it. A history is therefore
+ * never reported as a violation if some initial values explain it.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -37,30 +38,41 @@ export const createMultiRegister = (initial: State): Model<State> => ({
     }
     return Object.fromEntries([...after].sort(([a], [b]) => (a < b ? -1 : 1)));
   },
-  // A read can define an unknown initial value, so a transaction is a pure read only if all its registers are known.
+  // A read can define an unknown initial value, so a transaction is a pure read only if all its
+  // registers are known.
   effect: (op) => {
     const micros = parseMicroOperations(op) ?? [];
     return micros.every(({ write, key }) => !write && key in initial) ? "read" : "update";
   },
   identity: operationIdentity,
   partition: () => () => null,
-  // Read-only transactions can be removed, and so can all writes and reads of one value of a register (`elements`).
-  group: (op) => ((parseMicroOperations(op) ?? []).some(({ write }) => write) ? null : `read ${op.invoked}`),
+  // Read-only transactions can be removed, and so can all writes and reads of one value of a
+  // register (`elements`).
+  group: (op) =>
+    (parseMicroOperations(op) ?? []).some(({ write }) => write) ? null : `read ${op.invoked}`,
   elements: (op) => (parseMicroOperations(op) ?? []).map(elementOf),
   restrict(op, kept) {
     const micros = (parseMicroOperations(op) ?? []).filter((micro) => kept.has(elementOf(micro)));
     if (micros.length === 0) return null;
-    const left = micros.map(({ write, key, value }): Json => [write ? "write" : "read", key, value]);
+    const left = micros.map(
+      ({ write, key, value }): Json => [write ? "write" : "read", key, value],
+    );
     return copyOperation(op, { value: left, result: op.type === "ok" ? left : null });
   },
   problem: (op) => {
-    if (parseMicroOperations(op) === null)
+    if (parseMicroOperations(op) === null) {
       return `txn at ${op.invoked} is ${canonical(op.type === "ok" ? op.result : op.value)}, expected a list of ["read" or "write", key, value]`;
-    return op.type === "ok" && !repeatsSteps(op.value, op.result) ? describeOtherSteps(`event ${op.invoked}`) : null;
+    }
+    return op.type === "ok" && !repeatsSteps(op.value, op.result)
+      ? describeOtherSteps(`event ${op.invoked}`)
+      : null;
   },
 });
 
-/** The reads and writes of a transaction; only its writes if the outcome is unknown. null if the value is malformed. */
+/**
+ * The reads and writes of a transaction; only its writes if the outcome is unknown. null if the
+ * value is malformed.
+ */
 function parseMicroOperations(op: Operation): readonly MicroOperation[] | null {
   const list = op.type === "ok" && op.result !== null ? op.result : op.value;
   if (list === null || !isArray(list)) return null;
@@ -70,7 +82,9 @@ function parseMicroOperations(op: Operation): readonly MicroOperation[] | null {
     const [f, key, value = null] = member;
     const write = isWriteStep(f);
     if ((!write && !isReadStep(f)) || isPredicateStep(f) || key === undefined) return null;
-    if (write || op.type === "ok") micros.push({ write, key: typeof key === "string" ? key : canonical(key), value });
+    if (write || op.type === "ok") {
+      micros.push({ write, key: typeof key === "string" ? key : canonical(key), value });
+    }
   }
   return micros;
 }

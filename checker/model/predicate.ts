@@ -1,4 +1,7 @@
-/** Reads that select rows: `scan` by a range of keys, and `rp` by value, as in Elle's closed-predicate test. */
+/**
+ * Reads that select rows: `scan` by a range of keys, and `rp` by value, as in Elle's
+ * closed-predicate test.
+ */
 
 import { isArray, isCount, isObject, type Json } from "../base/json.js";
 import { countWhile } from "../base/lists.js";
@@ -9,25 +12,41 @@ export interface Predicate {
   (key: string, value: Json): boolean;
   /** Of a scan: it selects no key below the first bound or above the second. */
   readonly bounds?: readonly [low: Bound, high: Bound];
-  /** Of a scan that shows only a part of its range: the keys that it returned, on which that part depends. */
+  /**
+   * Of a scan that shows only a part of its range: the keys that it returned, on which that part
+   * depends.
+   */
   readonly returned?: readonly string[];
 }
 
-/** Numbers select numeric keys by size, texts select in the orders of `selectRows`, and null is no bound. */
+/**
+ * Numbers select numeric keys by size, texts select in the orders of `selectRows`, and null is no
+ * bound.
+ */
 type Bound = string | number | null;
 
 /**
- * - `scan {from, to, limit, descending}`: the keys from `from` up to, but without, `to`. With a limit, only the lowest of
- *   them, or the highest if the scan is descending. Any member may be missing.
- * - `scan [from, to]` and `scan [from, to, limit]`: the same. If `from` is above `to`, the scan is descending.
- * - `rp true`: all rows. `rp ["=", value]`, `["<", n]`, `[">", n]`, `["mod", m, rest]`: those with such a value.
+ * - `scan {from, to, limit, descending}`: the keys from `from` up to, but without, `to`. With a
+ *   limit, only the lowest of them, or the highest if the scan is descending. Any member may be
+ *   missing.
+ * - `scan [from, to]` and `scan [from, to, limit]`: the same. If `from` is above `to`, the scan is
+ *   descending.
+ * - `rp true`: all rows. `rp ["=", value]`, `["<", n]`, `[">", n]`, `["mod", m, rest]`: those with
+ *   such a value.
  *
  * `rows`: what the read returned. null if the argument is none of these.
  */
-export function parsePredicate(name: string, argument: Json, rows: readonly Row[]): Predicate | null {
+export function parsePredicate(
+  name: string,
+  argument: Json,
+  rows: readonly Row[],
+): Predicate | null {
   const scan = name === "scan" ? parseScan(argument) : null;
   const selects = name === "scan" ? scan && selectRows(scan, rows) : parseCondition(argument);
-  return selects && Object.assign((key: string, value: Json) => value !== null && selects(key, value), selects);
+  return (
+    selects &&
+    Object.assign((key: string, value: Json) => value !== null && selects(key, value), selects)
+  );
 }
 
 interface Scan {
@@ -47,40 +66,63 @@ function parseScan(argument: Json): Scan | null {
   // To some stores, an empty text as the second bound is no bound.
   if (to === "") return null;
   if (from !== null && to !== null && typeof from !== typeof to) return null;
-  if ((limit !== null && !isCount(limit)) || (descending !== null && typeof descending !== "boolean")) return null;
+  if (
+    (limit !== null && !isCount(limit)) ||
+    (descending !== null && typeof descending !== "boolean")
+  ) {
+    return null;
+  }
   return { from, to, limit, descending };
 }
 
 /** Whether the higher bound was given first. */
-const hasReversedBounds = ({ from, to }: Scan): boolean => from !== null && to !== null && from > to;
+const hasReversedBounds = ({ from, to }: Scan): boolean =>
+  from !== null && to !== null && from > to;
 
 const isBound = (bound: Json): bound is Bound =>
   bound === null || typeof bound === "string" || typeof bound === "number";
 
-/** A key in the form in which it is compared. A key that is no number is neither below nor above a number. */
+/**
+ * A key in the form in which it is compared. A key that is no number is neither below nor above a
+ * number.
+ */
 type Order = (key: string) => string | number;
 
 /**
- * Most stores sort texts by code points, which is the order of their bytes in UTF-8. Those in Java or JavaScript may sort by UTF-16
- * code units. A scan must have returned the keys that it selects in each of these orders that its rows fit.
+ * Most stores sort texts by code points, which is the order of their bytes in UTF-8. Those in Java
+ * or JavaScript may sort by UTF-16 code units. A scan must have returned the keys that it selects
+ * in each of these orders that its rows fit.
  */
 function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
   const keys = rows.map(([key]) => key);
   const byUnits = selectKeys(scan, keys);
-  const recode = (bound: Bound): Bound => (typeof bound === "string" ? toCodePointOrder(bound) : bound);
+  const recode = (bound: Bound): Bound =>
+    typeof bound === "string" ? toCodePointOrder(bound) : bound;
   // Keys are compared only with these texts, and the orders agree on a text that needs no recoding.
   if ([scan.from, scan.to, ...keys].every((text) => recode(text) === text)) return byUnits;
-  const recoded = selectKeys({ ...scan, from: recode(scan.from), to: recode(scan.to) }, keys.map(toCodePointOrder));
-  const orders: readonly Predicate[] = [byUnits, (key, value) => recoded(toCodePointOrder(key), value)];
+  const recoded = selectKeys(
+    { ...scan, from: recode(scan.from), to: recode(scan.to) },
+    keys.map(toCodePointOrder),
+  );
+  const orders: readonly Predicate[] = [
+    byUnits,
+    (key, value) => recoded(toCodePointOrder(key), value),
+  ];
   const fitting = orders.filter((selects) => rows.every(([key, value]) => selects(key, value)));
   const required = fitting.length === 0 ? orders : fitting;
-  return Object.assign((key: string, value: Json) => required.every((selects) => selects(key, value)), {
-    bounds: required.includes(byUnits) ? byUnits.bounds : undefined,
-    returned: keys,
-  });
+  return Object.assign(
+    (key: string, value: Json) => required.every((selects) => selects(key, value)),
+    {
+      bounds: required.includes(byUnits) ? byUnits.bounds : undefined,
+      returned: keys,
+    },
+  );
 }
 
-/** Moves the surrogates (D800 to DFFF) above all other code units, so that `<` compares texts by their code points. */
+/**
+ * Moves the surrogates (D800 to DFFF) above all other code units, so that `<` compares texts by
+ * their code points.
+ */
 const toCodePointOrder = (text: string): string =>
   text.replace(/[\ud800-\uffff]/g, (unit) => {
     const code = unit.charCodeAt(0);
@@ -88,8 +130,9 @@ const toCodePointOrder = (text: string): string =>
   });
 
 /**
- * The keys that a scan must have returned if they had a row, given the `keys` that it did return. Where stores differ in what a
- * request means, these are the keys that it selects in every meaning, and the returned ones that it selects in any.
+ * The keys that a scan must have returned if they had a row, given the `keys` that it did return.
+ * Where stores differ in what a request means, these are the keys that it selects in every meaning,
+ * and the returned ones that it selects in any.
  */
 function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
   const { from, to, limit } = scan;
@@ -99,19 +142,24 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
   const bounds = [low, high] as const;
   const order: Order = typeof (low ?? high) === "number" ? Number : String;
   const isInside = (key: string): boolean =>
-    (low === null || (isReversed ? order(key) > low : order(key) >= low)) && (high === null || order(key) < high);
+    (low === null || (isReversed ? order(key) > low : order(key) >= low)) &&
+    (high === null || order(key) < high);
   // A limit of 0 means no limit to some stores.
   const isFull = limit !== null && (limit === 0 ? keys.length === 0 : keys.length >= limit);
   if (!isFull && !isReversed) return Object.assign(isInside, { bounds });
   if (isFull && keys.length > limit) return Object.assign(() => false, { bounds, returned: keys });
   const returned = new Set(keys);
   // Without bounds, numeric keys may be sorted as texts or by size.
-  const orders = low === null && high === null && !keys.map(Number).some(Number.isNaN) ? [String, Number] : [order];
+  const orders =
+    low === null && high === null && !keys.map(Number).some(Number.isNaN)
+      ? [String, Number]
+      : [order];
   const stops = (isFull && keys.length > 0 ? orders : []).map((one: Order) => {
     const sorted = keys.map(one).sort((a, b) => (a < b ? -1 : 1));
     const mayDescend = isDescending ?? (keys.length > 1 && one(keys[0]!) > one(keys.at(-1)!));
     return (key: string): boolean =>
-      (mayDescend && !(one(key) > sorted[0]!)) || (isDescending !== true && !(one(key) < sorted.at(-1)!));
+      (mayDescend && !(one(key) > sorted[0]!)) ||
+      (isDescending !== true && !(one(key) < sorted.at(-1)!));
   });
   // Stores differ in which of two reversed bounds they include, and some return nothing for them.
   const selects = (key: string): boolean =>
@@ -135,7 +183,8 @@ export function indexRows<Item extends { readonly name: string }>(
   return ({ bounds: [low, high] = [null, null] }) => {
     const isNumeric = typeof (low ?? high) === "number";
     const sorted = isNumeric ? bySize : byText;
-    const at = (i: number): string | number => (isNumeric ? Number(sorted[i]!.name) : sorted[i]!.name);
+    const at = (i: number): string | number =>
+      isNumeric ? Number(sorted[i]!.name) : sorted[i]!.name;
     return sorted.slice(
       countWhile(sorted.length, (i) => low !== null && at(i) < low),
       countWhile(sorted.length, (i) => high === null || at(i) <= high),
@@ -147,16 +196,23 @@ function parseCondition(condition: Json): Predicate | null {
   if (condition === true || condition === "true") return () => true;
   if (!isArray(condition)) return null;
   const [test, a = null, b] = condition;
-  if (test === "=" && condition.length === 2) return (_, value) => canonical(value) === canonical(a);
+  if (test === "=" && condition.length === 2) {
+    return (_, value) => canonical(value) === canonical(a);
+  }
   if (typeof a !== "number" || condition.length !== (test === "mod" ? 3 : 2)) return null;
   if (test === "<") return (_, value) => typeof value === "number" && value < a;
   if (test === ">") return (_, value) => typeof value === "number" && value > a;
-  return test === "mod" && a > 0 ? (_, value) => typeof value === "number" && ((value % a) + a) % a === b : null;
+  return test === "mod" && a > 0
+    ? (_, value) => typeof value === "number" && ((value % a) + a) % a === b
+    : null;
 }
 
 export type Row = readonly [key: string, value: Json];
 
-/** The rows of an answer: a map from keys to values, or a list of pairs. null if it is something else, even null. */
+/**
+ * The rows of an answer: a map from keys to values, or a list of pairs. null if it is something
+ * else, even null.
+ */
 export function parseRows(answer: Json): readonly Row[] | null {
   const pairs = isObject(answer) ? Object.entries(answer) : answer;
   if (!isArray(pairs)) return null;
@@ -172,22 +228,30 @@ export function parseRows(answer: Json): readonly Row[] | null {
 /** 1 and "1" are the same key. */
 export const nameKey = (key: Json): string => (typeof key === "string" ? key : JSON.stringify(key));
 
-const SCANS = "[from, to], [from, to, limit] or {from, to, limit, descending}, with null for no bound or limit";
+const SCANS =
+  "[from, to], [from, to, limit] or {from, to, limit, descending}, with null for no bound or limit";
 const CONDITIONS = "true, [=, value], [<, n], [>, n] or [mod, m, rest]";
 
 /** Why a read of rows cannot be judged; null if it can. */
 export function findPredicateProblem(name: string, argument: Json, answer: Json): string | null {
   const describe = (problem: string): string => `${name} ${canonical(argument)}${problem}`;
   const scan = name === "scan" ? parseScan(argument) : null;
-  if ((name === "scan" ? scan : parseCondition(argument)) === null)
+  if ((name === "scan" ? scan : parseCondition(argument)) === null) {
     return describe(`: expected ${name === "scan" ? SCANS : CONDITIONS}`);
+  }
   const rows = parseRows(answer);
-  if (rows === null)
-    return describe(` returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`);
+  if (rows === null) {
+    return describe(
+      ` returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`,
+    );
+  }
   if (scan === null || hasReversedBounds(scan)) return null;
   const { from: low, to: high } = scan;
-  if (high !== null && rows.some(([key]) => key === nameKey(high)))
-    return describe(" returned its upper bound: if ranges include it, record the key after it as the bound");
+  if (high !== null && rows.some(([key]) => key === nameKey(high))) {
+    return describe(
+      " returned its upper bound: if ranges include it, record the key after it as the bound",
+    );
+  }
   if ((low === null) === (high === null) || rows.length === 0) return null;
   // With only one bound, the argument does not show whether the bounds are reversed.
   const isInside = selectRows({ ...scan, limit: null }, rows);
@@ -199,12 +263,16 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
     : null;
 }
 
-/** Why no state of the store can explain the rows of a scan, such as `returned key a twice`; null if some state can. */
+/**
+ * Why no state of the store can explain the rows of a scan, such as `returned key a twice`; null if
+ * some state can.
+ */
 export function findImpossibleRows(argument: Json, rows: readonly Row[]): string | null {
   const scan = parseScan(argument)!;
   const { limit } = scan;
-  if (limit !== null && limit > 0 && rows.length > limit)
+  if (limit !== null && limit > 0 && rows.length > limit) {
     return `returned ${rows.length} rows, more than its limit of ${limit}`;
+  }
   const selects = selectRows(scan, rows);
   const seen = new Set<string>();
   for (const [key, value] of rows) {

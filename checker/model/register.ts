@@ -1,9 +1,9 @@
 /**
- * A register with `read` and `write`, initially null. The cas-register adds `cas` with the argument [from, to], which
- * succeeds only if the register holds `from`.
+ * A register with `read` and `write`, initially null. The cas-register adds `cas` with the argument
+ * [from, to], which succeeds only if the register holds `from`.
  *
- * A cas that answers false says that the register did not hold `from`. One that is recorded as `fail` is ignored, because
- * `fail` can also mean that the request was never executed.
+ * A cas that answers false says that the register did not hold `from`. One that is recorded as
+ * `fail` is ignored, because `fail` can also mean that the request was never executed.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -22,9 +22,11 @@ export const casPair = (op: Pick<Operation, "value">): readonly [Json, Json] | n
 };
 
 /** The value that a read returned or a cas replaced. */
-export const valueRead = (op: Operation): Json => (op.f === "cas" ? (casPair(op)?.[0] ?? null) : op.result);
+export const valueRead = (op: Operation): Json =>
+  op.f === "cas" ? (casPair(op)?.[0] ?? null) : op.result;
 
-export const valueWritten = (op: Operation): Json => (op.f === "cas" ? (casPair(op)?.[1] ?? null) : op.value);
+export const valueWritten = (op: Operation): Json =>
+  op.f === "cas" ? (casPair(op)?.[1] ?? null) : op.value;
 
 function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
   if (op.f === "write") return op.value;
@@ -52,7 +54,15 @@ function problem(op: Operation): string | null {
 }
 
 const registerOf = (name: "register" | "cas-register", initial: Json): Model =>
-  markBuiltIn({ name, init: initial, operations: MODEL_OPERATIONS[name], step, effect, identity, problem });
+  markBuiltIn({
+    name,
+    init: initial,
+    operations: MODEL_OPERATIONS[name],
+    step,
+    effect,
+    identity,
+    problem,
+  });
 
 /** Registers with another initial value than null. */
 export const createRegister = (initial: Json): Model => registerOf("register", initial);

@@ -1,6 +1,6 @@
 /**
- * The keys of a key-value store that scans cover. A scan returns all rows of its range at one moment, so these keys are
- * not independent, and form one object.
+ * The keys of a key-value store that scans cover. A scan returns all rows of its range at one
+ * moment, so these keys are not independent, and form one object.
  */
 
 import { isArray } from "../base/json.js";
@@ -11,7 +11,14 @@ import type { Json } from "../history/event.js";
 import { copyOperation, type Operation } from "../history/operation.js";
 import { isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, markBuiltIn, type Model } from "./model.js";
-import { findImpossibleRows, indexRows, parsePredicate, parseRows, type Predicate, type Row } from "./predicate.js";
+import {
+  findImpossibleRows,
+  indexRows,
+  parsePredicate,
+  parseRows,
+  type Predicate,
+  type Row,
+} from "./predicate.js";
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";
 
 /** The value of each key, by its number; null if it is missing. */
@@ -20,11 +27,16 @@ type State = readonly Json[];
 export const isScan = ({ f }: Operation): boolean => f === "scan";
 
 /** `Model.problem` has validated both. */
-const rowsOf = memoize((scan: Operation): readonly Row[] => (scan.type === "ok" ? parseRows(scan.result)! : []));
-const rangeOf = memoize((scan: Operation): Predicate => parsePredicate("scan", scan.value, rowsOf(scan))!);
+const rowsOf = memoize((scan: Operation): readonly Row[] =>
+  scan.type === "ok" ? parseRows(scan.result)! : [],
+);
+const rangeOf = memoize(
+  (scan: Operation): Predicate => parsePredicate("scan", scan.value, rowsOf(scan))!,
+);
 
 /** Why a scan is wrong whatever the other operations did; null if it is not. */
-export const findScanError = (scan: Operation): string | null => findImpossibleRows(scan.value, rowsOf(scan));
+export const findScanError = (scan: Operation): string | null =>
+  findImpossibleRows(scan.value, rowsOf(scan));
 
 /** Returns a function that lists those of `names` that a scan selects. */
 function indexKeys(names: Iterable<string>): (scan: Operation) => readonly string[] {
@@ -38,18 +50,26 @@ function indexKeys(names: Iterable<string>): (scan: Operation) => readonly strin
 }
 
 /** `Model.partition`: null for scans and the keys in their ranges. */
-export function partitionByScans(operations: readonly Operation[]): (op: Operation) => string | null {
+export function partitionByScans(
+  operations: readonly Operation[],
+): (op: Operation) => string | null {
   const scans = operations.filter(isScan);
   if (scans.length === 0) return ({ key }) => key;
   const free = new Set(operations.flatMap(({ key }) => key ?? []));
   const listKeys = indexKeys(free);
-  for (const scan of scans) for (const key of free.size === 0 ? [] : listKeys(scan)) free.delete(key);
+  for (const scan of scans) {
+    for (const key of free.size === 0 ? [] : listKeys(scan)) free.delete(key);
+  }
   return (op) => (!isScan(op) && free.has(op.key!) ? op.key : null);
 }
 
-const listElements = (op: Operation): readonly string[] => (isScan(op) ? rowsOf(op).map(([key]) => key) : [op.key!]);
+const listElements = (op: Operation): readonly string[] =>
+  isScan(op) ? rowsOf(op).map(([key]) => key) : [op.key!];
 
-/** The operations of each key, in which a scan is a get of each key that it selects or returned. `rows`: as in `createScannedKv`. */
+/**
+ * The operations of each key, in which a scan is a get of each key that it selects or returned.
+ * `rows`: as in `createScannedKv`.
+ */
 export function projectToKeys(
   operations: readonly Operation[],
   rows: readonly string[],
@@ -63,13 +83,21 @@ export function projectToKeys(
       continue;
     }
     const returned = new Map(rowsOf(op));
-    for (const key of listKeys(op))
-      addTo(byKey, key, copyOperation(op, { f: "get", key, value: null, result: returned.get(key) ?? null }));
+    for (const key of listKeys(op)) {
+      addTo(
+        byKey,
+        key,
+        copyOperation(op, { f: "get", key, value: null, result: returned.get(key) ?? null }),
+      );
+    }
   }
   return byKey;
 }
 
-/** `modelOf`: the model of one key, with its initial value. `rows`: keys with an initial value, which no operation may name. */
+/**
+ * `modelOf`: the model of one key, with its initial value. `rows`: keys with an initial value,
+ * which no operation may name.
+ */
 export function createScannedKv(
   operations: readonly Operation[],
   modelOf: (key: string) => Model,
@@ -80,16 +108,22 @@ export function createScannedKv(
   const listKeys = indexKeys(keys);
   const kv = modelOf("");
   const init = keys.map((key) => modelOf(key).init);
-  // What a scan with a limit selects depends on all of its rows, also after `restrict` has removed some.
+  // What a scan with a limit selects depends on all of its rows, also after `restrict` has removed
+  // some.
   const originals = new Map(operations.filter(isScan).map((scan) => [scan.invoked, scan]));
-  /** The values that a scan requires, by the numbers of their keys. null if it returned a row twice, or one that it does not select. */
+  /**
+   * The values that a scan requires, by the numbers of their keys. null if it returned a row twice,
+   * or one that it does not select.
+   */
   const listRequired = memoize((scan: Operation) => {
     const returned = new Map(rowsOf(scan));
     const required = listKeys(originals.get(scan.invoked)!).map((key) => ({
       number: numbers.get(key)!,
       value: returned.get(key) ?? null,
     }));
-    return required.filter(({ value }) => value !== null).length === rowsOf(scan).length ? required : null;
+    return required.filter(({ value }) => value !== null).length === rowsOf(scan).length
+      ? required
+      : null;
   });
   const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null => {
     if (isScan(op)) return restrictScan(op, kept);
@@ -101,7 +135,9 @@ export function createScannedKv(
     operations: MODEL_OPERATIONS.kv,
     step(state, op) {
       if (isScan(op)) {
-        const isAnswer = listRequired(op)?.every(({ number, value }) => isSameValue(state[number]!, value));
+        const isAnswer = listRequired(op)?.every(({ number, value }) =>
+          isSameValue(state[number]!, value),
+        );
         return op.type !== "ok" || isAnswer === true ? state : INCONSISTENT;
       }
       const number = numbers.get(op.key!)!;
@@ -110,10 +146,13 @@ export function createScannedKv(
       return after === state[number] ? state : state.with(number, after);
     },
     show: (state) =>
-      Object.fromEntries(keys.map((key, number) => [key, state[number]!]).filter(([, value]) => value !== null)),
+      Object.fromEntries(
+        keys.map((key, number) => [key, state[number]!]).filter(([, value]) => value !== null),
+      ),
     effect: (op) => (kv.effect(op) === "read" ? "read" : "update"),
     replacesKey: (op) => kv.effect(op) === "blind",
-    // A write of unknown outcome explains nothing if nobody returned its value, and no other update can have built on it.
+    // A write of unknown outcome explains nothing if nobody returned its value, and no other update
+    // can have built on it.
     prepare(some) {
       const uncertain = some.filter((op) => op.type !== "ok" && kv.effect(op) === "blind");
       if (uncertain.length === 0) return { operations: some };
@@ -121,20 +160,26 @@ export function createScannedKv(
         !isScan(op) && kv.effect(op) !== "blind" && answerOf(op.f) !== "value";
       const updated = new Set(some.filter(isUpdate).map(({ key }) => key));
       // A get returns the empty text for a missing key.
-      const nameRow = (key: string | null, value: Json): string => canonical([key, value === "" ? null : value]);
+      const nameRow = (key: string | null, value: Json): string =>
+        canonical([key, value === "" ? null : value]);
       const seen = new Set<string>();
       for (const op of some) {
-        if (isScan(op)) for (const { number, value } of listRequired(op) ?? []) seen.add(nameRow(keys[number]!, value));
-        else if (answerOf(op.f) === "value") seen.add(nameRow(op.key, op.result));
+        if (isScan(op)) {
+          for (const { number, value } of listRequired(op) ?? []) {
+            seen.add(nameRow(keys[number]!, value));
+          }
+        } else if (answerOf(op.f) === "value") seen.add(nameRow(op.key, op.result));
       }
       const unseen = new Set(
         uncertain.filter(
-          (op) => !updated.has(op.key) && !seen.has(nameRow(op.key, op.f === "delete" ? null : op.value)),
+          (op) =>
+            !updated.has(op.key) && !seen.has(nameRow(op.key, op.f === "delete" ? null : op.value)),
         ),
       );
       return { operations: some.filter((op) => !unseen.has(op)) };
     },
-    identity: (op) => (isScan(op) ? `${op.invoked}` : `${JSON.stringify(op.key)} ${operationIdentity(op)}`),
+    identity: (op) =>
+      isScan(op) ? `${op.invoked}` : `${JSON.stringify(op.key)} ${operationIdentity(op)}`,
     // Without its operations, a key would keep its initial value, which scans would have to return.
     ...(init.every((value) => value === null) ? { elements: listElements, restrict } : {}),
     problem: () => null,

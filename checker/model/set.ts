@@ -1,8 +1,9 @@
 /**
- * A set with `add`, `remove`, `contains` and `read` (all elements). Initially empty, which may be read as null.
+ * A set with `add`, `remove`, `contains` and `read` (all elements). Initially empty, which may be
+ * read as null.
  *
- * A boolean result of `add` or `remove` says whether the set changed; other results are ignored. The order of a read does
- * not matter, but a read that lists an element twice is illegal.
+ * A boolean result of `add` or `remove` says whether the set changed; other results are ignored.
+ * The order of a read does not matter, but a read that lists an element twice is illegal.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -21,23 +22,31 @@ export const setModel: Model<State> = {
   init: [],
   operations: MODEL_OPERATIONS.set,
   step(state, op) {
-    if (op.f === "read") return op.type !== "ok" || sameElements(state, op.result ?? []) ? state : INCONSISTENT;
+    if (op.f === "read") {
+      return op.type !== "ok" || sameElements(state, op.result ?? []) ? state : INCONSISTENT;
+    }
     const element = canonical(op.value);
     const had = state.includes(element);
     const changed = op.f === "add" ? !had : had;
 
-    if (op.type === "ok" && typeof op.result === "boolean" && op.result !== changed) return INCONSISTENT;
+    if (op.type === "ok" && typeof op.result === "boolean" && op.result !== changed) {
+      return INCONSISTENT;
+    }
     if (op.f === "contains" || !changed) return state;
     return op.f === "add" ? [...state, element].sort() : state.filter((other) => other !== element);
   },
   effect: (op) => (op.f === "contains" || op.f === "read" ? "read" : "update"),
   // Results that are not boolean are ignored, so they do not distinguish operations.
   identity: (op) =>
-    op.f === "read" || typeof op.result === "boolean" ? operationIdentity(op) : `${op.f} ${canonical(op.value)}`,
+    op.f === "read" || typeof op.result === "boolean"
+      ? operationIdentity(op)
+      : `${op.f} ${canonical(op.value)}`,
   elements: (op) => (op.f === "read" ? membersOf(op.result) : [op.value]).map(canonical),
   restrict(op, kept) {
     if (op.f !== "read") return kept.has(canonical(op.value)) ? op : null;
-    return copyOperation(op, { result: membersOf(op.result).filter((element) => kept.has(canonical(element))) });
+    return copyOperation(op, {
+      result: membersOf(op.result).filter((element) => kept.has(canonical(element))),
+    });
   },
   partition(operations) {
     const isWhole = operations.some((op) => op.f === "read");

@@ -1,6 +1,6 @@
 /**
- * The operations of all models and workloads, each declared once. The reader, the detection of the model, the check for
- * vacuous histories and the explanations all ask this table.
+ * The operations of all models and workloads, each declared once. The reader, the detection of the
+ * model, the check for vacuous histories and the explanations all ask this table.
  */
 
 /** What an operation takes, what it answers, and whether it can change the object. */
@@ -31,7 +31,10 @@ const TRY: Signature = { argument: "other", answer: "condition", writes: true };
 const UPDATE: Signature = { argument: "other", answer: "other", writes: true };
 const PRIORITY_QUEUE = { insert: STORE, poll: TAKE, peek: PEEK };
 
-/** By model. If several support the operations of a history equally well, the first one is suggested. */
+/**
+ * By model. If several support the operations of a history equally well, the first one is
+ * suggested.
+ */
 export const MODEL_OPERATIONS = {
   register: { read: READ, write: STORE },
   "cas-register": { read: READ, write: STORE, cas: SWAP },
@@ -61,7 +64,12 @@ export const MODEL_OPERATIONS = {
   stack: { push: STORE, pop: TAKE, peek: PEEK },
   "priority-queue": PRIORITY_QUEUE,
   "max-priority-queue": PRIORITY_QUEUE,
-  counter: { increment: UPDATE, decrement: UPDATE, add: { ...UPDATE, argument: "value" }, read: READ },
+  counter: {
+    increment: UPDATE,
+    decrement: UPDATE,
+    add: { ...UPDATE, argument: "value" },
+    read: READ,
+  },
   list: { append: STORE, read: READ },
 } as const satisfies { readonly [model: string]: Signatures };
 
@@ -90,22 +98,35 @@ for (const signatures of [...Object.values<Signatures>(MODEL_OPERATIONS), WORKLO
   }
 }
 
-/** What an operation is, as far as its name says that before the model is known; null if nothing declares the name. */
+/**
+ * What an operation is, as far as its name says that before the model is known; null if nothing
+ * declares the name.
+ */
 export const signatureOf = (f: string): Signature | null => COMMON.get(f) ?? null;
 
 export const answerOf = (f: string): Signature["answer"] => signatureOf(f)?.answer ?? "other";
 
 /** Whether an operation returns a value of the object: a read, or the removal of an element. */
-export const returnsValue = (f: string): boolean => answerOf(f) === "value" || answerOf(f) === "element";
+export const returnsValue = (f: string): boolean =>
+  answerOf(f) === "value" || answerOf(f) === "element";
 
 /** The steps `[name, key, value]` of transactions, by what they do to the key. */
-const STEPS = { read: ["r", "read"], predicate: ["scan", "rp"], write: ["w", "write", "insert", "delete"] };
+const STEPS = {
+  read: ["r", "read"],
+  predicate: ["scan", "rp"],
+  write: ["w", "write", "insert", "delete"],
+};
 
-export const isPredicateStep = (name: unknown): boolean => STEPS.predicate.some((one) => one === name);
-export const isReadStep = (name: unknown): boolean => STEPS.read.some((one) => one === name) || isPredicateStep(name);
+export const isPredicateStep = (name: unknown): boolean =>
+  STEPS.predicate.some((one) => one === name);
+export const isReadStep = (name: unknown): boolean =>
+  STEPS.read.some((one) => one === name) || isPredicateStep(name);
 export const isWriteStep = (name: unknown): boolean => STEPS.write.some((one) => one === name);
 
-/** The steps that the isolation checker reads. Knossos' `read` and `write` belong to the model multi-register. */
+/**
+ * The steps that the isolation checker reads. Knossos' `read` and `write` belong to the model
+ * multi-register.
+ */
 export const ISOLATION_STEPS: readonly string[] = ["append", ...Object.values(STEPS).flat()].filter(
   (name) => name !== "read" && name !== "write",
 );

@@ -1,10 +1,10 @@
 /**
- * Compares states of any model by their structure: primitives, arrays, plain objects, Map, Set, Date, typed arrays and
- * instances of classes.
+ * Compares states of any model by their structure: primitives, arrays, plain objects, Map, Set,
+ * Date, typed arrays and instances of classes.
  *
- * Two states count as equal only if no step function can distinguish them. So the order of entries matters (a Map may
- * be an LRU cache), and objects that may hide a part of their content equal only themselves. A missed equality costs
- * time, never correctness.
+ * Two states count as equal only if no step function can distinguish them. So the order of entries
+ * matters (a Map may be an LRU cache), and objects that may hide a part of their content equal only
+ * themselves. A missed equality costs time, never correctness.
  */
 
 /** Deeper parts are compared by identity. Limits the cost of long linked lists and of cycles. */
@@ -17,18 +17,32 @@ export const isPrimitive = (value: unknown): boolean =>
 export function isSameState(a: unknown, b: unknown, path: object[] = []): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (Object.getPrototypeOf(a) !== Object.getPrototypeOf(b) || mayHideContent(a) || !canEnter(a, path)) return false;
+  if (
+    Object.getPrototypeOf(a) !== Object.getPrototypeOf(b) ||
+    mayHideContent(a) ||
+    !canEnter(a, path)
+  ) {
+    return false;
+  }
   const first = listContent(a);
   const second = listContent(b);
   if (first.length !== second.length) return false;
   path.push(a);
   let at = 0;
-  while (at < first.length && (Object.is(first[at], second[at]) || isSameState(first[at], second[at], path))) at++;
+  while (
+    at < first.length &&
+    (Object.is(first[at], second[at]) || isSameState(first[at], second[at], path))
+  ) {
+    at++;
+  }
   path.pop();
   return at === first.length;
 }
 
-/** A 32-bit hash of everything that is visible in a state. `size` is increased by its size, in units of 4 bytes. */
+/**
+ * A 32-bit hash of everything that is visible in a state. `size` is increased by its size, in units
+ * of 4 bytes.
+ */
 export function hashState(state: unknown, size = { units: 0 }, path: object[] = []): number {
   if (typeof state === "number") return (state | 0) === state ? state | 0 : hashText(`${state}`);
   if (typeof state === "string") return hashText(state);
@@ -55,12 +69,15 @@ function hashText(text: string): number {
   return hash;
 }
 
-const canEnter = (value: object, path: readonly object[]): boolean => path.length < DEPTH_MAX && !path.includes(value);
+const canEnter = (value: object, path: readonly object[]): boolean =>
+  path.length < DEPTH_MAX && !path.includes(value);
 
 /** The entries and properties of an object as one list. */
 function listContent(value: object): ArrayLike<unknown> {
   if (Array.isArray(value) && Object.getPrototypeOf(value) === Array.prototype) return value;
-  if (ArrayBuffer.isView(value)) return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  if (ArrayBuffer.isView(value)) {
+    return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
+  }
   const content: unknown[] = [];
   if (value instanceof Map) for (const [key, member] of value) content.push(key, member);
   else if (value instanceof Set) for (const member of value) content.push(member);
@@ -70,19 +87,31 @@ function listContent(value: object): ArrayLike<unknown> {
   return content;
 }
 
-const TRANSPARENT: readonly unknown[] = [null, ...[Object, Array, Map, Set, Date].map(({ prototype }) => prototype)];
-/** Private fields, `this` as an argument (compiled private fields, a WeakMap), and internal slots. */
+const TRANSPARENT: readonly unknown[] = [
+  null,
+  ...[Object, Array, Map, Set, Date].map(({ prototype }) => prototype),
+];
+/**
+ * Private fields, `this` as an argument (compiled private fields, a WeakMap), and internal slots.
+ */
 const HIDING = /#[\p{L}_$]|[(,]\s*this\s*[,)]|\[native code\]/u;
 const hidingPrototypes = new WeakMap<object, boolean>();
 
-/** Whether an object may have content that is not in its properties. Decided from the source of its class. */
+/**
+ * Whether an object may have content that is not in its properties. Decided from the source of its
+ * class.
+ */
 function mayHideContent(value: object): boolean {
   const prototype: object = Object.getPrototypeOf(value);
   if (TRANSPARENT.includes(prototype) || ArrayBuffer.isView(value)) return false;
   let hides = hidingPrototypes.get(prototype);
   if (hides === undefined) {
-    const members = Object.values(Object.getOwnPropertyDescriptors(prototype)).flatMap(Object.values);
-    hides = members.some((one) => typeof one === "function" && HIDING.test(String(one))) || mayHideContent(prototype);
+    const members = Object.values(Object.getOwnPropertyDescriptors(prototype)).flatMap(
+      Object.values,
+    );
+    hides =
+      members.some((one) => typeof one === "function" && HIDING.test(String(one))) ||
+      mayHideContent(prototype);
     hidingPrototypes.set(prototype, hides);
   }
   return hides;

@@ -12,7 +12,10 @@ export interface AvailabilityDetails {
 }
 
 /** `required`: the minimum share of operations that end ok, 0..1. */
-export const checkAvailability = (history: History, required: number): Verdict<AvailabilityDetails> => {
+export const checkAvailability = (
+  history: History,
+  required: number,
+): Verdict<AvailabilityDetails> => {
   const checker = "available";
   const operations = history.operations.filter((_, row) => markLoad(history)[row] === 1);
   const failed = operations.filter(({ type }) => type !== "ok");
@@ -21,7 +24,13 @@ export const checkAvailability = (history: History, required: number): Verdict<A
   const because = `${ok} of ${operations.length} operations succeeded (required: ${100 * required} %)`;
   const [first] = failed;
   if (first === undefined || ok >= required * operations.length) {
-    return { status: operations.length === 0 ? "unknown" : "valid", checker, because, witness: [], details };
+    return {
+      status: operations.length === 0 ? "unknown" : "valid",
+      checker,
+      because,
+      witness: [],
+      details,
+    };
   }
   const why = `${because}; first error: ${first.f} on ${first.node ?? "a node"}, ${first.error ?? "no reply"}`;
   return { status: "invalid", checker, because: why, witness: [first.invoked], details };

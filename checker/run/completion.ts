@@ -1,4 +1,7 @@
-/** Checks that a database was tested to the end, and says what the run covered: a database that stops answering contradicts nothing. */
+/**
+ * Checks that a database was tested to the end, and says what the run covered: a database that
+ * stops answering contradicts nothing.
+ */
 
 import { addTo, countEach } from "../base/lists.js";
 import { formatCount, formatList } from "../base/text.js";
@@ -10,7 +13,10 @@ import { markLoad, type RunRecord, type Remark } from "./run-record.js";
 import { describeFailure, listSilentNodes } from "./services.js";
 import { effectsOf, effectsOfRow, summarizeFaults } from "./vacuity.js";
 
-/** What a run left out for the same reason, such as `deletes`, because `the definition has no request for them`. */
+/**
+ * What a run left out for the same reason, such as `deletes`, because
+ * `the definition has no request for them`.
+ */
 export interface Untested {
   readonly what: readonly string[];
   readonly why: string;
@@ -20,7 +26,10 @@ export interface Untested {
 interface Coverage {
   /** Such as `leader isolated, all nodes killed (3 times)`. */
   readonly trials: string;
-  /** The nodes at which operations of clients succeeded, such as `n1 (reads and writes); n2, n3 (reads)`. */
+  /**
+   * The nodes at which operations of clients succeeded, such as
+   * `n1 (reads and writes); n2, n3 (reads)`.
+   */
   readonly served: string;
   /** Such as `the last write to each of 312 keys, of 1,618 acknowledged writes in all`. */
   readonly readBack: string;
@@ -40,26 +49,41 @@ export interface CompletionDetails extends Coverage {
 }
 
 /**
- * `valid` if the run reached its end and, after its last trial, the database accepted a write, answered all final reads and
- * served clients on every node that should. Otherwise `unknown`, with what is missing and where. Never `invalid`.
+ * `valid` if the run reached its end and, after its last trial, the database accepted a write,
+ * answered all final reads and served clients on every node that should. Otherwise `unknown`, with
+ * what is missing and where. Never `invalid`.
  */
-export function checkCompletion(history: History, record: RunRecord | null): Verdict<CompletionDetails> {
+export function checkCompletion(
+  history: History,
+  record: RunRecord | null,
+): Verdict<CompletionDetails> {
   const silent = record?.end === "complete" ? explainSilentNodes(record) : null;
   const { atEnd, before } =
     record?.end === "complete"
       ? (silent ?? listMissing(history, record))
       : { atEnd: [describeEarlyEnd(history, record)], before: [] };
-  const shared = (record?.sharedFiles ?? []).slice(0, 1).map((file) => `the nodes share files, such as ${file}`);
-  const reasons = [...(record?.unwritable ? [record.unwritable.why] : []), ...shared, ...atEnd, ...before];
+  const shared = (record?.sharedFiles ?? [])
+    .slice(0, 1)
+    .map((file) => `the nodes share files, such as ${file}`);
+  const reasons = [
+    ...(record?.unwritable ? [record.unwritable.why] : []),
+    ...shared,
+    ...atEnd,
+    ...before,
+  ];
   const coverage = record === null ? NO_COVERAGE : describeCoverage(history, record);
   const parts = {
     "Served by": coverage.served,
     Trials: coverage.trials,
     "Read back": coverage.readBack,
-    "Not tested": coverage.untested.map(({ what, why }) => `${what.join(", ")} (${why})`).join("; "),
+    "Not tested": coverage.untested
+      .map(({ what, why }) => `${what.join(", ")} (${why})`)
+      .join("; "),
     "Files from before the run": record?.earlierFiles?.join(", ") ?? "",
   };
-  const covered = Object.entries(parts).flatMap(([name, text]) => (text === "" ? [] : `${name}: ${text}.`));
+  const covered = Object.entries(parts).flatMap(([name, text]) =>
+    text === "" ? [] : `${name}: ${text}.`,
+  );
   const interrupted = record?.end === "interrupted";
   return {
     checker: "completed",
@@ -78,27 +102,37 @@ export function checkCompletion(history: History, record: RunRecord | null): Ver
 }
 
 /**
- * `invalid` if the database no longer served what it had served before the first fault. `unknown` if the machine explains that, or
- * the history has no baseline to compare with. Null: it recovered.
+ * `invalid` if the database no longer served what it had served before the first fault. `unknown`
+ * if the machine explains that, or the history has no baseline to compare with. Null: it recovered.
  */
 export function checkRecovery(history: History, record: RunRecord): Verdict<null> | null {
   const { unrecovered, trials, baseline } = record;
   if (unrecovered === null) return null;
   const { index, lost, waitedMs } = unrecovered;
   const name = trials.findLast(({ from }) => from < index)?.name ?? "";
-  const services = lost.length === 0 ? "the database did not serve its clients" : formatList(lost.map(describeFailure));
+  const services =
+    lost.length === 0
+      ? "the database did not serve its clients"
+      : formatList(lost.map(describeFailure));
   const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? "the last fault" : `the trial "${name}"`}, ${services}`;
   const verdict = { checker: "recovered", role: "evidence" as const, witness: [], details: null };
   const doubt =
-    baseline === null ? "the history does not record what it served before" : blameMachine(record, unrecovered);
+    baseline === null
+      ? "the history does not record what it served before"
+      : blameMachine(record, unrecovered);
   if (doubt !== null) return { ...verdict, status: "unknown", because: `${what}, but ${doubt}.` };
   const failed = history.operations.findLast((op) => op.invoked < index && op.type !== "ok");
   const because = `${what}. It did before the first fault. To allow more time, set --recovery-timeout.`;
   return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
 }
 
-/** Why the run ended after its baseline, with the line that the definition lacks. Null: it went on. */
-function explainSilentNodes({ serving, baseline }: RunRecord): ReturnType<typeof listMissing> | null {
+/**
+ * Why the run ended after its baseline, with the line that the definition lacks. Null: it went on.
+ */
+function explainSilentNodes({
+  serving,
+  baseline,
+}: RunRecord): ReturnType<typeof listMissing> | null {
   const silent = baseline === null ? [] : listSilentNodes(serving, baseline);
   if (baseline === null || silent.length === 0) return null;
   const { error = "" } = baseline.failed.findLast(({ node }) => node === silent[0]) ?? {};
@@ -119,12 +153,17 @@ function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): stri
     : "the run was interrupted: its history stops before the end";
 }
 
-/** Long faults may let almost everything fail. That is no test only if the successes are also few. */
+/**
+ * Long faults may let almost everything fail. That is no test only if the successes are also few.
+ */
 const SUCCESS_SHARE_MIN = 0.05;
 const FEW_SUCCESSES = 50;
 
 /** What is missing after the last trial, and in the trials. */
-function listMissing(history: History, record: RunRecord): Record<"atEnd" | "before", readonly string[]> {
+function listMissing(
+  history: History,
+  record: RunRecord,
+): Record<"atEnd" | "before", readonly string[]> {
   const columns = columnsOf(history);
   const { count, type, node, nodes, invoked } = columns;
   const isLoad = markLoad(history);
@@ -144,11 +183,14 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
       continue;
     }
     succeeded += isLoad[row]!;
-    for (const set of isLate ? [servedEver, served] : [servedEver]) set.add(nodes[node[row]!] ?? "");
+    for (const set of isLate ? [servedEver, served] : [servedEver]) {
+      set.add(nodes[node[row]!] ?? "");
+    }
     if (isLate) hasWrite ||= effectsOfRow(columns, row, record.operations).writes;
     else hasEarlierWrite ||= effectsOfRow(columns, row, record.operations).writes;
   }
-  const errorOn = (those: readonly string[]) => quoteError(failed.filter((op) => those.includes(op.node ?? "")));
+  const errorOn = (those: readonly string[]) =>
+    quoteError(failed.filter((op) => those.includes(op.node ?? "")));
   const silent = record.serving.filter((name) => !served.has(name));
   const after = history.faults.length === 0 ? "at the end" : "after the last fault";
   const hint =
@@ -156,29 +198,40 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
       ? ' (if that is intended, name the others or "leader" in clientNodes of the definition)'
       : "";
   const reasons = [
-    ...(silent.length === 0 ? [] : [`${silent.join(", ")} served no operation ${after}${errorOn(silent)}${hint}`]),
-    ...(hasWrite ? [] : [`no write succeeded ${after}${silent.length === 0 ? quoteError(failed) : ""}`]),
+    ...(silent.length === 0
+      ? []
+      : [`${silent.join(", ")} served no operation ${after}${errorOn(silent)}${hint}`]),
+    ...(hasWrite
+      ? []
+      : [`no write succeeded ${after}${silent.length === 0 ? quoteError(failed) : ""}`]),
   ];
   const before: string[] = [];
   for (const name of record.writing ?? []) {
     const writes = history.operations.filter(
       (op) => op.node === name && effectsOf(op.f, op.value, record.operations).writes,
     );
-    if (!silent.includes(name) && writes.length > 0 && !writes.some((op) => op.type === "ok"))
+    if (!silent.includes(name) && writes.length > 0 && !writes.some((op) => op.type === "ok")) {
       before.push(
         `${name} accepted no write${quoteError(writes)} (if that is intended, change writeNodes of the definition)`,
       );
+    }
   }
   if (hasWrite && !hasEarlierWrite) before.push("no write succeeded during the trials");
-  else if (succeeded < Math.min(FEW_SUCCESSES, SUCCESS_SHARE_MIN * attempted))
-    before.push(`only ${succeeded} of ${formatCount(attempted, "operation")} succeeded during the trials`);
+  else if (succeeded < Math.min(FEW_SUCCESSES, SUCCESS_SHARE_MIN * attempted)) {
+    before.push(
+      `only ${succeeded} of ${formatCount(attempted, "operation")} succeeded during the trials`,
+    );
+  }
   if (record.hasFinalReads) return { atEnd: reasons, before };
   // Failed final reads are repeated until kvtest gives up, so the last failures are theirs.
   const unread = [...new Set(failed.slice(-20).flatMap((op) => op.node ?? []))].sort();
   const where = unread.length === 0 ? "" : ` on ${unread.join(", ")}`;
   const last = failed.at(-1);
   // A workload may read with another operation, such as taking a lock to see that it is free.
-  const how = last === undefined || last.f === "read" || last.key === null ? "" : ` (${last.f} of ${last.key})`;
+  const how =
+    last === undefined || last.f === "read" || last.key === null
+      ? ""
+      : ` (${last.f} of ${last.key})`;
   const unfinished = `the final reads${how} did not succeed${where}${reasons.length === 0 ? errorOn(unread) : ""}`;
   return { atEnd: [...reasons, unfinished], before };
 }
@@ -186,7 +239,9 @@ function listMissing(history: History, record: RunRecord): Record<"atEnd" | "bef
 const ERROR_LENGTH_MAX = 120;
 
 function quoteError(failed: readonly Operation[]): string {
-  const [first] = [...countEach(failed.flatMap(({ error }) => error ?? []))].sort(([, a], [, b]) => b - a);
+  const [first] = [...countEach(failed.flatMap(({ error }) => error ?? []))].sort(
+    ([, a], [, b]) => b - a,
+  );
   if (first === undefined) return "";
   return `: ${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`;
 }
@@ -202,24 +257,36 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
       continue;
     }
     const own = facts.filter(({ index }) => index > from && index < to);
-    const isEffective = (kind: string | null) => own.some(({ f, effective }) => f === kind && effective !== false);
+    const isEffective = (kind: string | null) =>
+      own.some(({ f, effective }) => f === kind && effective !== false);
     const kinds = [...new Set(own.map(({ f }) => f))];
     const missed = kinds.filter((kind) => !isEffective(kind));
     if (missed.length === 0 || missed.length < kinds.length) tested.push(name);
-    if (missed.length > 0)
-      idle.push({ what: kinds.length > 1 || name === "" ? missed.join(", ") : name, why: "no effect" });
+    if (missed.length > 0) {
+      idle.push({
+        what: kinds.length > 1 || name === "" ? missed.join(", ") : name,
+        why: "no effect",
+      });
+    }
   }
   const failAbsent = record.baseline?.failAbsent ?? [];
-  if (failAbsent.length > 0)
+  if (failAbsent.length > 0) {
     idle.push({
       what: "the read-back of absent keys",
       why: `${failAbsent.join(", ")} fails to read them even without faults`,
     });
+  }
   const byReason = new Map<string, string[]>();
-  for (const { what, why } of [...idle.filter(({ what }) => !tested.includes(what)), ...(record.untested ?? [])])
+  for (const { what, why } of [
+    ...idle.filter(({ what }) => !tested.includes(what)),
+    ...(record.untested ?? []),
+  ]) {
     addTo(byReason, why, what);
+  }
   return {
-    trials: [...countEach(tested)].map(([name, times]) => (times === 1 ? name : `${name} (${times} times)`)).join(", "),
+    trials: [...countEach(tested)]
+      .map(([name, times]) => (times === 1 ? name : `${name} (${times} times)`))
+      .join(", "),
     served: describeServed(history, record),
     readBack: describeReadBack(history, record),
     untested: [...byReason].map(([why, all]) => ({ what: [...new Set(all)], why })),
@@ -238,7 +305,9 @@ function describeServed(history: History, { operations }: RunRecord): string {
     served[effectsOfRow(columns, row, operations).writes ? "writes" : "reads"] = true;
   }
   const byService = new Map<string, string[]>();
-  for (const [name, { reads, writes }] of [...byNode].sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1))) {
+  for (const [name, { reads, writes }] of [...byNode].sort(
+    ([a], [b]) => a.length - b.length || (a < b ? -1 : 1),
+  )) {
     let served = "nothing";
     if (reads) served = writes ? "reads and writes" : "reads";
     else if (writes) served = "writes";

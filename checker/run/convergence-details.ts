@@ -29,22 +29,32 @@ export interface ComparisonResult {
   /** The index of the event that ended it. */
   readonly at: number;
   readonly agreement: Validity;
-  /** The number of acknowledged writes that it was the first to miss on every replica. Null: not measured. */
+  /**
+   * The number of acknowledged writes that it was the first to miss on every replica. Null: not
+   * measured.
+   */
   readonly lost: number | null;
-  /** The number of keys of transactions that had the value of an earlier write, which may or may not be a loss. */
+  /**
+   * The number of keys of transactions that had the value of an earlier write, which may or may not
+   * be a loss.
+   */
   readonly older: number;
 }
 
 /** The `details` of `checkConvergence`. */
 export interface ConvergenceDetails {
-  /** Only for runs of kvtest: each comparison of the replicas, and the event and the source of the one that the other fields describe. */
+  /**
+   * Only for runs of kvtest: each comparison of the replicas, and the event and the source of the
+   * one that the other fields describe.
+   */
   readonly comparisons?: readonly ComparisonResult[];
   readonly at?: number;
   readonly source?: "dump" | "reads";
   readonly agreed: boolean;
   /**
-   * Convergence time: from the last fault's end or the last write's completion, whichever is later, to the end of the
-   * first round of dumps from which on all replicas agree. null if they never agree.
+   * Convergence time: from the last fault's end or the last write's completion, whichever is later,
+   * to the end of the first round of dumps from which on all replicas agree. null if they never
+   * agree.
    */
   readonly timeToAgreeMs: number | null;
   /** How long after the last fault and write replicas were still seen to differ; 0: never. */
@@ -60,16 +70,25 @@ export interface ConvergenceDetails {
   readonly lost: readonly LostWrite[];
   /** The invocations of the first hundred thousand. */
   readonly lostAt?: readonly number[];
-  /** Number of all lost writes; null: not measured. Reports and limits use `RunVerdict.lostWrites`. */
+  /**
+   * Number of all lost writes; null: not measured. Reports and limits use `RunVerdict.lostWrites`.
+   */
   readonly lostCount?: number | null;
   /**
-   * Number of other acknowledged writes that disappeared: a later read returned an older value, and nobody read them again.
-   * They were overwritten since, so they were lost or only hidden by stale reads. `lostCount` is a lower bound if there
-   * are any.
+   * Number of other acknowledged writes that disappeared: a later read returned an older value, and
+   * nobody read them again. They were overwritten since, so they were lost or only hidden by stale
+   * reads. `lostCount` is a lower bound if there are any.
    */
   readonly disappearedCount?: number;
-  /** Phantom values: held by a replica, but never written, or only by writes that failed. The first fifty. */
-  readonly phantoms: readonly { readonly key: string; readonly value: Json; readonly node: string }[];
+  /**
+   * Phantom values: held by a replica, but never written, or only by writes that failed. The first
+   * fifty.
+   */
+  readonly phantoms: readonly {
+    readonly key: string;
+    readonly value: Json;
+    readonly node: string;
+  }[];
   readonly phantomCount?: number;
   /** The final state of every replica for the first hundred keys. */
   readonly finalState: readonly Disagreement[];

@@ -1,4 +1,7 @@
-/** Checks whether replicas converge after the last fault and write, and finds lost writes and phantom values. */
+/**
+ * Checks whether replicas converge after the last fault and write, and finds lost writes and
+ * phantom values.
+ */
 
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -23,11 +26,15 @@ import { readRunRecord, type RecordedWait, type ReplicaWait } from "./run-record
 
 /** Histories of kvtest record how the run waited for the replicas, and need only `isWeak`. */
 export interface ConvergenceOptions {
-  /** The database may order concurrent writes as it likes, so only a write whose node knew the remaining value is lost. Default: no. */
+  /**
+   * The database may order concurrent writes as it likes, so only a write whose node knew the
+   * remaining value is lost. Default: no.
+   */
   readonly isWeak?: boolean;
   /**
-   * Replicas that differ count as diverged only if they were read at least this long after the last fault and write;
-   * otherwise the verdict is unknown. The default, 0, assumes that the recorder of the history waited long enough.
+   * Replicas that differ count as diverged only if they were read at least this long after the last
+   * fault and write; otherwise the verdict is unknown. The default, 0, assumes that the recorder of
+   * the history waited long enough.
    */
   readonly timeoutMs?: number;
   /** Number of replicas that hold each key. Default: every node holds every key. */
@@ -39,26 +46,34 @@ const FINAL_KEYS_MAX = 100;
 const LOST_LISTED_MAX = 100_000;
 
 /**
- * Uses the `dump` operations: each ok result is the state `{ [key]: sibling values }` of one node. Only dumps invoked
- * after the last disturbance count, that is after the end of the last fault and the completion of the last write that may
- * have happened. The final state of a replica is its latest ok dump.
+ * Uses the `dump` operations: each ok result is the state `{ [key]: sibling values }` of one node.
+ * Only dumps invoked after the last disturbance count, that is after the end of the last fault and
+ * the completion of the last write that may have happened. The final state of a replica is its
+ * latest ok dump.
  *
- * `invalid`: replicas read in the last round differ, or one held a phantom value (never written, or only by writes that
- * failed). Lost writes are only counted; `checkDurability` judges them. `unknown`: no replica was dumped, some
- * could not be read, or replicas differ while a fault never ended. The order of siblings does not matter, and a key that
- * holds only null counts as absent.
+ * `invalid`: replicas read in the last round differ, or one held a phantom value (never written, or
+ * only by writes that failed). Lost writes are only counted; `checkDurability` judges them.
+ * `unknown`: no replica was dumped, some could not be read, or replicas differ while a fault never
+ * ended. The order of siblings does not matter, and a key that holds only null counts as absent.
  *
- * No finite history refutes eventual convergence. A disagreement is therefore a proof only under the assumption that the
- * harness waited long enough (`timeoutMs`). Lost writes and phantom values need no such assumption once the replicas
- * agree. Keys changed by operations other than read, write and cas are compared between replicas, but not searched for
- * lost writes and phantom values.
+ * No finite history refutes eventual convergence. A disagreement is therefore a proof only under
+ * the assumption that the harness waited long enough (`timeoutMs`). Lost writes and phantom values
+ * need no such assumption once the replicas agree. Keys changed by operations other than read,
+ * write and cas are compared between replicas, but not searched for lost writes and phantom values.
  *
- * A run of kvtest compares the replicas after each trial, and each comparison is judged by itself. The first one that is invalid
- * decides, so a later trial cannot erase it. Otherwise the last one does. Lost writes are counted over all of them.
+ * A run of kvtest compares the replicas after each trial, and each comparison is judged by itself.
+ * The first one that is invalid decides, so a later trial cannot erase it. Otherwise the last one
+ * does. Lost writes are counted over all of them.
  */
-export function checkConvergence(history: History, options: ConvergenceOptions = {}): Verdict<ConvergenceDetails> {
+export function checkConvergence(
+  history: History,
+  options: ConvergenceOptions = {},
+): Verdict<ConvergenceDetails> {
   const { waits = [], finalFrom = null } = readRunRecord(history) ?? {};
-  const final = waits.at(-1) !== undefined && waits.at(-1)!.index > (finalFrom ?? Infinity) ? waits.at(-1)! : null;
+  const final =
+    waits.at(-1) !== undefined && waits.at(-1)!.index > (finalFrom ?? Infinity)
+      ? waits.at(-1)!
+      : null;
   const compare = (wait: RecordedWait): Verdict<ConvergenceDetails> => {
     const keys = wait.keys && new Set(wait.keys);
     const isCompared = ({ key }: Operation): boolean => key === null || keys?.has(key) !== false;
@@ -85,22 +100,30 @@ export function checkConvergence(history: History, options: ConvergenceOptions =
     };
   });
   for (const invoked of last.details.lostAt ?? []) lostAt.add(invoked);
-  const lostCount = lostAt.size + waits.reduce((sum, { shortfall }) => sum + (shortfall?.lost ?? 0), 0);
-  const isMeasured = lostCount > 0 || last.details.lostCount !== null || final?.shortfall !== undefined;
-  const lost = new Map(verdicts.flatMap(({ details }) => details.lost).map((write) => [write.invoked, write]));
+  const lostCount =
+    lostAt.size + waits.reduce((sum, { shortfall }) => sum + (shortfall?.lost ?? 0), 0);
+  const isMeasured =
+    lostCount > 0 || last.details.lostCount !== null || final?.shortfall !== undefined;
+  const lost = new Map(
+    verdicts.flatMap(({ details }) => details.lost).map((write) => [write.invoked, write]),
+  );
   const details = {
     ...shown.details,
     lost: [...lost.values()].slice(0, FINDINGS_MAX),
     lostAt: [...lostAt].slice(0, LOST_LISTED_MAX),
     lostCount: isMeasured ? lostCount : null,
-    disappearedCount: (last.details.disappearedCount ?? 0) + comparisons.reduce((sum, { older }) => sum + older, 0),
+    disappearedCount:
+      (last.details.disappearedCount ?? 0) + comparisons.reduce((sum, { older }) => sum + older, 0),
     ...(waits.length > 0 && { comparisons }),
   };
   const lostWrites = { count: lostCount, possibly: details.disappearedCount };
   return { ...shown, details, ...(isMeasured && { lostWrites }) };
 }
 
-/** Judges the dumps at the end of a history. Values that nobody wrote are looked for in all dumps after the event `from`. */
+/**
+ * Judges the dumps at the end of a history. Values that nobody wrote are looked for in all dumps
+ * after the event `from`.
+ */
 const compareStates = (
   history: History,
   wait: RecordedWait | null,
@@ -117,14 +140,22 @@ const compareStates = (
   const waitedMs = quietTimeMs(final.states, quiet);
   const settled =
     quiet.disturbance.openFaults.length === 0 &&
-    (record === null ? waitedMs >= (options.timeoutMs ?? 0) : wait?.outcome === "stalled" && excuse === null);
+    (record === null
+      ? waitedMs >= (options.timeoutMs ?? 0)
+      : wait?.outcome === "stalled" && excuse === null);
   const differing = final.disagreements;
   // A replica that was not read, or is still catching up, may have a write that the others lack.
-  const isAtRest = differing.length === 0 ? record === null || (wait !== null && wait.outcome !== "changing") : settled;
+  const isAtRest =
+    differing.length === 0
+      ? record === null || (wait !== null && wait.outcome !== "changing")
+      : settled;
   const canLose = final.states.length > 0 && final.missing.length === 0 && isAtRest;
-  const hasRegisters = written?.registers.some(({ key }) => key !== null && written.isKnown(key)) === true;
+  const hasRegisters =
+    written?.registers.some(({ key }) => key !== null && written.isKnown(key)) === true;
   const lost =
-    canLose && written !== null ? findLostWrites(final.states, written, { replicas, isWeak: options.isWeak }) : [];
+    canLose && written !== null
+      ? findLostWrites(final.states, written, { replicas, isWeak: options.isWeak })
+      : [];
   const comparison: Comparison = {
     quiet,
     final,
@@ -147,7 +178,11 @@ const compareStates = (
   const bad = (differing.length > 0 && settled) || comparison.phantoms.length > 0;
   const open = !canLose || differing.length > 0 || (wait?.skipped.length ?? 0) > 0;
   const status: Validity = toValidity({ isViolated: bad, isUndecided: open });
-  const describe = { valid: describeAgreement, invalid: describeViolation, unknown: describeUnknown };
+  const describe = {
+    valid: describeAgreement,
+    invalid: describeViolation,
+    unknown: describeUnknown,
+  };
   return {
     checker: "converges",
     status,
@@ -157,24 +192,35 @@ const compareStates = (
   };
 };
 
-/** `invalid` if an acknowledged write is on no replica and was not overwritten. `convergence`: the verdict of `checkConvergence`. */
+/**
+ * `invalid` if an acknowledged write is on no replica and was not overwritten. `convergence`: the
+ * verdict of `checkConvergence`.
+ */
 export function checkDurability(convergence: Verdict<unknown> | null): Verdict<null> {
   // Of that checker, unless it has failed.
-  const { lost = [], lostCount = null, replicas = [] } = (convergence?.details ?? {}) as Partial<ConvergenceDetails>;
+  const {
+    lost = [],
+    lostCount = null,
+    replicas = [],
+  } = (convergence?.details ?? {}) as Partial<ConvergenceDetails>;
   const verdict = { checker: "durable", witness: [], details: null };
   const [first] = lost;
-  if (lostCount === null)
+  if (lostCount === null) {
     return {
       ...verdict,
       status: "unknown",
       because: "The final state of the keys is not known on every replica.",
     };
-  if (first === undefined)
+  }
+  if (first === undefined) {
     return { ...verdict, status: "valid", because: "No acknowledged write is missing at the end." };
+  }
   const because =
     `${formatCount(lostCount, "acknowledged write")} ${lostCount === 1 ? "is" : "are"} lost: ${formatValue(first.value)}, ` +
     `written to ${formatValue(first.key)} (#${first.invoked}), is returned by no replica, nor is a later write.`;
-  const witness = [...lost.map(({ invoked }) => invoked), ...replicas.map(({ dump }) => dump)].sort((a, b) => a - b);
+  const witness = [...lost.map(({ invoked }) => invoked), ...replicas.map(({ dump }) => dump)].sort(
+    (a, b) => a - b,
+  );
   return { ...verdict, status: "invalid", because, witness };
 }
 
@@ -199,12 +245,16 @@ interface Comparison {
   /** Acknowledged writes that a later read no longer showed, without those in `lost`. */
   readonly disappeared: number;
   readonly phantoms: readonly PhantomValue[];
-  readonly agreement: { readonly agreed: boolean; readonly afterMs: number | null; readonly differedForMs: number };
+  readonly agreement: {
+    readonly agreed: boolean;
+    readonly afterMs: number | null;
+    readonly differedForMs: number;
+  };
 }
 
 /**
- * Takes the latest ok dump of each replica. A replica that could not be read in the last round and differs from the
- * others may have changed since, so it counts as missing instead of different.
+ * Takes the latest ok dump of each replica. A replica that could not be read in the last round and
+ * differs from the others may have changed since, so it counts as missing instead of different.
  */
 const findFinalStates = ({ nodes, rounds }: DumpRounds, replicas: number | undefined): Final => {
   const latest = new Map<string, Dump>();
@@ -213,7 +263,10 @@ const findFinalStates = ({ nodes, rounds }: DumpRounds, replicas: number | undef
   const current = new Set(last.map(({ fingerprint }) => fingerprint));
   const readInLast = new Set(last.map(({ node }) => node));
   const states = [...latest.values()]
-    .filter(({ node, fingerprint }) => readInLast.has(node) || (current.size === 1 && current.has(fingerprint)))
+    .filter(
+      ({ node, fingerprint }) =>
+        readInLast.has(node) || (current.size === 1 && current.has(fingerprint)),
+    )
     .sort((a, b) => (a.node < b.node ? -1 : 1));
   const known = new Set(states.map(({ node }) => node));
   const keys = [...new Set(states.flatMap(({ state }) => [...state.keys()]))].sort();
@@ -236,7 +289,9 @@ const differsIn = (key: string, states: readonly Dump[], holdersMin: number): bo
 
 const tableRow = (key: string, states: readonly Dump[]): Disagreement => ({
   key,
-  values: Object.fromEntries(states.map(({ node, state }) => [node, state.get(key)?.values ?? null])),
+  values: Object.fromEntries(
+    states.map(({ node, state }) => [node, state.get(key)?.values ?? null]),
+  ),
 });
 
 /** Finds the first round from which on the latest dumps of all replicas stay equal. */
@@ -261,10 +316,13 @@ const findAgreement = (
       ![...keys].some((key) => differsIn(key, states, replicas));
     if (
       dumps.some(({ state }) =>
-        [...state.keys()].some((key) => differsIn(key, dumps, replicas - nodes.length + dumps.length)),
+        [...state.keys()].some((key) =>
+          differsIn(key, dumps, replicas - nodes.length + dumps.length),
+        ),
       )
-    )
+    ) {
       differedForMs = (Math.min(...dumps.map(({ op }) => op.invokedTime)) - disturbance.time) / 1e6;
+    }
     if (!agreed) since = null;
     else since ??= end;
   }
@@ -273,7 +331,10 @@ const findAgreement = (
     : { agreed: true, differedForMs, afterMs: Math.max(0, (since - disturbance.mainTime) / 1e6) };
 };
 
-const countDisappeared = ({ registers, isKnown }: WrittenValues, lost: readonly LostWriteOperation[]): number => {
+const countDisappeared = (
+  { registers, isKnown }: WrittenValues,
+  lost: readonly LostWriteOperation[],
+): number => {
   const counted = new Set(lost.map(({ op }) => op));
   return registers
     .filter(({ key }) => key !== null && isKnown(key))
@@ -301,7 +362,11 @@ const detailsOf = ({
   differedForMs: agreement.differedForMs,
   rounds: quiet.rounds.length,
   keys: final.keys.length,
-  replicas: final.states.map(({ node, op, state }) => ({ node, dump: op.invoked, keys: state.size })),
+  replicas: final.states.map(({ node, op, state }) => ({
+    node,
+    dump: op.invoked,
+    keys: state.size,
+  })),
   missingReplicas: final.missing,
   disagreementCount: final.disagreements.length,
   disagreements: final.disagreements.slice(0, FINDINGS_MAX),
@@ -322,15 +387,22 @@ const collectWitness = ({ final, phantoms, settled }: Comparison): number[] =>
 
 const describeAgreement = ({ final, agreement, wait }: Comparison): string => {
   const { states, keys } = final;
-  const all = wait?.source === "reads" ? `Reads at all ${states.length} nodes` : `All ${states.length} replicas`;
+  const all =
+    wait?.source === "reads"
+      ? `Reads at all ${states.length} nodes`
+      : `All ${states.length} replicas`;
   const agree = states.length === 1 ? "The only replica was read" : `${all} agree`;
   const afterMs = agreement.afterMs ?? 0;
   return `${agree} on ${formatCount(keys.length, "key")}, at most ${afterMs.toFixed(0)} ms after the last fault and write.`;
 };
 
 const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Comparison): string => {
-  if (quiet.dumps.length === 0) return "The state of no replica could be read, so convergence cannot be checked.";
-  if (quiet.rounds.length === 0) return "No replica state was recorded after the last fault and write.";
+  if (quiet.dumps.length === 0) {
+    return "The state of no replica could be read, so convergence cannot be checked.";
+  }
+  if (quiet.rounds.length === 0) {
+    return "No replica state was recorded after the last fault and write.";
+  }
   const differ = final.disagreements.length > 0 ? `${describeDisagreement(final)}, but ` : "";
   const { openFaults } = quiet.disturbance;
   if (differ !== "" && openFaults.length > 0) {
@@ -339,12 +411,18 @@ const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Comparison): 
   const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}`;
   if (differ !== "" && excuse !== null) return `${differ}${excuse}.`;
   if (wait?.outcome === "changing") return `The replicas were still changing. ${waited}`;
-  if (differ !== "" && wait?.outcome === "abandoned")
+  if (differ !== "" && wait?.outcome === "abandoned") {
     return `${differ}kvtest did not wait, because the verdict does not depend on it.`;
-  if (differ !== "" && wait?.outcome === "not-replicating") return `${differ}no new write succeeded. ${waited}`;
-  if (differ !== "") return `${differ}they were read only ${waitedMs.toFixed(0)} ms after the last fault and write.`;
-  if (final.missing.length > 0)
+  }
+  if (differ !== "" && wait?.outcome === "not-replicating") {
+    return `${differ}no new write succeeded. ${waited}`;
+  }
+  if (differ !== "") {
+    return `${differ}they were read only ${waitedMs.toFixed(0)} ms after the last fault and write.`;
+  }
+  if (final.missing.length > 0) {
     return `The final state of ${final.missing.join(", ")} is unknown; the other replicas agree.`;
+  }
   if (wait === null) return "The run ended while kvtest waited for the replicas.";
   return `The state of ${wait.skipped.join(", ")} was not read, because clients do not use them and there is no dump request.`;
 };
@@ -355,7 +433,9 @@ const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Comparison): string => {
   const sentences: string[] = [];
   if (settled && final.disagreements.length > 0) {
-    sentences.push(`${describeDisagreement(final)}, ${waitedMs.toFixed(0)} ms after the last fault and write.`);
+    sentences.push(
+      `${describeDisagreement(final)}, ${waitedMs.toFixed(0)} ms after the last fault and write.`,
+    );
     if (wait !== null) sentences.push(describeStall(wait));
   }
   const phantom = phantoms[0];
@@ -371,7 +451,9 @@ const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Compari
 /** Why replicas that differ count as diverged. */
 export function describeStall({ behind, waitedMs }: ReplicaWait): string {
   const what =
-    behind.length === 0 ? "New writes reached every replica" : `${formatList(behind)} also missed new writes`;
+    behind.length === 0
+      ? "New writes reached every replica"
+      : `${formatList(behind)} also missed new writes`;
   return `${what}. The difference was still there after ${formatSeconds(waitedMs)}; ${ALLOW_MORE}`;
 }
 

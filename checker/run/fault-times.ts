@@ -14,7 +14,10 @@ export interface FaultInterval extends Interval {
   readonly ended: boolean;
 }
 
-/** One interval per fault that began, in order of their ends. A fault that never ended lasts until `end`. */
+/**
+ * One interval per fault that began, in order of their ends. A fault that never ended lasts until
+ * `end`.
+ */
 export const faultIntervals = (
   faults: readonly FaultEvent[],
   end: number,
@@ -26,7 +29,9 @@ export const faultIntervals = (
     const { fault: id } = event;
     const from = begun.get(id);
     if (event.phase === "begin") begun.set(id, from ?? of(event));
-    else if (from !== undefined && begun.delete(id)) spans.push({ id, from, to: of(event), ended: true });
+    else if (from !== undefined && begun.delete(id)) {
+      spans.push({ id, from, to: of(event), ended: true });
+    }
   }
   for (const [id, from] of begun) spans.push({ id, from, to: Math.max(from, end), ended: false });
   return spans;

@@ -1,4 +1,7 @@
-/** Finds the times in which operations waited and none succeeded, and those of them in which the database was unavailable. */
+/**
+ * Finds the times in which operations waited and none succeeded, and those of them in which the
+ * database was unavailable.
+ */
 
 import { addTo, countAtMost } from "../base/lists.js";
 import { sortNumbers } from "../quantile.js";
@@ -13,17 +16,25 @@ export interface Gap extends TimeRange {
 }
 
 /**
- * The gaps between the successes among `rows`, ascending. A gap begins with the success before it or, if all clients were idle
- * then, with the next operation. A compare-and-set that finds another value is neither a success nor a wait.
+ * The gaps between the successes among `rows`, ascending. A gap begins with the success before it
+ * or, if all clients were idle then, with the next operation. A compare-and-set that finds another
+ * value is neither a success nor a wait.
  *
- * `rows`: in order of invocation. `isOwn`: false for an operation that only kept others from being sent.
+ * `rows`: in order of invocation. `isOwn`: false for an operation that only kept others from being
+ * sent.
  */
-export function findGaps(samples: Samples, rows: readonly number[], isOwn: (row: number) => boolean): Gap[] {
+export function findGaps(
+  samples: Samples,
+  rows: readonly number[],
+  isOwn: (row: number) => boolean,
+): Gap[] {
   const { startMs, endMs, outcome } = samples;
   const waiting = rows.filter((row) => !isOwn(row) || outcome[row] !== REJECTED);
   const listEnds = (isServed: boolean) =>
     sortNumbers(
-      waiting.filter((row) => isOwn(row) && (outcome[row] === SERVED) === isServed).map((row) => endMs[row]!),
+      waiting
+        .filter((row) => isOwn(row) && (outcome[row] === SERVED) === isServed)
+        .map((row) => endMs[row]!),
     );
   const successes = listEnds(true);
   const failures = listEnds(false);
@@ -41,11 +52,13 @@ export function findGaps(samples: Samples, rows: readonly number[], isOwn: (row:
 }
 
 /**
- * The gaps in which no node served. Clients that wait at a dead node leave gaps too, while the other nodes would answer.
+ * The gaps in which no node served. Clients that wait at a dead node leave gaps too, while the
+ * other nodes would answer.
  *
- * A node serves from a success until one of its operations fails. A gap is an outage if the last serving node fails in it. A database
- * may also hold operations without failing them, for example during an election. So a gap of `stallMs` is an outage too, unless a
- * serving node ends it, and has kept nobody waiting for that long.
+ * A node serves from a success until one of its operations fails. A gap is an outage if the last
+ * serving node fails in it. A database may also hold operations without failing them, for example
+ * during an election. So a gap of `stallMs` is an outage too, unless a serving node ends it, and
+ * has kept nobody waiting for that long.
  *
  * `rows`: in order of invocation. `node`: the node of each row.
  */
@@ -59,10 +72,14 @@ export function findOutages(
   const asked = rows.filter((row) => outcome[row] !== REJECTED && outcome[row] !== ABORTED);
   const byNode = groupRows(asked, (row) => node[row] ?? null);
   const isLong = (gap: Gap): boolean => lengthOf(gap) >= stallMs && !gap.isOpen;
-  const stalls = [...byNode.values()].flatMap((own) => findGaps(samples, own, () => true).filter(isLong));
+  const stalls = [...byNode.values()].flatMap((own) =>
+    findGaps(samples, own, () => true).filter(isLong),
+  );
   const stallEnds = new Set(stalls.map(({ toMs }) => toMs));
   const isServed = (row: number): boolean => outcome[row] === SERVED;
-  const byEnd = asked.toSorted((a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b)));
+  const byEnd = asked.toSorted(
+    (a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b)),
+  );
   const serving = new Set<number>();
   let next = 0;
   return findGaps(samples, asked, () => true).filter((gap) => {
@@ -73,7 +90,8 @@ export function findOutages(
       else if (endMs[row]! < gap.toMs) serving.add(node[row]!);
       else break;
     }
-    const hasStalled = isLong(gap) && (stallEnds.has(gap.toMs) || !serving.has(node[byEnd[next]!]!));
+    const hasStalled =
+      isLong(gap) && (stallEnds.has(gap.toMs) || !serving.has(node[byEnd[next]!]!));
     if (hasStalled) serving.clear();
     return hasStalled || (gap.hasFailure && serving.size === 0);
   });
@@ -85,14 +103,20 @@ export const lengthOf = ({ fromMs, toMs }: TimeRange): number => toMs - fromMs;
 export function intersectRanges(a: readonly TimeRange[], b: readonly TimeRange[]): TimeRange[] {
   const common: TimeRange[] = [];
   for (let i = 0, j = 0; i < a.length && j < b.length; a[i]!.toMs < b[j]!.toMs ? i++ : j++) {
-    const range = { fromMs: Math.max(a[i]!.fromMs, b[j]!.fromMs), toMs: Math.min(a[i]!.toMs, b[j]!.toMs) };
+    const range = {
+      fromMs: Math.max(a[i]!.fromMs, b[j]!.fromMs),
+      toMs: Math.min(a[i]!.toMs, b[j]!.toMs),
+    };
     if (range.toMs > range.fromMs) common.push(range);
   }
   return common;
 }
 
 /** Rows without a key are left out. */
-export function groupRows<Key>(rows: readonly number[], keyOf: (row: number) => Key | undefined): Map<Key, number[]> {
+export function groupRows<Key>(
+  rows: readonly number[],
+  keyOf: (row: number) => Key | undefined,
+): Map<Key, number[]> {
   const groups = new Map<Key, number[]>();
   for (const row of rows) if (keyOf(row) !== undefined) addTo(groups, keyOf(row)!, row);
   return groups;

@@ -1,4 +1,7 @@
-/** Latency percentiles that include timeouts, and that do not omit what a stuck client could not send. */
+/**
+ * Latency percentiles that include timeouts, and that do not omit what a stuck client could not
+ * send.
+ */
 
 import { addTo } from "../base/lists.js";
 import type { Latency, LatencyValue, LatencyWindow, TimeRange } from "./performance-details.js";
@@ -13,7 +16,9 @@ export const REJECTED = 2;
 export const ABORTED = 3;
 /** It failed quickly, without being processed. */
 export const REFUSED = 4;
-/** It began during start-up or after the time of a trial, or had just begun when the history ended. */
+/**
+ * It began during start-up or after the time of a trial, or had just begun when the history ended.
+ */
 export const UNMEASURED = 5;
 
 /** One entry per operation, in order of invocation. The report's page has the same columns. */
@@ -22,16 +27,18 @@ export interface LatencyColumns {
   readonly endMs: Float64Array;
   /** One of the constants above. */
   readonly result: ArrayLike<number>;
-  /** Operations of the same kind that were due and not sent, because this one occupied the client. */
+  /**
+   * Operations of the same kind that were due and not sent, because this one occupied the client.
+   */
   readonly blocked: ArrayLike<number>;
 }
 
 /**
  * Nearest-rank percentiles of the operations in `rows`; null if none succeeded or timed out.
  *
- * A timeout is at least as slow as the time that it took. Measuring only what was sent would hide a stuck client behind
- * one sample (coordinated omission; Tene, "How NOT to Measure Latency", 2015). So each operation that a timeout blocked
- * counts as equally slow.
+ * A timeout is at least as slow as the time that it took. Measuring only what was sent would hide a
+ * stuck client behind one sample (coordinated omission; Tene, "How NOT to Measure Latency", 2015).
+ * So each operation that a timeout blocked counts as equally slow.
  */
 export function measureLatency(columns: LatencyColumns, rows: Iterable<number>): Latency | null {
   const { startMs, endMs, result, blocked } = columns;
@@ -56,7 +63,14 @@ export function measureLatency(columns: LatencyColumns, rows: Iterable<number>):
   };
   const max = percentile(100, 10);
   const mean = { ...max, ms: values.reduce((sum, ms) => sum + ms, 0) / values.length };
-  return { samples, p50: percentile(50, 10), p95: percentile(95, 20), p99: percentile(99, 100), max, mean };
+  return {
+    samples,
+    p50: percentile(50, 10),
+    p95: percentile(95, 20),
+    p99: percentile(99, 100),
+    max,
+    mean,
+  };
 }
 
 /** Divides a range into `count` windows, and measures the operations that began in each. */
@@ -70,6 +84,8 @@ export function measureWindows(
   for (const row of rows) addTo(groups, Math.floor((columns.startMs[row]! - fromMs) / width), row);
   return Array.from({ length: count }, (_, i) => {
     const latency = measureLatency(columns, groups.get(i) ?? []);
-    return latency === null ? [] : { fromMs: fromMs + i * width, toMs: fromMs + (i + 1) * width, latency };
+    return latency === null
+      ? []
+      : { fromMs: fromMs + i * width, toMs: fromMs + (i + 1) * width, latency };
   }).flat();
 }

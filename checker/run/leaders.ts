@@ -6,7 +6,10 @@ import { columnsOf, OK } from "../history/operation-columns.js";
 import { readRunRecord } from "./run-record.js";
 import { classifyOperations } from "./samples.js";
 
-/** A period in which a node led: event indexes, and ns since the start of the run. The end may be infinite. */
+/**
+ * A period in which a node led: event indexes, and ns since the start of the run. The end may be
+ * infinite.
+ */
 export interface Leadership {
   readonly node: string;
   readonly from: number;
@@ -16,12 +19,15 @@ export interface Leadership {
 }
 
 /**
- * In order of their beginnings; empty if the history does not tell. Reports are up to half a second late. Periods that writes
- * show last from the first write that a node accepted to the last one before it failed one, and overlap if two nodes led.
+ * In order of their beginnings; empty if the history does not tell. Reports are up to half a second
+ * late. Periods that writes show last from the first write that a node accepted to the last one
+ * before it failed one, and overlap if two nodes led.
  */
 export const listLeaderships = memoize((history: History): readonly Leadership[] => {
   const reports = (history.run ?? []).filter(({ f }) => f === "leader");
-  if (reports.length === 0) return readRunRecord(history)?.writesShowLeader === true ? inferFromWrites(history) : [];
+  if (reports.length === 0) {
+    return readRunRecord(history)?.writesShowLeader === true ? inferFromWrites(history) : [];
+  }
   return reports.flatMap(({ value: node, index: from, time: fromTime }, i) => {
     const { index: to = Infinity, time: toTime = Infinity } = reports[i + 1] ?? {};
     return typeof node === "string" ? { node, from, to, fromTime, toTime } : [];
@@ -52,5 +58,7 @@ function inferFromWrites(history: History): readonly Leadership[] {
 
 /** The nodes that led at some time between two events. */
 export const findLeaders = (history: History, from: number, to: number): readonly string[] => [
-  ...new Set(listLeaderships(history).flatMap((one) => (one.from <= to && one.to >= from ? one.node : []))),
+  ...new Set(
+    listLeaderships(history).flatMap((one) => (one.from <= to && one.to >= from ? one.node : [])),
+  ),
 ];

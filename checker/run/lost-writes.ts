@@ -3,11 +3,19 @@
 import { formatCount, formatNumber } from "../base/text.js";
 import type { LostWrites, Verdict } from "../verdict.js";
 
-/** Null: not measured. The checkers may have found the same writes, so their counts are not added. */
-export function countLostWrites(verdicts: readonly Verdict<unknown>[], hasFinalReads: boolean): LostWrites | null {
-  // Without the final reads, to find no loss measures nothing. A comparison of the replicas needs no such reads.
+/**
+ * Null: not measured. The checkers may have found the same writes, so their counts are not added.
+ */
+export function countLostWrites(
+  verdicts: readonly Verdict<unknown>[],
+  hasFinalReads: boolean,
+): LostWrites | null {
+  // Without the final reads, to find no loss measures nothing. A comparison of the replicas needs
+  // no such reads.
   const measured = verdicts.flatMap(({ checker, lostWrites }) =>
-    lostWrites !== undefined && (lostWrites.count > 0 || hasFinalReads || checker === "converges") ? lostWrites : [],
+    lostWrites !== undefined && (lostWrites.count > 0 || hasFinalReads || checker === "converges")
+      ? lostWrites
+      : [],
   );
   if (measured.length === 0) return null;
   return {
@@ -20,10 +28,12 @@ export function countLostWrites(verdicts: readonly Verdict<unknown>[], hasFinalR
 export function describeLostWrites(lost: LostWrites | null): string {
   if (lost === null) return "not measured";
   const { count, possibly } = lost;
-  if (count > 0)
+  if (count > 0) {
     return (
-      formatCount(count, "acknowledged write") + (possibly === 0 ? "" : `, and perhaps ${formatNumber(possibly)} more`)
+      formatCount(count, "acknowledged write") +
+      (possibly === 0 ? "" : `, and perhaps ${formatNumber(possibly)} more`)
     );
+  }
   return possibly === 0
     ? "none"
     : `none proven, but reads missed ${formatCount(possibly, "write")} that may have been lost`;

@@ -1,15 +1,23 @@
-/** Decides whether kvtest's own machine explains why the database missed a deadline or a node failed. */
+/**
+ * Decides whether kvtest's own machine explains why the database missed a deadline or a node
+ * failed.
+ */
 
 import type { TimeRange } from "./performance-details.js";
 import type { RunRecord } from "./run-record.js";
 
 /**
- * Why the event that ended a wait of `waitedMs` proves nothing against the database: nodes could not write, or kvtest's timers were
- * overdue for more than half of that time. Null: neither is the case. A contradiction between operations never has such an excuse.
+ * Why the event that ended a wait of `waitedMs` proves nothing against the database: nodes could
+ * not write, or kvtest's timers were overdue for more than half of that time. Null: neither is the
+ * case. A contradiction between operations never has such an excuse.
  */
 export function blameMachine(
   { unwritable, late }: RunRecord,
-  { index, time, waitedMs }: { readonly index: number; readonly time: number; readonly waitedMs: number },
+  {
+    index,
+    time,
+    waitedMs,
+  }: { readonly index: number; readonly time: number; readonly waitedMs: number },
 ): string | null {
   if (unwritable !== null && unwritable.index < index) return unwritable.why;
   const lateMs = measureLateness(late, { fromMs: time / 1e6 - waitedMs, toMs: time / 1e6 });

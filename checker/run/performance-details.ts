@@ -1,4 +1,7 @@
-/** The measurements of a history: details of the verdict "statistics". Null always means "not measured". */
+/**
+ * The measurements of a history: details of the verdict "statistics". Null always means "not
+ * measured".
+ */
 
 export const OPERATION_KINDS = ["read", "write"] as const;
 /** An operation is a write if it can change something. */
@@ -16,7 +19,9 @@ export interface LatencyValue {
   readonly ms: number;
   /** It falls among timeouts, so the true value is higher. */
   readonly isLowerBound: boolean;
-  /** Too few operations were sent for this statistic: p99 needs 100, p95 needs 20, the others 10. */
+  /**
+   * Too few operations were sent for this statistic: p99 needs 100, p95 needs 20, the others 10.
+   */
   readonly hasFewSamples: boolean;
 }
 
@@ -26,7 +31,10 @@ export type Latency = {
   readonly samples: number;
 } & { readonly [name in "p50" | "p95" | "p99" | "max" | "mean"]: LatencyValue };
 
-/** Whether the database served one kind of operation. An outage is a time in which no node did. Null: nobody asked. */
+/**
+ * Whether the database served one kind of operation. An outage is a time in which no node did.
+ * Null: nobody asked.
+ */
 export interface Service {
   /** The share of the time outside outages, 0..1. */
   readonly availability: number | null;
@@ -38,7 +46,9 @@ export interface Service {
 export interface Figures extends Service {
   /** The length of the periods. Null, like all times: the history has no times. */
   readonly durationMs: number | null;
-  /** The longest time between successes while operations waited, whether or not it was an outage. */
+  /**
+   * The longest time between successes while operations waited, whether or not it was an outage.
+   */
   readonly longestGapMs: number | null;
   /** Operations that were in progress during the periods, by outcome. */
   readonly ok: number;
@@ -87,7 +97,10 @@ export interface KindFigures extends Figures {
 }
 
 export interface FaultImpact {
-  /** The longest outage that overlaps the fault, from its beginning until it ends or the next fault begins. */
+  /**
+   * The longest outage that overlaps the fault, from its beginning until it ends or the next fault
+   * begins.
+   */
   readonly outageMs: number;
   /** From the end of the fault until every client was served again. Null: some never was. */
   readonly recoveryMs: number | null;

@@ -20,7 +20,14 @@ export const formatLatency = ({ ms, isLowerBound, hasFewSamples }: LatencyValue)
   `${isLowerBound ? ">\u00a0" : ""}${formatDuration(ms)}${hasFewSamples ? "*" : ""}`;
 
 /** `2,010 ok (134/s), 40 unknown; p50 4.2 ms, p99 > 500 ms` */
-export function describeFigures({ ok, fail, rejected, info, throughput, latency }: Figures): string {
+export function describeFigures({
+  ok,
+  fail,
+  rejected,
+  info,
+  throughput,
+  latency,
+}: Figures): string {
   const all = { rejected, failed: fail - rejected, unknown: info };
   const others = Object.entries(all).filter(([, count]) => count > 0);
   const counts = [
@@ -37,31 +44,41 @@ export function describePerformance(details: PerformanceDetails): string {
     const figures = details[kind];
     return figures === null ? [] : `${NAMES[kind]}: ${describeFigures(figures)}.`;
   });
-  return kinds.length === 0 ? "No client operations." : [describeAvailability(details), ...kinds].join(" ").trim();
+  return kinds.length === 0
+    ? "No client operations."
+    : [describeAvailability(details), ...kinds].join(" ").trim();
 }
 
 const NAMES = { read: "Reads", write: "Writes" } as const;
 
-/** `Writes were unavailable for 4.2 s of 15 s, at most 3.0 s at a time (leader isolated). Reads ...`. Empty if nothing was measured. */
+/**
+ * `Writes were unavailable for 4.2 s of 15 s, at most 3.0 s at a time (leader isolated). Reads
+ * ...`. Empty if nothing was measured.
+ */
 export function describeAvailability(details: PerformanceDetails): string {
-  if (details.read?.longestOutageMs === 0 && details.write?.longestOutageMs === 0)
+  if (details.read?.longestOutageMs === 0 && details.write?.longestOutageMs === 0) {
     return "Reads and writes were always available.";
+  }
   const sentences = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures === null || figures.availability === null) return [];
     const { availability, durationMs, longestOutageMs } = figures;
     if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
     // The wait for service after a trial belongs to an outage, but not to the time of the trials.
-    const [all, longest] = [Math.max((1 - availability) * durationMs!, longestOutageMs!), longestOutageMs!].map(
-      formatDuration,
-    );
+    const [all, longest] = [
+      Math.max((1 - availability) * durationMs!, longestOutageMs!),
+      longestOutageMs!,
+    ].map(formatDuration);
     const time = all === longest ? all : `${all} in all, at most ${longest} at a time`;
     return `${NAMES[kind]} were unavailable for ${time}${locateOutage(figures, details.faults)}.`;
   });
   return sentences.join(" ");
 }
 
-/** The load that kvtest did not send, which says nothing about availability. Empty if it sent everything. */
+/**
+ * The load that kvtest did not send, which says nothing about availability. Empty if it sent
+ * everything.
+ */
 export function describeUnsent({ read, write, lateMs }: PerformanceDetails): string {
   const count = (read?.unsent ?? 0) + (write?.unsent ?? 0);
   if (count === 0) return "";
@@ -72,12 +89,17 @@ export function describeUnsent({ read, write, lateMs }: PerformanceDetails): str
 /** What the runs of one trial show of reads or of writes. */
 export type TrialServices = readonly Pick<TrialFigures, "longestOutageMs" | "hasStopped">[];
 
-/** Answers "was it available?" with the worst of the runs: `yes`, `after 350 ms`, `writes stop`. Empty: not measured. */
+/**
+ * Answers "was it available?" with the worst of the runs: `yes`, `after 350 ms`, `writes stop`.
+ * Empty: not measured.
+ */
 export function describeTrialService(reads: TrialServices, writes: TrialServices): string {
   const kinds = Object.entries({ reads, writes }).flatMap(([name, runs]) => {
     const outages = runs.flatMap(({ longestOutageMs }) => longestOutageMs ?? []);
     const hasStopped = runs.some((run) => run.hasStopped);
-    return outages.length === 0 ? [] : { name, hasStopped, ms: outages.reduce((a, b) => Math.max(a, b)) };
+    return outages.length === 0
+      ? []
+      : { name, hasStopped, ms: outages.reduce((a, b) => Math.max(a, b)) };
   });
   if (kinds.length === 0) return "";
   const stopped = kinds.filter(({ hasStopped }) => hasStopped).map(({ name }) => name);
@@ -85,17 +107,23 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
   const after = `after ${formatDuration(Math.max(0, ...paused.map(({ ms }) => ms)))}`;
   const parts = [
     ...(stopped.length === 0 ? [] : [`${formatList(stopped)} stop`]),
-    ...(paused.length === 0 ? [] : [paused.length === 2 ? after : `${paused[0]!.name} resume ${after}`]),
+    ...(paused.length === 0
+      ? []
+      : [paused.length === 2 ? after : `${paused[0]!.name} resume ${after}`]),
   ];
   return parts.join(", ") || (kinds.length === 2 ? "yes" : `yes, for ${kinds[0]!.name}`);
 }
 
 /** The trial of the longest outage, or in a single trial the faults that it overlaps. */
-function locateOutage({ outages, longestOutageMs, trials }: KindFigures, faults: readonly FaultFigures[]): string {
+function locateOutage(
+  { outages, longestOutageMs, trials }: KindFigures,
+  faults: readonly FaultFigures[],
+): string {
   const outage = outages.find(({ fromMs, toMs }) => toMs - fromMs === longestOutageMs);
   if (outage === undefined) return "";
   const during = faults.filter(({ fromMs, toMs }) => fromMs < outage.toMs && toMs > outage.fromMs);
-  const trial = trials.length > 1 ? trials.find((one) => one.longestOutageMs === longestOutageMs) : undefined;
+  const trial =
+    trials.length > 1 ? trials.find((one) => one.longestOutageMs === longestOutageMs) : undefined;
   const where = trial?.name ?? formatList(during.slice(0, 3).map(({ f, id }) => `${f} ${id}`));
   return where === "" ? "" : ` (${where})`;
 }

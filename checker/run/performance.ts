@@ -1,4 +1,7 @@
-/** Measures latency, throughput and service in a history. Terminal, report, limits and sweeps all use this. */
+/**
+ * Measures latency, throughput and service in a history. Terminal, report, limits and sweeps all
+ * use this.
+ */
 
 import { countBelow, countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
@@ -31,12 +34,18 @@ const WINDOWS = 60;
 /** The measurements as a verdict that is always valid, because they claim nothing. */
 export const checkPerformance = (history: History): Verdict<PerformanceDetails> => {
   const details = measurePerformance(history);
-  return { checker: "statistics", status: "valid", because: describePerformance(details), witness: [], details };
+  return {
+    checker: "statistics",
+    status: "valid",
+    because: describePerformance(details),
+    witness: [],
+    details,
+  };
 };
 
 /**
- * Measures reads and writes separately, without the operations with which kvtest inspects the database after a
- * trial. src/docs/reference/reports.md defines the figures.
+ * Measures reads and writes separately, without the operations with which kvtest inspects the
+ * database after a trial. src/docs/reference/reports.md defines the figures.
  *
  * @example
  * const { write } = measurePerformance(history);
@@ -63,14 +72,21 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
 });
 
 /** The operations of a kind, or only those of them with the name `f`. Null if there are none. */
-export function selectOperations(history: History, kind: OperationKind, f?: string): Selection | null {
+export function selectOperations(
+  history: History,
+  kind: OperationKind,
+  f?: string,
+): Selection | null {
   const columns = columnsOf(history);
   const all = classifyOperations(history).rows[kind];
   const rows = f === undefined ? all : all.filter((row) => columns.names[columns.f[row]!] === f);
   return rows.length === 0 ? null : new Selection(history, kind, f, rows);
 }
 
-/** `during`: a kind of fault, "faults" for any, or "calm" for the time outside them. Ascending and disjoint. */
+/**
+ * `during`: a kind of fault, "faults" for any, or "calm" for the time outside them. Ascending and
+ * disjoint.
+ */
 function findPeriods(history: History, during: string): readonly TimeRange[] {
   const { span, periods } = classifyOperations(history);
   if (span === null) return [];
@@ -89,7 +105,9 @@ type FaultTime = Omit<FaultFigures, OperationKind>;
 const listFaults = memoize((history: History): readonly FaultTime[] => {
   const { span } = classifyOperations(history);
   if (span === null) return [];
-  const begins = new Map(history.faults.filter(({ phase }) => phase === "begin").map((event) => [event.fault, event]));
+  const begins = new Map(
+    history.faults.filter(({ phase }) => phase === "begin").map((event) => [event.fault, event]),
+  );
   return faultIntervals(history.faults, span.toMs, ({ time }) => time / 1e6)
     .map(({ id, from, to }) => ({ id, f: begins.get(id)!.f, fromMs: from, toMs: to }))
     .sort((a, b) => a.fromMs - b.fromMs || begins.get(a.id)!.index - begins.get(b.id)!.index);
@@ -97,7 +115,10 @@ const listFaults = memoize((history: History): readonly FaultTime[] => {
 
 /** Outages are listed for the timeline if they are this share of the run. */
 const VISIBLE_SHARE = 0.01;
-/** A database that is always slow is available. It has stalled if a wait is so many times its median outside faults. */
+/**
+ * A database that is always slow is available. It has stalled if a wait is so many times its median
+ * outside faults.
+ */
 const STALL_FACTOR = 10;
 
 /** The periods that are measured, and whether an operation belongs to them. */
@@ -110,14 +131,22 @@ class Selection {
   readonly #kind: OperationKind;
   readonly #rows: readonly number[];
   readonly #isOwn: (row: number) => boolean;
-  /** By trial, until its clients stopped: the operations of the selection, and others that kept them from being sent. */
+  /**
+   * By trial, until its clients stopped: the operations of the selection, and others that kept them
+   * from being sent.
+   */
   readonly #trials: readonly { readonly trial: RecordedTrial; readonly rows: readonly number[] }[];
   readonly #gaps: readonly Gap[];
   readonly #stallMs: number;
   readonly #outages: readonly Gap[];
   #clientGaps: readonly Gap[] | null = null;
 
-  constructor(history: History, kind: OperationKind, f: string | undefined, rows: readonly number[]) {
+  constructor(
+    history: History,
+    kind: OperationKind,
+    f: string | undefined,
+    rows: readonly number[],
+  ) {
     const samples = classifyOperations(history);
     const columns = columnsOf(history);
     this.#history = history;
@@ -133,15 +162,23 @@ class Selection {
       const from = countBelow(columns.invoked, trial.from);
       const to = countBelow(columns.invoked, trial.stopped);
       const all = Array.from({ length: to - from }, (_, i) => from + i);
-      return { trial, rows: all.filter((row) => isOwn[row] === 1 || (samples.unsent?.[kind][row] ?? 0) > 0) };
+      return {
+        trial,
+        rows: all.filter((row) => isOwn[row] === 1 || (samples.unsent?.[kind][row] ?? 0) > 0),
+      };
     });
     this.#gaps = this.#trials.flatMap((one) => this.#findGaps(one.rows));
     const faults = findPeriods(history, "faults");
     const { startMs, endMs } = samples;
     const served = rows.filter((row) => columns.type[row] === OK);
     const calm = served.filter((row) => !overlapsAny(faults, startMs[row]!, startMs[row]!));
-    const usualMs = sortNumbers((calm.length > 0 ? calm : served).map((row) => endMs[row]! - startMs[row]!));
-    this.#stallMs = Math.max(TIMEOUT_MIN_MS, served.length === 0 ? 0 : STALL_FACTOR * quantile(usualMs, 0.5));
+    const usualMs = sortNumbers(
+      (calm.length > 0 ? calm : served).map((row) => endMs[row]! - startMs[row]!),
+    );
+    this.#stallMs = Math.max(
+      TIMEOUT_MIN_MS,
+      served.length === 0 ? 0 : STALL_FACTOR * quantile(usualMs, 0.5),
+    );
     this.#outages = this.#trials.flatMap((one) => this.#findOutages(one.rows));
   }
 
@@ -151,16 +188,22 @@ class Selection {
     const periods = during === null ? this.#samples.periods : findPeriods(this.#history, during);
     if (during !== null && periods.length === 0) return null;
     const faults = during === "calm" ? findPeriods(this.#history, "faults") : periods;
-    const isIn = (row: number): boolean => during === null || this.#overlaps(row, faults) !== (during === "calm");
+    const isIn = (row: number): boolean =>
+      during === null || this.#overlaps(row, faults) !== (during === "calm");
     const rows = this.#rows.filter(isIn);
     const { type } = columnsOf(this.#history);
     const counts = { ok: 0, fail: 0, info: 0 };
     for (const row of rows) counts[TYPES[type[row]!]!]++;
     const durationMs = sumLengths(periods);
-    const involved = this.#trials.flatMap((one) => one.rows.filter((row) => result[row] !== UNMEASURED && isIn(row)));
-    const clip = (ranges: readonly TimeRange[]) => (during === null ? ranges : intersectRanges(ranges, periods));
+    const involved = this.#trials.flatMap((one) =>
+      one.rows.filter((row) => result[row] !== UNMEASURED && isIn(row)),
+    );
+    const clip = (ranges: readonly TimeRange[]) =>
+      during === null ? ranges : intersectRanges(ranges, periods);
     const gaps = clip(this.#gaps);
-    const done = this.#rows.filter((row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!));
+    const done = this.#rows.filter(
+      (row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!),
+    );
     return {
       durationMs: span === null ? null : durationMs,
       ...counts,
@@ -183,13 +226,18 @@ class Selection {
       ...this.measure(null)!,
       duringFaults,
       outsideFaults: duringFaults && this.measure("calm"),
-      outages: this.#outages.flatMap(({ fromMs, toMs }) => (toMs - fromMs >= visibleMs ? { fromMs, toMs } : [])),
-      trials: this.#trials.flatMap(({ trial, rows }) => (trial.name === "" ? [] : this.#measureTrial(trial, rows))),
+      outages: this.#outages.flatMap(({ fromMs, toMs }) =>
+        toMs - fromMs >= visibleMs ? { fromMs, toMs } : [],
+      ),
+      trials: this.#trials.flatMap(({ trial, rows }) =>
+        trial.name === "" ? [] : this.#measureTrial(trial, rows),
+      ),
       nodes: this.#measurePlaces(byTrial, this.#nameNode),
       datacenters: this.#measurePlaces(byTrial, (row) => places[client[row]!]).toSorted(
         (a, b) => places.indexOf(a.name) - places.indexOf(b.name),
       ),
-      windows: span === null ? [] : measureWindows(this.#samples, this.#rows, { ...span, count: WINDOWS }),
+      windows:
+        span === null ? [] : measureWindows(this.#samples, this.#rows, { ...span, count: WINDOWS }),
     };
   }
 
@@ -197,22 +245,39 @@ class Selection {
     const { span, client } = this.#samples;
     if (span === null) return null;
     const faults = listFaults(this.#history);
-    const isOverlapping = ({ fromMs, toMs }: TimeRange): boolean => fromMs <= fault.toMs && toMs > fault.fromMs;
+    const isOverlapping = ({ fromMs, toMs }: TimeRange): boolean =>
+      fromMs <= fault.toMs && toMs > fault.fromMs;
     const gaps = this.#gaps.filter(isOverlapping);
     if (gaps.length === 0) return null;
-    const nextMs = faults.find(({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs)?.fromMs ?? Infinity;
+    const nextMs =
+      faults.find(({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs)?.fromMs ??
+      Infinity;
     const outageMs = findLongest(
-      intersectRanges(this.#outages.filter(isOverlapping), [{ fromMs: fault.fromMs, toMs: nextMs }]),
+      intersectRanges(this.#outages.filter(isOverlapping), [
+        { fromMs: fault.fromMs, toMs: nextMs },
+      ]),
     );
     this.#clientGaps ??= this.#trials.flatMap(({ rows }) =>
       [...groupRows(rows, (row) => client[row]).values()].flatMap((own) => this.#findGaps(own)),
     );
-    // A client that is not asked again before the clients stop shows no recovery, but the others do.
-    const waiting = [...gaps, ...this.#clientGaps.filter((gap) => !gap.isOpen && isOverlapping(gap))];
+    // A client that is not asked again before the clients stop shows no recovery, but the others
+    // do.
+    const waiting = [
+      ...gaps,
+      ...this.#clientGaps.filter((gap) => !gap.isOpen && isOverlapping(gap)),
+    ];
     const servedMs = waiting.reduce((ms, { toMs }) => Math.max(ms, toMs), fault.toMs);
-    const calmUntilMs = Math.max(fault.toMs, faults.find(({ toMs }) => toMs > fault.toMs)?.fromMs ?? Infinity);
-    if (servedMs > calmUntilMs) return { outageMs, recoveryMs: calmUntilMs - fault.toMs, isCut: true };
-    return { outageMs, recoveryMs: gaps.some(({ isOpen }) => isOpen) ? null : servedMs - fault.toMs };
+    const calmUntilMs = Math.max(
+      fault.toMs,
+      faults.find(({ toMs }) => toMs > fault.toMs)?.fromMs ?? Infinity,
+    );
+    if (servedMs > calmUntilMs) {
+      return { outageMs, recoveryMs: calmUntilMs - fault.toMs, isCut: true };
+    }
+    return {
+      outageMs,
+      recoveryMs: gaps.some(({ isOpen }) => isOpen) ? null : servedMs - fault.toMs,
+    };
   }
 
   #measureTrial(trial: RecordedTrial, rows: readonly number[]): TrialFigures {
@@ -220,14 +285,17 @@ class Selection {
     const periods = faults.length > 0 ? faults : intersectRanges(this.#samples.periods, [trial]);
     const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
     const outages = this.#findOutages(rows);
-    // The end of a fault is recorded once it has been reverted, so service may return a moment earlier.
+    // The end of a fault is recorded once it has been reverted, so service may return a moment
+    // earlier.
     const lastsThrough = (outage: TimeRange, fault: TimeRange): boolean =>
       outage.fromMs < (fault.fromMs + fault.toMs) / 2 &&
       outage.toMs > Math.max(fault.toMs - TIMEOUT_MIN_MS, (fault.fromMs + fault.toMs) / 2);
     return {
       name: trial.name,
       ...this.#measureService(rows.filter(counts), outages, periods),
-      hasStopped: !trial.hasFailedOver && faults.some((fault) => outages.some((outage) => lastsThrough(outage, fault))),
+      hasStopped:
+        !trial.hasFailedOver &&
+        faults.some((fault) => outages.some((outage) => lastsThrough(outage, fault))),
       nodes: this.#measurePlaces([rows], this.#nameNode, { counts, periods }),
     };
   }
@@ -243,7 +311,8 @@ class Selection {
     { counts, periods }: Scope = { counts: () => true, periods: this.#samples.periods },
   ): readonly PlaceFigures[] {
     const groups = byTrial.map((rows) => groupRows(rows, placeOf));
-    const names = this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];
+    const names =
+      this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];
     return names
       .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))
       .map((name) => {
@@ -255,14 +324,22 @@ class Selection {
       });
   }
 
-  #measureService(rows: readonly number[], outages: readonly TimeRange[], periods: readonly TimeRange[]): Service {
-    if (periods.length === 0 || !rows.some(this.#isOwn)) return { availability: null, longestOutageMs: null };
+  #measureService(
+    rows: readonly number[],
+    outages: readonly TimeRange[],
+    periods: readonly TimeRange[],
+  ): Service {
+    if (periods.length === 0 || !rows.some(this.#isOwn)) {
+      return { availability: null, longestOutageMs: null };
+    }
     const availability = 1 - sumLengths(intersectRanges(outages, periods)) / sumLengths(periods);
     return { availability, longestOutageMs: findLongest(outages) };
   }
 
   #findGaps(rows: readonly number[]): readonly Gap[] {
-    return this.#dropStartUp(this.#splitAtQuiet(rows).flatMap((part) => findGaps(this.#samples, part, this.#isOwn)));
+    return this.#dropStartUp(
+      this.#splitAtQuiet(rows).flatMap((part) => findGaps(this.#samples, part, this.#isOwn)),
+    );
   }
 
   /** Without those that the machine explains, as in `blameMachine`. */
@@ -270,14 +347,17 @@ class Selection {
     const late = readRunRecord(this.#history)?.late ?? [];
     const options = { node: columnsOf(this.#history).node, stallMs: this.#stallMs };
     const parts = this.#splitAtQuiet(rows.filter(this.#isOwn));
-    const outages = this.#dropStartUp(parts.flatMap((part) => findOutages(this.#samples, part, options)));
+    const outages = this.#dropStartUp(
+      parts.flatMap((part) => findOutages(this.#samples, part, options)),
+    );
     return outages.filter((outage) => 2 * measureLateness(late, outage) <= lengthOf(outage));
   }
 
   /** No gap reaches across a time in which kvtest itself sent nothing. */
   #splitAtQuiet(rows: readonly number[]): readonly (readonly number[])[] {
     const { invoked } = columnsOf(this.#history);
-    const quietAt = this.#history.run?.filter(({ f }) => f === "quiet").map(({ index }) => index) ?? [];
+    const quietAt =
+      this.#history.run?.filter(({ f }) => f === "quiet").map(({ index }) => index) ?? [];
     return [...groupRows(rows, (row) => countBelow(quietAt, invoked[row]!)).values()];
   }
 
@@ -294,13 +374,15 @@ class Selection {
   }
 }
 
-const sumLengths = (ranges: readonly TimeRange[]): number => ranges.reduce((ms, one) => ms + lengthOf(one), 0);
+const sumLengths = (ranges: readonly TimeRange[]): number =>
+  ranges.reduce((ms, one) => ms + lengthOf(one), 0);
 
 const findLongest = (ranges: readonly TimeRange[]): number =>
   ranges.reduce((ms, one) => Math.max(ms, lengthOf(one)), 0);
 
 const overlapsAny = (periods: readonly TimeRange[], fromMs: number, toMs: number): boolean =>
-  (periods[countWhile(periods.length, (i) => periods[i]!.toMs < fromMs)]?.fromMs ?? Number.POSITIVE_INFINITY) <= toMs;
+  (periods[countWhile(periods.length, (i) => periods[i]!.toMs < fromMs)]?.fromMs ??
+    Number.POSITIVE_INFINITY) <= toMs;
 
 /** Error names come from the database and are unbounded, so further names are counted together. */
 const ERROR_NAMES_MAX = 100;

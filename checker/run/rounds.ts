@@ -15,7 +15,10 @@ interface KeyState {
   readonly ids: readonly string[];
 }
 
-/** The state of one replica. Keys whose only value is null are left out, because they read like keys never written. */
+/**
+ * The state of one replica. Keys whose only value is null are left out, because they read like keys
+ * never written.
+ */
 export interface Dump {
   readonly node: string;
   readonly op: Operation;
@@ -30,7 +33,10 @@ interface Disturbance {
   readonly index: number;
   /** In ns since the start of the run. */
   readonly time: number;
-  /** The same without the writes after the last trial, which only show that the database still works. */
+  /**
+   * The same without the writes after the last trial, which only show that the database still
+   * works.
+   */
   readonly mainTime: number;
   /** Faults that never ended. */
   readonly openFaults: readonly FaultEvent[];
@@ -66,8 +72,13 @@ export const collectDumpRounds = (history: History, wait: RecordedWait | null): 
   };
 };
 
-/** A new round starts when a node is dumped again. Failed dumps count as attempts of their round. */
-const groupIntoRounds = (attempts: readonly Operation[], dumps: ReadonlyMap<Operation, Dump>): Dump[][] => {
+/**
+ * A new round starts when a node is dumped again. Failed dumps count as attempts of their round.
+ */
+const groupIntoRounds = (
+  attempts: readonly Operation[],
+  dumps: ReadonlyMap<Operation, Dump>,
+): Dump[][] => {
   const rounds: { readonly nodes: Set<string>; readonly dumps: Dump[] }[] = [];
   for (const op of attempts) {
     if (op.node === null) continue;
@@ -87,11 +98,14 @@ const groupIntoRounds = (attempts: readonly Operation[], dumps: ReadonlyMap<Oper
 const nodesOf = (history: History): string[] => {
   const { node, nodes } = columnsOf(history);
   const dumped = (history.dumps ?? []).flatMap((dump) => dump.node ?? []);
-  return [...new Set([...[...new Set(node)].flatMap((each) => nodes[each] ?? []), ...dumped])].sort();
+  return [
+    ...new Set([...[...new Set(node)].flatMap((each) => nodes[each] ?? []), ...dumped]),
+  ].sort();
 };
 
 const findLastDisturbance = (history: History): Disturbance => {
-  const { count, f, names, type, invoked, completed, invokedTime, completedTime } = columnsOf(history);
+  const { count, f, names, type, invoked, completed, invokedTime, completedTime } =
+    columnsOf(history);
   let index = -1;
   let time = 0;
   let mainTime = 0;
@@ -105,8 +119,12 @@ const findLastDisturbance = (history: History): Disturbance => {
   const looks = names.map((name) => name === "read");
   for (let row = 0; row < count; row++) {
     if (looks[f[row]!] === true || type[row] === FAIL) continue;
-    if (invoked[row]! > finalFrom && !effectsOfRow(columnsOf(history), row, readRunRecord(history)?.operations).writes)
+    if (
+      invoked[row]! > finalFrom &&
+      !effectsOfRow(columnsOf(history), row, readRunRecord(history)?.operations).writes
+    ) {
       continue;
+    }
     if (completed[row] === NEVER) at(invoked[row]!, invokedTime[row]!);
     else at(completed[row]!, completedTime[row]!);
   }
@@ -122,12 +140,21 @@ const findLastDisturbance = (history: History): Disturbance => {
 /** null if the dump failed or did not return an object with keys. */
 const parseDump = (op: Operation): Dump | null => {
   const { node, result } = op;
-  if (op.type !== "ok" || node === null || result === null || typeof result !== "object" || isArray(result))
+  if (
+    op.type !== "ok" ||
+    node === null ||
+    result === null ||
+    typeof result !== "object" ||
+    isArray(result)
+  ) {
     return null;
+  }
   const state = new Map<string, KeyState>();
   const fingerprint: string[] = [];
   for (const [key, siblings] of Object.entries(result).sort(([a], [b]) => (a < b ? -1 : 1))) {
-    const byId = new Map((isArray(siblings) ? siblings : [siblings]).map((value) => [canonical(value), value]));
+    const byId = new Map(
+      (isArray(siblings) ? siblings : [siblings]).map((value) => [canonical(value), value]),
+    );
     const ids = [...byId.keys()].sort();
     if (ids.length === 0 || (ids.length === 1 && ids[0] === "null")) continue;
     state.set(key, { ids, values: ids.map((id) => byId.get(id) ?? null) });

@@ -1,4 +1,7 @@
-/** What kvtest records in a history about the run itself: the evidence that a pass needs besides the operations. */
+/**
+ * What kvtest records in a history about the run itself: the evidence that a pass needs besides the
+ * operations.
+ */
 
 import { isArray, isCount, isObject, type Json } from "../base/json.js";
 import { countBelow } from "../base/lists.js";
@@ -25,11 +28,17 @@ export type RunEventValues = {
   readonly exit: NodeExit;
   readonly unsent: readonly UnsentEntry[];
   readonly trial: TrialStart;
-  /** A trial has waited for the cluster to go on without a node. `ms`: from the fault until it did; null: not within the trial. */
+  /**
+   * A trial has waited for the cluster to go on without a node. `ms`: from the fault until it did;
+   * null: not within the trial.
+   */
   readonly failover: { readonly ms: number | null };
   /** On purpose, the clients send nothing for a while. */
   readonly quiet: null;
-  /** Its time is over and its faults are reverted. The clients go on until the database serves them again. */
+  /**
+   * Its time is over and its faults are reverted. The clients go on until the database serves them
+   * again.
+   */
   readonly reverted: null;
   readonly unrecovered: LostService;
   /** The clients have stopped, and keys are read back. */
@@ -40,7 +49,10 @@ export type RunEventValues = {
   readonly late: { readonly ms: number };
   /** Why the machine keeps a node or the run from writing, such as a full disk. */
   readonly unwritable: string;
-  /** The method of a user's client for this operation has returned nothing, which the history has as null. Once for each. */
+  /**
+   * The method of a user's client for this operation has returned nothing, which the history has as
+   * null. Once for each.
+   */
   readonly "no-result": string;
   /** What the plan did not test, and the ids of the planned faults whose trials did not begin. */
   readonly "left-out": { readonly untested: readonly Remark[]; readonly faults: readonly string[] };
@@ -69,7 +81,10 @@ export type Baseline = {
   readonly failed: readonly FailedService[];
   /** The nodes that answer the read of a key that does not exist with an error. */
   readonly failAbsent: readonly string[];
-  /** Operations per second that the database sustained; it may be capable of more. Null: no limit was found. */
+  /**
+   * Operations per second that the database sustained; it may be capable of more. Null: no limit
+   * was found.
+   */
   readonly rate: number | null;
   /** Null: no node leads, or kvtest cannot tell which. */
   readonly leader: string | null;
@@ -84,18 +99,26 @@ export type TrialStart = {
   /** The clients do not wait between operations, so none is ever due. */
   readonly isFullSpeed?: true;
   /**
-   * For a trial with roles: the node of the role that its name has, or else of `role`. `isConfirmed` is false if no leader was found,
-   * so that the node is a guess.
+   * For a trial with roles: the node of the role that its name has, or else of `role`.
+   * `isConfirmed` is false if no leader was found, so that the node is a guess.
    */
   readonly cast?: { readonly node: string; readonly role?: string; readonly isConfirmed: boolean };
 };
 
 export type RunPlan = {
-  /** Nodes that must each serve clients. Empty: any node will do, for example the current leader. */
+  /**
+   * Nodes that must each serve clients. Empty: any node will do, for example the current leader.
+   */
   readonly serving: readonly string[];
-  /** Kinds of faults that nobody asked for by name, or that the nodes need not notice. They need no effect. */
+  /**
+   * Kinds of faults that nobody asked for by name, or that the nodes need not notice. They need no
+   * effect.
+   */
   readonly optional: readonly string[];
-  /** For a workload of the user: which operations are reads and which are writes. Absent: their names tell. */
+  /**
+   * For a workload of the user: which operations are reads and which are writes. Absent: their
+   * names tell.
+   */
   readonly operations?: { readonly [f: string]: Json };
   /** Whether the reads after each trial are all that the checker of the workload needs. */
   readonly readsBack?: boolean;
@@ -108,7 +131,10 @@ export type RunPlan = {
   readonly load?: Load;
 } & DataCoverage;
 
-/** A trial or a kind of data, such as "deletes" or the name of a shape, and what was found out about it. */
+/**
+ * A trial or a kind of data, such as "deletes" or the name of a shape, and what was found out about
+ * it.
+ */
 export type Remark = { readonly what: string; readonly why: string };
 
 /** Which data an external database gets, and what the run leaves out. */
@@ -132,7 +158,10 @@ export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "fau
   readonly hasFailedOver: boolean;
   readonly from: number;
   readonly reverted: number;
-  /** The event after which its clients had stopped, and the one that ends its read-back. Infinite: the history stops before. */
+  /**
+   * The event after which its clients had stopped, and the one that ends its read-back. Infinite:
+   * the history stops before.
+   */
   readonly stopped: number;
   readonly to: number;
   readonly fromMs: number;
@@ -149,26 +178,36 @@ export type Load = {
   readonly datacenters: readonly string[];
 };
 
-/** Numbers of operations that were due but not sent, with the invocation of the operation that was in their way. */
+/**
+ * Numbers of operations that were due but not sent, with the invocation of the operation that was
+ * in their way.
+ */
 export type UnsentEntry = readonly [index: number, reads: number, writes: number];
 
 /** A node that ended although kvtest did not stop it, or that did not start again. */
 export type NodeExit = {
   readonly node: string;
-  /** running: it had been ready. starting: it exited before it was ready. not-ready: it was killed after a timeout. */
+  /**
+   * running: it had been ready. starting: it exited before it was ready. not-ready: it was killed
+   * after a timeout.
+   */
   readonly state: "running" | "starting" | "not-ready";
   /** Such as "exit code 2" or "signal SIGSEGV". */
   readonly status: string;
   /** The last lines of its log. */
   readonly log: readonly string[];
-  /** Why this is correct behaviour, or not the fault of the database; null: no fault or definition allows it. */
+  /**
+   * Why this is correct behaviour, or not the fault of the database; null: no fault or definition
+   * allows it.
+   */
   readonly allowed: string | null;
 };
 
 /**
- * How the wait for the replicas ended. agreed: they are equal. stalled: new writes were acknowledged, and nothing else changed
- * for `waitedMs`; those in `behind` did not get all of them. not-replicating: no new write succeeded. changing: they never rested.
- * abandoned: kvtest gave up early, because the verdict did not depend on them.
+ * How the wait for the replicas ended. agreed: they are equal. stalled: new writes were
+ * acknowledged, and nothing else changed for `waitedMs`; those in `behind` did not get all of them.
+ * not-replicating: no new write succeeded. changing: they never rested. abandoned: kvtest gave up
+ * early, because the verdict did not depend on them.
  */
 const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing", "abandoned"] as const;
 
@@ -183,15 +222,23 @@ export type ReplicaWait = {
   readonly addsClaim?: boolean;
   /** Number of nodes that hold each key; null: all. */
   readonly replicas: number | null;
-  /** How the states were read. Answers to reads may come from another node, so their agreement says less. */
+  /**
+   * How the states were read. Answers to reads may come from another node, so their agreement says
+   * less.
+   */
   readonly source: "dump" | "reads";
   /** The keys that were compared. Absent: all. */
   readonly keys?: readonly string[];
   /**
-   * For workloads other than registers: the least number of acknowledged writes that no replica had, the number of keys with the value of
-   * an earlier write, and some of the keys. Absent: not measured.
+   * For workloads other than registers: the least number of acknowledged writes that no replica
+   * had, the number of keys with the value of an earlier write, and some of the keys. Absent: not
+   * measured.
    */
-  readonly shortfall?: { readonly lost: number; readonly older: number; readonly keys: readonly string[] };
+  readonly shortfall?: {
+    readonly lost: number;
+    readonly older: number;
+    readonly keys: readonly string[];
+  };
 };
 
 /** The index of an event, and its time in ns. */
@@ -219,11 +266,16 @@ export interface RunRecord extends RunPlan {
   readonly earlierFiles?: readonly string[];
   /** Each comparison of the replicas, in their order. */
   readonly waits: readonly RecordedWait[];
-  /** missing: the history stops before the end of the run, for example because kvtest was killed. */
+  /**
+   * missing: the history stops before the end of the run, for example because kvtest was killed.
+   */
   readonly end: "complete" | "interrupted" | "missing";
 }
 
-/** Null for histories that kvtest did not record. The events are untrusted: a malformed field counts as no evidence. */
+/**
+ * Null for histories that kvtest did not record. The events are untrusted: a malformed field counts
+ * as no evidence.
+ */
 export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null => {
   if (run.length === 0) return null;
   const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
@@ -241,7 +293,11 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   else if (interrupted === false && last("start")) end = "complete";
 
   return {
-    faults: [...textsOf(plan["faults"]), ...trials.flatMap(({ faults }) => faults), ...textsOf(leftOut["faults"])],
+    faults: [
+      ...textsOf(plan["faults"]),
+      ...trials.flatMap(({ faults }) => faults),
+      ...textsOf(leftOut["faults"]),
+    ],
     baseline: parseBaseline(last("baseline")?.value),
     serving: textsOf(plan["serving"]),
     optional: textsOf(plan["optional"]),
@@ -258,11 +314,24 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
     trials,
     unrecovered: unrecovered
-      ? { index: unrecovered.index, time: unrecovered.time, lost: parseServices(lost), waitedMs: toNumber(waitedMs) }
+      ? {
+          index: unrecovered.index,
+          time: unrecovered.time,
+          lost: parseServices(lost),
+          waitedMs: toNumber(waitedMs),
+        }
       : null,
-    late: all("late").map(({ index, time, value }) => ({ index, time, ms: toNumber(fieldsOf(value)["ms"]) })),
+    late: all("late").map(({ index, time, value }) => ({
+      index,
+      time,
+      ms: toNumber(fieldsOf(value)["ms"]),
+    })),
     unwritable:
-      all("unwritable").map(({ index, time, value }) => ({ index, time, why: textsOf([value]).join() }))[0] ?? null,
+      all("unwritable").map(({ index, time, value }) => ({
+        index,
+        time,
+        why: textsOf([value]).join(),
+      }))[0] ?? null,
     finalFrom: last("final")?.index ?? null,
     ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
     hasFinalReads: last("final-reads") !== undefined,
@@ -342,7 +411,11 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
       ...(typeof family === "string" && { family }),
       faults: textsOf(faults),
       ...(typeof node === "string" && {
-        cast: { node, ...(typeof role === "string" && { role }), isConfirmed: isConfirmed === true },
+        cast: {
+          node,
+          ...(typeof role === "string" && { role }),
+          isConfirmed: isConfirmed === true,
+        },
       }),
       isFullSpeed: isFullSpeed === true,
       hasFailedOver: own.some(({ f, value }) => f === "failover" && fieldsOf(value)["ms"] !== null),
@@ -365,7 +438,12 @@ const toNumber = (value: Json | undefined): number => (typeof value === "number"
 function parseLoad(value: Json | undefined): Load | undefined {
   const { clients, timeLimitMs, rate, datacenters } = fieldsOf(value);
   if (!isCount(clients) || clients === 0 || typeof timeLimitMs !== "number") return undefined;
-  return { clients, timeLimitMs, rate: typeof rate === "number" ? rate : null, datacenters: textsOf(datacenters) };
+  return {
+    clients,
+    timeLimitMs,
+    rate: typeof rate === "number" ? rate : null,
+    datacenters: textsOf(datacenters),
+  };
 }
 
 /** Each becomes a sample of the latency, so a forged count must not exhaust the memory. */
@@ -378,9 +456,12 @@ export function readUnsent(history: History): readonly UnsentEntry[] | null {
     if (f !== "unsent") return [];
     return isArray(value) ? value : null;
   });
-  const isEntry = (entry: Json): entry is UnsentEntry => isArray(entry) && entry.length === 3 && entry.every(isCount);
+  const isEntry = (entry: Json): entry is UnsentEntry =>
+    isArray(entry) && entry.length === 3 && entry.every(isCount);
   if (!entries.every(isEntry)) return null;
-  return entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0) <= UNSENT_MAX ? entries : null;
+  return entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0) <= UNSENT_MAX
+    ? entries
+    : null;
 }
 
 export function parseExit(value: Json): NodeExit {
@@ -401,22 +482,31 @@ const textsOf = (value: Json | undefined): readonly string[] =>
   value !== undefined && isArray(value) ? value.filter((one) => typeof one === "string") : [];
 
 /**
- * For each operation: 1 if it was invoked within the time of a trial. With the others, kvtest inspects the database. Also 0 while a
- * fault hits its own client, whose waiting says nothing about the database.
+ * For each operation: 1 if it was invoked within the time of a trial. With the others, kvtest
+ * inspects the database. Also 0 while a fault hits its own client, whose waiting says nothing about
+ * the database.
  */
 export const markLoad = memoize((history: History): Uint8Array => {
   const { count, invoked, completed, process } = columnsOf(history);
   const isLoad = new Uint8Array(count);
-  for (const { from, reverted } of listTrials(history))
+  for (const { from, reverted } of listTrials(history)) {
     isLoad.fill(1, countBelow(invoked, from), countBelow(invoked, reverted));
+  }
   const threads = readRunRecord(history)?.load?.clients ?? Infinity;
-  const ofClients = history.faults.filter(({ phase, value }) => phase === "end" || "clients" in fieldsOf(value));
+  const ofClients = history.faults.filter(
+    ({ phase, value }) => phase === "end" || "clients" in fieldsOf(value),
+  );
   for (const { id, from, to } of faultIntervals(ofClients, Infinity, ({ index }) => index)) {
     const { clients = null } = fieldsOf(ofClients.find(({ fault }) => fault === id)?.value);
     if (!isArray(clients)) continue;
-    for (let row = countBelow(invoked, to) - 1; row >= 0; row--)
-      if ((completed[row] === NEVER || completed[row]! > from) && clients.includes(process[row]! % threads))
+    for (let row = countBelow(invoked, to) - 1; row >= 0; row--) {
+      if (
+        (completed[row] === NEVER || completed[row]! > from) &&
+        clients.includes(process[row]! % threads)
+      ) {
         isLoad[row] = 0;
+      }
+    }
   }
   return isLoad;
 });

@@ -1,17 +1,41 @@
-/** Classifies the operations of a history for all measurements: their kind, their client, and how they ended. */
+/**
+ * Classifies the operations of a history for all measurements: their kind, their client, and how
+ * they ended.
+ */
 
 import { countBelow } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
-import { columnsOf, FAIL, INFO, NEVER, OK, type OperationColumns } from "../history/operation-columns.js";
-import { ABORTED, type LatencyColumns, REFUSED, REJECTED, SERVED, TIMED_OUT, UNMEASURED } from "./latency.js";
+import {
+  columnsOf,
+  FAIL,
+  INFO,
+  NEVER,
+  OK,
+  type OperationColumns,
+} from "../history/operation-columns.js";
+import {
+  ABORTED,
+  type LatencyColumns,
+  REFUSED,
+  REJECTED,
+  SERVED,
+  TIMED_OUT,
+  UNMEASURED,
+} from "./latency.js";
 import type { OperationKind, TimeRange } from "./performance-details.js";
 import { listTrials, markLoad, readRunRecord, readUnsent } from "./run-record.js";
 import { effectsOfRow } from "./vacuity.js";
 
-/** One entry per operation of the history. An operation without a completion lasts until the last event. */
+/**
+ * One entry per operation of the history. An operation without a completion lasts until the last
+ * event.
+ */
 export interface Samples extends LatencyColumns {
-  /** The time of each trial, without start-up. Empty: the history has no operations, or they have no times. */
+  /**
+   * The time of each trial, without start-up. Empty: the history has no operations, or they have no
+   * times.
+   */
   readonly periods: readonly TimeRange[];
   /** From the first of them to the last. */
   readonly span: TimeRange | null;
@@ -23,7 +47,10 @@ export interface Samples extends LatencyColumns {
   readonly isRejected: Uint8Array;
   /** Processes that replaced each other are one client. */
   readonly client: Int32Array;
-  /** Operations that were due and not sent while this one was in progress. Null: the history has no due times. */
+  /**
+   * Operations that were due and not sent while this one was in progress. Null: the history has no
+   * due times.
+   */
   readonly unsent: { readonly [kind in OperationKind]: Uint32Array } | null;
 }
 
@@ -44,26 +71,57 @@ export const classifyOperations = memoize((history: History): Samples => {
     lastMs = Math.max(lastMs, (completed[row] === NEVER ? invokedTime : completedTime)[row]! / 1e6);
   }
   const startMs = invokedTime.map((ns) => ns / 1e6);
-  const endMs = completedTime.map((ns, row) => (completed[row] === NEVER ? Math.max(lastMs, startMs[row]!) : ns / 1e6));
-  const outcome = Uint8Array.from(isLoad, (_, row) => classifyResult(columns, row, endMs[row]! - startMs[row]!));
+  const endMs = completedTime.map((ns, row) =>
+    completed[row] === NEVER ? Math.max(lastMs, startMs[row]!) : ns / 1e6,
+  );
+  const outcome = Uint8Array.from(isLoad, (_, row) =>
+    classifyResult(columns, row, endMs[row]! - startMs[row]!),
+  );
   // A run begins as soon as the nodes answer, which may be before their first election.
-  const readyMs = rows.write.reduce((ms, row) => (outcome[row] === SERVED ? Math.min(ms, endMs[row]!) : ms), Infinity);
-  const hasStartUp = record !== null && readyMs < Math.min(lastMs, (history.faults[0]?.time ?? Infinity) / 1e6);
+  const readyMs = rows.write.reduce(
+    (ms, row) => (outcome[row] === SERVED ? Math.min(ms, endMs[row]!) : ms),
+    Infinity,
+  );
+  const hasStartUp =
+    record !== null && readyMs < Math.min(lastMs, (history.faults[0]?.time ?? Infinity) / 1e6);
   const beginMs = hasStartUp ? readyMs : firstMs;
   const periods = listTrials(history)
-    .map(({ fromMs, toMs }) => ({ fromMs: Math.max(fromMs, beginMs), toMs: toMs === Infinity ? lastMs : toMs }))
+    .map(({ fromMs, toMs }) => ({
+      fromMs: Math.max(fromMs, beginMs),
+      toMs: toMs === Infinity ? lastMs : toMs,
+    }))
     .filter(({ fromMs, toMs }) => toMs > fromMs && lastMs > 0);
-  const span = periods.length === 0 ? null : { fromMs: periods[0]!.fromMs, toMs: periods.at(-1)!.toMs };
-  const result = outcome.map((ended, row) => (isLoad[row] === 1 && startMs[row]! >= beginMs ? ended : UNMEASURED));
+  const span =
+    periods.length === 0 ? null : { fromMs: periods[0]!.fromMs, toMs: periods.at(-1)!.toMs };
+  const result = outcome.map((ended, row) =>
+    isLoad[row] === 1 && startMs[row]! >= beginMs ? ended : UNMEASURED,
+  );
   const isRejected = outcome.map((ended) => Number(ended === REJECTED || ended === ABORTED));
   const unsent = countUnsent(history, columns);
-  const blocked = Uint32Array.from(isWrite, (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0);
+  const blocked = Uint32Array.from(
+    isWrite,
+    (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0,
+  );
   const client = record?.load === undefined ? identifyClients(columns) : columns.client;
-  return { periods, span, rows, outcome, isWrite, isRejected, client, startMs, endMs, result, blocked, unsent };
+  return {
+    periods,
+    span,
+    rows,
+    outcome,
+    isWrite,
+    isRejected,
+    client,
+    startMs,
+    endMs,
+    result,
+    blocked,
+    unsent,
+  };
 });
 
 /** The error text up to the first colon or blank. */
-export const errorName = (error: string | undefined): string => /^[^\s:]*/.exec(error ?? "")?.[0] ?? "";
+export const errorName = (error: string | undefined): string =>
+  /^[^\s:]*/.exec(error ?? "")?.[0] ?? "";
 
 /** The names of errors in kvtest, Jepsen and Maelstrom. */
 const REJECTION = /mismatch|precondition|not-?found|does-?not-?exist|empty/i;
@@ -76,7 +134,11 @@ const PAUSE_MS = 200;
 export const TIMEOUT_MIN_MS = 200;
 const CONNECTION_REFUSED = /^unreachable:.*refused/i;
 
-function classifyResult({ type, f, names, completed, errors }: OperationColumns, row: number, ms: number): number {
+function classifyResult(
+  { type, f, names, completed, errors }: OperationColumns,
+  row: number,
+  ms: number,
+): number {
   if (type[row] === OK) return SERVED;
   if (completed[row] === NEVER) return ms >= TIMEOUT_MIN_MS ? TIMED_OUT : UNMEASURED;
   const error = errors.get(row) ?? "";
@@ -85,7 +147,8 @@ function classifyResult({ type, f, names, completed, errors }: OperationColumns,
   if (type[row] === FAIL) {
     // Other tools give no reason when a compare-and-set fails or a lock is taken.
     const name = names[f[row]!]!;
-    const isRejection = error === "" ? !["read", "write"].includes(name) : REJECTION.test(errorName(error));
+    const isRejection =
+      error === "" ? !["read", "write"].includes(name) : REJECTION.test(errorName(error));
     // These have no condition that could be unmet.
     if (isRejection && name !== "write" && name !== "send") return REJECTED;
     if (ABORT.test(errorName(error))) return ABORTED;
@@ -95,7 +158,10 @@ function classifyResult({ type, f, names, completed, errors }: OperationColumns,
   return waitedMs >= TIMEOUT_MIN_MS || TIMEOUT.test(errorName(error)) ? TIMED_OUT : REFUSED;
 }
 
-/** Without a known number of clients, a new process replaces the first one that has ended with an unknown outcome. */
+/**
+ * Without a known number of clients, a new process replaces the first one that has ended with an
+ * unknown outcome.
+ */
 function identifyClients({ count, process, type, invoked, completed }: OperationColumns) {
   const client = new Int32Array(count);
   const known = new Map<number, number>();

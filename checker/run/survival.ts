@@ -10,7 +10,10 @@ import type { RunRecord } from "./run-record.js";
 type RecordedExit = RunRecord["exits"][number];
 
 export interface SurvivalDetails {
-  /** The first twenty of each: exits that fail the run, and those that do not, with the reason in `allowed`. */
+  /**
+   * The first twenty of each: exits that fail the run, and those that do not, with the reason in
+   * `allowed`.
+   */
   readonly crashes: readonly RecordedExit[];
   readonly allowed: readonly RecordedExit[];
   readonly crashCount: number;
@@ -19,9 +22,15 @@ export interface SurvivalDetails {
 
 const LISTED_MAX = 20;
 
-/** `invalid` if a node exited or failed to start, unless a fault or the definition of the database allows that. */
+/**
+ * `invalid` if a node exited or failed to start, unless a fault or the definition of the database
+ * allows that.
+ */
 export function checkSurvival(history: History, record: RunRecord): Verdict<SurvivalDetails> {
-  const exits = record.exits.map((exit) => ({ ...exit, allowed: exit.allowed ?? findExcuse(exit, history, record) }));
+  const exits = record.exits.map((exit) => ({
+    ...exit,
+    allowed: exit.allowed ?? findExcuse(exit, history, record),
+  }));
   const crashes = exits.filter(({ allowed }) => allowed === null);
   const allowed = exits.filter((exit) => exit.allowed !== null);
   const details = {
@@ -32,12 +41,25 @@ export function checkSurvival(history: History, record: RunRecord): Verdict<Surv
   };
   const [first] = crashes;
   if (first === undefined) {
-    const because = record.seesExits ? describeAllowed(allowed) : "kvtest cannot see the processes of this cluster.";
-    return { checker: "survived", role: "evidence", status: "valid", because, witness: [], details };
+    const because = record.seesExits
+      ? describeAllowed(allowed)
+      : "kvtest cannot see the processes of this cluster.";
+    return {
+      checker: "survived",
+      role: "evidence",
+      status: "valid",
+      because,
+      witness: [],
+      details,
+    };
   }
-  const others = [...new Set(crashes.map(({ node }) => node))].filter((node) => node !== first.node);
+  const others = [...new Set(crashes.map(({ node }) => node))].filter(
+    (node) => node !== first.node,
+  );
   const lastLine =
-    first.log.length === 0 ? "Its log is empty." : `Its log ends with: ${first.log.slice(-3).join(" | ")}`;
+    first.log.length === 0
+      ? "Its log is empty."
+      : `Its log ends with: ${first.log.slice(-3).join(" | ")}`;
   const hint = first.state === "not-ready" ? "To allow more time, set --recovery-timeout. " : "";
   return {
     checker: "survived",
@@ -51,7 +73,9 @@ export function checkSurvival(history: History, record: RunRecord): Verdict<Surv
 
 /** Whether this is the verdict of `checkSurvival`, and names exits that were no failure. */
 export const hasAllowedExits = ({ checker, status, details }: Verdict<unknown>): boolean =>
-  checker === "survived" && status === "valid" && ((details as Partial<SurvivalDetails> | null)?.allowedCount ?? 0) > 0;
+  checker === "survived" &&
+  status === "valid" &&
+  ((details as Partial<SurvivalDetails> | null)?.allowedCount ?? 0) > 0;
 
 /** Such as `n2 exited by itself (exit code 2) at 1.3 s`. */
 export function describeExit({ node, state, status, time }: Omit<RecordedExit, "index">): string {
@@ -61,24 +85,36 @@ export function describeExit({ node, state, status, time }: Omit<RecordedExit, "
 
 function describeAllowed([first, ...others]: readonly RecordedExit[]): string {
   if (first === undefined) return "No node crashed, and every stopped node started again.";
-  const more = others.length === 0 ? "" : ` ${formatCount(others.length, "more exit")} did not count either.`;
+  const more =
+    others.length === 0 ? "" : ` ${formatCount(others.length, "more exit")} did not count either.`;
   return `${describeExit(first)}, which is no failure: ${first.allowed}.${more}`;
 }
 
-/** Circumstances under which an exit proves nothing. A node that stays down still keeps the run from passing. */
+/**
+ * Circumstances under which an exit proves nothing. A node that stays down still keeps the run from
+ * passing.
+ */
 function findExcuse(
   { state, status, index, time, log }: RecordedExit,
   history: History,
   record: RunRecord,
 ): string | null {
-  if (record.end !== "complete" && /SIG(?:TERM|INT|HUP|KILL)/.test(status))
+  if (record.end !== "complete" && /SIG(?:TERM|INT|HUP|KILL)/.test(status)) {
     return "the signal that ended the run may have reached it too";
-  // Only a node that was not ready in time has missed a deadline. It had that time since the faults were reverted.
+  }
+  // Only a node that was not ready in time has missed a deadline. It had that time since the faults
+  // were reverted.
   const revertedMs = record.trials.findLast(({ reverted }) => reverted < index)?.toMs ?? 0;
-  const machine = blameMachine(record, { index, time, waitedMs: state === "not-ready" ? time / 1e6 - revertedMs : 0 });
+  const machine = blameMachine(record, {
+    index,
+    time,
+    waitedMs: state === "not-ready" ? time / 1e6 - revertedMs : 0,
+  });
   if (machine !== null) return machine;
   if (state === "running") return null;
-  if (log.some((line) => /address (?:is )?already in use|EADDRINUSE/i.test(line))) return "its port was not free";
+  if (log.some((line) => /address (?:is )?already in use|EADDRINUSE/i.test(line))) {
+    return "its port was not free";
+  }
   if (record.trials.some(({ reverted, to }) => reverted < index && index < to)) return null;
   if (state === "not-ready") return "it gets another try after the faults";
   const faults = faultIntervals(history.faults, Number.POSITIVE_INFINITY, (event) => event.index);
@@ -87,7 +123,10 @@ function findExcuse(
   return active.length > 1 ? "another fault was active while it started" : null;
 }
 
-/** `invalid` if a key or value made a node exit, or made the database stop accepting writes. Null: none did. */
+/**
+ * `invalid` if a key or value made a node exit, or made the database stop accepting writes. Null:
+ * none did.
+ */
 export function checkRobustness({ harmful = [] }: RunRecord): Verdict<null> | null {
   if (harmful.length === 0) return null;
   const because = `${harmful.map(({ what, why }) => `${what}: ${why}`).join("; ")}.`;

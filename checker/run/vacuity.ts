@@ -1,4 +1,7 @@
-/** Checks that a run was a test at all: a valid verdict means little if nothing was read, written or broken. */
+/**
+ * Checks that a run was a test at all: a valid verdict means little if nothing was read, written or
+ * broken.
+ */
 
 import { isObject, type Json } from "../base/json.js";
 import type { History } from "../history/operation.js";
@@ -24,15 +27,18 @@ export interface VacuityOptions {
 }
 
 /**
- * `valid` if the run had ok reads and ok writes, every planned fault began and ended, operations overlapped the faults, and
- * for each kind of fault at least one took effect, and a write succeeded before the last crash. Otherwise `unknown`, with all reasons. Never `invalid`.
+ * `valid` if the run had ok reads and ok writes, every planned fault began and ended, operations
+ * overlapped the faults, and for each kind of fault at least one took effect, and a write succeeded
+ * before the last crash. Otherwise `unknown`, with all reasons. Never `invalid`.
  *
- * A kind that never took effect proves nothing about that kind, whatever the others did: a database that does not use the
- * links between its nodes is not tested by partitions. Single faults without effect are only counted.
+ * A kind that never took effect proves nothing about that kind, whatever the others did: a database
+ * that does not use the links between its nodes is not tested by partitions. Single faults without
+ * effect are only counted.
  *
- * The nemesis records whether a fault took effect in the value of its end event, `{ effective, evidence }`. Without options,
- * as for histories from other tools, only reads and writes are required. An operation counts as a read if its answer could
- * be wrong, according to its signature in `model` or in `../model/signatures.ts`.
+ * The nemesis records whether a fault took effect in the value of its end event,
+ * `{ effective, evidence }`. Without options, as for histories from other tools, only reads and
+ * writes are required. An operation counts as a read if its answer could be wrong, according to its
+ * signature in `model` or in `../model/signatures.ts`.
  */
 export const checkVacuity = (
   history: History,
@@ -51,11 +57,15 @@ export const checkVacuity = (
     overlapped: countOverlapping(history, faultEventIntervals(history)),
   };
   const judged = faults.map((fault) =>
-    optional.includes(fault.f ?? "") && fault.bypassed !== true ? { ...fault, effective: null } : fault,
+    optional.includes(fault.f ?? "") && fault.bypassed !== true
+      ? { ...fault, effective: null }
+      : fault,
   );
   const reasons = [
     ...explainMissingEffects(history, counts),
-    ...(options === undefined ? [] : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),
+    ...(options === undefined
+      ? []
+      : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),
   ];
   return {
     checker: "not-vacuous",
@@ -79,14 +89,18 @@ interface Effects {
 /** Whether a successful operation showed or changed something. `value`: its argument. */
 export function effectsOf(f: string, value: Json, declared?: Declared): Effects {
   // Without any read, the results of the writes are all that is checked.
-  if (declared !== undefined)
+  if (declared !== undefined) {
     return {
       reads: declared[f] === "read" || !Object.values(declared).includes("read"),
       writes: declared[f] === "write",
     };
+  }
   if (f !== "txn") return effectsOfSignature(signatureOf(f));
   const micro = parseMicroOps(value) ?? [];
-  return { reads: micro.some(([step]) => isReadStep(step)), writes: micro.some(([step]) => !isReadStep(step)) };
+  return {
+    reads: micro.some(([step]) => isReadStep(step)),
+    writes: micro.some(([step]) => !isReadStep(step)),
+  };
 }
 
 /** Without what an optional answer shows. An operation that nothing declares counts as both. */
@@ -103,11 +117,15 @@ export function effectsOfRow(columns: OperationColumns, row: number, declared?: 
   const name = names[f[row]!]!;
   const txn = transaction?.[row] ?? -1;
   if (declared !== undefined) return effectsOf(name, null, declared);
-  if (txn === -1 || transactions === null) return effectsOf(name, name === "txn" ? columns.operation(row).value : null);
+  if (txn === -1 || transactions === null) {
+    return effectsOf(name, name === "txn" ? columns.operation(row).value : null);
+  }
   const start = transactions.mopStart[txn]!;
   const count = transactions.mopCount[txn]!;
   let writes = 0;
-  for (let mop = start; mop < start + count; mop++) writes += Number(transactions.mopKind[mop] === WRITE);
+  for (let mop = start; mop < start + count; mop++) {
+    writes += Number(transactions.mopKind[mop] === WRITE);
+  }
   return { reads: writes < count, writes: writes > 0 };
 }
 
@@ -135,7 +153,8 @@ const countEffects = (
     const { reads: shows, writes } = plain ?? effectsOfRow(columns, row, declared);
     const answer = result[row]!;
     const reads =
-      shows || (plain?.mayAnswer === true && answer !== value[row] && answer !== NULL && answer !== OK_WORD);
+      shows ||
+      (plain?.mayAnswer === true && answer !== value[row] && answer !== NULL && answer !== OK_WORD);
     if (reads) okReads++;
     if (writes) okWrites++;
     if (reads && writes) both++;
@@ -145,22 +164,40 @@ const countEffects = (
 
 const ERROR_LENGTH_MAX = 200;
 
-/** Without any success, the most frequent error usually shows what is wrong with the client or its configuration. */
-const explainMissingEffects = (history: History, { okReads, okWrites }: Counts): readonly string[] => {
-  const missing = [...(okReads === 0 ? ["no read succeeded"] : []), ...(okWrites === 0 ? ["no write succeeded"] : [])];
+/**
+ * Without any success, the most frequent error usually shows what is wrong with the client or its
+ * configuration.
+ */
+const explainMissingEffects = (
+  history: History,
+  { okReads, okWrites }: Counts,
+): readonly string[] => {
+  const missing = [
+    ...(okReads === 0 ? ["no read succeeded"] : []),
+    ...(okWrites === 0 ? ["no write succeeded"] : []),
+  ];
   if (missing.length === 0) return [];
   // A mismatch is an answer, so other errors explain more.
-  const weigh = ([error, count]: readonly [string, number]): number => (error.startsWith("mismatch") ? 0 : count);
-  const [first] = [...countEach(columnsOf(history).errors.values())].sort((a, b) => weigh(b) - weigh(a));
+  const weigh = ([error, count]: readonly [string, number]): number =>
+    error.startsWith("mismatch") ? 0 : count;
+  const [first] = [...countEach(columnsOf(history).errors.values())].sort(
+    (a, b) => weigh(b) - weigh(a),
+  );
   return first === undefined
     ? missing
-    : [...missing, `${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`];
+    : [
+        ...missing,
+        `${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`,
+      ];
 };
 
 /** Faults that test durability. */
 const CRASHES: ReadonlySet<string> = new Set(["kill", "damage"]);
 
-/** A crash can lose only what was acknowledged. One that precedes all writes is taken as intended, for example at 0 s. */
+/**
+ * A crash can lose only what was acknowledged. One that precedes all writes is taken as intended,
+ * for example at 0 s.
+ */
 function explainEarlyCrashes(history: History, { operations }: VacuityOptions): readonly string[] {
   const last = history.faults.findLast(({ f, phase }) => phase === "begin" && CRASHES.has(f));
   if (last === undefined) return [];
@@ -196,14 +233,22 @@ const collectReasons = (counts: Counts, faults: readonly FaultFacts[]): string[]
     faults.some(({ f, effective }) => f === kind && effective === true);
   addReasons(
     faults
-      .filter(({ f, effective, bypassed }) => effective === false && (bypassed === true || !isKindEffective(f)))
-      .map((fault) => `${nameOf(fault)} had no effect (${fault.evidence ?? "no evidence recorded"})`),
+      .filter(
+        ({ f, effective, bypassed }) =>
+          effective === false && (bypassed === true || !isKindEffective(f)),
+      )
+      .map(
+        (fault) => `${nameOf(fault)} had no effect (${fault.evidence ?? "no evidence recorded"})`,
+      ),
     "had no effect",
   );
   addReasons(
     faults
       .filter(({ began, ended }) => began && !ended)
-      .map((fault) => `${nameOf(fault)} never ended${fault.evidence === null ? "" : ` (${fault.evidence})`}`),
+      .map(
+        (fault) =>
+          `${nameOf(fault)} never ended${fault.evidence === null ? "" : ` (${fault.evidence})`}`,
+      ),
     "never ended",
   );
   if (counts.began > 0 && counts.overlapped === 0) reasons.push("no operation overlapped a fault");
@@ -276,7 +321,8 @@ export const summarizeFaults = (history: History, planned: readonly string[]): F
   });
 };
 
-const memberOf = (value: Json, name: string): Json => (isObject(value) ? (value[name] ?? null) : null);
+const memberOf = (value: Json, name: string): Json =>
+  isObject(value) ? (value[name] ?? null) : null;
 
 const effectiveOf = (value: Json): boolean | null => {
   const effective = memberOf(value, "effective");
@@ -301,7 +347,9 @@ interface FaultFacts {
   readonly effective: boolean | null;
   /** How the nemesis measured the effect; null if not recorded. */
   readonly evidence: string | null;
-  /** The nodes went around it, so its effect was not tested, whatever other faults did. Absent: no. */
+  /**
+   * The nodes went around it, so its effect was not tested, whatever other faults did. Absent: no.
+   */
   readonly bypassed?: boolean;
   /** Number of operations that overlap the fault. */
   readonly overlapped: number;

@@ -1,4 +1,6 @@
-/** Compares replica states with the writes of the history, to find lost writes and phantom values. */
+/**
+ * Compares replica states with the writes of the history, to find lost writes and phantom values.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -8,11 +10,17 @@ import { type Register, registersOf } from "../history/registers.js";
 import type { LostWrite } from "./convergence-details.js";
 import type { Dump } from "./rounds.js";
 
-/** The interval in which a value may have been written to a key, over all its writes that did not fail. */
+/**
+ * The interval in which a value may have been written to a key, over all its writes that did not
+ * fail.
+ */
 interface Writers {
   /** Event index of the first invocation. */
   readonly first: number;
-  /** Last event index at which one of the writes may take effect; infinite if one has an unknown outcome. */
+  /**
+   * Last event index at which one of the writes may take effect; infinite if one has an unknown
+   * outcome.
+   */
   readonly last: number;
 }
 
@@ -20,7 +28,10 @@ export interface WrittenValues {
   /** By key, then by canonical value. */
   readonly byKey: ReadonlyMap<string, ReadonlyMap<string, Writers>>;
   readonly registers: readonly Register[];
-  /** False for keys changed by operations other than read, write and cas, whose values are not known. */
+  /**
+   * False for keys changed by operations other than read, write and cas, whose values are not
+   * known.
+   */
   readonly isKnown: (key: string) => boolean;
 }
 
@@ -56,8 +67,14 @@ export interface PhantomValue {
   readonly dump: Operation;
 }
 
-/** Values in dumps that no write invoked before the end of the dump can explain. Once per key, value and node. */
-export const findPhantomValues = (dumps: readonly Dump[], written: WrittenValues): PhantomValue[] => {
+/**
+ * Values in dumps that no write invoked before the end of the dump can explain. Once per key, value
+ * and node.
+ */
+export const findPhantomValues = (
+  dumps: readonly Dump[],
+  written: WrittenValues,
+): PhantomValue[] => {
   const phantoms = new Map<string, PhantomValue>();
   for (const { node, op, state } of dumps) {
     for (const [key, { ids, values }] of state) {
@@ -66,7 +83,9 @@ export const findPhantomValues = (dumps: readonly Dump[], written: WrittenValues
         const writers = written.byKey.get(key)?.get(id);
         if (id === "null" || (writers !== undefined && writers.first < endOf(op))) continue;
         const name = JSON.stringify([node, key, id]);
-        if (!phantoms.has(name)) phantoms.set(name, { key, value: values[i] ?? null, node, dump: op });
+        if (!phantoms.has(name)) {
+          phantoms.set(name, { key, value: values[i] ?? null, node, dump: op });
+        }
       }
     }
   }
@@ -78,25 +97,32 @@ export interface LostWriteOperation extends LostWrite {
 }
 
 /**
- * Finds acknowledged writes that are on no replica and were not overwritten. A write is lost if every value that a replica
- * holds for its key (the initial value if absent) was written only by writes that completed before it was invoked. A
- * later, overlapping or indefinite write of the value explains it, so repeated values can hide a loss but never cause a
- * false one. With `isWeak`, so does a value that the node of the write is not known to have seen: a rule for conflicts,
- * such as Lamport clocks, may prefer it. Sorted by key, then by invocation.
+ * Finds acknowledged writes that are on no replica and were not overwritten. A write is lost if
+ * every value that a replica holds for its key (the initial value if absent) was written only by
+ * writes that completed before it was invoked. A later, overlapping or indefinite write of the
+ * value explains it, so repeated values can hide a loss but never cause a false one. With `isWeak`,
+ * so does a value that the node of the write is not known to have seen: a rule for conflicts, such
+ * as Lamport clocks, may prefer it. Sorted by key, then by invocation.
  */
 export const findLostWrites = (
   states: readonly Dump[],
   written: WrittenValues,
-  { replicas = states.length, isWeak = false }: { readonly replicas?: number; readonly isWeak?: boolean } = {},
+  {
+    replicas = states.length,
+    isWeak = false,
+  }: { readonly replicas?: number; readonly isWeak?: boolean } = {},
 ): LostWriteOperation[] => {
   const lost: LostWriteOperation[] = [];
   for (const register of written.registers) {
     const { key, values, writes } = register;
     if (key === null || !written.isKnown(key)) continue;
-    const held = new Set(replicasOf(key, states, replicas).flatMap(({ state }) => state.get(key)?.ids ?? "null"));
+    const held = new Set(
+      replicasOf(key, states, replicas).flatMap(({ state }) => state.get(key)?.ids ?? "null"),
+    );
     const writers = written.byKey.get(key);
     const explainedUntil = Math.max(-1, ...[...held].map((id) => writers?.get(id)?.last ?? -1));
-    // A value that was written several times may remain from any of these writes, so the node must have seen each.
+    // A value that was written several times may remain from any of these writes, so the node must
+    // have seen each.
     const hasSeen = ({ node, invoked }: Operation, id: string): boolean => {
       const own = writes.filter((_, i) => canonical(values[register.written[i]!] ?? null) === id);
       const isBefore = (other: Operation): boolean => other.node === node && endOf(other) < invoked;
@@ -117,7 +143,10 @@ export const findLostWrites = (
   });
 };
 
-/** With partial replication only the nodes that hold the key are its replicas, unless there are too few of them. */
+/**
+ * With partial replication only the nodes that hold the key are its replicas, unless there are too
+ * few of them.
+ */
 const replicasOf = (key: string, states: readonly Dump[], replicas: number): readonly Dump[] => {
   const holders = states.filter(({ state }) => state.has(key));
   return holders.length < replicas ? states : holders;

@@ -7,7 +7,9 @@ export interface StaleRead {
   /** Time of the read's invocation, in ns since the start of the run. */
   readonly time: number;
   readonly node: string | null;
-  /** Lower bounds: how long before the read the value was overwritten, and by how many newer writes. */
+  /**
+   * Lower bounds: how long before the read the value was overwritten, and by how many newer writes.
+   */
   readonly staleForMs: number;
   readonly versionsBehind: number;
   /** Event index of the invocation of the newer write that was acknowledged first. */
@@ -16,15 +18,24 @@ export interface StaleRead {
 
 /** The `details` of `checkStaleness`. */
 export interface StalenessDetails {
-  /** ok reads that were checked, without the fresh ones of the final phase of a run, and how many of them missed a write that had been acknowledged. */
+  /**
+   * ok reads that were checked, without the fresh ones of the final phase of a run, and how many of
+   * them missed a write that had been acknowledged.
+   */
   readonly reads: number;
   readonly stale: number;
-  /** Reads that missed no acknowledged write, but one that another read had already returned. They are not stale. */
+  /**
+   * Reads that missed no acknowledged write, but one that another read had already returned. They
+   * are not stale.
+   */
   readonly inversions: number;
   /** stale / reads, 0..1, with its 95 % Wilson interval; null if there were no reads. */
   readonly share: number | null;
   readonly interval: readonly [number, number] | null;
-  /** Reads that were not checked because operations other than read, write and cas changed their key. */
+  /**
+   * Reads that were not checked because operations other than read, write and cas changed their
+   * key.
+   */
   readonly ambiguous: number;
   /** Of `reads`: those with several possible writers. The newest of them is assumed. */
   readonly severalWriters?: number;

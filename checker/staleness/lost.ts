@@ -10,24 +10,37 @@ import { countBelow } from "../base/lists.js";
  *     0: |-w1-| |-w2-|        |-w3-|
  *     1:               |-r1-|        |-r3-|
  *
- * After the write was acknowledged and last read, a read returned a value whose writes had all completed before it began.
- * Either the write was undone, or that read was stale. Later writes cover both, so this is an upper bound for the writes
- * that were lost on the way, while the final states of the replicas give a lower one.
+ * After the write was acknowledged and last read, a read returned a value whose writes had all
+ * completed before it began. Either the write was undone, or that read was stale. Later writes
+ * cover both, so this is an upper bound for the writes that were lost on the way, while the final
+ * states of the replicas give a lower one.
  *
- * Sound: a linearizable history has no such writes. A value that is written again can hide a loss. O(n log n).
+ * Sound: a linearizable history has no such writes. A value that is written again can hide a loss.
+ * O(n log n).
  */
-export function findDisappearedWrites({ writes, written, reads, returned, siblings }: Register): Operation[] {
+export function findDisappearedWrites({
+  writes,
+  written,
+  reads,
+  returned,
+  siblings,
+}: Register): Operation[] {
   const lastWritten = new Map<number, number>([[INITIAL_ID, -1]]);
-  for (const [i, op] of writes.entries())
+  for (const [i, op] of writes.entries()) {
     lastWritten.set(written[i]!, Math.max(lastWritten.get(written[i]!) ?? -1, endOf(op)));
+  }
   const lastRead = new Map<number, number>();
   /** By position in `reads`: the smallest `explained` of this and all later reads. */
   const oldestSince = new Float64Array(reads.length + 1).fill(Number.POSITIVE_INFINITY);
   for (let i = reads.length - 1; i >= 0; i--) {
     const values = [returned[i]!, ...(siblings.get(i) ?? [])];
-    for (const value of values) lastRead.set(value, Math.max(lastRead.get(value) ?? -1, endOf(reads[i]!)));
+    for (const value of values) {
+      lastRead.set(value, Math.max(lastRead.get(value) ?? -1, endOf(reads[i]!)));
+    }
     // A phantom value gives no evidence about overwritten writes.
-    const explained = Math.max(...values.map((value) => lastWritten.get(value) ?? Number.POSITIVE_INFINITY));
+    const explained = Math.max(
+      ...values.map((value) => lastWritten.get(value) ?? Number.POSITIVE_INFINITY),
+    );
     oldestSince[i] = Math.min(oldestSince[i + 1]!, explained);
   }
   const invocations = reads.map(({ invoked }) => invoked);

@@ -1,4 +1,7 @@
-/** Follows every acknowledged write that a read missed: when it was last seen, and whether it came back. */
+/**
+ * Follows every acknowledged write that a read missed: when it was last seen, and whether it came
+ * back.
+ */
 
 import { formatShort } from "../counterexample/counterexample.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
@@ -13,17 +16,32 @@ export interface Miss {
   readonly read: Operation;
   readonly reads: number;
   readonly write: Operation;
-  /** The operation that shows that the value of the read had been written before `write`; null: it is the initial value. */
+  /**
+   * The operation that shows that the value of the read had been written before `write`; null: it
+   * is the initial value.
+   */
   readonly source: Operation | null;
-  /** By node: the invocation of its last read before `read` that was up to date, if that began after the write. */
+  /**
+   * By node: the invocation of its last read before `read` that was up to date, if that began after
+   * the write.
+   */
   readonly lastRight: ReadonlyMap<string | null, number>;
-  /** The invocation of the read with which the node caught up; null if a newer write came first, or it never did. */
+  /**
+   * The invocation of the read with which the node caught up; null if a newer write came first, or
+   * it never did.
+   */
   readonly caughtUp: number | null;
-  /** kept: some node returned what was missed. overwritten: a newer write came first. missing: no later read was up to date. */
+  /**
+   * kept: some node returned what was missed. overwritten: a newer write came first. missing: no
+   * later read was up to date.
+   */
   readonly fate: "kept" | "overwritten" | "missing";
 }
 
-/** In the order of their first reads. Sound like `checkStaleness`, and linear in the number of reads after it. */
+/**
+ * In the order of their first reads. Sound like `checkStaleness`, and linear in the number of reads
+ * after it.
+ */
 export const findMisses = (history: History): readonly Miss[] =>
   registersOf(history)
     .flatMap((register) => (register.isForeign ? [] : findMissesOf(register)))
@@ -49,7 +67,9 @@ function findMissesOf(register: Register): readonly Miss[] {
       write,
       source: inPlaceBy[at] === NOBODY ? null : register.operation(inPlaceBy[at]!),
       lastRight: new Map(
-        [...fresh].flatMap(([node, i]) => (reads[i]!.invoked > endOf(write) ? [[node, reads[i]!.invoked]] : [])),
+        [...fresh].flatMap(([node, i]) =>
+          reads[i]!.invoked > endOf(write) ? [[node, reads[i]!.invoked]] : [],
+        ),
       ),
       caughtUp: null,
       fate: "missing",
@@ -65,7 +85,8 @@ function findMissesOf(register: Register): readonly Miss[] {
     if (overwriter[at] === FRESH) fresh.set(reads[at]!.node, (next = at));
     const miss = byPosition.get(at);
     if (miss === undefined) continue;
-    const showsOldWrite = (position = -1): boolean => position >= 0 && writtenBy[position]! < miss.read.invoked;
+    const showsOldWrite = (position = -1): boolean =>
+      position >= 0 && writtenBy[position]! < miss.read.invoked;
     const here = fresh.get(miss.read.node);
     let fate: "missing" | "kept" | "overwritten" = "overwritten";
     if (next < 0) fate = "missing";
@@ -81,13 +102,22 @@ function findMissesOf(register: Register): readonly Miss[] {
 }
 
 /** For each read: the last event at which a write that it can have seen took effect. */
-function findLatestSources({ readSpans, writeSpans, returned, written, valueCount }: Register): Float64Array {
+function findLatestSources({
+  readSpans,
+  writeSpans,
+  returned,
+  written,
+  valueCount,
+}: Register): Float64Array {
   const ends = new Float64Array(valueCount).fill(-1);
   const latest = new Float64Array(returned.length);
   let next = 0;
-  for (const at of Uint32Array.from(returned.keys()).sort((a, b) => readSpans.end[a]! - readSpans.end[b]!)) {
-    for (; next < written.length && writeSpans.start[next]! < readSpans.end[at]!; next++)
+  for (const at of Uint32Array.from(returned.keys()).sort(
+    (a, b) => readSpans.end[a]! - readSpans.end[b]!,
+  )) {
+    for (; next < written.length && writeSpans.start[next]! < readSpans.end[at]!; next++) {
       ends[written[next]!] = Math.max(ends[written[next]!]!, writeSpans.end[next]!);
+    }
     latest[at] = ends[returned[at]!]!;
   }
   return latest;

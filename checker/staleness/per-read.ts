@@ -1,14 +1,15 @@
 /**
- * Per-read staleness of one register: a lower bound on the number of newer writes that had overwritten a read's value
- * before the read began.
+ * Per-read staleness of one register: a lower bound on the number of newer writes that had
+ * overwritten a read's value before the read began.
  *
- * For a read r of value v let F be the first event by which v was certainly written: the completion of its write, or of
- * another read of v. A write invoked after F that was itself certainly in place (by the same rule) before r was invoked is
- * an *overwriter*: in every legal order it comes after v's write and before r. One overwriter proves that the history is
- * not linearizable. With n overwriters there is no order in which every read returns one of the n latest writes.
+ * For a read r of value v let F be the first event by which v was certainly written: the completion
+ * of its write, or of another read of v. A write invoked after F that was itself certainly in place
+ * (by the same rule) before r was invoked is an *overwriter*: in every legal order it comes after
+ * v's write and before r. One overwriter proves that the history is not linearizable. With n
+ * overwriters there is no order in which every read returns one of the n latest writes.
  *
- * If v was written more than once, F is the maximum over all writes that r may have read from (invoked before r
- * completed). This can hide staleness, but never reports a fresh read as stale.
+ * If v was written more than once, F is the maximum over all writes that r may have read from
+ * (invoked before r completed). This can hide staleness, but never reports a fresh read as stale.
  *
  * Cost: O((reads + writes) log writes).
  */
@@ -28,34 +29,47 @@ export interface ReadBounds {
   /** Per read: position of the earliest overwriter, or FRESH, or UNWRITTEN. */
   readonly overwriter: Int32Array;
   /**
-   * Per read: position of the overwriter that was acknowledged first, if that was before the read began; otherwise FRESH.
-   * Such a read is stale. A read with only other overwriters is an inversion.
+   * Per read: position of the overwriter that was acknowledged first, if that was before the read
+   * began; otherwise FRESH. Such a read is stale. A read with only other overwriters is an
+   * inversion.
    */
   readonly missed: Int32Array;
   /** Per read: number of overwriters. */
   readonly versionsBehind: Int32Array;
   /** Per read: number of writes that it may have read from. The initial value counts as a write. */
   readonly candidates: Int32Array;
-  /** Per write: row of the operation (the write or a reader) whose completion proves that it took effect, or NOBODY. */
+  /**
+   * Per write: row of the operation (the write or a reader) whose completion proves that it took
+   * effect, or NOBODY.
+   */
   readonly provenBy: Int32Array;
   /** Per write: when that operation completed; infinity if there is none. */
   readonly provenAt: Float64Array;
-  /** Per read: row of the operation whose completion is F; NOBODY if F is the start of the history or does not exist. */
+  /**
+   * Per read: row of the operation whose completion is F; NOBODY if F is the start of the history
+   * or does not exist.
+   */
   readonly inPlaceBy: Int32Array;
 }
 
 export interface BoundOptions {
   /**
-   * Whether a read proves that the write of its value has taken effect. True for atomic registers; in a regular register
-   * only the completion of the write does.
+   * Whether a read proves that the write of its value has taken effect. True for atomic registers;
+   * in a regular register only the completion of the write does.
    */
   readonly readsProve: boolean;
 }
 
-/** Cached for atomic registers, because the count of stale reads and the list of missed writes share the bounds. */
+/**
+ * Cached for atomic registers, because the count of stale reads and the list of missed writes share
+ * the bounds.
+ */
 const known = new WeakMap<Register, ReadBounds>();
 
-export const computeReadBounds = (register: Register, options: BoundOptions = { readsProve: true }): ReadBounds => {
+export const computeReadBounds = (
+  register: Register,
+  options: BoundOptions = { readsProve: true },
+): ReadBounds => {
   if (!options.readsProve) return computeBounds(register, options);
   const bounds = known.get(register) ?? computeBounds(register, options);
   known.set(register, bounds);
@@ -96,7 +110,9 @@ const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBo
     if (first === -1 || provenAt[first]! >= readSpans.start[i]!) continue;
     overwriter[i] = first;
     const acknowledged = earliestAcknowledged[from]!;
-    if (acknowledged !== -1 && writeSpans.end[acknowledged]! < readSpans.start[i]!) missed[i] = acknowledged;
+    if (acknowledged !== -1 && writeSpans.end[acknowledged]! < readSpans.start[i]!) {
+      missed[i] = acknowledged;
+    }
     after[i] = from;
     inPlaceBy[i] = found.by[source]!;
   }
@@ -105,8 +121,9 @@ const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBo
 };
 
 /**
- * The writes of each value, sorted by invocation. The initial value counts as the first write of null. The entries of
- * value v are first[v] .. first[v + 1] - 1; flat arrays avoid one object per value.
+ * The writes of each value, sorted by invocation. The initial value counts as the first write of
+ * null. The entries of value v are first[v] .. first[v + 1] - 1; flat arrays avoid one object per
+ * value.
  */
 interface Candidates {
   readonly first: Int32Array;
@@ -114,7 +131,10 @@ interface Candidates {
   readonly position: Int32Array;
   /** Index of the invocation; -1: the initial value. */
   readonly invoked: Float64Array;
-  /** Event index by which the write certainly took effect (-1: from the start), and the row that completed then. */
+  /**
+   * Event index by which the write certainly took effect (-1: from the start), and the row that
+   * completed then.
+   */
   readonly at: Float64Array;
   readonly by: Int32Array;
   /** Among this and the earlier entries of the same value: the one with the largest `at`. */
@@ -149,13 +169,19 @@ const countInvokedBefore = ({ first, invoked }: Candidates, id: number, index: n
   return countBelow(invoked, index, low, first[id + 1]) - low;
 };
 
-/** Of the writes of a value that were invoked before `index`, the entry that took effect last; -1: there are none. */
+/**
+ * Of the writes of a value that were invoked before `index`, the entry that took effect last; -1:
+ * there are none.
+ */
 const freshestCandidate = (found: Candidates, id: number, index: number): number => {
   const some = countInvokedBefore(found, id, index);
   return some === 0 ? -1 : found.latest[found.first[id]! + some - 1]!;
 };
 
-/** A read that completed before the second write of its value was invoked must have read from the first. */
+/**
+ * A read that completed before the second write of its value was invoked must have read from the
+ * first.
+ */
 const attributeReads = ({ siblings, readSpans, returned }: Register, found: Candidates): void => {
   const { rows, end } = readSpans;
   for (let i = 0; i < rows.length; i++) {
@@ -178,7 +204,10 @@ const rankCandidates = ({ first, at, latest }: Candidates): void => {
   }
 };
 
-const collectProofs = (writes: number, { position, at, by }: Candidates): Pick<ReadBounds, "provenBy" | "provenAt"> => {
+const collectProofs = (
+  writes: number,
+  { position, at, by }: Candidates,
+): Pick<ReadBounds, "provenBy" | "provenAt"> => {
   const provenBy = new Int32Array(writes).fill(NOBODY);
   const provenAt = new Float64Array(writes).fill(Number.POSITIVE_INFINITY);
   for (let entry = 0; entry < position.length; entry++) {
@@ -190,7 +219,10 @@ const collectProofs = (writes: number, { position, at, by }: Candidates): Pick<R
   return { provenBy, provenAt };
 };
 
-/** `earliest[i]`: among the writes from position i on, the one that was proven first; -1 if none is proven. */
+/**
+ * `earliest[i]`: among the writes from position i on, the one that was proven first; -1 if none is
+ * proven.
+ */
 const earliestInPlaceFrom = (provenAt: Float64Array): Int32Array => {
   const earliest = new Int32Array(provenAt.length);
   let best = -1;
@@ -203,12 +235,17 @@ const earliestInPlaceFrom = (provenAt: Float64Array): Int32Array => {
 };
 
 /**
- * For every stale read: the number of writes at or after position `after` that were proven before it was invoked. Writes
- * enter a Fenwick tree in the order of their proofs, and reads query it in the order of their invocations.
+ * For every stale read: the number of writes at or after position `after` that were proven before
+ * it was invoked. Writes enter a Fenwick tree in the order of their proofs, and reads query it in
+ * the order of their invocations.
  */
 const countOverwriters = (
   { readSpans }: Register,
-  { overwriter, after, provenAt }: Pick<ReadBounds, "overwriter" | "provenAt"> & { readonly after: Int32Array },
+  {
+    overwriter,
+    after,
+    provenAt,
+  }: Pick<ReadBounds, "overwriter" | "provenAt"> & { readonly after: Int32Array },
 ): Int32Array => {
   const versionsBehind = new Int32Array(overwriter.length);
   if (overwriter.every((position) => position < 0)) return versionsBehind;
@@ -219,8 +256,14 @@ const countOverwriters = (
   let entered = 0;
   for (let i = 0; i < overwriter.length; i++) {
     if (overwriter[i]! < 0) continue;
-    for (; entered < entering.length && provenAt[entering[entered]!]! < readSpans.start[i]!; entered++) {
-      for (let node = entering[entered]! + 1; node < tree.length; node += node & -node) tree[node]!++;
+    for (
+      ;
+      entered < entering.length && provenAt[entering[entered]!]! < readSpans.start[i]!;
+      entered++
+    ) {
+      for (let node = entering[entered]! + 1; node < tree.length; node += node & -node) {
+        tree[node]!++;
+      }
     }
     let before = 0;
     for (let node = after[i]!; node > 0; node -= node & -node) before += tree[node]!;

@@ -15,7 +15,10 @@ export interface RegularDetails {
   /** Reads that overlap a write, for which a safe register may return anything. */
   readonly overlapped: number;
   readonly violations: number;
-  /** Reads that were not checked, because operations other than read, write and cas changed their keys. */
+  /**
+   * Reads that were not checked, because operations other than read, write and cas changed their
+   * keys.
+   */
   readonly ambiguous: number;
   /** Event indexes of the invocations of the first hundred violating reads. */
   readonly first: readonly number[];
@@ -24,14 +27,19 @@ export interface RegularDetails {
 const FIRST_MAX = 100;
 
 /**
- * `regular`: every read returns the value of a write that it overlaps, or of one that was not overwritten before the read
- * began (Lamport, On interprocess communication, 1986; for several writers this is the weak regularity of Shao, Welch,
- * Pierce and Lee, 2011). `safe`: the same, but reads that overlap a write may return anything.
+ * `regular`: every read returns the value of a write that it overlaps, or of one that was not
+ * overwritten before the read began (Lamport, On interprocess communication, 1986; for several
+ * writers this is the weak regularity of Shao, Welch, Pierce and Lee, 2011). `safe`: the same, but
+ * reads that overlap a write may return anything.
  *
- * Sound and complete, also for repeated values, except for keys changed by other operations (`unknown`). An `info` write
- * overlaps everything after its invocation. For a read with siblings one permitted value is enough.
+ * Sound and complete, also for repeated values, except for keys changed by other operations
+ * (`unknown`). An `info` write overlaps everything after its invocation. For a read with siblings
+ * one permitted value is enough.
  */
-export const checkWeakRegister = (history: History, kind: WeakRegister): Verdict<RegularDetails> => {
+export const checkWeakRegister = (
+  history: History,
+  kind: WeakRegister,
+): Verdict<RegularDetails> => {
   const registers = registersOf(history);
   const bad: Violation[] = [];
   let reads = 0;
@@ -53,10 +61,18 @@ export const checkWeakRegister = (history: History, kind: WeakRegister): Verdict
   const [worst] = bad;
   return {
     checker: kind,
-    status: toValidity({ isViolated: worst !== undefined, isUndecided: reads === 0 || ambiguous > 0 }),
+    status: toValidity({
+      isViolated: worst !== undefined,
+      isUndecided: reads === 0 || ambiguous > 0,
+    }),
     because:
-      worst === undefined ? describeNoViolation(kind, reads, ambiguous) : describeViolation(kind, worst, bad.length),
-    witness: worst === undefined ? [] : eventsOf([worst.read, worst.source, worst.over].filter((op) => op !== null)),
+      worst === undefined
+        ? describeNoViolation(kind, reads, ambiguous)
+        : describeViolation(kind, worst, bad.length),
+    witness:
+      worst === undefined
+        ? []
+        : eventsOf([worst.read, worst.source, worst.over].filter((op) => op !== null)),
     details: {
       reads,
       overlapped,
@@ -73,7 +89,10 @@ interface Violation {
   readonly read: Operation;
   /** The newest write of the returned value; null for the initial value or a phantom value. */
   readonly source: Operation | null;
-  /** A write that completed before the read and was invoked after `source` completed; null for a phantom value. */
+  /**
+   * A write that completed before the read and was invoked after `source` completed; null for a
+   * phantom value.
+   */
   readonly over: Operation | null;
 }
 
@@ -106,12 +125,19 @@ const overlapsOf = ({ reads, writes }: Register): boolean[] => {
 };
 
 const describeNoViolation = (kind: WeakRegister, reads: number, ambiguous: number): string => {
-  if (ambiguous > 0)
+  if (ambiguous > 0) {
     return `${ambiguous} reads were not checked: operations other than read, write and cas changed their keys.`;
-  return reads === 0 ? "No read succeeded." : `A ${kind} register may return the values of all ${reads} reads.`;
+  }
+  return reads === 0
+    ? "No read succeeded."
+    : `A ${kind} register may return the values of all ${reads} reads.`;
 };
 
-const describeViolation = (kind: WeakRegister, { read, over }: Violation, count: number): string => {
+const describeViolation = (
+  kind: WeakRegister,
+  { read, over }: Violation,
+  count: number,
+): string => {
   const value = formatValue(valueRead(read));
   const why =
     over === null

@@ -18,37 +18,55 @@ const WORST_MAX = 1000;
 /**
  * Finds stale reads, each with lower bounds in milliseconds and in versions.
  *
- * Sound: `invalid` is a proof. A read is stale only if an acknowledged write lies between the write that it returned and the
- * read, which is impossible in a linearizable history; versions + 1 never exceeds the smallest k for which the history is
- * k-atomic. Not complete: `valid` means that no single read is proven stale, but several reads together may still
- * contradict each other. The proof uses the order of events; recorded times only express the gap in milliseconds.
+ * Sound: `invalid` is a proof. A read is stale only if an acknowledged write lies between the write
+ * that it returned and the read, which is impossible in a linearizable history; versions + 1 never
+ * exceeds the smallest k for which the history is k-atomic. Not complete: `valid` means that no
+ * single read is proven stale, but several reads together may still contradict each other. The
+ * proof uses the order of events; recorded times only express the gap in milliseconds.
  *
- * A successful cas counts as a read of its first argument and a write of its second. An `info` write may take effect at
- * any time after its invocation, so missing it is not stale. After a read has returned it, that is an inversion. The initial value of a key is null.
- * If a value was written several times, the read is compared with the newest write that it can have seen. Reads of keys
- * that other operations changed are not checked (`ambiguous`). Reads of phantom values are not stale but wrong; without
- * any stale read they make the verdict `unknown`.
+ * A successful cas counts as a read of its first argument and a write of its second. An `info`
+ * write may take effect at any time after its invocation, so missing it is not stale. After a read
+ * has returned it, that is an inversion. The initial value of a key is null. If a value was written
+ * several times, the read is compared with the newest write that it can have seen. Reads of keys
+ * that other operations changed are not checked (`ambiguous`). Reads of phantom values are not
+ * stale but wrong; without any stale read they make the verdict `unknown`.
  *
  * The bounds are per-read lower bounds of k and Δ as defined by Golab, Li and Shah, PODC 2011.
  */
 export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   const registers = registersOf(history);
   const isLoad = markLoad(history);
-  const tally: Tally = { reads: 0, ambiguous: 0, several: 0, inversions: 0, unwritten: null, found: [] };
+  const tally: Tally = {
+    reads: 0,
+    ambiguous: 0,
+    several: 0,
+    inversions: 0,
+    unwritten: null,
+    found: [],
+  };
   for (const register of registers) {
     if (register.isForeign) tally.ambiguous += register.reads.length;
     else judgeReads(register, tally, isLoad);
   }
-  tally.found.sort((a, b) => b.stale.staleForMs - a.stale.staleForMs || a.stale.invoked - b.stale.invoked);
+  tally.found.sort(
+    (a, b) => b.stale.staleForMs - a.stale.staleForMs || a.stale.invoked - b.stale.invoked,
+  );
   const worst = tally.found[0];
   return {
     checker: "fresh",
-    status: toValidity({ isViolated: worst !== undefined, isUndecided: tally.reads === 0 || tally.unwritten !== null }),
+    status: toValidity({
+      isViolated: worst !== undefined,
+      isUndecided: tally.reads === 0 || tally.unwritten !== null,
+    }),
     because: `${worst === undefined ? describeNoStaleRead(tally) : describeWorstRead(worst, tally)}${describeInversions(tally)}`,
     witness:
       worst === undefined
         ? []
-        : eventsOf([worst.read, worst.overwriter, ...(worst.valueProof === null ? [] : [worst.valueProof])]),
+        : eventsOf([
+            worst.read,
+            worst.overwriter,
+            ...(worst.valueProof === null ? [] : [worst.valueProof]),
+          ]),
     details: detailsOf(tally),
   };
 };

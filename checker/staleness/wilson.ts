@@ -4,9 +4,9 @@
 const Z_95 = 1.959963984540054;
 
 /**
- * 95 % Wilson score interval for `hits` of `trials`, both ends in 0..1 (E. B. Wilson, Probable inference, the law of
- * succession, and statistical inference, 1927). Unlike the normal approximation it stays within 0..1 and is informative
- * for 0 hits: 0 of 100 means "at most 3.7 %".
+ * 95 % Wilson score interval for `hits` of `trials`, both ends in 0..1 (E. B. Wilson, Probable
+ * inference, the law of succession, and statistical inference, 1927). Unlike the normal
+ * approximation it stays within 0..1 and is informative for 0 hits: 0 of 100 means "at most 3.7 %".
  */
 export const wilsonInterval = (hits: number, trials: number): readonly [number, number] => {
   const share = hits / trials;

@@ -1,4 +1,7 @@
-/** Jepsen's bank test: transfers move money between accounts, so every read must find the same total. */
+/**
+ * Jepsen's bank test: transfers move money between accounts, so every read must find the same
+ * total.
+ */
 
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
@@ -32,19 +35,23 @@ export interface BankDetails extends FindingDetails {
 }
 
 /**
- * Checks every ok `read`, whose result is an object from account to balance, or a list of balances. An account without a row has no money. Errors are unknown
- * accounts, balances that are no numbers, a wrong total and, unless allowed, negative balances. Sound if transfers are atomic: then no state has these
- * errors, whether or not transfers of unknown outcome took effect. Not complete: a read of a state that never existed
- * passes if its total is right.
+ * Checks every ok `read`, whose result is an object from account to balance, or a list of balances.
+ * An account without a row has no money. Errors are unknown accounts, balances that are no numbers,
+ * a wrong total and, unless allowed, negative balances. Sound if transfers are atomic: then no
+ * state has these errors, whether or not transfers of unknown outcome took effect. Not complete: a
+ * read of a state that never existed passes if its total is right.
  */
 export const checkBank = (history: History, options: BankOptions): Verdict<BankDetails> => {
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
   const errors = reads.flatMap((op) => findErrors(op, options));
   const details = { reads: reads.length, total: options.total, ...summarizeFindings(errors) };
   const checker = "bank";
-  if (reads.length === 0) return unknownVerdict(checker, "no read of the accounts succeeded", details);
-  if (options.accounts.length === 0)
+  if (reads.length === 0) {
+    return unknownVerdict(checker, "no read of the accounts succeeded", details);
+  }
+  if (options.accounts.length === 0) {
     return unknownVerdict(checker, "no read returned the balances as numbers", details);
+  }
   if (errors.length === 0) {
     const because = `${formatCount(reads.length, "read")} of ${formatCount(options.accounts.length, "account")} found ${options.total} in total`;
     return { status: "valid", checker, because, witness: [], details };
@@ -62,33 +69,50 @@ export const checkBank = (history: History, options: BankOptions): Verdict<BankD
   };
 };
 
-const findErrors = (op: Operation, { accounts, total: expected, negative }: BankOptions): readonly BankError[] => {
+const findErrors = (
+  op: Operation,
+  { accounts, total: expected, negative }: BankOptions,
+): readonly BankError[] => {
   const error = (kind: string, why: string, deviation = 0): BankError => ({
     kind,
     because: `Client ${clientOf(op)} read ${why} (#${op.invoked})`,
     proof: [op],
     deviation,
   });
-  if (op.result === null || typeof op.result !== "object")
+  if (op.result === null || typeof op.result !== "object") {
     return [error("not-balances", `${JSON.stringify(op.result)}, expected balances by account`)];
+  }
   // In a list, accounts are numbered from 0.
   const balances = new Map<string, Json>(Object.entries(op.result));
   const unexpected = [...balances.keys()].filter((account) => !accounts.includes(account));
-  const missing = accounts.filter((account) => balances.has(account) && typeof balances.get(account) !== "number");
+  const missing = accounts.filter(
+    (account) => balances.has(account) && typeof balances.get(account) !== "number",
+  );
   const numbers = [...balances.values()].filter((balance) => typeof balance === "number");
   const total = missing.length > 0 ? null : sumBalances(numbers);
   const below = accounts.filter((account) => Number(balances.get(account) ?? 0) < 0);
   const errors: BankError[] = [];
-  if (unexpected.length > 0) errors.push(error("unexpected-account", `unknown accounts ${unexpected.join(", ")}`));
-  if (missing.length > 0) errors.push(error("missing-balance", `no balance of ${missing.join(", ")}`));
-  if (total !== null && total !== expected)
-    errors.push(error("wrong-total", `a total of ${total}, expected ${expected}`, Math.abs(total - expected)));
-  if (!negative && below.length > 0)
+  if (unexpected.length > 0) {
+    errors.push(error("unexpected-account", `unknown accounts ${unexpected.join(", ")}`));
+  }
+  if (missing.length > 0) {
+    errors.push(error("missing-balance", `no balance of ${missing.join(", ")}`));
+  }
+  if (total !== null && total !== expected) {
+    errors.push(
+      error("wrong-total", `a total of ${total}, expected ${expected}`, Math.abs(total - expected)),
+    );
+  }
+  if (!negative && below.length > 0) {
     errors.push(error("negative-balance", `a negative balance of ${below.join(", ")}`));
+  }
   return errors;
 };
 
-/** Decimal amounts are rounded to the digits that floating point keeps, so that 0.1 + 0.2 is 0.3. Integers are exact. */
+/**
+ * Decimal amounts are rounded to the digits that floating point keeps, so that 0.1 + 0.2 is 0.3.
+ * Integers are exact.
+ */
 export const sumBalances = (balances: readonly number[]): number => {
   const sum = balances.reduce((a, b) => a + b, 0);
   if (balances.every(Number.isInteger)) return sum;

@@ -1,4 +1,7 @@
-/** Jepsen's causal-reverse: no read may see a write without an earlier one that completed before it began. */
+/**
+ * Jepsen's causal-reverse: no read may see a write without an earlier one that completed before it
+ * began.
+ */
 
 import { formatCount } from "../base/text.js";
 import { clientOf, endOf, type History } from "../history/operation.js";
@@ -7,20 +10,26 @@ import type { Finding, FindingDetails } from "./evidence.js";
 import { type GroupRead, judgeWriteOnce, type KeyWrite } from "./written-once.js";
 
 /**
- * Checks transactions that write each key once and read many keys. A read that sees w' but misses w, although w was
- * acknowledged before w' began, is a reversal, which no strictly serializable history has. Sound: a write of unknown
- * outcome counts only if it was seen. Complete for each read on its own; stale reads are not errors here. Phantom values
- * are `invalid` as well. Without any read that saw a part of its keys the verdict is `unknown`.
+ * Checks transactions that write each key once and read many keys. A read that sees w' but misses
+ * w, although w was acknowledged before w' began, is a reversal, which no strictly serializable
+ * history has. Sound: a write of unknown outcome counts only if it was seen. Complete for each read
+ * on its own; stale reads are not errors here. Phantom values are `invalid` as well. Without any
+ * read that saw a part of its keys the verdict is `unknown`.
  */
 export const checkCausalReverse = (history: History): Verdict<FindingDetails> =>
   judgeWriteOnce(history, {
     checker: "causal-reverse",
     find: ({ reads, writes }) => reads.flatMap((read) => reversalOf(read, writes)),
-    describe: (count) => `${formatCount(count, "read")} saw a later write but missed an earlier one`,
-    confirm: (reads) => `none of ${reads} that saw a part of their keys saw a later write without an earlier one`,
+    describe: (count) =>
+      `${formatCount(count, "read")} saw a later write but missed an earlier one`,
+    confirm: (reads) =>
+      `none of ${reads} that saw a part of their keys saw a later write without an earlier one`,
   });
 
-/** Compares the seen write that began last with the missed write that completed first. If any pair is reversed, this is. */
+/**
+ * Compares the seen write that began last with the missed write that completed first. If any pair
+ * is reversed, this is.
+ */
 const reversalOf = (read: GroupRead, writes: ReadonlyMap<string, KeyWrite>): readonly Finding[] => {
   let latest: KeyWrite | null = null;
   let earliest: KeyWrite | null = null;

@@ -1,14 +1,21 @@
 /**
- * Checks that every read of a counter lies between the sums of the additions that it must and may have seen.
+ * Checks that every read of a counter lies between the sums of the additions that it must and may
+ * have seen.
  *
- * `counter` only grows; `pn-counter` also accepts negative amounts. The bounds are those of Jepsen's counter checker,
- * without failed additions and extended to both signs.
+ * `counter` only grows; `pn-counter` also accepts negative amounts. The bounds are those of
+ * Jepsen's counter checker, without failed additions and extended to both signs.
  */
 
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
-import { countOutcomes, unsupportedHistory, SAMPLES_MAX, unknownVerdict, collectWitness } from "./evidence.js";
+import {
+  countOutcomes,
+  unsupportedHistory,
+  SAMPLES_MAX,
+  unknownVerdict,
+  collectWitness,
+} from "./evidence.js";
 import { formatCount } from "../base/text.js";
 import { countBelow } from "../base/lists.js";
 
@@ -18,7 +25,10 @@ interface CounterRead {
   readonly low: number;
   readonly value: Json;
   readonly high: number;
-  /** The invocation of the earlier read that returned `low`, if that is more than the additions require. */
+  /**
+   * The invocation of the earlier read that returned `low`, if that is more than the additions
+   * require.
+   */
   readonly after?: number;
 }
 
@@ -32,16 +42,19 @@ export interface CounterDetails {
 }
 
 /**
- * Checks `add` (value: a number) and `read` (ok result: a number, or null for an untouched counter). The lower bound of a
- * read is the sum of the positive additions that completed before it began and the negative ones that began before it
- * ended; the upper bound is the reverse. Sound for a linearizable counter: an addition of unknown outcome may or may not
- * count. A counter that only grows must also return at least what an earlier read did. Not complete: every value between
- * the bounds is accepted.
+ * Checks `add` (value: a number) and `read` (ok result: a number, or null for an untouched
+ * counter). The lower bound of a read is the sum of the positive additions that completed before it
+ * began and the negative ones that began before it ended; the upper bound is the reverse. Sound for
+ * a linearizable counter: an addition of unknown outcome may or may not count. A counter that only
+ * grows must also return at least what an earlier read did. Not complete: every value between the
+ * bounds is accepted.
  */
-export const checkCounter = (history: History): Verdict<CounterDetails> => check(history, "counter");
+export const checkCounter = (history: History): Verdict<CounterDetails> =>
+  check(history, "counter");
 
 /** As `checkCounter`, for additions that may be negative. */
-export const checkPnCounter = (history: History): Verdict<CounterDetails> => check(history, "pn-counter");
+export const checkPnCounter = (history: History): Verdict<CounterDetails> =>
+  check(history, "pn-counter");
 
 type Name = "counter" | "pn-counter";
 
@@ -57,14 +70,17 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
     if (problem !== null) return unsupportedHistory(checker, op, problem, details);
   }
   const malformed = reads.find(({ result }) => result !== null && typeof result !== "number");
-  if (malformed !== undefined)
+  if (malformed !== undefined) {
     return unsupportedHistory(
       checker,
       malformed,
       `read ${JSON.stringify(malformed.result)}, expected a number`,
       details,
     );
-  if (reads.length === 0) return unknownVerdict(checker, "no read of the counter succeeded", details);
+  }
+  if (reads.length === 0) {
+    return unknownVerdict(checker, "no read of the counter succeeded", details);
+  }
   const { worst } = details;
   if (worst === null) {
     const because = `${formatCount(reads.length, "read")} of ${formatCount(adds.length, "addition")}, each within its bounds`;
@@ -77,7 +93,9 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
       : `: the counter went down after client ${clientOf(earlier)} had read ${worst.low} (#${earlier.invoked})`;
   const client = clientOf(reads.find(({ invoked }) => invoked === worst.invoked)!);
   const because = `${errors.length} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${client} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}`;
-  const witness = errors.slice(0, SAMPLES_MAX).flatMap(({ invoked, completed }) => [invoked, completed]);
+  const witness = errors
+    .slice(0, SAMPLES_MAX)
+    .flatMap(({ invoked, completed }) => [invoked, completed]);
   // The additions before the worst read are part of the proof.
   const about = adds.filter((op) => op.type === "ok" && endOf(op) < worst.invoked);
   return {
@@ -85,7 +103,11 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
     checker,
     because,
     witness: [
-      ...new Set([...witness, ...collectWitness(about), ...collectWitness(earlier === undefined ? [] : [earlier])]),
+      ...new Set([
+        ...witness,
+        ...collectWitness(about),
+        ...collectWitness(earlier === undefined ? [] : [earlier]),
+      ]),
     ].sort((a, b) => a - b),
     example: [...(earlier === undefined ? [] : [earlier.invoked]), worst.invoked],
     details,
@@ -106,8 +128,14 @@ const distance = ({ low, value, high }: CounterRead): number => {
   return Math.max(low - number, number - high, 0);
 };
 
-/** Uses the sums of the additions completed before a read began and of those invoked before it ended. */
-const computeExpectedRanges = (adds: readonly Operation[], reads: readonly Operation[]): readonly CounterRead[] => {
+/**
+ * Uses the sums of the additions completed before a read began and of those invoked before it
+ * ended.
+ */
+const computeExpectedRanges = (
+  adds: readonly Operation[],
+  reads: readonly Operation[],
+): readonly CounterRead[] => {
   const counting = adds.filter(({ type, value }) => type !== "fail" && typeof value === "number");
   const done = prefixSums(
     counting.filter(({ type }) => type === "ok"),
@@ -128,7 +156,10 @@ const computeExpectedRanges = (adds: readonly Operation[], reads: readonly Opera
   });
 };
 
-/** `reads`: in order of invocation. A read that is out of its own bounds says nothing about later ones. */
+/**
+ * `reads`: in order of invocation. A read that is out of its own bounds says nothing about later
+ * ones.
+ */
 const raiseToEarlierReads = (reads: readonly CounterRead[]): readonly CounterRead[] => {
   const byEnd = reads.filter((read) => !isError(read)).sort((a, b) => a.completed - b.completed);
   let next = 0;
@@ -159,13 +190,23 @@ export const prefixSums = (
   for (const [i, { value }] of ordered.entries()) {
     const { positive, negative } = sums[i] ?? { positive: 0, negative: 0 };
     const amount = Number(value);
-    sums.push({ positive: positive + Math.max(0, amount), negative: negative + Math.min(0, amount) });
+    sums.push({
+      positive: positive + Math.max(0, amount),
+      negative: negative + Math.min(0, amount),
+    });
   }
   return (event) => sums[countBelow(events, event)]!;
 };
 
-const detailsOf = (adds: readonly Operation[], reads: number, errors: readonly CounterRead[]): CounterDetails => {
-  const worst = errors.reduce<CounterRead | null>((a, b) => (a === null || distance(b) > distance(a) ? b : a), null);
+const detailsOf = (
+  adds: readonly Operation[],
+  reads: number,
+  errors: readonly CounterRead[],
+): CounterDetails => {
+  const worst = errors.reduce<CounterRead | null>(
+    (a, b) => (a === null || distance(b) > distance(a) ? b : a),
+    null,
+  );
   return {
     adds: countOutcomes(adds),
     reads,

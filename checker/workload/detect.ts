@@ -21,11 +21,17 @@ export interface WorkloadChoice
     SetFullOptions,
     Pick<IsolationOptions, "stepsMax" | "isBrief"> {
   readonly name?: CheckableWorkload["name"];
-  /** The claim about transactions. Default: that of the test, or the strongest that the file can show. */
+  /**
+   * The claim about transactions. Default: that of the test, or the strongest that the file can
+   * show.
+   */
   readonly consistency?: readonly string[];
 }
 
-/** Completes a choice from what the file says about its test, and from its operations. null: see `detectWorkload`. */
+/**
+ * Completes a choice from what the file says about its test, and from its operations. null: see
+ * `detectWorkload`.
+ */
 export function chooseWorkload(
   { history, test, hasRealTime }: ReadHistory,
   {
@@ -43,9 +49,13 @@ export function chooseWorkload(
       ? undefined
       : (test.workload ?? detectWorkload(history, consistency)?.name));
   if (name === undefined || name === "register" || name === "unique-register") return null;
-  if (name === "list-append" || name === "rw-register") return { stepsMax, ...choice, name, consistency };
+  if (name === "list-append" || name === "rw-register") {
+    return { stepsMax, ...choice, name, consistency };
+  }
   // Jepsen's checker allows stale reads by default.
-  if (name === "set-full") return { name, linearizable: choice.linearizable ?? choice.name !== undefined };
+  if (name === "set-full") {
+    return { name, linearizable: choice.linearizable ?? choice.name !== undefined };
+  }
   if (name !== "bank") return { name, ...(choice.delivery && { delivery: choice.delivery }) };
   const found = bankOptionsOf(history);
   const { accounts = found.accounts, total = found.total, negative = found.negative } = choice;
@@ -53,19 +63,25 @@ export function chooseWorkload(
 }
 
 /**
- * Returns null for operations on single objects, which are checked for linearizability with the model from
- * `suggestModel`. `consistency`: the claim about transactions.
+ * Returns null for operations on single objects, which are checked for linearizability with the
+ * model from `suggestModel`. `consistency`: the claim about transactions.
  */
-export function detectWorkload(history: History, consistency: readonly string[]): CheckableWorkload | null {
+export function detectWorkload(
+  history: History,
+  consistency: readonly string[],
+): CheckableWorkload | null {
   const { names, keys, finalReads } = columnsOf(history);
   const transactions = transactionsOf(history);
   if (names.length === 0) return null;
   const has = (name: string): boolean => names.includes(name);
-  if ((has("txn") && isMonotonic(history)) || (has("inc") && readsAccounts(history))) return { name: "monotonic" };
+  if ((has("txn") && isMonotonic(history)) || (has("inc") && readsAccounts(history))) {
+    return { name: "monotonic" };
+  }
   if (has("add") && hasGrowingRows(history)) return { name: "monotonic" };
   if (transactions !== null) return { name: transactions.workload, consistency };
-  if (has("transfer") || (names.every((name) => name === "read") && readsAccounts(history)))
+  if (has("transfer") || (names.every((name) => name === "read") && readsAccounts(history))) {
     return { name: "bank", ...bankOptionsOf(history) };
+  }
   if (names.every((name) => name === "generate")) return { name: "unique-ids" };
   if (has("drain") && has("enqueue")) return { name: "total-queue" };
   if (has("echo") && names.length === 1) return { name: "echo" };
@@ -88,7 +104,8 @@ const isMonotonic = (history: History): boolean => {
   const row = columns.f.findIndex((f, at) => f === txn && (columns.transaction?.[at] ?? -1) === -1);
   if (row === -1) return false;
   return history.operations.some(
-    ({ f, value }) => f === "txn" && isArray(value) && value.some((micro) => isArray(micro) && micro[0] === "add"),
+    ({ f, value }) =>
+      f === "txn" && isArray(value) && value.some((micro) => isArray(micro) && micro[0] === "add"),
   );
 };
 
@@ -101,15 +118,17 @@ const readsAccounts = (history: History): boolean =>
   history.operations.some(({ result }) => !isArray(result) && result !== null);
 
 /**
- * The total according to the first complete read. If later reads differ, at least one is wrong in any case. The accounts
- * are those of that read and of the transfers, because an account without money may have no row.
- * Accounts may not be overdrawn, as in Jepsen's test.
+ * The total according to the first complete read. If later reads differ, at least one is wrong in
+ * any case. The accounts are those of that read and of the transfers, because an account without
+ * money may have no row. Accounts may not be overdrawn, as in Jepsen's test.
  */
 function bankOptionsOf({ operations }: History): BankOptions {
   for (const { f, type, result } of operations) {
     if (f !== "read" || type !== "ok" || result === null || typeof result !== "object") continue;
     const balances = Object.values<Json>(result);
-    if (balances.length === 0 || !balances.every((balance) => typeof balance === "number")) continue;
+    if (balances.length === 0 || !balances.every((balance) => typeof balance === "number")) {
+      continue;
+    }
     return {
       accounts: [...new Set([...Object.keys(result), ...operations.flatMap(listNamedAccounts)])],
       total: sumBalances(balances),

@@ -3,10 +3,18 @@
 import { canonical } from "../history/canonical.js";
 import type { History } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
-import { collectWitness, type FindingDetails, summarizeFindings, unknownVerdict } from "./evidence.js";
+import {
+  collectWitness,
+  type FindingDetails,
+  summarizeFindings,
+  unknownVerdict,
+} from "./evidence.js";
 import { formatCount } from "../base/text.js";
 
-/** The result of each ok `echo` must equal its value. Sound and complete; operations without a reply are ignored. */
+/**
+ * The result of each ok `echo` must equal its value. Sound and complete; operations without a reply
+ * are ignored.
+ */
 export const checkEcho = (history: History): Verdict<FindingDetails> => {
   const checker = "echo";
   const answered = history.operations.filter(({ f, type }) => f === "echo" && type === "ok");
@@ -21,7 +29,13 @@ export const checkEcho = (history: History): Verdict<FindingDetails> => {
   const total = formatCount(answered.length, "reply", "replies");
   const [first] = details.errors;
   if (first === undefined) {
-    return { status: "valid", checker, because: `${total}, all with the value that was sent`, witness: [], details };
+    return {
+      status: "valid",
+      checker,
+      because: `${total}, all with the value that was sent`,
+      witness: [],
+      details,
+    };
   }
   const because = `${wrong.length} of ${total} had another value than the request: ${first.because}`;
   return { status: "invalid", checker, because, witness: collectWitness(wrong), details };

@@ -21,7 +21,10 @@ export interface ElementTable {
   readonly idOf: (value: Json) => number;
 }
 
-/** `fs` are the operations that add an element, such as `add` or `enqueue`. `idOf` also numbers values that were never added. */
+/**
+ * `fs` are the operations that add an element, such as `add` or `enqueue`. `idOf` also numbers
+ * values that were never added.
+ */
 export const collectElements = (history: History, ...fs: readonly string[]): ElementTable => {
   const ids = new Interner();
   const all: { readonly value: Json; readonly attempts: Operation[] }[] = [];
@@ -44,11 +47,16 @@ export interface SetRead {
   readonly counts: ReadonlyMap<number, number>;
 }
 
-/** ok reads sorted by invocation. A null result is the empty set; any other result that is not a list is an error. */
+/**
+ * ok reads sorted by invocation. A null result is the empty set; any other result that is not a
+ * list is an error.
+ */
 export const parseSetReads = (
   history: History,
   idOf: (value: Json) => number,
-): { readonly ok: true; readonly reads: readonly SetRead[] } | { readonly ok: false; readonly op: Operation } => {
+):
+  | { readonly ok: true; readonly reads: readonly SetRead[] }
+  | { readonly ok: false; readonly op: Operation } => {
   const reads: SetRead[] = [];
   for (const op of history.operations) {
     if (op.f !== "read" || op.type !== "ok") continue;
@@ -63,10 +71,16 @@ export const sampleElements = (elements: readonly Element[]): readonly Json[] =>
   elements.slice(0, SAMPLES_MAX).map(({ value }) => value);
 
 /** `2 elements never added (3, 5)`; empty if there are none. */
-export const describeElements = (elements: readonly Element[], noun: string, what: string): readonly string[] =>
+export const describeElements = (
+  elements: readonly Element[],
+  noun: string,
+  what: string,
+): readonly string[] =>
   elements.length === 0
     ? []
-    : [`${formatCount(elements.length, noun)} ${what} (${formatSample(elements.map(({ value }) => value))})`];
+    : [
+        `${formatCount(elements.length, noun)} ${what} (${formatSample(elements.map(({ value }) => value))})`,
+      ];
 
 /** How often the element may have been added before this event. */
 export const countAttemptsBefore = ({ attempts }: Element, event: number): number =>

@@ -1,4 +1,7 @@
-/** Checks that every node eventually returns the sum of all additions. Reads before that may lag behind. */
+/**
+ * Checks that every node eventually returns the sum of all additions. Reads before that may lag
+ * behind.
+ */
 
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
@@ -30,10 +33,11 @@ export interface EventualCounterDetails {
 /**
  * Reads `add` (value: a positive or negative integer) and `read`. Invalid if
  *
- * - the last read of a process, invoked after all additions had completed, is not the sum of all acknowledged additions
- *   and some of those with an unknown outcome. This is a claim about the end of the history, so the nodes need enough
- *   time before these reads;
- * - any read is above the sum of all positive additions invoked before its completion, or below that of the negative.
+ * - the last read of a process, invoked after all additions had completed, is not the sum of all
+ *   acknowledged additions and some of those with an unknown outcome. This is a claim about the end
+ *   of the history, so the nodes need enough time before these reads;
+ * - any read is above the sum of all positive additions invoked before its completion, or below
+ *   that of the negative.
  */
 export const checkEventualCounter = (history: History): Verdict<EventualCounterDetails> => {
   const checker = "eventual-counter";
@@ -53,18 +57,35 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
   }
   const wrong = finalReads.filter(({ result }) => !sums.has(Number(result)));
   if (wrong.length > 0) {
-    const expected = sums.size === 1 ? `${details.sum}` : `a sum from ${details.lowest} to ${details.highest}`;
+    const expected =
+      sums.size === 1 ? `${details.sum}` : `a sum from ${details.lowest} to ${details.highest}`;
     const values = new Map(wrong.map((op) => [op.node ?? `client ${clientOf(op)}`, op.result]));
-    const found = [...values].slice(0, 5).map(([node, result]) => `${node} returned ${JSON.stringify(result)}`);
+    const found = [...values]
+      .slice(0, 5)
+      .map(([node, result]) => `${node} returned ${JSON.stringify(result)}`);
     const because = `after all additions ${found.join(", ")}, expected ${expected}`;
-    return { status: "invalid", checker, because, witness: collectWitness([...wrong, ...adds]), details };
+    return {
+      status: "invalid",
+      checker,
+      because,
+      witness: collectWitness([...wrong, ...adds]),
+      details,
+    };
   }
   const [first] = impossible;
   if (first !== undefined) {
     const because = `${first.node ?? "a node"} returned ${JSON.stringify(first.result)}, more than had been added`;
-    return { status: "invalid", checker, because, witness: collectWitness([...impossible, ...adds]), details };
+    return {
+      status: "invalid",
+      checker,
+      because,
+      witness: collectWitness([...impossible, ...adds]),
+      details,
+    };
   }
-  if (finalReads.length === 0) return unknownVerdict(checker, "no read succeeded after the last addition", details);
+  if (finalReads.length === 0) {
+    return unknownVerdict(checker, "no read succeeded after the last addition", details);
+  }
   const because = `all clients read ${JSON.stringify(finalReads[0]?.result)}, the sum of ${formatCount(adds.length, "addition")}`;
   return { status: "valid", checker, because, witness: [], details };
 };
@@ -73,7 +94,10 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
 const isInteger = (value: Json): boolean =>
   Number.isInteger(value) || (typeof value === "string" && /^-?\d+$/.test(value));
 
-/** The sums for every subset of the additions with an unknown outcome. Their number is limited by the range of sums. */
+/**
+ * The sums for every subset of the additions with an unknown outcome. Their number is limited by
+ * the range of sums.
+ */
 const possibleSums = (adds: readonly Operation[]): ReadonlySet<number> => {
   const acknowledged = adds.filter(({ type }) => type === "ok");
   let sums = new Set([acknowledged.reduce((sum, { value }) => sum + Number(value), 0)]);
@@ -83,7 +107,10 @@ const possibleSums = (adds: readonly Operation[]): ReadonlySet<number> => {
   return sums;
 };
 
-const findImpossibleReads = (adds: readonly Operation[], reads: readonly Operation[]): readonly Operation[] => {
+const findImpossibleReads = (
+  adds: readonly Operation[],
+  reads: readonly Operation[],
+): readonly Operation[] => {
   const sumUntil = prefixSums(
     adds.filter(({ type }) => type !== "fail"),
     ({ invoked }) => invoked,
@@ -106,7 +133,9 @@ const createDetails = (
     sum: adds.reduce((sum, { type, value }) => (type === "ok" ? sum + Number(value) : sum), 0),
     lowest: ascending[0]!,
     highest: ascending.at(-1)!,
-    finalReads: finalReads.slice(0, SAMPLES_MAX).map(({ node, result }) => ({ node, value: result })),
+    finalReads: finalReads
+      .slice(0, SAMPLES_MAX)
+      .map(({ node, result }) => ({ node, value: result })),
     impossibleCount,
   };
 };

@@ -1,4 +1,7 @@
-/** Checks that every element of a set eventually reaches every node. Reads before that may lag behind. */
+/**
+ * Checks that every element of a set eventually reaches every node. Reads before that may lag
+ * behind.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -16,12 +19,12 @@ export interface EventualSetDetails extends SetFullDetails {
 }
 
 /**
- * Runs `set-full` without the requirement that reads are up to date: elements that were never added, or that occur twice
- * in a read, are invalid.
+ * Runs `set-full` without the requirement that reads are up to date: elements that were never
+ * added, or that occur twice in a read, are invalid.
  *
- * In addition, the last read of each process must contain every element that was acknowledged or read before, if it was
- * invoked after all additions had completed. This is a claim about the end of the history, so the nodes need enough time
- * before these reads.
+ * In addition, the last read of each process must contain every element that was acknowledged or
+ * read before, if it was invoked after all additions had completed. This is a claim about the end
+ * of the history, so the nodes need enough time before these reads.
  */
 export const checkEventualSet = (history: History): Verdict<EventualSetDetails> => {
   const checker = "eventual-set";
@@ -36,10 +39,14 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   const incomplete = finalReads
     .map((op) => ({ op, missing: findMissing(op, known) }))
     .filter(({ missing }) => missing.length > 0);
-  const byNode = new Map(incomplete.map(({ op, missing }) => [op.node ?? `client ${clientOf(op)}`, missing]));
+  const byNode = new Map(
+    incomplete.map(({ op, missing }) => [op.node ?? `client ${clientOf(op)}`, missing]),
+  );
   const details: EventualSetDetails = {
     ...full.details,
-    ...(finalReads.length === 0 ? {} : { lostCount: gone.length, lost: gone.slice(0, SAMPLES_MAX) }),
+    ...(finalReads.length === 0
+      ? {}
+      : { lostCount: gone.length, lost: gone.slice(0, SAMPLES_MAX) }),
     missing: Object.fromEntries([...byNode].map(([node, missing]) => [node, missing.length])),
   };
   if (incomplete.length === 0) return { ...full, checker, details };
@@ -48,7 +55,10 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   // One missing element per node is proof enough.
   const shown = incomplete.slice(0, NODES_MAX);
   const lost = new Set(shown.map(({ missing }) => canonical(missing[0]!)));
-  const proof = [...shown.map(({ op }) => op), ...adds.filter(({ value }) => lost.has(canonical(value)))];
+  const proof = [
+    ...shown.map(({ op }) => op),
+    ...adds.filter(({ value }) => lost.has(canonical(value))),
+  ];
   return {
     status: "invalid",
     checker,
@@ -59,8 +69,8 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
 };
 
 /**
- * The last read of each process, if it was invoked after all additions had completed. If the history marks its final reads,
- * only those count. Expects reads in the order of their invocations.
+ * The last read of each process, if it was invoked after all additions had completed. If the
+ * history marks its final reads, only those count. Expects reads in the order of their invocations.
  */
 export const findFinalReads = (
   history: History,
@@ -69,12 +79,22 @@ export const findFinalReads = (
 ): readonly Operation[] => {
   const { finalReads } = columnsOf(history);
   const reads = finalReads.size === 0 ? all : all.filter(({ invoked }) => finalReads.has(invoked));
-  const lastAdd = adds.reduce((last, { completed, invoked }) => Math.max(last, completed ?? invoked), -1);
-  return [...new Map(reads.filter(({ invoked }) => invoked > lastAdd).map((op) => [op.process, op])).values()];
+  const lastAdd = adds.reduce(
+    (last, { completed, invoked }) => Math.max(last, completed ?? invoked),
+    -1,
+  );
+  return [
+    ...new Map(
+      reads.filter(({ invoked }) => invoked > lastAdd).map((op) => [op.process, op]),
+    ).values(),
+  ];
 };
 
 /** Elements that were acknowledged or read, by their canonical form. */
-const collectKnownElements = (adds: readonly Operation[], reads: readonly Operation[]): ReadonlyMap<string, Json> => {
+const collectKnownElements = (
+  adds: readonly Operation[],
+  reads: readonly Operation[],
+): ReadonlyMap<string, Json> => {
   const elements = new Set(adds.filter(({ type }) => type === "ok").map(({ value }) => value));
   for (const read of reads) for (const value of membersOf(read.result)) elements.add(value);
   return new Map([...elements].map((value) => [canonical(value), value]));
@@ -89,8 +109,10 @@ const NODES_MAX = 3;
 
 const describeMissing = (byNode: ReadonlyMap<string, readonly Json[]>): string => {
   const nodes = [...byNode].map(
-    ([node, missing]) => `${node} never got ${formatCount(missing.length, "element")} (${formatSample(missing, 3)})`,
+    ([node, missing]) =>
+      `${node} never got ${formatCount(missing.length, "element")} (${formatSample(missing, 3)})`,
   );
-  const more = nodes.length > NODES_MAX ? `; ${nodes.length - NODES_MAX} more nodes miss elements` : "";
+  const more =
+    nodes.length > NODES_MAX ? `; ${nodes.length - NODES_MAX} more nodes miss elements` : "";
   return nodes.slice(0, NODES_MAX).join("; ") + more;
 };

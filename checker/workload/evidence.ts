@@ -41,14 +41,20 @@ export const formatCounts = ({ counts }: FindingDetails): string =>
     .map(([kind, count]) => `${formatNumber(count)} ${kind}`)
     .join(", ");
 
-/** The verdict for at least one finding. It explains the one whose proof is complete first, and counts all. */
+/**
+ * The verdict for at least one finding. It explains the one whose proof is complete first, and
+ * counts all.
+ */
 export function reportFindings<Details>(
   checker: string,
   findings: readonly Finding[],
   details: Details,
 ): Verdict<Details & FindingDetails> {
   const sorted = findings
-    .map((finding) => ({ ...finding, at: finding.proof.reduce((at, op) => Math.max(at, completionOf(op)), 0) }))
+    .map((finding) => ({
+      ...finding,
+      at: finding.proof.reduce((at, op) => Math.max(at, completionOf(op)), 0),
+    }))
     .sort((a, b) => a.at - b.at);
   const found = summarizeFindings(sorted);
   const { because, proof } = sorted[0]!;
@@ -75,7 +81,11 @@ export const unsupportedHistory = <Details>(
   details,
 });
 
-export const unknownVerdict = <Details>(checker: string, because: string, details: Details): Verdict<Details> => ({
+export const unknownVerdict = <Details>(
+  checker: string,
+  because: string,
+  details: Details,
+): Verdict<Details> => ({
   status: "unknown",
   checker,
   because,
@@ -84,10 +94,14 @@ export const unknownVerdict = <Details>(checker: string, because: string, detail
 });
 
 /**
- * Formats values as JSON and counts those beyond `max`: `3, 5, 9 and 12 more`. `count`: how many there are in all, if `values` are
- * only the first ones.
+ * Formats values as JSON and counts those beyond `max`: `3, 5, 9 and 12 more`. `count`: how many
+ * there are in all, if `values` are only the first ones.
  */
-export const formatSample = (values: readonly unknown[], max = 5, count = values.length): string => {
+export const formatSample = (
+  values: readonly unknown[],
+  max = 5,
+  count = values.length,
+): string => {
   const shown = values
     .slice(0, max)
     .map((value) => JSON.stringify(value))

@@ -1,4 +1,7 @@
-/** Decides whether replicas converged in a history that has final reads instead of the states of the replicas. */
+/**
+ * Decides whether replicas converged in a history that has final reads instead of the states of the
+ * replicas.
+ */
 
 import { isArray, type Json, sameJson } from "../base/json.js";
 import { addTo } from "../base/lists.js";
@@ -16,11 +19,13 @@ import { findFinalReads } from "./eventual-set.js";
 import { collectWitness, unknownVerdict } from "./evidence.js";
 
 /**
- * Compares the final reads of each key (`findFinalReads`). A scan is a read of each key that it selects.
+ * Compares the final reads of each key (`findFinalReads`). A scan is a read of each key that it
+ * selects.
  *
- * `invalid`: two of them differ, which assumes that the recorder waited long enough after the last write. Nobody can wait for a
- * write of unknown outcome, which may take effect at any time, so a difference that such writes can explain is `unknown`.
- * `valid`: every key that was written was read at two nodes or more, and no read that is marked as final failed.
+ * `invalid`: two of them differ, which assumes that the recorder waited long enough after the last
+ * write. Nobody can wait for a write of unknown outcome, which may take effect at any time, so a
+ * difference that such writes can explain is `unknown`. `valid`: every key that was written was
+ * read at two nodes or more, and no read that is marked as final failed.
  */
 export function checkFinalReads(history: History): Verdict<null> {
   const checker = "converges";
@@ -38,23 +43,39 @@ export function checkFinalReads(history: History): Verdict<null> {
     // An operation without a key may read or write any key.
     const writes = key === null ? allWrites : [...operations.filter(isWrite), ...writesWithoutKey];
     const answered = operations.filter((op) => isRead(op) && op.type === "ok");
-    const reads = findFinalReads(history, writes, answered).toSorted((a, b) => a.invoked - b.invoked);
+    const reads = findFinalReads(history, writes, answered).toSorted(
+      (a, b) => a.invoked - b.invoked,
+    );
     const differences = listDifferences(reads, names);
-    const earlier = differences.length === 0 ? [] : answered.filter((read) => endOf(read) < reads[0]!.invoked);
+    const earlier =
+      differences.length === 0 ? [] : answered.filter((read) => endOf(read) < reads[0]!.invoked);
     const pending = findPendingWrites(writes, earlier, initial.get(key) ?? null);
     for (const [first, second] of differences) {
-      const answers = [first, second].map((read) => `${nameReader(read)} returned ${formatValue(read.result)}`);
+      const answers = [first, second].map(
+        (read) => `${nameReader(read)} returned ${formatValue(read.result)}`,
+      );
       const differ = `The final reads${ofKey} differ: ${answers.join(" and ")}.`;
-      if (!canExplain(pending, [first, second], isSame))
-        return { status: "invalid", checker, because: differ, witness: collectWitness([first, second]), details: null };
+      if (!canExplain(pending, [first, second], isSame)) {
+        return {
+          status: "invalid",
+          checker,
+          because: differ,
+          witness: collectWitness([first, second]),
+          details: null,
+        };
+      }
       problem ??= `${differ} A write of unknown outcome may have taken effect only then. Wait, and read every node again.`;
     }
     const readers = new Set(reads.map(nameReader));
-    const unread = operations.find((op) => finalReads.has(op.invoked) && isRead(op) && !readers.has(nameReader(op)));
-    if (unread !== undefined)
+    const unread = operations.find(
+      (op) => finalReads.has(op.invoked) && isRead(op) && !readers.has(nameReader(op)),
+    );
+    if (unread !== undefined) {
       problem ??= `No final read${ofKey} succeeded at ${nameReader(unread)} after the last write.`;
-    if (operations.some(isWrite) && readers.size < 2)
+    }
+    if (operations.some(isWrite) && readers.size < 2) {
       problem ??= `Fewer than two nodes answered a final read${ofKey} after the last write.`;
+    }
     for (const { invoked } of reads) compared.add(invoked);
   }
   if (compared.size < 2) problem ??= "There are no final reads to compare.";
@@ -73,7 +94,8 @@ type IsSame = (a: Json, b: Json) => boolean;
 
 const isRead = ({ f }: Operation): boolean => answerOf(f) === "value";
 
-const isWrite = ({ f, type }: Operation): boolean => type !== "fail" && signatureOf(f)?.writes !== false;
+const isWrite = ({ f, type }: Operation): boolean =>
+  type !== "fail" && signatureOf(f)?.writes !== false;
 
 const nameReader = (read: Operation): string => read.node ?? `client ${clientOf(read)}`;
 
@@ -81,13 +103,17 @@ const findScanProblem = (op: Operation): string | null =>
   isScan(op) ? findPredicateProblem(op.f, op.value, op.type === "ok" ? op.result : []) : null;
 
 /**
- * The same text for states that mean the same. The order of the elements of a set does not matter, and a counter that is missing
- * is 0. In a key-value store, a get may return the empty text for a missing key. `names`: of all operations in the history.
+ * The same text for states that mean the same. The order of the elements of a set does not matter,
+ * and a counter that is missing is 0. In a key-value store, a get may return the empty text for a
+ * missing key. `names`: of all operations in the history.
  */
 function describeState(state: Json, names: readonly string[]): string {
-  if (names.includes("add") || names.includes("broadcast"))
+  if (names.includes("add") || names.includes("broadcast")) {
     return canonical(isArray(state) ? state.map(canonical).sort() : state || []);
-  return canonical(state === "" && (names.includes("get") || names.includes("scan")) ? null : state);
+  }
+  return canonical(
+    state === "" && (names.includes("get") || names.includes("scan")) ? null : state,
+  );
 }
 
 /** A pair of reads for any two states that were returned. */
@@ -95,12 +121,15 @@ function listDifferences(reads: readonly Operation[], names: readonly string[]):
   const byState = new Map<string, Operation[]>();
   for (const read of reads) addTo(byState, describeState(read.result, names), read);
   const examples = Array.from(byState.values(), ([read]) => read!);
-  return examples.flatMap((second, i) => examples.slice(0, i).map((first): Pair => [first, second]));
+  return examples.flatMap((second, i) =>
+    examples.slice(0, i).map((first): Pair => [first, second]),
+  );
 }
 
 const replacesValue = (op: Operation): boolean => isPut(op) || op.f === "cas" || op.f === "delete";
 
-const changesByValue = ({ f }: Operation): boolean => ["add", "broadcast", "append", "remove"].includes(f);
+const changesByValue = ({ f }: Operation): boolean =>
+  ["add", "broadcast", "append", "remove"].includes(f);
 
 const findWrittenValue = (op: Operation): Json => {
   if (op.f === "cas") return casPair(op)?.[1] ?? null;
@@ -108,10 +137,15 @@ const findWrittenValue = (op: Operation): Json => {
 };
 
 /**
- * The writes of unknown outcome, without those that had taken effect by the end of one of the `earlier` reads. A read proves that
- * if it returned the value or element of the write, and nothing else can have put it there.
+ * The writes of unknown outcome, without those that had taken effect by the end of one of the
+ * `earlier` reads. A read proves that if it returned the value or element of the write, and nothing
+ * else can have put it there.
  */
-function findPendingWrites(writes: readonly Operation[], earlier: readonly Operation[], initial: Json): Operation[] {
+function findPendingWrites(
+  writes: readonly Operation[],
+  earlier: readonly Operation[],
+  initial: Json,
+): Operation[] {
   const returned = earlier.map(({ result }) => result);
   const states = new Set(returned.map(canonical));
   const elements = new Set(Array.from(new Set(returned.filter(isArray).flat()), canonical));
@@ -120,29 +154,46 @@ function findPendingWrites(writes: readonly Operation[], earlier: readonly Opera
     if (!(replacesValue(write) ? states : elements).has(canonical(value))) return false;
     const mayProduceIt = (other: Operation): boolean =>
       replacesValue(write) !== replacesValue(other) || sameJson(findWrittenValue(other), value);
-    const wasInitial = [initial, ...(isArray(initial) ? initial : [])].some((one) => sameJson(one, value));
+    const wasInitial = [initial, ...(isArray(initial) ? initial : [])].some((one) =>
+      sameJson(one, value),
+    );
     return !wasInitial && !writes.some((other) => other !== write && mayProduceIt(other));
   };
   return writes.filter((write) => write.type === "info" && !isProven(write));
 }
 
-/** Whether two reads may differ only because some of the `pending` writes had reached one replica and not the other. */
+/**
+ * Whether two reads may differ only because some of the `pending` writes had reached one replica
+ * and not the other.
+ */
 function canExplain(pending: readonly Operation[], [first, second]: Pair, isSame: IsSame): boolean {
-  // Other writes may do anything, and so may all of them to a read that returns more than the value of their key.
-  const isUnderstood = (op: Operation): boolean => op.key === first.key && (replacesValue(op) || changesByValue(op));
+  // Other writes may do anything, and so may all of them to a read that returns more than the value
+  // of their key.
+  const isUnderstood = (op: Operation): boolean =>
+    op.key === first.key && (replacesValue(op) || changesByValue(op));
   const hasVersion = first.f === "versioned-get" || second.f === "versioned-get";
   if (pending.some((op) => hasVersion || !isUnderstood(op))) return true;
   const changes = pending.filter(changesByValue).map(({ value }) => value);
-  const isUnchanged = (element: Json): boolean => !changes.some((change) => sameJson(change, element));
+  const isUnchanged = (element: Json): boolean =>
+    !changes.some((change) => sameJson(change, element));
   const mayBecome = (a: Json, b: Json): boolean => {
     if (changes.length === 0) return isSame(a, b);
     const listA = a ?? [];
     const listB = b ?? [];
-    if (isArray(listA) && isArray(listB)) return isSame(listA.filter(isUnchanged), listB.filter(isUnchanged));
+    if (isArray(listA) && isArray(listB)) {
+      return isSame(listA.filter(isUnchanged), listB.filter(isUnchanged));
+    }
     const sumA = a ?? 0;
     const sumB = b ?? 0;
-    if (typeof sumA === "number" && typeof sumB === "number" && changes.every((change) => typeof change === "number"))
-      return Math.abs(sumA - sumB) <= changes.reduce((total, change) => total + Math.abs(change), 0);
+    if (
+      typeof sumA === "number" &&
+      typeof sumB === "number" &&
+      changes.every((change) => typeof change === "number")
+    ) {
+      return (
+        Math.abs(sumA - sumB) <= changes.reduce((total, change) => total + Math.abs(change), 0)
+      );
+    }
     return true;
   };
   const replacements = pending.filter(replacesValue).map(findWrittenValue);

@@ -1,63 +1,95 @@
-/** The monotonic test of CockroachDB: each `add` reads the largest value of a table, and inserts the next one. */
+/**
+ * The monotonic test of CockroachDB: each `add` reads the largest value of a table, and inserts the
+ * next one.
+ */
 
 import { isArray, isObject, type Json } from "../base/json.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
-import { type Finding, formatSample, reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
+import {
+  type Finding,
+  formatSample,
+  reportFindings,
+  unknownVerdict,
+  unsupportedHistory,
+} from "./evidence.js";
 
 /** `sts`: the timestamp of the transaction that inserted it. */
 const isTimestampedRow = (row: Json): row is { readonly val: number; readonly sts: Json } =>
-  isObject(row) && typeof row["val"] === "number" && !Number.isNaN(Number(row["sts"] ?? Number.NaN));
+  isObject(row) &&
+  typeof row["val"] === "number" &&
+  !Number.isNaN(Number(row["sts"] ?? Number.NaN));
 
 export const hasGrowingRows = ({ operations }: History): boolean =>
   isTimestampedRow(operations.find(({ f, type }) => f === "add" && type === "ok")?.result ?? null);
 
 /**
- * `add` returns its row, and `read` all rows in the order of their timestamps. The values must grow in that order, and the
- * last read must have every row that was acknowledged before it began. Sound if timestamps are a serial order.
+ * `add` returns its row, and `read` all rows in the order of their timestamps. The values must grow
+ * in that order, and the last read must have every row that was acknowledged before it began. Sound
+ * if timestamps are a serial order.
  */
 export function checkGrowingRows({ operations }: History): Verdict<unknown> {
   const checker = "monotonic";
   const done = operations.filter(({ type }) => type === "ok");
-  const rowsOf = ({ f, result }: Operation) => (f === "read" && isArray(result) ? result : [result]);
+  const rowsOf = ({ f, result }: Operation) =>
+    f === "read" && isArray(result) ? result : [result];
   const odd = done.find((op) => !rowsOf(op).every(isTimestampedRow));
-  if (odd !== undefined) return unsupportedHistory(checker, odd, "expected rows with a val and an sts", null);
-  const valuesOf = (op: Operation): number[] => rowsOf(op).flatMap((row) => (isTimestampedRow(row) ? row.val : []));
+  if (odd !== undefined) {
+    return unsupportedHistory(checker, odd, "expected rows with a val and an sts", null);
+  }
+  const valuesOf = (op: Operation): number[] =>
+    rowsOf(op).flatMap((row) => (isTimestampedRow(row) ? row.val : []));
   const reads = done.filter(({ f }) => f === "read");
   const last = reads.at(-1);
   if (last === undefined) return unknownVerdict(checker, "no read of the table succeeded", null);
   const findings: Finding[] = [];
-  const report = (kind: string, because: string, ...proof: Operation[]) => findings.push({ kind, because, proof });
+  const report = (kind: string, because: string, ...proof: Operation[]) =>
+    findings.push({ kind, because, proof });
   const adds = new Map<number, Operation>();
   const kept = new Set(valuesOf(last));
   for (const op of done.filter(({ f }) => f !== "read")) {
     const value = valuesOf(op)[0]!;
     const other = adds.get(value);
-    if (other !== undefined)
-      report("repeated", `clients ${clientOf(other)} and ${op.process} both inserted ${value}`, other, op);
-    else if (!kept.has(value) && endOf(op) < last.invoked)
-      report("lost", `client ${clientOf(op)} inserted ${value}, which the last read lacks`, op, last);
+    if (other !== undefined) {
+      report(
+        "repeated",
+        `clients ${clientOf(other)} and ${op.process} both inserted ${value}`,
+        other,
+        op,
+      );
+    } else if (!kept.has(value) && endOf(op) < last.invoked) {
+      report(
+        "lost",
+        `client ${clientOf(op)} inserted ${value}, which the last read lacks`,
+        op,
+        last,
+      );
+    }
     adds.set(value, op);
   }
   const indefinite = operations.filter(({ f, type }) => f === "add" && type === "info");
   for (const read of reads) {
     const rows = rowsOf(read).filter(isTimestampedRow);
     const at = rows.findIndex(
-      ({ val, sts }, i) => i > 0 && (val <= rows[i - 1]!.val || Number(sts) < Number(rows[i - 1]!.sts)),
+      ({ val, sts }, i) =>
+        i > 0 && (val <= rows[i - 1]!.val || Number(sts) < Number(rows[i - 1]!.sts)),
     );
     if (at !== -1) {
-      const [first, second] = [rows[at - 1]!, rows[at]!].map(({ val, sts }) => `${val} (timestamp ${canonical(sts)})`);
+      const [first, second] = [rows[at - 1]!, rows[at]!].map(
+        ({ val, sts }) => `${val} (timestamp ${canonical(sts)})`,
+      );
       report("out of order", `client ${clientOf(read)} read ${first} before ${second}`, read);
     }
     const unknown = rows.filter(({ val }) => !adds.has(val)).map(({ val }) => val);
-    if (unknown.length > indefinite.length)
+    if (unknown.length > indefinite.length) {
       report(
         "unexpected",
         `client ${clientOf(read)} read more rows than were inserted: ${formatSample(unknown)}`,
         read,
       );
+    }
   }
   if (findings.length > 0) return reportFindings(checker, findings, {});
   if (kept.size < 2) return unknownVerdict(checker, "the last read has fewer than two rows", null);

@@ -19,13 +19,15 @@ export const DRAIN_INTERVAL_MS = 100;
  * Operations:
  *
  * - `enqueue`: value: a job that no other has.
- * - `take`: value `{ owner, leaseMs, redeliveryMs }`, with an owner that no other has. Result: a job, or null if none is free.
+ * - `take`: value `{ owner, leaseMs, redeliveryMs }`, with an owner that no other has. Result: a
+ *   job, or null if none is free.
  * - `renew`: value `{ owner, leaseMs, job }`.
  * - `complete`: value `{ owner, job }`.
  *
- * Each job is a lock for `checkLock`: `take` acquires it, and `complete` releases it. For `checkTotalQueue`, a `complete` that may
- * have happened dequeues its job, at least once. An empty queue may only hide jobs, so it counts as empty when it has been so,
- * after everything else, for a lease and `redeliveryMs`. Without that the verdict is at best `unknown`.
+ * Each job is a lock for `checkLock`: `take` acquires it, and `complete` releases it. For
+ * `checkTotalQueue`, a `complete` that may have happened dequeues its job, at least once. An empty
+ * queue may only hide jobs, so it counts as empty when it has been so, after everything else, for a
+ * lease and `redeliveryMs`. Without that the verdict is at best `unknown`.
  */
 export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const { operations } = history;
@@ -33,8 +35,14 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const malformed = takes.find((op) =>
     ["leaseMs", "redeliveryMs"].some((name) => typeof fieldsOf(op)[name] !== "number"),
   );
-  if (malformed !== undefined)
-    return unsupportedHistory(CHECKER, malformed, "expected take { owner, leaseMs, redeliveryMs }", null);
+  if (malformed !== undefined) {
+    return unsupportedHistory(
+      CHECKER,
+      malformed,
+      "expected take { owner, leaseMs, redeliveryMs }",
+      null,
+    );
+  }
   const empty = findFinalEmpty(history);
   const queue = checkTotalQueue(
     withOperations(
@@ -47,22 +55,31 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const taken = takes.filter(({ type, result }) => type === "ok" && result !== null);
   const again = taken.length - new Set(taken.map(({ result }) => canonical(result))).size;
   const details = { ...queue.details, taken: taken.length, takenAgain: again };
-  const findings = findSecondHolders(withOperations(history, operations.flatMap(toLockOperation)), "job");
+  const findings = findSecondHolders(
+    withOperations(history, operations.flatMap(toLockOperation)),
+    "job",
+  );
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
-  if (queue.status === "invalid")
+  if (queue.status === "invalid") {
     return {
       ...queue,
       checker: CHECKER,
       details,
       ...(details.lostCount > 0 && { lastSeen: findLastSightings(history) }),
     };
+  }
   if (queue.status === "unknown") return unknownVerdict(CHECKER, "no job was completed", details);
-  if (empty === null) return unknownVerdict(CHECKER, "the queue did not stay empty at the end", details);
+  if (empty === null) {
+    return unknownVerdict(CHECKER, "the queue did not stay empty at the end", details);
+  }
   const because = `none of ${formatCount(details.acknowledged, "job")} was lost or had two workers within a lease (${again} taken again)`;
   return { status: "valid", checker: CHECKER, because, witness: [], details };
 }
 
-/** For each job that was acknowledged and never completed, the invocation of the last successful operation on it. */
+/**
+ * For each job that was acknowledged and never completed, the invocation of the last successful
+ * operation on it.
+ */
 function findLastSightings({ operations }: History): readonly number[] {
   const open = new Map<string, number>();
   const completed = new Set<string>();
@@ -98,12 +115,19 @@ function toQueueOperation(op: Operation, empty: Operation | null): Operation | [
   if (op.f !== "complete" || op.type === "fail") return [];
   const completed = op.completed ?? op.invoked;
   const completedTime = op.completedTime ?? op.invokedTime;
-  return copyOperation(op, { f: "dequeue", type: "ok", result: fieldsOf(op)["job"] ?? null, completed, completedTime });
+  return copyOperation(op, {
+    f: "dequeue",
+    type: "ok",
+    result: fieldsOf(op)["job"] ?? null,
+    completed,
+    completedTime,
+  });
 }
 
 /** The `take` after which no job can be waiting for its redelivery; null: there is none. */
 function findFinalEmpty({ operations, faults }: History): Operation | null {
-  const isEmpty = ({ f, type, result }: Operation): boolean => f === "take" && type === "ok" && result === null;
+  const isEmpty = ({ f, type, result }: Operation): boolean =>
+    f === "take" && type === "ok" && result === null;
   const busyUntil = operations.reduce(
     (last, op) => (isEmpty(op) ? last : Math.max(last, op.completed ?? Infinity)),
     faults.at(-1)?.index ?? -1,
@@ -111,10 +135,16 @@ function findFinalEmpty({ operations, faults }: History): Operation | null {
   let emptyMs = 0;
   let previous: Operation | null = null;
   for (const op of operations.filter(({ invoked }) => invoked > busyUntil)) {
-    // The library that returns a job may run inside kvtest, so the time in which that stood still does not count.
-    emptyMs += Math.min(2 * DRAIN_INTERVAL_MS, (op.invokedTime - (previous ?? op).invokedTime) / 1e6);
+    // The library that returns a job may run inside kvtest, so the time in which that stood still
+    // does not count.
+    emptyMs += Math.min(
+      2 * DRAIN_INTERVAL_MS,
+      (op.invokedTime - (previous ?? op).invokedTime) / 1e6,
+    );
     previous = op;
-    if (emptyMs >= Number(fieldsOf(op)["leaseMs"]) + Number(fieldsOf(op)["redeliveryMs"])) return op;
+    if (emptyMs >= Number(fieldsOf(op)["leaseMs"]) + Number(fieldsOf(op)["redeliveryMs"])) {
+      return op;
+    }
   }
   return null;
 }

@@ -1,4 +1,7 @@
-/** Checks logs with offsets, as in Kafka: all readers must see all messages of a log in the same order. */
+/**
+ * Checks logs with offsets, as in Kafka: all readers must see all messages of a log in the same
+ * order.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -41,8 +44,9 @@ export interface KafkaDetails extends FindingDetails {
  * Operations:
  *
  * - `send`: key, value: the message, unique in its log. Result: its offset.
- * - `poll`: result: key -> `{ from, committed?, messages: [[offset, message], ...] }`. `from` is the requested offset,
- *   `committed` the committed offset if `from` was taken from it.
+ * - `poll`: result: key -> `{ from, committed?, messages: [[offset, message], ...]
+ *   }`. `from` is the requested offset, `committed` the committed offset if `from` was taken from
+ *   it.
  * - `replay`: the same for polls from offset 0 until nothing new is returned.
  *
  * Errors:
@@ -53,11 +57,13 @@ export interface KafkaDetails extends FindingDetails {
  * - nonmonotonic-send: a process got a lower offset for a later message
  * - nonmonotonic-poll: the offsets in a poll do not increase, or start before `from`
  * - skip: a poll returned a message but not an earlier one at or after `from`
- * - lost: no replay that was invoked after all sends, and in a run during its last read-back, contains an acknowledged message
- * - committed-too-far: a reader that starts at the committed offset misses a message whose offset nobody had committed
+ * - lost: no replay that was invoked after all sends, and in a run during its last read-back,
+ *   contains an acknowledged message
+ * - committed-too-far: a reader that starts at the committed offset misses a message whose offset
+ *   nobody had committed
  *
- * Offsets may have gaps, and polls may return nothing. `lost` is therefore a claim about the end of the history. All
- * other errors are proofs.
+ * Offsets may have gaps, and polls may return nothing. `lost` is therefore a claim about the end of
+ * the history. All other errors are proofs.
  */
 export const checkKafka = (history: History): Verdict<KafkaDetails> => {
   const checker = "kafka";
@@ -65,10 +71,13 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
   const polls = history.operations.flatMap(parsePolls);
   const logs = groupByKey(sends, polls);
   // What an earlier read-back of a run still found may have been lost since.
-  const readBackFrom = history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
+  const readBackFrom =
+    history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
   const errors = [...logs].flatMap(([key, log]) => new LogCheck(key, log).run(readBackFrom));
   const details = createDetails(sends, polls, logs, errors);
-  const unsupported = sends.find(({ type, result }) => type === "ok" && !Number.isSafeInteger(result));
+  const unsupported = sends.find(
+    ({ type, result }) => type === "ok" && !Number.isSafeInteger(result),
+  );
   if (unsupported !== undefined) {
     const why = `the offset ${JSON.stringify(unsupported.result)} is not an integer below 2^53`;
     return unsupportedHistory(checker, unsupported, why, details);
@@ -94,7 +103,14 @@ interface Poll {
 
 const parsePolls = (op: Operation): readonly Poll[] => {
   const { f, type, result } = op;
-  if (type !== "ok" || (f !== "poll" && f !== "replay") || result === null || typeof result !== "object") return [];
+  if (
+    type !== "ok" ||
+    (f !== "poll" && f !== "replay") ||
+    result === null ||
+    typeof result !== "object"
+  ) {
+    return [];
+  }
   return Object.entries(result).flatMap(([key, part]: [string, Json]) => {
     if (part === null || typeof part !== "object" || isArray(part)) return [];
     const { from, committed, messages } = part;
@@ -103,7 +119,15 @@ const parsePolls = (op: Operation): readonly Poll[] => {
       const [offset, message = null]: readonly Json[] = isArray(pair) ? pair : [];
       return typeof offset === "number" ? [[offset, message] as const] : [];
     });
-    return [{ op, key, from, committed: typeof committed === "number" ? committed : null, messages: pairs }];
+    return [
+      {
+        op,
+        key,
+        from,
+        committed: typeof committed === "number" ? committed : null,
+        messages: pairs,
+      },
+    ];
   });
 };
 
@@ -112,7 +136,10 @@ interface Log {
   readonly polls: Poll[];
 }
 
-const groupByKey = (sends: readonly Operation[], polls: readonly Poll[]): ReadonlyMap<string, Log> => {
+const groupByKey = (
+  sends: readonly Operation[],
+  polls: readonly Poll[],
+): ReadonlyMap<string, Log> => {
   const logs = new Map<string, Log>();
   const logOf = (key: string): Log => {
     const log = logs.get(key) ?? { sends: [], polls: [] };
@@ -170,15 +197,20 @@ class LogCheck {
     const byMessage = new Map<string, Observation>();
     const observations: readonly Observation[] = [
       ...this.#acknowledged.map((op) => ({ offset: Number(op.result), message: op.value, op })),
-      ...polls.flatMap(({ op, messages }) => messages.map(([offset, message]) => ({ offset, message, op }))),
+      ...polls.flatMap(({ op, messages }) =>
+        messages.map(([offset, message]) => ({ offset, message, op })),
+      ),
     ];
     for (const observation of observations) {
       const { offset, message, op } = observation;
       const name = canonical(message);
       const send = sendOf.get(name);
       if (send === undefined || send.type === "fail" || send.invoked > completionOf(op)) {
-        const why = send?.type === "fail" ? "although its send had failed" : "which was not sent before";
-        this.#add("phantom", `${op.node ?? "a node"} returned message ${format(message)}, ${why}`, [op]);
+        const why =
+          send?.type === "fail" ? "although its send had failed" : "which was not sent before";
+        this.#add("phantom", `${op.node ?? "a node"} returned message ${format(message)}, ${why}`, [
+          op,
+        ]);
         continue;
       }
       const sameOffset = this.#byOffset.get(offset) ?? observation;
@@ -212,7 +244,8 @@ class LogCheck {
     let next = from;
     for (const [offset] of messages) {
       if (offset < next) {
-        const before = next === from ? `for a poll from offset ${from}` : `after offset ${next - 1}`;
+        const before =
+          next === from ? `for a poll from offset ${from}` : `after offset ${next - 1}`;
         this.#add("nonmonotonic-poll", `${node} returned offset ${offset} ${before}`, [op]);
         return;
       }
@@ -226,21 +259,32 @@ class LogCheck {
     }
   }
 
-  /** Clients commit the highest offset of each poll. The commits of polls that were invoked before may have happened. */
+  /**
+   * Clients commit the highest offset of each poll. The commits of polls that were invoked before
+   * may have happened.
+   */
   #checkCommitted(offsets: readonly number[]): void {
     const { polls } = this.#log;
-    const byInvocation = polls.filter(({ op }) => op.f === "poll").toSorted((a, b) => a.op.invoked - b.op.invoked);
+    const byInvocation = polls
+      .filter(({ op }) => op.f === "poll")
+      .toSorted((a, b) => a.op.invoked - b.op.invoked);
     let next = 0;
     let highest = -1;
-    for (const { op, committed } of polls.toSorted((a, b) => completionOf(a.op) - completionOf(b.op))) {
-      for (let poll = byInvocation[next]; poll !== undefined && poll.op.invoked < completionOf(op); ) {
+    for (const { op, committed } of polls.toSorted(
+      (a, b) => completionOf(a.op) - completionOf(b.op),
+    )) {
+      for (
+        let poll = byInvocation[next];
+        poll !== undefined && poll.op.invoked < completionOf(op);
+      ) {
         for (const [offset] of poll.messages) highest = Math.max(highest, offset);
         poll = byInvocation[++next];
       }
       const missedOffset = offsets[countBelow(offsets, highest + 1)];
       if (committed === null || missedOffset === undefined || missedOffset >= committed) continue;
       const missed = this.#byOffset.get(missedOffset)!;
-      const actual = highest < 0 ? "nothing had been committed" : `clients had committed at most ${highest}`;
+      const actual =
+        highest < 0 ? "nothing had been committed" : `clients had committed at most ${highest}`;
       const what = `${op.node ?? "a node"} returned the committed offset ${committed}, but ${actual}: readers miss message ${format(missed.message)} at offset ${missedOffset}`;
       this.#add("committed-too-far", what, [missed.op, op]);
     }
@@ -252,7 +296,9 @@ class LogCheck {
     const replays = polls.filter(({ op }) => op.f === "replay" && op.invoked > lastSend);
     const [replay] = replays;
     if (replay === undefined) return;
-    const found = new Set(replays.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))));
+    const found = new Set(
+      replays.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))),
+    );
     for (const op of this.#acknowledged) {
       if (found.has(canonical(op.value))) continue;
       const what = `message ${format(op.value)} was acknowledged with offset ${Number(op.result)}, but is missing at the end`;
@@ -268,7 +314,8 @@ const createDetails = (
   errors: readonly Finding[],
 ): KafkaDetails => {
   const countRead = (log: Log): number =>
-    new Set(log.polls.flatMap(({ messages }) => messages.map(([, message]) => canonical(message)))).size;
+    new Set(log.polls.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))))
+      .size;
   return {
     sends: countOutcomes(sends),
     polls: polls.length,

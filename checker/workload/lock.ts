@@ -1,4 +1,6 @@
-/** Checks locks with leases: one holder at a time, and fencing tokens in the order of the holders. */
+/**
+ * Checks locks with leases: one holder at a time, and fencing tokens in the order of the holders.
+ */
 
 import { isObject } from "../base/json.js";
 import { addTo, countWhile } from "../base/lists.js";
@@ -7,11 +9,20 @@ import { canonical } from "../history/canonical.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { faultIntervals, mergeIntervals, overlapsAny } from "../run/fault-times.js";
 import type { Verdict } from "../verdict.js";
-import { completionOf, type Finding, reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
+import {
+  completionOf,
+  type Finding,
+  reportFindings,
+  unknownVerdict,
+  unsupportedHistory,
+} from "./evidence.js";
 import { type Extent, findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "lock";
-/** Share of a lease that allows for clocks that run at different speeds or round, and for timers that are late. */
+/**
+ * Share of a lease that allows for clocks that run at different speeds or round, and for timers
+ * that are late.
+ */
 export const LEASE_MARGIN = 0.1;
 const CERTAIN_SHARE = 1 - LEASE_MARGIN;
 /** A few refusals of a released lock may be due to a next holder whose reply was late or lost. */
@@ -20,35 +31,52 @@ const IGNORED_RELEASES_MIN = 5;
 /**
  * Operations, whose key is the name of the lock:
  *
- * - `acquire`: value `{ owner, leaseMs, fencing }`, with an owner that no other has. Result: the fencing token, or null if the
- *   database has none. It fails with the error `mismatch` if the lock is held.
- * - `renew`: value `{ owner, leaseMs }`. If it succeeds, the lease counts from its invocation; otherwise the holder ends there.
- * - `check-lock`: value `{ owner }`. It succeeds if the holder has not been notified that its lock is lost.
+ * - `acquire`: value `{ owner, leaseMs, fencing }`, with an owner that no other has. Result: the
+ *   fencing token, or null if the database has none. It fails with the error `mismatch` if the lock
+ *   is held.
+ * - `renew`: value `{ owner, leaseMs }`. If it succeeds, the lease counts from its invocation;
+ *   otherwise the holder ends there.
+ * - `check-lock`: value `{ owner }`. It succeeds if the holder has not been notified that its lock
+ *   is lost.
  * - `release`: value `{ owner }`.
  *
- * A holder has the lock until it invokes `release`, or until the lease may have run out, counted from the invocation of
- * `acquire`. During a clock fault it may run out at any time. The history is invalid exactly if the holders of a lock cannot
- * follow each other in the order of their tokens, which must differ (Kleppmann, "How to do distributed locking", 2016).
+ * A holder has the lock until it invokes `release`, or until the lease may have run out, counted
+ * from the invocation of `acquire`. During a clock fault it may run out at any time. The history is
+ * invalid exactly if the holders of a lock cannot follow each other in the order of their tokens,
+ * which must differ (Kleppmann, "How to do distributed locking", 2016).
  *
- * With `fencing: false` the holder relies on the lock until it invokes `release`, however late that is, and its token is ignored.
+ * With `fencing: false` the holder relies on the lock until it invokes `release`, however late that
+ * is, and its token is ignored.
  *
- * With `renewal: "automatic"` a library renews the lease. The holder then has the lock until a tenth of a lease before its last
- * successful `check-lock`, so the signal may be that late.
+ * With `renewal: "automatic"` a library renews the lease. The holder then has the lock until a
+ * tenth of a lease before its last successful `check-lock`, so the signal may be that late.
  */
 export function checkLock(history: History): Verdict<unknown> {
   const acquires = history.operations.filter(({ f }) => f === "acquire");
   for (const op of acquires) {
-    if (!isObject(op.value) || op.value["owner"] === undefined || typeof op.value["leaseMs"] !== "number") {
+    if (
+      !isObject(op.value) ||
+      op.value["owner"] === undefined ||
+      typeof op.value["leaseMs"] !== "number"
+    ) {
       const why = "expected acquire { owner, leaseMs }; --model lock checks locks without leases";
       return unsupportedHistory(CHECKER, op, why, null);
     }
     if (op.type !== "ok") continue;
-    if (op.result !== null && !Number.isSafeInteger(op.result))
-      return unsupportedHistory(CHECKER, op, `the token ${canonical(op.result)} is not an integer below 2^53`, null);
+    if (op.result !== null && !Number.isSafeInteger(op.result)) {
+      return unsupportedHistory(
+        CHECKER,
+        op,
+        `the token ${canonical(op.result)} is not an integer below 2^53`,
+        null,
+      );
+    }
   }
   const locks = listHolders(history);
   const holders = locks.flat().filter(({ acquire }) => acquire.f === "acquire");
-  const refusals = acquires.filter(({ type, error }) => type === "fail" && error?.startsWith("mismatch") === true);
+  const refusals = acquires.filter(
+    ({ type, error }) => type === "fail" && error?.startsWith("mismatch") === true,
+  );
   const details = { locks: locks.length, grants: holders.length, refusals: refusals.length };
   const findings = locks.flatMap((lock) =>
     findOverlaps(lock)
@@ -56,18 +84,37 @@ export function checkLock(history: History): Verdict<unknown> {
       .concat(findWrongTokens(lock)),
   );
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
-  if (holders.length === locks.length) return unknownVerdict(CHECKER, "no lock had a second holder", details);
-  if (refusals.length === 0) return unknownVerdict(CHECKER, "no lock was refused because it was held", details);
-  if (areReleasesIgnored(locks, refusals))
-    return unknownVerdict(CHECKER, "no release freed its lock: each was refused until its lease had run out", details);
-  const isRenewed = holders.some(({ isAutomatic }) => isAutomatic) || history.operations.some(({ f }) => f === "renew");
+  if (holders.length === locks.length) {
+    return unknownVerdict(CHECKER, "no lock had a second holder", details);
+  }
+  if (refusals.length === 0) {
+    return unknownVerdict(CHECKER, "no lock was refused because it was held", details);
+  }
+  if (areReleasesIgnored(locks, refusals)) {
+    return unknownVerdict(
+      CHECKER,
+      "no release freed its lock: each was refused until its lease had run out",
+      details,
+    );
+  }
+  const isRenewed =
+    holders.some(({ isAutomatic }) => isAutomatic) ||
+    history.operations.some(({ f }) => f === "renew");
   if (
     isRenewed &&
-    !holders.some(({ acquire, last, leaseMs }) => last.invokedTime - acquire.completedTime! > leaseMs * 1e6)
+    !holders.some(
+      ({ acquire, last, leaseMs }) => last.invokedTime - acquire.completedTime! > leaseMs * 1e6,
+    )
   ) {
-    const ended = history.operations.findLast(({ f, type }) => (f === "renew" || f === "check-lock") && type !== "ok");
+    const ended = history.operations.findLast(
+      ({ f, type }) => (f === "renew" || f === "check-lock") && type !== "ok",
+    );
     const why = ended === undefined ? "" : ` (the last one ended with "${ended.error}")`;
-    return unknownVerdict(CHECKER, `no holder kept its lock for longer than a lease${why}`, details);
+    return unknownVerdict(
+      CHECKER,
+      `no holder kept its lock for longer than a lease${why}`,
+      details,
+    );
   }
   const tokens = holders.some(({ token }) => token !== null)
     ? "with increasing fencing tokens"
@@ -92,28 +139,38 @@ interface Holder extends Extent {
 const identify = ({ key, value }: Operation): string =>
   canonical([key, isObject(value) ? (value["owner"] ?? null) : null]);
 
-/** The holders of each lock, in the order of their grants. One whose lease was renewed after it had run out counts twice. */
+/**
+ * The holders of each lock, in the order of their grants. One whose lease was renewed after it had
+ * run out counts twice.
+ */
 function listHolders({ operations, faults }: History): readonly (readonly Holder[])[] {
   const byOwner = new Map<string, Operation[]>();
   const byLock = new Map<string, Operation[]>();
   for (const op of operations) {
     if (["renew", "check-lock", "release"].includes(op.f)) addTo(byOwner, identify(op), op);
-    if (op.type === "ok" && (op.f === "acquire" || op.f === "renew")) addTo(byLock, op.key ?? "", op);
+    if (op.type === "ok" && (op.f === "acquire" || op.f === "renew")) {
+      addTo(byLock, op.key ?? "", op);
+    }
   }
   const clockFaults = faults.filter(({ f }) => f === "clock");
-  const wrongClocks = mergeIntervals(faultIntervals(clockFaults, Number.POSITIVE_INFINITY, ({ time }) => time));
+  const wrongClocks = mergeIntervals(
+    faultIntervals(clockFaults, Number.POSITIVE_INFINITY, ({ time }) => time),
+  );
   return [...byLock.values()].map((ops) => {
     const grants = ops.toSorted((a, b) => a.completed! - b.completed!);
     const findEnd = ({ grant, untilNs }: Period): number =>
       untilNs === null || overlapsAny(wrongClocks, grant.invokedTime, untilNs)
         ? grant.invoked
-        : (grants[countWhile(grants.length, (i) => grants[i]!.completedTime! < untilNs)]?.completed ?? Infinity);
+        : (grants[countWhile(grants.length, (i) => grants[i]!.completedTime! < untilNs)]
+            ?.completed ?? Infinity);
     return grants
       .filter(({ f }) => f === "acquire")
       .flatMap((acquire) => {
         // Validated by the caller.
         const { leaseMs, fencing, renewal } = acquire.value as unknown as Request;
-        const later = (byOwner.get(identify(acquire)) ?? []).filter(({ invoked }) => invoked > acquire.invoked);
+        const later = (byOwner.get(identify(acquire)) ?? []).filter(
+          ({ invoked }) => invoked > acquire.invoked,
+        );
         const stop = later.find(({ f, type }) => f === "release" || type !== "ok");
         const kept = later.filter(({ invoked }) => invoked < (stop?.invoked ?? Infinity));
         const isAutomatic = renewal === "automatic";
@@ -121,17 +178,24 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
           ? [findPeriodBeforeLoss(acquire, kept, leaseMs)]
           : listLeases(acquire, kept, leaseMs);
         return periods.map((period, i): Holder => {
-          const reliesOnLock = fencing === false && !isAutomatic && stop !== undefined && i === periods.length - 1;
+          const reliesOnLock =
+            fencing === false && !isAutomatic && stop !== undefined && i === periods.length - 1;
           return {
             acquire: period.grant,
             last: period.last,
             release: later.find(({ f }) => f === "release") ?? null,
             leaseMs,
             isAutomatic,
-            expiryNs: (isAutomatic ? acquire : period.last).invokedTime + CERTAIN_SHARE * leaseMs * 1e6,
-            token: i === 0 && fencing !== false && typeof acquire.result === "number" ? acquire.result : null,
+            expiryNs:
+              (isAutomatic ? acquire : period.last).invokedTime + CERTAIN_SHARE * leaseMs * 1e6,
+            token:
+              i === 0 && fencing !== false && typeof acquire.result === "number"
+                ? acquire.result
+                : null,
             begunBy: completionOf(period.grant),
-            lastsUntil: reliesOnLock ? stop.invoked : Math.min(findEnd(period), stop?.invoked ?? Infinity),
+            lastsUntil: reliesOnLock
+              ? stop.invoked
+              : Math.min(findEnd(period), stop?.invoked ?? Infinity),
           };
         });
       })
@@ -145,7 +209,10 @@ interface Request {
   readonly renewal?: string;
 }
 
-/** A time in which a lock is certain without a break. `untilNs` is null if that is so only at some moment of its grant. */
+/**
+ * A time in which a lock is certain without a break. `untilNs` is null if that is so only at some
+ * moment of its grant.
+ */
 interface Period {
   readonly grant: Operation;
   /** The latest operation that has prolonged it. */
@@ -153,7 +220,11 @@ interface Period {
   readonly untilNs: number | null;
 }
 
-function listLeases(acquire: Operation, later: readonly Operation[], leaseMs: number): readonly Period[] {
+function listLeases(
+  acquire: Operation,
+  later: readonly Operation[],
+  leaseMs: number,
+): readonly Period[] {
   const periods: (Period & { readonly untilNs: number })[] = [];
   for (const op of [acquire, ...later.filter(({ f }) => f === "renew")]) {
     const isInTime = op.completedTime! < (periods.at(-1)?.untilNs ?? -Infinity);
@@ -163,35 +234,60 @@ function listLeases(acquire: Operation, later: readonly Operation[], leaseMs: nu
   return periods;
 }
 
-function findPeriodBeforeLoss(grant: Operation, later: readonly Operation[], leaseMs: number): Period {
+function findPeriodBeforeLoss(
+  grant: Operation,
+  later: readonly Operation[],
+  leaseMs: number,
+): Period {
   const last = later.findLast(({ f }) => f === "check-lock") ?? grant;
   const untilNs = last.invokedTime - LEASE_MARGIN * leaseMs * 1e6;
   return { grant, last, untilNs: untilNs > grant.completedTime! ? untilNs : null };
 }
 
-/** For other things that are held under a lease, with the operations of a lock. `noun`: what they are. */
+/**
+ * For other things that are held under a lease, with the operations of a lock. `noun`: what they
+ * are.
+ */
 export const findSecondHolders = (history: History, noun: string): readonly Finding[] =>
-  listHolders(history).flatMap((lock) => findOverlaps(lock).map((pair) => describeOverlap(pair, noun)));
+  listHolders(history).flatMap((lock) =>
+    findOverlaps(lock).map((pair) => describeOverlap(pair, noun)),
+  );
 
-/** Locks that change hands only when a lease runs out exclude each other, but nobody has seen a release work. */
-function areReleasesIgnored(locks: readonly (readonly Holder[])[], refusals: readonly Operation[]): boolean {
+/**
+ * Locks that change hands only when a lease runs out exclude each other, but nobody has seen a
+ * release work.
+ */
+function areReleasesIgnored(
+  locks: readonly (readonly Holder[])[],
+  refusals: readonly Operation[],
+): boolean {
   const isHandedOver = (lock: readonly Holder[]): boolean =>
     lock.slice(1).some(({ acquire }, i) => acquire.completedTime! < lock[i]!.expiryNs);
   if (locks.some(isHandedOver)) return false;
   const isIgnored = ({ release, expiryNs }: Holder): boolean =>
     release?.type === "ok" &&
-    refusals.some((op) => op.key === release.key && op.invoked > release.completed! && op.completedTime! < expiryNs);
+    refusals.some(
+      (op) =>
+        op.key === release.key && op.invoked > release.completed! && op.completedTime! < expiryNs,
+    );
   return locks.flat().filter(isIgnored).length >= IGNORED_RELEASES_MIN;
 }
 
 const nameClient = ({ acquire }: Holder): string =>
   `client ${clientOf(acquire)}${acquire.node === null ? "" : ` on ${acquire.node}`}`;
-const nameLock = ({ acquire: { key } }: Holder, noun = "lock"): string => `the ${noun}${key === null ? "" : ` ${key}`}`;
+const nameLock = ({ acquire: { key } }: Holder, noun = "lock"): string =>
+  `the ${noun}${key === null ? "" : ` ${key}`}`;
 
 function describeOverlap([first, second]: readonly [Holder, Holder], noun = "lock"): Finding {
   const acquireVerb = noun === "lock" ? "acquired" : "took";
   const verb = second.acquire.f === "renew" ? "renewed" : acquireVerb;
-  const proof = [first.acquire, second.acquire, first.last, ...(first.isAutomatic ? [second.last] : []), first.release];
+  const proof = [
+    first.acquire,
+    second.acquire,
+    first.last,
+    ...(first.isAutomatic ? [second.last] : []),
+    first.release,
+  ];
   return {
     kind: "overlapping",
     because: `${nameClient(second)} ${verb} ${nameLock(second, noun)} while ${nameClient(first)} still held it: ${explainHolding(first, second)}`,
@@ -205,20 +301,26 @@ function explainHolding(first: Holder, second: Holder): string {
   if (first.isAutomatic) {
     const tookMs = msUntil(second.acquire.invokedTime, grantedNs);
     const late =
-      tookMs > first.leaseMs ? `; the request had taken ${tookMs} ms, with a lease of ${first.leaseMs} ms` : "";
+      tookMs > first.leaseMs
+        ? `; the request had taken ${tookMs} ms, with a lease of ${first.leaseMs} ms`
+        : "";
     return first.last.invokedTime > grantedNs
       ? `${msUntil(grantedNs, first.last.invokedTime)} ms later its library had not yet reported the lock as lost${late}`
       : `its library had not reported the lock as lost${late}`;
   }
   const sinceMs = msUntil(first.last.invokedTime, grantedNs);
-  if (sinceMs > CERTAIN_SHARE * first.leaseMs)
+  if (sinceMs > CERTAIN_SHARE * first.leaseMs) {
     return `it had asked for a lease of ${first.leaseMs} ms ${sinceMs} ms before, and without fencing nothing stops a holder whose lease has run out`;
+  }
   return first.last.invokedTime > grantedNs
     ? `it had renewed its lease of ${first.leaseMs} ms without a break`
     : `only ${sinceMs} ms of its lease of ${first.leaseMs} ms had passed`;
 }
 
-/** A holder with a greater token must be able to begin after every holder with a smaller one has ended. */
+/**
+ * A holder with a greater token must be able to begin after every holder with a smaller one has
+ * ended.
+ */
 function findWrongTokens(holders: readonly Holder[]): readonly Finding[] {
   const sorted = holders.filter(({ token }) => token !== null).sort((a, b) => a.token! - b.token!);
   let longest = sorted[0];

@@ -1,4 +1,7 @@
-/** Finds long forks: two reads that see two writes in opposite orders. Snapshot isolation forbids them, PSI allows them. */
+/**
+ * Finds long forks: two reads that see two writes in opposite orders. Snapshot isolation forbids
+ * them, PSI allows them.
+ */
 
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
@@ -8,11 +11,12 @@ import type { Finding, FindingDetails } from "./evidence.js";
 import { type GroupRead, judgeWriteOnce } from "./written-once.js";
 
 /**
- * Checks transactions that write each key once and read groups of keys. Two reads of the same group that each saw a write
- * that the other missed are a long fork: no order of the writes explains both. Sound also for writes of unknown outcome.
- * Complete for reads of the same group, because pairwise nested sets form a chain, which is an order. The verdict counts
- * the breaks of that chain, not all pairs. Phantom values are `invalid` as well. If no read saw only a part of its group,
- * the verdict is `unknown`.
+ * Checks transactions that write each key once and read groups of keys. Two reads of the same group
+ * that each saw a write that the other missed are a long fork: no order of the writes explains
+ * both. Sound also for writes of unknown outcome. Complete for reads of the same group, because
+ * pairwise nested sets form a chain, which is an order. The verdict counts the breaks of that
+ * chain, not all pairs. Phantom values are `invalid` as well. If no read saw only a part of its
+ * group, the verdict is `unknown`.
  */
 export const checkLongFork = (history: History): Verdict<FindingDetails> =>
   judgeWriteOnce(history, {
@@ -26,7 +30,8 @@ export const checkLongFork = (history: History): Verdict<FindingDetails> =>
     confirm: (reads) => `${reads} of partly written groups agree on one order of the writes`,
   });
 
-const sizeOf = ({ seen }: GroupRead): number => seen.reduce((count, write) => count + (write === null ? 0 : 1), 0);
+const sizeOf = ({ seen }: GroupRead): number =>
+  seen.reduce((count, write) => count + (write === null ? 0 : 1), 0);
 
 /** Sorted by size, each set of seen writes must contain the previous one. */
 const forksOf = (reads: readonly GroupRead[]): readonly Finding[] => {

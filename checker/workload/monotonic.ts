@@ -1,4 +1,6 @@
-/** Checks that reads of several growing counters fit into one order in which no counter decreases. */
+/**
+ * Checks that reads of several growing counters fit into one order in which no counter decreases.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -23,7 +25,10 @@ export interface MonotonicDetails {
   readonly observations: number;
   /** Observations of at least two keys. */
   readonly wide: number;
-  /** A cycle of observations, each of which must precede the next, and the last the first. With the reason of each step. */
+  /**
+   * A cycle of observations, each of which must precede the next, and the last the first. With the
+   * reason of each step.
+   */
   readonly cycle: readonly { readonly completed: number; readonly because: string }[];
 }
 
@@ -34,12 +39,13 @@ interface Observation {
 }
 
 /**
- * Checks ok transactions whose micro-operations add positive amounts to keys ("add") and read them ("r"). The last read of
- * each key is the transaction's observation; null means an untouched key. An observation with a smaller value must come
- * first; a cycle of these constraints, with `realTime` also of real time, has no order. Sound for serializable (with
- * `realTime` strictly serializable) transactions, and for snapshot isolation if transactions that add read only their own
- * keys. Complete for ok observations: without a cycle there is an order in which no key decreases. Values that cannot be
- * reached by the additions are left to `counter`. O(n log n).
+ * Checks ok transactions whose micro-operations add positive amounts to keys ("add") and read them
+ * ("r"). The last read of each key is the transaction's observation; null means an untouched key.
+ * An observation with a smaller value must come first; a cycle of these constraints, with
+ * `realTime` also of real time, has no order. Sound for serializable (with `realTime` strictly
+ * serializable) transactions, and for snapshot isolation if transactions that add read only their
+ * own keys. Complete for ok observations: without a cycle there is an order in which no key
+ * decreases. Values that cannot be reached by the additions are left to `counter`. O(n log n).
  *
  * In Jepsen's histories, `inc` and `read` return their observation as a map from keys to numbers.
  */
@@ -49,7 +55,14 @@ export const checkMonotonic = (
 ): Verdict<MonotonicDetails> => {
   const checker = "monotonic";
   const read = parseObservations(history);
-  if (!read.ok) return unsupportedHistory(checker, read.op, read.why, { keys: 0, observations: 0, wide: 0, cycle: [] });
+  if (!read.ok) {
+    return unsupportedHistory(checker, read.op, read.why, {
+      keys: 0,
+      observations: 0,
+      wide: 0,
+      cycle: [],
+    });
+  }
   const { observations } = read;
   const details: MonotonicDetails = {
     keys: new Set(observations.flatMap(({ seen }) => [...seen.keys()])).size,
@@ -57,7 +70,9 @@ export const checkMonotonic = (
     wide: observations.filter(({ seen }) => seen.size > 1).length,
     cycle: [],
   };
-  if (observations.length < 2) return unknownVerdict(checker, "fewer than two transactions read anything", details);
+  if (observations.length < 2) {
+    return unknownVerdict(checker, "fewer than two transactions read anything", details);
+  }
   if (read.torn !== null) {
     const { op, key } = read.torn;
     const because = `client ${clientOf(op)} read two values of ${key} in one transaction without changing it (#${op.invoked})`;
@@ -96,18 +111,33 @@ const parseObservations = (history: History): Read => {
   for (const op of history.operations) {
     const isOfJepsen = (op.f === "inc" || op.f === "read") && isObject(op.result);
     const requested = isOfJepsen ? [] : parseMicroOps(op.value);
-    if (requested === null && op.type === "ok" && op.f === "read")
-      return { ok: false, op, why: `read ${JSON.stringify(op.result).slice(0, 60)}, expected numbers by key` };
+    if (requested === null && op.type === "ok" && op.f === "read") {
+      return {
+        ok: false,
+        op,
+        why: `read ${JSON.stringify(op.result).slice(0, 60)}, expected numbers by key`,
+      };
+    }
     if (requested === null) continue;
     const wrong = requested.find((mop) => !isGrowing(mop));
-    if (wrong !== undefined)
-      return { ok: false, op, why: `${JSON.stringify(wrong)}: expected reads, and additions of positive amounts` };
+    if (wrong !== undefined) {
+      return {
+        ok: false,
+        op,
+        why: `${JSON.stringify(wrong)}: expected reads, and additions of positive amounts`,
+      };
+    }
     if (op.type !== "ok") continue;
     const done = isOfJepsen
       ? Object.entries(op.result).map(([key, value]): MicroOp => ["r", key, value])
       : parseMicroOps(op.result);
-    if (done === null)
-      return { ok: false, op, why: `returned ${JSON.stringify(op.result)}, expected micro-operations` };
+    if (done === null) {
+      return {
+        ok: false,
+        op,
+        why: `returned ${JSON.stringify(op.result)}, expected micro-operations`,
+      };
+    }
     const seen = new Map<string, number>();
     const added = new Set<string>();
     for (const [f, name, value] of done) {
@@ -115,7 +145,9 @@ const parseObservations = (history: History): Read => {
       if (f === "add") added.add(key);
       if (f !== "r") continue;
       const level = parseLevel(value);
-      if (level === null) return { ok: false, op, why: `read ${JSON.stringify(value)} of ${key}, expected a number` };
+      if (level === null) {
+        return { ok: false, op, why: `read ${JSON.stringify(value)} of ${key}, expected a number` };
+      }
       if (seen.has(key) && seen.get(key) !== level && !added.has(key)) torn ??= { op, key };
       seen.set(key, level);
     }
@@ -134,11 +166,15 @@ const parseLevel = (value: Json): number | null => {
 };
 
 /**
- * Finds a cycle of constraints. Besides observations, the graph has a node for each value of each key, which follows the
- * observations of that value and precedes those of the next one, and a node for each completion, which precedes the next
- * completion and all later invocations. So the number of edges is linear in the size of the history.
+ * Finds a cycle of constraints. Besides observations, the graph has a node for each value of each
+ * key, which follows the observations of that value and precedes those of the next one, and a node
+ * for each completion, which precedes the next completion and all later invocations. So the number
+ * of edges is linear in the size of the history.
  */
-const findCycle = (observations: readonly Observation[], realTime: boolean): readonly Observation[] => {
+const findCycle = (
+  observations: readonly Observation[],
+  realTime: boolean,
+): readonly Observation[] => {
   const edges = new EdgeList(observations.length);
   let nodes = observations.length;
   const byKey = new Map<string, { readonly level: number; readonly node: number }[]>();
@@ -148,7 +184,8 @@ const findCycle = (observations: readonly Observation[], realTime: boolean): rea
     }
   }
   for (const list of byKey.values()) nodes = addLevels(edges, nodes, list);
-  const column = (read: (op: Operation) => number): Int32Array => Int32Array.from(observations, ({ op }) => read(op));
+  const column = (read: (op: Operation) => number): Int32Array =>
+    Int32Array.from(observations, ({ op }) => read(op));
   const times = {
     txns: observations.length,
     process: column(({ process }) => process),
@@ -162,7 +199,9 @@ const findCycle = (observations: readonly Observation[], realTime: boolean): rea
     edges,
   );
   const graph = edges.forwards(nodes + observations.length);
-  return topological(graph) === null ? shortCycle(graph).flatMap((node) => observations[node] ?? []) : [];
+  return topological(graph) === null
+    ? shortCycle(graph).flatMap((node) => observations[node] ?? [])
+    : [];
 };
 
 /** Without subtraction, because -Infinity - -Infinity is NaN. */
@@ -196,10 +235,12 @@ const addLevels = (
 const explainPrecedence = (a: Observation, b: Observation): string => {
   for (const [key, level] of a.seen) {
     const other = b.seen.get(key);
-    if (other !== undefined && level < other)
+    if (other !== undefined && level < other) {
       return `client ${clientOf(a.op)} read ${key} = ${formatLevel(level)} (#${a.op.invoked}) before client ${clientOf(b.op)} read ${formatLevel(other)} (#${b.op.invoked})`;
+    }
   }
   return `client ${clientOf(a.op)}'s transaction (#${a.op.invoked}) completed before client ${clientOf(b.op)}'s (#${b.op.invoked}) began`;
 };
 
-const formatLevel = (level: number): string => (level === Number.NEGATIVE_INFINITY ? "nil" : String(level));
+const formatLevel = (level: number): string =>
+  level === Number.NEGATIVE_INFINITY ? "nil" : String(level);

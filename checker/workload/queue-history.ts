@@ -1,4 +1,7 @@
-/** Parses the operations of a queue: `enqueue`, `dequeue`, and `drain`, which dequeues until the queue is empty. */
+/**
+ * Parses the operations of a queue: `enqueue`, `dequeue`, and `drain`, which dequeues until the
+ * queue is empty.
+ */
 
 import { completionOf, countOutcomes } from "./evidence.js";
 import type { Json } from "../history/event.js";
@@ -39,15 +42,19 @@ export const parseQueueHistory = (history: History): QueueHistory => {
   for (const op of history.operations) {
     const completed = completionOf(op);
     if (op.f === "dequeue" && op.type === "info") silent.push(op);
-    if (op.f === "drain" && op.type === "info")
+    if (op.f === "drain" && op.type === "info") {
       problem ??= { op, why: "drain with unknown outcome: the removed elements are not known" };
+    }
     if (op.type !== "ok") continue;
-    if (op.f === "dequeue" && (op.result === null || emptyAnswers.has(op.invoked))) empties.push({ op, completed });
-    else if (op.f === "dequeue") take(op, op.result);
+    if (op.f === "dequeue" && (op.result === null || emptyAnswers.has(op.invoked))) {
+      empties.push({ op, completed });
+    } else if (op.f === "dequeue") take(op, op.result);
     else if (op.f === "drain" && isArray(op.result)) {
       for (const value of op.result) take(op, value);
       empties.push({ op, completed });
-    } else if (op.f === "drain") problem ??= { op, why: `drained ${JSON.stringify(op.result)}, expected a list` };
+    } else if (op.f === "drain") {
+      problem ??= { op, why: `drained ${JSON.stringify(op.result)}, expected a list` };
+    }
   }
   const enqueues = countOutcomes(history.operations.filter(({ f }) => f === "enqueue"));
   return { elements: all, removals, empties, silent, problem, enqueues };

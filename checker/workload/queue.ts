@@ -7,16 +7,20 @@ import type { LinearizabilityDetails } from "../linearizability/details.js";
 import type { Verdict } from "../verdict.js";
 
 /**
- * Checks `enqueue` (value: the element) and `dequeue` (result: an element, or null for an empty queue) with the model
- * `queue`. Complete: distinct elements need no search (Henzinger, Sezgin and Vafeiadis, CONCUR 2013). `unknown` if no
- * element was dequeued, or if there is a `drain`; use `total-queue` for that.
+ * Checks `enqueue` (value: the element) and `dequeue` (result: an element, or null for an empty
+ * queue) with the model `queue`. Complete: distinct elements need no search (Henzinger, Sezgin and
+ * Vafeiadis, CONCUR 2013). `unknown` if no element was dequeued, or if there is a `drain`; use
+ * `total-queue` for that.
  */
 export function checkFifoQueue(history: History): Verdict<LinearizabilityDetails> {
   const verdict = { ...checkLinearizable(history, { model: "queue" }), checker: "queue" };
-  if (verdict.status === "invalid") return { ...verdict, because: `not a FIFO queue: ${verdict.because}` };
+  if (verdict.status === "invalid") {
+    return { ...verdict, because: `not a FIFO queue: ${verdict.because}` };
+  }
   const { emptyAnswers } = columnsOf(history);
   const hasDequeued = history.operations.some(
-    ({ f, type, result, invoked }) => f === "dequeue" && type === "ok" && result !== null && !emptyAnswers.has(invoked),
+    ({ f, type, result, invoked }) =>
+      f === "dequeue" && type === "ok" && result !== null && !emptyAnswers.has(invoked),
   );
   return hasDequeued || verdict.status === "unknown"
     ? verdict

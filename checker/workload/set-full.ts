@@ -1,10 +1,19 @@
-/** Checks every element over all reads of a set: whether it is stable, stale, lost, duplicated or a phantom. */
+/**
+ * Checks every element over all reads of a set: whether it is stable, stale, lost, duplicated or a
+ * phantom.
+ */
 
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import type { Verdict } from "../verdict.js";
-import { countAttemptsBefore, type Element, collectElements, type SetRead, parseSetReads } from "./elements.js";
+import {
+  countAttemptsBefore,
+  type Element,
+  collectElements,
+  type SetRead,
+  parseSetReads,
+} from "./elements.js";
 import {
   unsupportedHistory,
   SAMPLES_MAX,
@@ -16,7 +25,10 @@ import {
 import { formatCount } from "../base/text.js";
 
 export interface SetFullOptions {
-  /** Whether stale elements are errors: missed by a read after they were known, but read again later. Default: true. */
+  /**
+   * Whether stale elements are errors: missed by a read after they were known, but read again
+   * later. Default: true.
+   */
   readonly linearizable?: boolean;
 }
 
@@ -25,7 +37,10 @@ type SetLatencies = readonly [number, number, number, number, number];
 
 interface StaleElement {
   readonly element: Json;
-  /** Event index from which on the element was known, and the invocation of the last read that missed it. */
+  /**
+   * Event index from which on the element was known, and the invocation of the last read that
+   * missed it.
+   */
   readonly known: number;
   readonly missedBy: number;
   readonly latencyMs: number;
@@ -54,17 +69,20 @@ export interface SetFullDetails {
 /**
  * Checks `add` (value: the element) and every ok `read` (result: a list). An element is:
  *
- * - *known* from the completion of its addition or of the first read that saw it, whichever is earlier;
+ * - *known* from the completion of its addition or of the first read that saw it, whichever is
+ *   earlier;
  * - *stable* if the last read that saw it was invoked after the last read that missed it;
- * - *lost* if the last read that missed it was invoked after it was known and after the last read that saw it;
+ * - *lost* if the last read that missed it was invoked after it was known and after the last read
+ *   that saw it;
  * - *stale* if it is stable, but some read invoked after it was known missed it;
  * - *phantom* if a read that saw it ended before anyone began to add it;
  * - *duplicated* if a read contains it more often than it was added.
  *
- * Only a read that was invoked after the addition began can miss an element. `invalid`: some element is lost, duplicated or
- * a phantom, or with `linearizable` stale; `unknown`: no added element was in the last reads. With `linearizable` this is sound for a
- * linearizable set; otherwise it assumes that no later read finds the lost elements. Complete for each element on its own:
- * contradictions between elements are not found. O(size of all reads).
+ * Only a read that was invoked after the addition began can miss an element. `invalid`: some
+ * element is lost, duplicated or a phantom, or with `linearizable` stale; `unknown`: no added
+ * element was in the last reads. With `linearizable` this is sound for a linearizable set;
+ * otherwise it assumes that no later read finds the lost elements. Complete for each element on its
+ * own: contradictions between elements are not found. O(size of all reads).
  */
 export const checkSetFull = (
   history: History,
@@ -75,13 +93,22 @@ export const checkSetFull = (
   const read = parseSetReads(history, elements.idOf);
   if (!read.ok) {
     const details = detailsOf([], 0);
-    return unsupportedHistory(checker, read.op, `read ${JSON.stringify(read.op.result)}, expected a list`, details);
+    return unsupportedHistory(
+      checker,
+      read.op,
+      `read ${JSON.stringify(read.op.result)}, expected a list`,
+      details,
+    );
   }
   const lives = buildTimelines(elements.all, read.reads);
   const details = detailsOf(lives, read.reads.length);
-  if (read.reads.length === 0) return unknownVerdict(checker, "no read of the set succeeded", details);
+  if (read.reads.length === 0) {
+    return unknownVerdict(checker, "no read of the set succeeded", details);
+  }
   const bad = lives.filter(({ fate, phantom, twice }) => {
-    return fate === "lost" || phantom !== null || twice !== null || (linearizable && fate === "stale");
+    return (
+      fate === "lost" || phantom !== null || twice !== null || (linearizable && fate === "stale")
+    );
   });
   if (bad.length > 0) {
     return {
@@ -93,13 +120,18 @@ export const checkSetFull = (
       details,
     };
   }
-  if (details.stableCount === 0) return unknownVerdict(checker, "no added element was in the last reads", details);
+  if (details.stableCount === 0) {
+    return unknownVerdict(checker, "no added element was in the last reads", details);
+  }
   const stale = details.staleCount > 0 ? `, ${details.staleCount} of them after a delay` : "";
   const because = `${formatCount(details.stableCount, "element")} appeared and stayed in ${formatCount(details.reads, "read")}${stale}; none was lost or invented`;
   return { status: "valid", checker, because, witness: [], details };
 };
 
-/** The first read that lacks a lost element shows when it was lost. A fault that begins after that read is not the cause. */
+/**
+ * The first read that lacks a lost element shows when it was lost. A fault that begins after that
+ * read is not the cause.
+ */
 function withFirstAbsence(timeline: ElementTimeline, reads: readonly SetRead[]): ElementTimeline {
   const { fate, known, lastPresent } = timeline;
   if (fate !== "lost") return timeline;
@@ -124,7 +156,10 @@ interface ElementTimeline {
   readonly twice: SetRead | null;
 }
 
-const buildTimelines = (elements: readonly Element[], reads: readonly SetRead[]): readonly ElementTimeline[] => {
+const buildTimelines = (
+  elements: readonly Element[],
+  reads: readonly SetRead[],
+): readonly ElementTimeline[] => {
   const lastPresent = new Map<number, SetRead>();
   const firstSeen = new Map<number, SetRead>();
   const phantom = new Map<number, SetRead>();
@@ -173,20 +208,27 @@ const classifyElement = ({
 
 const findKnownSince = ({ attempts }: Element, seen: SetRead | null): KnownSince | null => {
   let known: KnownSince | null =
-    seen === null ? null : { event: seen.completed, time: seen.op.completedTime ?? seen.op.invokedTime, op: seen.op };
+    seen === null
+      ? null
+      : { event: seen.completed, time: seen.op.completedTime ?? seen.op.invokedTime, op: seen.op };
   for (const op of attempts) {
     const event = endOf(op);
-    if (event < (known?.event ?? Number.POSITIVE_INFINITY))
+    if (event < (known?.event ?? Number.POSITIVE_INFINITY)) {
       known = { event, time: op.completedTime ?? op.invokedTime, op };
+    }
   }
   return known;
 };
 
 /**
- * Finds for every element the last read (by invocation) that misses it. Goes backwards through the reads and drops an
- * element once a read misses it. All other elements are in that read, so the work is bounded by the size of the reads.
+ * Finds for every element the last read (by invocation) that misses it. Goes backwards through the
+ * reads and drops an element once a read misses it. All other elements are in that read, so the
+ * work is bounded by the size of the reads.
  */
-const findLastAbsences = (elements: readonly Element[], reads: readonly SetRead[]): ReadonlyMap<number, SetRead> => {
+const findLastAbsences = (
+  elements: readonly Element[],
+  reads: readonly SetRead[],
+): ReadonlyMap<number, SetRead> => {
   const absences = new Map<number, SetRead>();
   let open = elements.flatMap(({ attempts }, id) => {
     const [first] = attempts;
@@ -196,7 +238,8 @@ const findLastAbsences = (elements: readonly Element[], reads: readonly SetRead[
     const read = reads[i];
     if (read === undefined) continue;
     open = open.filter(({ id, begun }) => {
-      // This read and all earlier ones were invoked before the addition, so they cannot miss the element.
+      // This read and all earlier ones were invoked before the addition, so they cannot miss the
+      // element.
       if (read.op.invoked < begun) return false;
       if (read.counts.has(id)) return true;
       absences.set(id, read);
@@ -244,12 +287,15 @@ const detailsOf = (lives: readonly ElementTimeline[], reads: number): SetFullDet
     duplicated: list(duplicated),
     phantomCount: phantoms.length,
     phantoms: list(phantoms),
-    // Stable elements: from known to the last read that missed them. Lost elements: from known to the last read that saw them.
+    // Stable elements: from known to the last read that missed them. Lost elements: from known to
+    // the last read that saw them.
     stableLatenciesMs: latencies(
       stable.map((life) => (life.fate === "stale" ? describeStaleElement(life).latencyMs : 0)),
     ),
     lostLatenciesMs: latencies(
-      lost.map(({ known, lastPresent }) => ((lastPresent?.op.invokedTime ?? 0) - (known?.time ?? 0)) / 1e6),
+      lost.map(
+        ({ known, lastPresent }) => ((lastPresent?.op.invokedTime ?? 0) - (known?.time ?? 0)) / 1e6,
+      ),
     ),
   };
 };
@@ -261,18 +307,43 @@ const latencies = (values: readonly number[]): SetLatencies | null => {
   return [at(0), at(0.5), at(0.95), at(0.99), at(1)];
 };
 
-/** The operations that prove that the element was known or added, and the read that contradicts them. */
-const collectProof = ({ element, known, lastAbsent, phantom, twice, fate }: ElementTimeline): readonly Operation[] =>
+/**
+ * The operations that prove that the element was known or added, and the read that contradicts
+ * them.
+ */
+const collectProof = ({
+  element,
+  known,
+  lastAbsent,
+  phantom,
+  twice,
+  fate,
+}: ElementTimeline): readonly Operation[] =>
   [
     ...(fate === "lost" || fate === "stale" ? [known?.op, lastAbsent?.op] : []),
     ...(phantom === null ? [] : [phantom.op, ...element.attempts.slice(0, 1)]),
     ...(twice === null ? [] : [twice.op, ...element.attempts]),
   ].filter((op) => op !== undefined);
 
-const describeErrors = (bad: readonly ElementTimeline[], details: SetFullDetails, linearizable: boolean): string => {
-  const { lostCount, lost, staleCount, stale, duplicatedCount, duplicated, phantomCount, phantoms } = details;
+const describeErrors = (
+  bad: readonly ElementTimeline[],
+  details: SetFullDetails,
+  linearizable: boolean,
+): string => {
+  const {
+    lostCount,
+    lost,
+    staleCount,
+    stale,
+    duplicatedCount,
+    duplicated,
+    phantomCount,
+    phantoms,
+  } = details;
   const describe = (count: number, what: string, sample: readonly unknown[]): readonly string[] =>
-    count === 0 ? [] : [`${formatCount(count, "element")} ${what} (${formatSample(sample, 3, count)})`];
+    count === 0
+      ? []
+      : [`${formatCount(count, "element")} ${what} (${formatSample(sample, 3, count)})`];
   const parts = [
     ...describe(lostCount, "lost", lost),
     ...(linearizable ? describe(staleCount, "stale", stale) : []),
@@ -283,12 +354,21 @@ const describeErrors = (bad: readonly ElementTimeline[], details: SetFullDetails
   return `${parts.join("; ")}. ${first === undefined ? "" : describeElement(first)}`;
 };
 
-const describeElement = ({ element, known, lastAbsent, phantom, twice, fate }: ElementTimeline): string => {
+const describeElement = ({
+  element,
+  known,
+  lastAbsent,
+  phantom,
+  twice,
+  fate,
+}: ElementTimeline): string => {
   const value = JSON.stringify(element.value);
-  if (phantom !== null)
+  if (phantom !== null) {
     return `Client ${clientOf(phantom.op)} read ${value} (#${phantom.op.invoked}), which had not been added`;
-  if (twice !== null)
+  }
+  if (twice !== null) {
     return `Client ${clientOf(twice.op)} read ${value} more often than it was added (#${twice.op.invoked})`;
+  }
   const later = fate === "lost" ? ", nor did any later read" : "";
   return `Client ${clientOf(lastAbsent!.op)} did not read ${value} (#${lastAbsent?.op.invoked}) after client ${clientOf(known!.op)} had ${known?.op.f === "add" ? "added" : "read"} it (#${known?.op.invoked})${later}`;
 };

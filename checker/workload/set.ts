@@ -1,4 +1,7 @@
-/** Jepsen's set test: the final read must contain all acknowledged elements and nothing that was never added. */
+/**
+ * Jepsen's set test: the final read must contain all acknowledged elements and nothing that was
+ * never added.
+ */
 
 import type { History } from "../history/operation.js";
 import { withOperations } from "../history/operation-columns.js";
@@ -6,8 +9,8 @@ import type { Verdict } from "../verdict.js";
 import { checkSetFull, type SetFullDetails } from "./set-full.js";
 
 /**
- * `set-full` for the ok `read` that was invoked last. Sound if that read sees every addition that was acknowledged before it
- * began, and complete for that read.
+ * `set-full` for the ok `read` that was invoked last. Sound if that read sees every addition that
+ * was acknowledged before it began, and complete for that read.
  */
 export function checkSet(history: History): Verdict<SetFullDetails> {
   const final = history.operations.findLast(({ f, type }) => f === "read" && type === "ok");

@@ -11,7 +11,10 @@ import { formatCount } from "../base/text.js";
 export const DELIVERIES = ["exactly-once", "at-least-once", "at-most-once"] as const;
 
 export interface TotalQueueOptions {
-  /** at-least-once: elements may be dequeued again. at-most-once: elements may be lost. Default: at-least-once, as in Jepsen. */
+  /**
+   * at-least-once: elements may be dequeued again. at-most-once: elements may be lost. Default:
+   * at-least-once, as in Jepsen.
+   */
   readonly delivery?: (typeof DELIVERIES)[number];
 }
 
@@ -27,23 +30,29 @@ export interface TotalQueueDetails {
   readonly unexpected: readonly Json[];
   readonly duplicatedCount: number;
   readonly duplicated: readonly Json[];
-  /** Elements missing when the queue was empty that dequeues of unknown outcome may have removed. */
+  /**
+   * Elements missing when the queue was empty that dequeues of unknown outcome may have removed.
+   */
   readonly unaccounted: number;
-  /** Elements that may still be in the queue: acknowledged, never dequeued, and the queue was not empty afterwards. */
+  /**
+   * Elements that may still be in the queue: acknowledged, never dequeued, and the queue was not
+   * empty afterwards.
+   */
   readonly remaining: number;
 }
 
 /**
- * Checks `enqueue` (value: the element), `dequeue` (ok result: an element, or null for an empty queue) and `drain` (ok
- * result: a list, after which the queue is empty). An element is:
+ * Checks `enqueue` (value: the element), `dequeue` (ok result: an element, or null for an empty
+ * queue) and `drain` (ok result: a list, after which the queue is empty). An element is:
  *
  * - *unexpected* if it was dequeued by an operation that ended before anyone began to enqueue it;
  * - *duplicated* if it was dequeued more often than it was enqueued;
- * - *lost* if its enqueue was acknowledged before an operation that found the queue empty, but it was not dequeued. Dequeues
- *   of unknown outcome may have removed one element each, so elements count as lost only if there are more of them.
+ * - *lost* if its enqueue was acknowledged before an operation that found the queue empty, but it
+ *   was not dequeued. Dequeues of unknown outcome may have removed one element each, so elements
+ *   count as lost only if there are more of them.
  *
- * Sound for any linearizable bag. Without an operation that finds the queue empty nothing can be lost, only *remaining*.
- * Values may repeat. `noun`: what a violation calls an element.
+ * Sound for any linearizable bag. Without an operation that finds the queue empty nothing can be
+ * lost, only *remaining*. Values may repeat. `noun`: what a violation calls an element.
  */
 export const checkTotalQueue = (
   history: History,
@@ -54,17 +63,23 @@ export const checkTotalQueue = (
   const queue = parseQueueHistory(history);
   const found = classifyElements(queue);
   const details = detailsOf(queue, found);
-  if (queue.problem !== null) return unsupportedHistory(checker, queue.problem.op, queue.problem.why, details);
-  if (queue.removals.length === 0 && found.lost.length === 0)
+  if (queue.problem !== null) {
+    return unsupportedHistory(checker, queue.problem.op, queue.problem.why, details);
+  }
+  if (queue.removals.length === 0 && found.lost.length === 0) {
     return unknownVerdict(checker, "no element was dequeued", details);
+  }
   const { lost, unexpected, duplicated } = found;
   const bad = [
     ...(delivery === "at-most-once" ? [] : describeElements(lost, `acknowledged ${noun}`, "lost")),
     ...describeElements(unexpected, noun, "never enqueued"),
-    ...(delivery === "at-least-once" ? [] : describeElements(duplicated, noun, "dequeued more often than enqueued")),
+    ...(delivery === "at-least-once"
+      ? []
+      : describeElements(duplicated, noun, "dequeued more often than enqueued")),
   ];
   if (bad.length === 0) {
-    const again = duplicated.length === 0 ? "" : `, ${duplicated.length} more than once (allowed: ${delivery})`;
+    const again =
+      duplicated.length === 0 ? "" : `, ${duplicated.length} more than once (allowed: ${delivery})`;
     const because = `${formatCount(details.dequeued, "element")} dequeued of ${details.acknowledged} acknowledged${again}; ${details.remaining} may still be in the queue`;
     return { status: "valid", checker, because, witness: [], details };
   }

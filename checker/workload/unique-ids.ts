@@ -15,11 +15,13 @@ import {
 import { formatCount } from "../base/text.js";
 
 /**
- * Checks the ok results of `generate` operations. Sound and complete: `invalid` if and only if two clients got equal ids.
- * An ok result of null counts as an id.
+ * Checks the ok results of `generate` operations. Sound and complete: `invalid` if and only if two
+ * clients got equal ids. An ok result of null counts as an id.
  */
 export const checkUniqueIds = (history: History): Verdict<FindingDetails> => {
-  const acknowledged = history.operations.filter(({ f, type }) => f === "generate" && type === "ok");
+  const acknowledged = history.operations.filter(
+    ({ f, type }) => f === "generate" && type === "ok",
+  );
   const ids = new Interner();
   const holders: Operation[][] = [];
   for (const op of acknowledged) (holders[ids.intern(op.result)] ??= []).push(op);
@@ -35,7 +37,14 @@ export const checkUniqueIds = (history: History): Verdict<FindingDetails> => {
   const sample = formatSample(duplicated.map(({ proof }) => proof[0]!.result));
   const because = `${formatCount(duplicated.length, "duplicated id")}: ${sample}. ${first.because}`;
   const witness = collectWitness(duplicated.flatMap(({ proof }) => proof));
-  return { status: "invalid", checker, because, witness, example: listInvocations(first.proof), details };
+  return {
+    status: "invalid",
+    checker,
+    because,
+    witness,
+    example: listInvocations(first.proof),
+    details,
+  };
 };
 
 const describeDuplicate = (proof: readonly Operation[]): Finding => {

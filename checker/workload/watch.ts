@@ -1,4 +1,7 @@
-/** Checks streams of changes: every subscriber must receive each write once, and all in the same order. */
+/**
+ * Checks streams of changes: every subscriber must receive each write once, and all in the same
+ * order.
+ */
 
 import { isArray, isObject } from "../base/json.js";
 import { countAtMost } from "../base/lists.js";
@@ -7,25 +10,36 @@ import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
-import { completionOf, type Finding, reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
+import {
+  completionOf,
+  type Finding,
+  reportFindings,
+  unknownVerdict,
+  unsupportedHistory,
+} from "./evidence.js";
 import { findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "watch";
-/** Late subscriptions and compaction excuse gaps, but a stream that is mostly gaps has not been tested. */
+/**
+ * Late subscriptions and compaction excuse gaps, but a stream that is mostly gaps has not been
+ * tested.
+ */
 const RECEIVED_SHARE_MIN = 0.5;
 
 /**
  * Operations:
  *
  * - `write`: key and value, a pair that no other write has.
- * - `watch`: value `{ subscriber }`. Result: `{ stream, changes: [[key, value], ...] }`, what the subscriber has received since
- *   its last successful `watch`. `stream` is "new" if it has just subscribed, at first or after a compaction; "resumed" if it has
- *   connected again to continue where it was; otherwise "open". A subscriber has one `watch` at a time.
+ * - `watch`: value `{ subscriber }`. Result: `{ stream, changes: [[key, value], ...] }`, what the
+ *   subscriber has received since its last successful `watch`. `stream` is "new" if it has just
+ *   subscribed, at first or after a compaction; "resumed" if it has connected again to continue
+ *   where it was; otherwise "open". A subscriber has one `watch` at a time.
  *
- * The history is invalid exactly if there is no order of the writes that respects real time, of which every subscription
- * received an unbroken part that omits nothing written after it began. It is valid only if, in addition, every subscriber has
- * caught up at the end, they have received half of the changes, and not every attempt to resume ended in a new subscription: a
- * stream that is silent contradicts nothing.
+ * The history is invalid exactly if there is no order of the writes that respects real time, of
+ * which every subscription received an unbroken part that omits nothing written after it began. It
+ * is valid only if, in addition, every subscriber has caught up at the end, they have received half
+ * of the changes, and not every attempt to resume ended in a new subscription: a stream that is
+ * silent contradicts nothing.
  */
 export function checkWatch({ operations }: History): Verdict<unknown> {
   const writes = new Map<string, Write>();
@@ -36,37 +50,60 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
   }
   const findings: Finding[] = [];
   const subscriptions: Subscription[] = [];
-  const subscribers = new Map<string, { readonly last: Operation; readonly subscription?: Subscription }>();
+  const subscribers = new Map<
+    string,
+    { readonly last: Operation; readonly subscription?: Subscription }
+  >();
   let resumed = 0;
   for (const op of operations.filter(({ f }) => f === "watch")) {
     const poll = parsePoll(op);
-    if (poll === null)
-      return unsupportedHistory(CHECKER, op, "expected watch { subscriber } -> { stream, changes }", null);
+    if (poll === null) {
+      return unsupportedHistory(
+        CHECKER,
+        op,
+        "expected watch { subscriber } -> { stream, changes }",
+        null,
+      );
+    }
     const before = subscribers.get(poll.subscriber);
-    if (before !== undefined && endOf(before.last) > op.invoked && poll.stream !== "new")
-      return unsupportedHistory(CHECKER, op, `the previous watch of ${poll.subscriber} has not ended`, null);
+    if (before !== undefined && endOf(before.last) > op.invoked && poll.stream !== "new") {
+      return unsupportedHistory(
+        CHECKER,
+        op,
+        `the previous watch of ${poll.subscriber} has not ended`,
+        null,
+      );
+    }
     let subscription = before?.subscription;
     if (op.type === "ok") {
-      if (subscription === undefined || poll.stream === "new")
-        subscriptions.push((subscription = { subscriber: poll.subscriber, start: op, received: new Map() }));
+      if (subscription === undefined || poll.stream === "new") {
+        subscriptions.push(
+          (subscription = { subscriber: poll.subscriber, start: op, received: new Map() }),
+        );
+      }
       if (poll.stream === "resumed") resumed++;
-      for (const name of poll.changes) findings.push(...receive(subscription, op, name, writes.get(name)));
+      for (const name of poll.changes) {
+        findings.push(...receive(subscription, op, name, writes.get(name)));
+      }
     }
     subscribers.set(poll.subscriber, { last: op, subscription });
   }
   const acknowledged = [...writes.values()].filter(({ op }) => op.type === "ok");
   const invocations = acknowledged.map(({ op }) => op.invoked);
-  const findOwed = ({ start }: Subscription) => acknowledged.slice(countAtMost(invocations, completionOf(start)));
+  const findOwed = ({ start }: Subscription) =>
+    acknowledged.slice(countAtMost(invocations, completionOf(start)));
   const all = findings.concat(subscriptions.flatMap((one) => findMissed(one, findOwed(one))));
   const found = all.length > 0 ? all : findDisorder(subscriptions, acknowledged);
-  const renewed = subscriptions.length - new Set(subscriptions.map(({ subscriber }) => subscriber)).size;
+  const renewed =
+    subscriptions.length - new Set(subscriptions.map(({ subscriber }) => subscriber)).size;
   const details = { subscribers: subscribers.size, writes: acknowledged.length, resumed, renewed };
   if (found.length > 0) return reportFindings(CHECKER, found, details);
   if (subscribers.size === 0) return unknownVerdict(CHECKER, "nobody subscribed", details);
   for (const [subscriber, { last, subscription }] of subscribers) {
     const who = `${nameAt(subscriber, last)}${last.error === null ? "" : ` (${last.error})`}`;
-    if (subscription === undefined || subscription.received.size === 0)
+    if (subscription === undefined || subscription.received.size === 0) {
       return unknownVerdict(CHECKER, `${who} received no change since it subscribed`, details);
+    }
     const owed = findOwed(subscription).filter((write) => !subscription.received.has(write));
     if (owed.length === 0) continue;
     const because = `${who} did not catch up: it lacks ${formatCount(owed.length, "acknowledged write")}, from ${owed[0]!.name} on`;
@@ -76,15 +113,21 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
   const share = Math.min(1, received / (subscribers.size * acknowledged.length));
   const gaps = renewed === 0 ? "" : `, apart from ${formatCount(renewed, "gap")} due to compaction`;
   if (share < RECEIVED_SHARE_MIN) {
-    const why = renewed === 0 ? "they subscribed late" : `compaction left ${formatCount(renewed, "gap")}`;
+    const why =
+      renewed === 0 ? "they subscribed late" : `compaction left ${formatCount(renewed, "gap")}`;
     return unknownVerdict(
       CHECKER,
       `the subscribers received only ${formatPercent(share)} of the changes: ${why}`,
       details,
     );
   }
-  if (renewed > 0 && resumed === 0)
-    return unknownVerdict(CHECKER, "no stream was resumed: the history was compacted every time", details);
+  if (renewed > 0 && resumed === 0) {
+    return unknownVerdict(
+      CHECKER,
+      "no stream was resumed: the history was compacted every time",
+      details,
+    );
+  }
   const because = `${formatCount(subscribers.size, "subscriber")} received each change once and in order (${formatCount(acknowledged.length, "write")}, ${formatCount(resumed, "reconnect")})${gaps}`;
   return { status: "valid", checker: CHECKER, because, witness: [], details };
 }
@@ -93,7 +136,10 @@ interface Write {
   readonly op: Operation;
   /** `k1 = 5` */
   readonly name: string;
-  /** Other writes that are invoked after this event come later. `doneIn`: the operation that shows it. */
+  /**
+   * Other writes that are invoked after this event come later. `doneIn`: the operation that shows
+   * it.
+   */
   doneBy: number;
   doneIn: Operation;
 }
@@ -116,14 +162,30 @@ function parsePoll({ type, value, result }: Operation) {
   if (type !== "ok") return { subscriber, stream: null, changes: [] };
   const { stream = null, changes = null } = isObject(result) ? result : {};
   if (!isArray(changes) || !changes.every((change) => isArray(change))) return null;
-  return { subscriber, stream, changes: changes.map(([key = null, written = null]) => formatChange(key, written)) };
+  return {
+    subscriber,
+    stream,
+    changes: changes.map(([key = null, written = null]) => formatChange(key, written)),
+  };
 }
 
-function receive(subscription: Subscription, poll: Operation, name: string, write?: Write): readonly Finding[] {
+function receive(
+  subscription: Subscription,
+  poll: Operation,
+  name: string,
+  write?: Write,
+): readonly Finding[] {
   const { subscriber, start, received } = subscription;
   const who = nameAt(subscriber, poll);
-  if (write === undefined || write.op.invoked > completionOf(poll))
-    return [{ kind: "phantom", because: `${who} received ${name}, which nobody had written`, proof: [poll] }];
+  if (write === undefined || write.op.invoked > completionOf(poll)) {
+    return [
+      {
+        kind: "phantom",
+        because: `${who} received ${name}, which nobody had written`,
+        proof: [poll],
+      },
+    ];
+  }
   if (write.op.type === "fail") {
     const because = `${who} received ${name}, although client ${clientOf(write.op)}'s write of it had failed`;
     return [{ kind: "phantom", because, proof: [write.op, poll] }];
@@ -136,13 +198,21 @@ function receive(subscription: Subscription, poll: Operation, name: string, writ
   }
   // Nothing that is written after a subscription has begun may precede its first change.
   const doneIn = received.size === 0 ? start : poll;
-  if (completionOf(doneIn) < write.doneBy) Object.assign(write, { doneBy: completionOf(doneIn), doneIn });
+  if (completionOf(doneIn) < write.doneBy) {
+    Object.assign(write, { doneBy: completionOf(doneIn), doneIn });
+  }
   received.set(write, poll);
   return [];
 }
 
-/** `owed`: the acknowledged writes since the subscription began. One is missed if a later one has arrived without it. */
-function findMissed({ subscriber, start, received }: Subscription, owed: readonly Write[]): readonly Finding[] {
+/**
+ * `owed`: the acknowledged writes since the subscription began. One is missed if a later one has
+ * arrived without it.
+ */
+function findMissed(
+  { subscriber, start, received }: Subscription,
+  owed: readonly Write[],
+): readonly Finding[] {
   const arrivals = [...received.keys()];
   let latest = -1;
   const latestInvoked = arrivals.map(({ op }) => (latest = Math.max(latest, op.invoked)));
@@ -164,8 +234,13 @@ interface Link {
   readonly poll: Operation;
 }
 
-/** Joins the subscriptions to chains of consecutive writes, and tries to put the chains in order. */
-function findDisorder(subscriptions: readonly Subscription[], acknowledged: readonly Write[]): readonly Finding[] {
+/**
+ * Joins the subscriptions to chains of consecutive writes, and tries to put the chains in order.
+ */
+function findDisorder(
+  subscriptions: readonly Subscription[],
+  acknowledged: readonly Write[],
+): readonly Finding[] {
   const outgoing = new Map<Write, Link>();
   const incoming = new Map<Write, Link>();
   const forks: Finding[] = [];
@@ -184,14 +259,21 @@ function findDisorder(subscriptions: readonly Subscription[], acknowledged: read
       }
       from = to;
     }
-    inversions.push(...findInversion([...received.keys()], (write) => [subscriber, received.get(write)!]));
+    inversions.push(
+      ...findInversion([...received.keys()], (write) => [subscriber, received.get(write)!]),
+    );
   }
   if (inversions.length + forks.length > 0) return inversions.concat(forks);
-  const writes = new Set([...acknowledged, ...subscriptions.flatMap(({ received }) => [...received.keys()])]);
+  const writes = new Set([
+    ...acknowledged,
+    ...subscriptions.flatMap(({ received }) => [...received.keys()]),
+  ]);
   const chains = [...writes].flatMap((first) => {
     if (incoming.has(first)) return [];
     const chain = [first];
-    for (let link = outgoing.get(first); link !== undefined; link = outgoing.get(link.to)) chain.push(link.to);
+    for (let link = outgoing.get(first); link !== undefined; link = outgoing.get(link.to)) {
+      chain.push(link.to);
+    }
     return [chain];
   });
   const chained = new Set(chains.flat());
@@ -201,7 +283,9 @@ function findDisorder(subscriptions: readonly Subscription[], acknowledged: read
     return [{ kind: "out of order", because, proof: circular.map(({ poll }) => poll) }];
   }
   return [
-    ...chains.flatMap((chain) => findInversion(chain, (write) => ["the subscribers", incoming.get(write)!.poll])),
+    ...chains.flatMap((chain) =>
+      findInversion(chain, (write) => ["the subscribers", incoming.get(write)!.poll]),
+    ),
     ...findOverlaps(chains.map(measureChain)).map(([a, b]) => ({
       kind: "missed",
       because: `${a.first.name} precedes ${b.last.name}, and ${b.first.name} precedes ${a.last.name}, but the subscribers received ${listEnds(a)} and ${listEnds(b)} with none of the others between them`,

@@ -26,14 +26,20 @@ import { checkTotalQueue } from "./total-queue.js";
 import { checkUniqueIds } from "./unique-ids.js";
 import { checkWatch } from "./watch.js";
 
-/** Runs the checker of one object for each key, as Jepsen's independent tests do. The verdict is that of the worst key. */
+/**
+ * Runs the checker of one object for each key, as Jepsen's independent tests do. The verdict is
+ * that of the worst key.
+ */
 const forEachKey =
   <Options>(check: (history: History, options: Options) => Verdict<unknown>) =>
   (history: History, options: Options): Verdict<unknown> => {
     if (columnsOf(history).keys.length < 2) return check(history, options);
     const parts = new Map<string | null, Operation[]>();
     for (const op of history.operations) addTo(parts, op.key, op);
-    const verdicts = [...parts].map(([key, part]) => ({ key, ...check(withOperations(history, part), options) }));
+    const verdicts = [...parts].map(([key, part]) => ({
+      key,
+      ...check(withOperations(history, part), options),
+    }));
     const status = worstValidity(verdicts);
     const worst = verdicts.filter((one) => one.status === status);
     const { key, lostWrites: _, ...first } = worst[0]!;
@@ -55,9 +61,14 @@ const countingLosses =
   };
 
 const countElements = ({ lostCount }: { readonly lostCount: number }): number => lostCount;
-const checkLogs = countingLosses<unknown, KafkaDetails>(checkKafka, ({ counts }) => counts["lost"] ?? 0);
+const checkLogs = countingLosses<unknown, KafkaDetails>(
+  checkKafka,
+  ({ counts }) => counts["lost"] ?? 0,
+);
 
-/** The checkers that decide one workload each, by its name. The second parameter has the options. */
+/**
+ * The checkers that decide one workload each, by its name. The second parameter has the options.
+ */
 const CHECKERS = {
   bank: forEachKey(checkBank),
   "long-fork": checkLongFork,
@@ -88,7 +99,10 @@ export const WORKLOAD_CHECKERS: readonly WorkloadChecker[] = [
   ...(Object.keys(CHECKERS) as (keyof Checkers)[]), // the keys of this table
 ];
 
-/** These take the end of a history for the final state of the database. What they find in an unfinished run may not hold at its end. */
+/**
+ * These take the end of a history for the final state of the database. What they find in an
+ * unfinished run may not hold at its end.
+ */
 export const CHECKERS_OF_FINAL_STATE: readonly WorkloadChecker[] = [
   "set",
   "set-full",
@@ -101,16 +115,20 @@ export const CHECKERS_OF_FINAL_STATE: readonly WorkloadChecker[] = [
   "kafka",
 ];
 
-type OptionsOf<Check> = Check extends (history: History, options: infer Options) => unknown ? Options : never;
+type OptionsOf<Check> = Check extends (history: History, options: infer Options) => unknown
+  ? Options
+  : never;
 
 /** A workload with the settings that its checker needs. */
 export type CheckableWorkload =
   | { readonly name: "register" | "unique-register" }
-  | ({ readonly name: IsolationOptions["workload"]; readonly consistency: readonly string[] } & Pick<
-      IsolationOptions,
-      "stepsMax" | "isBrief"
-    >)
-  | { [name in keyof Checkers]: { readonly name: name } & OptionsOf<Checkers[name]> }[keyof Checkers];
+  | ({
+      readonly name: IsolationOptions["workload"];
+      readonly consistency: readonly string[];
+    } & Pick<IsolationOptions, "stepsMax" | "isBrief">)
+  | {
+      [name in keyof Checkers]: { readonly name: name } & OptionsOf<Checkers[name]>;
+    }[keyof Checkers];
 
 /** The checker of a workload; null for registers, which several checkers apply to. */
 export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChecker | null => {
@@ -118,13 +136,22 @@ export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChe
   return name === "list-append" || name === "rw-register" ? "isolation" : name;
 };
 
-/** Runs the checker of a workload, such as `{ name: "set" }`. @throws RangeError for registers: use `checkLinearizable` */
+/**
+ * Runs the checker of a workload, such as `{ name: "set" }`.
+ * @throws RangeError for registers: use `checkLinearizable`
+ */
 export const checkWorkload = (history: History, workload: CheckableWorkload): Verdict<unknown> => {
   const { name } = workload;
-  if (name === "register" || name === "unique-register") throw new RangeError(`${name} has no checker of its own`);
-  if (name === "list-append" || name === "rw-register")
+  if (name === "register" || name === "unique-register") {
+    throw new RangeError(`${name} has no checker of its own`);
+  }
+  if (name === "list-append" || name === "rw-register") {
     return checkIsolation(transactionsAs(history, name), { ...workload, workload: name });
+  }
   // The checker of this name takes the options of this workload.
-  const check = CHECKERS[name] as (history: History, options: CheckableWorkload) => Verdict<unknown>;
+  const check = CHECKERS[name] as (
+    history: History,
+    options: CheckableWorkload,
+  ) => Verdict<unknown>;
   return check(history, workload);
 };

@@ -1,9 +1,18 @@
-/** Parses transactions that either write or read keys, each of which is written once. Used by long fork and causal reverse. */
+/**
+ * Parses transactions that either write or read keys, each of which is written once. Used by long
+ * fork and causal reverse.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { addTo } from "../base/lists.js";
-import { clientOf, copyOperation, endOf, type History, type Operation } from "../history/operation.js";
+import {
+  clientOf,
+  copyOperation,
+  endOf,
+  type History,
+  type Operation,
+} from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
 import { isArray } from "../base/json.js";
 import { formatCount } from "../base/text.js";
@@ -43,24 +52,33 @@ interface WriteOnceHistory {
 }
 
 /**
- * Jepsen records a `write` of an id, and a `read` that lists the ids under its key. These are transactions on one key for
- * each id, in which a read covers all ids.
+ * Jepsen records a `write` of an id, and a `read` that lists the ids under its key. These are
+ * transactions on one key for each id, in which a read covers all ids.
  */
 function toTransactions(operations: readonly Operation[]): readonly Operation[] {
-  const nameOf = (key: string | null, id: Json): Json => (key === null ? id : `${key}/${canonical(id)}`);
+  const nameOf = (key: string | null, id: Json): Json =>
+    key === null ? id : `${key}/${canonical(id)}`;
   const ids = new Map<string | null, Json[]>();
   for (const { f, key, value } of operations) if (f === "write") addTo(ids, key, value);
   return operations.map((op) => {
-    if (op.f === "write") return copyOperation(op, { value: [["w", nameOf(op.key, op.value), true]] });
+    if (op.f === "write") {
+      return copyOperation(op, { value: [["w", nameOf(op.key, op.value), true]] });
+    }
     if (op.f !== "read") return op;
     const listed = op.result ?? [];
     const read = (value: Json) => (id: Json) => ["r", nameOf(op.key, id), value];
     const all = (ids.get(op.key) ?? []).map(read(null));
-    return copyOperation(op, { value: all, result: isArray(listed) ? [...all, ...listed.map(read(true))] : listed });
+    return copyOperation(op, {
+      value: all,
+      result: isArray(listed) ? [...all, ...listed.map(read(true))] : listed,
+    });
   });
 }
 
-/** Uses all operations whose value is a list of micro-operations [f, key, value], or else the writes and reads of ids. */
+/**
+ * Uses all operations whose value is a list of micro-operations [f, key, value], or else the writes
+ * and reads of ids.
+ */
 const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
   const { operations } = history;
   const hasSteps = operations.some(({ value }) => parseMicroOps(value) !== null);
@@ -80,12 +98,17 @@ const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
       readers.push(op);
       continue;
     }
-    if (kinds.size > 1 || !kinds.has("w"))
+    if (kinds.size > 1 || !kinds.has("w")) {
       return reject(op, `${JSON.stringify(op.value)}: expected writes only or reads only`);
+    }
     for (const [, key, value] of mops) {
       const name = canonical(key);
-      if (writes.has(name)) return reject(op, `writes key ${name} again, expected one write per key`);
-      if (value === null) return reject(op, `writes null to ${name}, which is also the initial value`);
+      if (writes.has(name)) {
+        return reject(op, `writes key ${name} again, expected one write per key`);
+      }
+      if (value === null) {
+        return reject(op, `writes null to ${name}, which is also the initial value`);
+      }
       writes.set(name, { op, key, value });
     }
   }
@@ -94,7 +117,9 @@ const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
   for (const op of readers) {
     if (op.type !== "ok") continue;
     const mops = parseMicroOps(op.result);
-    if (mops === null) return reject(op, `read ${JSON.stringify(op.result)}, expected micro-operations`);
+    if (mops === null) {
+      return reject(op, `read ${JSON.stringify(op.result)}, expected micro-operations`);
+    }
     const found = readOf(op, mops, writes);
     phantoms.push(...found.phantoms);
     if (found.phantoms.length === 0) reads.push(found.read);
@@ -116,17 +141,21 @@ const readOf = (
       seen.set(name, seen.get(name) ?? null);
       continue;
     }
-    const real = write !== null && write.op.type !== "fail" && canonical(write.value) === canonical(value);
+    const real =
+      write !== null && write.op.type !== "fail" && canonical(write.value) === canonical(value);
     if (real && write.op.invoked < endOf(op)) seen.set(name, write);
     else phantoms.push(describePhantomRead(op, { key, value, write }));
   }
   const keys = [...seen.keys()].sort();
-  return { read: { op, group: keys.join("\n"), keys, seen: keys.map((key) => seen.get(key) ?? null) }, phantoms };
+  return {
+    read: { op, group: keys.join("\n"), keys, seen: keys.map((key) => seen.get(key) ?? null) },
+    phantoms,
+  };
 };
 
 /**
- * The verdict of a checker. `find` returns the contradictions between the reads, and `describe` says what they are. Only reads
- * that saw a part of their keys can show one.
+ * The verdict of a checker. `find` returns the contradictions between the reads, and `describe`
+ * says what they are. Only reads that saw a part of their keys can show one.
  */
 export function judgeWriteOnce(
   history: History,
@@ -143,11 +172,25 @@ export function judgeWriteOnce(
   ];
   const witness = collectWitness([...found, ...phantoms].flatMap(({ proof }) => proof));
   const example = listInvocations([found, phantoms].flatMap(([first]) => first?.proof ?? []));
-  if (parts.length > 0) return { status: "invalid", checker, because: parts.join("; "), witness, example, details };
-  const partial = reads.filter(({ seen }) => seen.includes(null) && seen.some((write) => write !== null)).length;
+  if (parts.length > 0) {
+    return { status: "invalid", checker, because: parts.join("; "), witness, example, details };
+  }
+  const partial = reads.filter(
+    ({ seen }) => seen.includes(null) && seen.some((write) => write !== null),
+  ).length;
   return partial === 0
-    ? unknownVerdict(checker, `none of ${formatCount(reads.length, "read")} saw only a part of its keys`, details)
-    : { status: "valid", checker, because: confirm(formatCount(partial, "read")), witness, details };
+    ? unknownVerdict(
+        checker,
+        `none of ${formatCount(reads.length, "read")} saw only a part of its keys`,
+        details,
+      )
+    : {
+        status: "valid",
+        checker,
+        because: confirm(formatCount(partial, "read")),
+        witness,
+        details,
+      };
 }
 
 interface WriteOnceChecker {

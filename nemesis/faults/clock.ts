@@ -1,8 +1,15 @@
-/** Shifts the wall clock of nodes, makes it jump, or changes its rate. The evidence is the clock as the node reads it. */
+/**
+ * Shifts the wall clock of nodes, makes it jump, or changes its rate. The evidence is the clock as
+ * the node reads it.
+ */
 
 import * as z from "zod";
 import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
-import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
+import {
+  describeTargets,
+  explainMissing,
+  type InjectionContext,
+} from "../inject/injection-context.js";
 import { type Draws, numberParam, type Values, wordParam } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
 import { drawNodes } from "../schedule/draw-targets.js";
@@ -27,7 +34,8 @@ const fields = {
       z.strictObject({ kind: z.literal("bump"), offsetMs }),
       // It jumps between that and the true time every `periodMs`.
       z.strictObject({ kind: z.literal("strobe"), offsetMs, periodMs: PERIOD.schema }),
-      // It runs `rate` times as fast as true time (1.01 gains 10 ms a second) and jumps back at the end.
+      // It runs `rate` times as fast as true time (1.01 gains 10 ms a second) and jumps back at the
+      // end.
       z.strictObject({ kind: z.literal("rate"), rate: RATE.schema }),
     ],
     `one of ${SKEWS.among.join(", ")}`,
@@ -63,17 +71,25 @@ function drawSkew(draws: Draws): ClockFault["skew"] {
   const kind = SKEWS.draw(draws, "skew");
   if (kind === "rate") return { kind, rate: RATE.draw(draws, "rate") };
   const offset = { offsetMs: DISTANCE.draw(draws, "offset") * (draws.pick("sign") < 0.5 ? -1 : 1) };
-  return kind === "bump" ? { kind, ...offset } : { kind, ...offset, periodMs: PERIOD.draw(draws, "period") };
+  return kind === "bump"
+    ? { kind, ...offset }
+    : { kind, ...offset, periodMs: PERIOD.draw(draws, "period") };
 }
 
-async function setClocks(context: InjectionContext, { who, skew }: ClockFault): Promise<InjectionResult> {
+async function setClocks(
+  context: InjectionContext,
+  { who, skew }: ClockFault,
+): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainMissing(target, "setClock"));
   if ("why" in selected) return selected;
   const { targets } = selected;
   const clocks = targets.map((target) =>
-    context.sharedFault<ClockSetting>(`clock of ${target.name}`, async (value) => target.setClock?.(value)),
+    context.sharedFault<ClockSetting>(`clock of ${target.name}`, async (value) =>
+      target.setClock?.(value),
+    ),
   );
-  const setting = skew.kind === "rate" ? { offsetMs: 0, rate: skew.rate } : { offsetMs: skew.offsetMs, rate: 1 };
+  const setting =
+    skew.kind === "rate" ? { offsetMs: 0, rate: skew.rate } : { offsetMs: skew.offsetMs, rate: 1 };
   const startMs = Date.now();
   const applied = await context.apply(clocks, setting);
   const readOffsets = () => Promise.all(targets.map(readOffset));
@@ -121,13 +137,20 @@ async function readOffset(target: Target): Promise<Offset | null> {
     const clockMs = await read();
     const after = Date.now();
     // Both clocks are read in whole milliseconds.
-    return { leastMs: clockMs - after - 1, mostMs: clockMs - before + 1, atMs: (before + after) / 2 };
+    return {
+      leastMs: clockMs - after - 1,
+      mostMs: clockMs - before + 1,
+      atMs: (before + after) / 2,
+    };
   } catch {
     return null;
   }
 }
 
-/** Accepted difference between the requested and the measured clock offset, beside the duration of the measurement. */
+/**
+ * Accepted difference between the requested and the measured clock offset, beside the duration of
+ * the measurement.
+ */
 const CLOCK_SHARE = 0.2;
 const CLOCK_SLACK_MS = 30;
 
@@ -141,9 +164,14 @@ function proveSkew(what: {
   const { targets, skew, during, after, startMs } = what;
   const proofs = targets.map(({ name }, i) => {
     const offset = during[i] ?? null;
-    if (offset === null)
-      return { effective: false, description: `${name} does not report its clock, so there is no evidence` };
-    const wantedMs = skew.kind === "rate" ? (skew.rate - 1) * (offset.atMs - startMs) : skew.offsetMs;
+    if (offset === null) {
+      return {
+        effective: false,
+        description: `${name} does not report its clock, so there is no evidence`,
+      };
+    }
+    const wantedMs =
+      skew.kind === "rate" ? (skew.rate - 1) * (offset.atMs - startMs) : skew.offsetMs;
     const slackMs = CLOCK_SLACK_MS + CLOCK_SHARE * Math.abs(wantedMs);
     const isNear = offset.leastMs <= wantedMs + slackMs && offset.mostMs >= wantedMs - slackMs;
     // If the interval contains 0, the clock may be unchanged.

@@ -9,10 +9,13 @@ const fields = { name: NAME, who: NODES };
 
 export const CUSTOM: FaultDefinition<typeof fields> = {
   fields,
-  findMissingCapability: ({ custom }) => (custom === undefined ? "the test defines no fault of its own" : null),
+  findMissingCapability: ({ custom }) =>
+    custom === undefined ? "the test defines no fault of its own" : null,
   findUnsupportedOption: ({ own = [] }, { name }) => {
     if (own.length === 0) return "the test defines no fault of its own";
-    return own.includes(name) ? null : `the test defines no fault ${name} (it has ${own.join(", ")})`;
+    return own.includes(name)
+      ? null
+      : `the test defines no fault ${name} (it has ${own.join(", ")})`;
   },
   // Such as `custom expire-sessions n1`.
   parseSubject: (subject, options) => {
@@ -26,7 +29,10 @@ export const CUSTOM: FaultDefinition<typeof fields> = {
     const selected = await context.selectTargets(who, () => null);
     if ("why" in selected) return selected;
     begin(describeTargets(selected));
-    const injected = await context.withTimeout(name, inject(selected.targets.map((target) => target.name)));
+    const injected = await context.withTimeout(
+      name,
+      inject(selected.targets.map((target) => target.name)),
+    );
     let undone: Promise<void> | null = null;
     return {
       kind: "done",

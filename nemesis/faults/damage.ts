@@ -1,4 +1,7 @@
-/** Kills nodes, damages or deletes their files, and restarts them with what is left. The evidence is what was changed. */
+/**
+ * Kills nodes, damages or deletes their files, and restarts them with what is left. The evidence is
+ * what was changed.
+ */
 
 import * as z from "zod";
 import {
@@ -20,7 +23,14 @@ import { type Draws, numberParam, wordParam } from "../schedule/fault-params.js"
 import { parseNumber } from "../schedule/statement-values.js";
 import { minorityOf } from "../schedule/grudge.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
-import type { DamageResult, InjectionResult, NodeName, NodeSelector, Target, Damage } from "../system.js";
+import type {
+  DamageResult,
+  InjectionResult,
+  NodeName,
+  NodeSelector,
+  Target,
+  Damage,
+} from "../system.js";
 import { formatNumber } from "../../checker/base/text.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { drawKilledNodes } from "./kill.js";
@@ -47,10 +57,17 @@ const damageFields = {
   ),
 };
 
-/** The damage is permanent, except that a node which cannot start with it gets its files back when the fault ends. */
+/**
+ * The damage is permanent, except that a node which cannot start with it gets its files back when
+ * the fault ends.
+ */
 export const DAMAGE: FaultDefinition<typeof damageFields> = {
   fields: damageFields,
-  findMissingCapability: needNodeMethods({ damage: "damage the files of", kill: "kill", start: "start" }),
+  findMissingCapability: needNodeMethods({
+    damage: "damage the files of",
+    kill: "kill",
+    start: "start",
+  }),
   findUnsupportedOption: ({ damages, optionReasons }, { damage: { kind } }) =>
     explainUnsupportedValue("damage", kind, damages, optionReasons?.[kind]),
   limitParams: ({ damages }) => ({ "damage.kinds": damages }),
@@ -65,7 +82,10 @@ export const DAMAGE: FaultDefinition<typeof damageFields> = {
   stopsNodes: true,
   draw: (context) => {
     const damage = drawDamage(context);
-    return { who: damage.kind === "lose-unsynced" ? drawKilledNodes(context) : drawNodeToDamage(context), damage };
+    return {
+      who: damage.kind === "lose-unsynced" ? drawKilledNodes(context) : drawNodeToDamage(context),
+      damage,
+    };
   },
   inject: (context, { who, damage }, begin) =>
     changeFiles(context, { who, method: "damage", record: { damage }, begin }, async (target) => {
@@ -85,7 +105,9 @@ function drawDamage(draws: Draws): Damage {
 function describeDamage(damage: Damage): string {
   if (damage.kind === "lose-unsynced") return "unsynced data lost";
   if (damage.kind === "torn") return "last write torn";
-  if (damage.kind === "truncate") return `last ${formatNumber(damage.bytes)} bytes of a file truncated`;
+  if (damage.kind === "truncate") {
+    return `last ${formatNumber(damage.bytes)} bytes of a file truncated`;
+  }
   const { bits = 1 } = damage;
   return `${bits === 1 ? "a bit" : `${formatNumber(bits)} bits`} flipped`;
 }
@@ -95,19 +117,29 @@ const wipeFields = { who: NODES };
 /** The node restarts with an empty disk and the same name. The data is not restored. */
 export const WIPE: FaultDefinition<typeof wipeFields> = {
   fields: wipeFields,
-  findMissingCapability: needNodeMethods({ wipe: "wipe the disk of", kill: "kill", start: "start" }),
+  findMissingCapability: needNodeMethods({
+    wipe: "wipe the disk of",
+    kill: "kill",
+    start: "start",
+  }),
   parseSubject: parseNodes,
   stopsNodes: true,
   draw: (context) => ({ who: drawNodeToDamage(context) }),
   inject: (context, { who }, begin) =>
     changeFiles(context, { who, method: "wipe", record: {}, begin }, async (target) => {
       const bytes = (await target.wipe?.()) ?? 0;
-      return { description: bytes === 0 ? null : `${bytes} bytes wiped`, restore: () => Promise.resolve() };
+      return {
+        description: bytes === 0 ? null : `${bytes} bytes wiped`,
+        restore: () => Promise.resolve(),
+      };
     }),
   describe: (_, nodes) => `SIGKILL ${nodes}, data deleted`,
 };
 
-/** Lost data does not come back, so all damage of a run stays within one minority. Only the power may fail anywhere. */
+/**
+ * Lost data does not come back, so all damage of a run stays within one minority. Only the power
+ * may fail anywhere.
+ */
 function drawNodeToDamage({ nodes, seed, pick }: DrawContext): readonly NodeName[] {
   const order = shuffle(nodes, createDraw(seed, 0, "damage"), "who");
   return [pickOne(order.slice(0, Math.max(1, minorityOf(nodes.length))), pick("who"))];
@@ -137,10 +169,14 @@ async function changeFiles(
   { who, method, record, begin }: FileChange,
   change: (target: Target) => Promise<DamageResult>,
 ): Promise<InjectionResult> {
-  const selected = await context.selectTargets(who, (target) => explainMissing(target, "kill", "start", method));
+  const selected = await context.selectTargets(who, (target) =>
+    explainMissing(target, "kill", "start", method),
+  );
   if ("why" in selected) return selected;
   // Two faults may have waited for the same restart, and must not change its files at once.
-  const targets = selected.targets.filter((target) => !context.nodeFault(target).isRequested("killed"));
+  const targets = selected.targets.filter(
+    (target) => !context.nodeFault(target).isRequested("killed"),
+  );
   if (targets.length === 0) return unsupported("another fault has just killed its nodes");
   const value = { ...describeTargets({ ...selected, targets }), ...record };
   begin(value);
@@ -152,11 +188,16 @@ async function changeFiles(
     const state = context.nodeFault(target);
     await state.acquire(reference, "killed");
     target.allowExit?.(NOT_CHANGED, Infinity);
-    const { description, restore } = await context.withTimeout(`${method} of ${target.name}`, change(target));
+    const { description, restore } = await context.withTimeout(
+      `${method} of ${target.name}`,
+      change(target),
+    );
     target.allowExit?.(NOT_CHANGED, 0);
-    // A database must survive a power failure. It may refuse to work without data that it had synced.
-    if (description !== null && record.damage?.kind !== "lose-unsynced")
+    // A database must survive a power failure. It may refuse to work without data that it had
+    // synced.
+    if (description !== null && record.damage?.kind !== "lose-unsynced") {
       target.allowExit?.(`its files were ${method === "wipe" ? "deleted" : "damaged"}`, Infinity);
+    }
     const node: ChangedNode = { target, description, startError: null, restore };
     changed.push(node);
     await state.release(reference).catch((error: unknown) => {
@@ -164,14 +205,18 @@ async function changeFiles(
     });
   };
   await context.applyOrRevert(waitForAll(targets.map(changeNode)), release);
-  if (changed.every(({ description }) => description === null)) return unsupported(`nothing to ${method}`);
+  if (changed.every(({ description }) => description === null)) {
+    return unsupported(`nothing to ${method}`);
+  }
   return {
     kind: "done",
     value,
     undo: async () => {
-      // Only nodes that cannot start get their files back. For the others the loss is the fault, and it is permanent.
-      for (const { target, startError, restore } of changed)
+      // Only nodes that cannot start get their files back. For the others the loss is the fault,
+      // and it is permanent.
+      for (const { target, startError, restore } of changed) {
         if (startError !== null && (await target.state?.()) === "gone") await restore();
+      }
       await release();
     },
     evidence: async () => ({

@@ -1,4 +1,7 @@
-/** Makes the disk of nodes full, read-only, failing or slow. The evidence is the number of disk calls affected. */
+/**
+ * Makes the disk of nodes full, read-only, failing or slow. The evidence is the number of disk
+ * calls affected.
+ */
 
 import * as z from "zod";
 import {
@@ -8,8 +11,19 @@ import {
   needNodeMethods,
   type DrawContext,
 } from "../fault-definition.js";
-import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
-import { type Draws, numberParam, oneOf, shareParam, type Values, wordParam } from "../schedule/fault-params.js";
+import {
+  describeTargets,
+  explainMissing,
+  type InjectionContext,
+} from "../inject/injection-context.js";
+import {
+  type Draws,
+  numberParam,
+  oneOf,
+  shareParam,
+  type Values,
+  wordParam,
+} from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
 import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
@@ -44,7 +58,10 @@ const fields = {
 
 type DiskFault = Values<typeof fields>;
 
-/** The share of the slow disks that are those of the nodes that another fault kills, if there is one. */
+/**
+ * The share of the slow disks that are those of the nodes that another fault kills, if there is
+ * one.
+ */
 const BEFORE_KILL_SHARE = 0.9;
 
 export const DISK: FaultDefinition<typeof fields> = {
@@ -59,16 +76,21 @@ export const DISK: FaultDefinition<typeof fields> = {
   words: {
     full: () => ({ failure: { kind: "full" } }),
     "read-only": () => ({ failure: { kind: "read-only" } }),
-    errors: (on, share = "1") => ({ failure: { kind: "errors", on, probability: parseNumber(share) } }),
+    errors: (on, share = "1") => ({
+      failure: { kind: "errors", on, probability: parseNumber(share) },
+    }),
     slow: (on, delay) => ({ failure: { kind: "slow", on, delayMs: parseTime(delay) } }),
   },
   params: [FAILURES, CALLS, RATE, DELAY],
   draw: drawDiskFault,
   inject: breakDisks,
   describe: ({ failure }, nodes) => {
-    if (failure.kind === "full" || failure.kind === "read-only") return `disk of ${nodes} ${failure.kind}`;
-    if (failure.kind === "slow")
+    if (failure.kind === "full" || failure.kind === "read-only") {
+      return `disk of ${nodes} ${failure.kind}`;
+    }
+    if (failure.kind === "slow") {
       return `disk of ${nodes} takes ${formatNumber(failure.delayMs)} ms longer for every ${failure.on}`;
+    }
     const { probability = 1, on } = failure;
     return `disk of ${nodes} fails ${probability < 1 ? `${formatShare(probability)} of its` : "all"} ${on}s`;
   },
@@ -76,21 +98,29 @@ export const DISK: FaultDefinition<typeof fields> = {
 
 function drawFailure(draws: Draws): DiskFailure {
   const kind = FAILURES.draw(draws, "failure");
-  if (kind === "errors") return { kind, on: CALLS.draw(draws, "on"), probability: RATE.draw(draws, "probability") };
-  return kind === "slow" ? { kind, on: CALLS.draw(draws, "on"), delayMs: DELAY.draw(draws, "delay") } : { kind };
+  if (kind === "errors") {
+    return { kind, on: CALLS.draw(draws, "on"), probability: RATE.draw(draws, "probability") };
+  }
+  return kind === "slow"
+    ? { kind, on: CALLS.draw(draws, "on"), delayMs: DELAY.draw(draws, "delay") }
+    : { kind };
 }
 
 /** A slow disk widens the time in which a kill loses a write that was acknowledged too early. */
 function drawDiskFault(context: DrawContext): DiskFault {
   const { stopped, pick } = context;
   const failure = drawFailure(context);
-  const precedesKill = failure.kind === "slow" && stopped.length > 0 && pick("kill") < BEFORE_KILL_SHARE;
+  const precedesKill =
+    failure.kind === "slow" && stopped.length > 0 && pick("kill") < BEFORE_KILL_SHARE;
   return { who: precedesKill ? stopped : drawNodes(context, "minority"), failure };
 }
 
 const NOTICED_WITHIN_MS = 2000;
 
-async function breakDisks(context: InjectionContext, { who, failure }: DiskFault): Promise<InjectionResult> {
+async function breakDisks(
+  context: InjectionContext,
+  { who, failure }: DiskFault,
+): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainMissing(target, "setDisk"), {
     mayBeDown: failure.kind === "slow",
   });
@@ -101,14 +131,18 @@ async function breakDisks(context: InjectionContext, { who, failure }: DiskFault
     context.sharedFault<DiskFailure>(`disk of ${target.name}`, async (value) => {
       if (value !== null && value.kind !== "slow") isFailing.add(target);
       // A node may notice a failed call only after the disk works again.
-      if (isFailing.has(target)) target.allowExit?.("its disk failed", value === null ? NOTICED_WITHIN_MS : Infinity);
+      if (isFailing.has(target)) {
+        target.allowExit?.("its disk failed", value === null ? NOTICED_WITHIN_MS : Infinity);
+      }
       const hasFailed = value === null && isFailing.delete(target);
       await target.setDisk?.(value);
       if (hasFailed) await restartIfGone(context, target);
     }),
   );
   const countHits = (): Promise<readonly number[]> =>
-    Promise.all(targets.map(async (target) => (await target.diskHits?.(failure.kind).catch(() => 0)) ?? 0));
+    Promise.all(
+      targets.map(async (target) => (await target.diskHits?.(failure.kind).catch(() => 0)) ?? 0),
+    );
   const before = await countHits();
   const applied = await context.apply(disks, failure);
   let last: readonly number[] | null = null;
@@ -118,10 +152,11 @@ async function breakDisks(context: InjectionContext, { who, failure }: DiskFault
     value: { ...describeTargets(selected), failure },
     undo: async () => {
       last ??= await countHits();
-      if (exited.length === 0 && failure.kind !== "slow")
+      if (exited.length === 0 && failure.kind !== "slow") {
         exited = await Promise.all(
           targets.map(async (target) => (await target.state?.().catch(() => null)) === "gone"),
         );
+      }
       await applied.undo();
     },
     evidence: async () => {

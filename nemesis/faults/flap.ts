@@ -10,11 +10,16 @@ export const FLAP_PARAMS = [TIME, RATE];
 
 export const FLAP = z.strictObject({ onMs: TIME.schema, offMs: TIME.schema }, "{ onMs, offMs }");
 
-/** Alternates between active for `onMs` and inactive for `offMs`, starting active. Inactive when the fault ends. */
+/**
+ * Alternates between active for `onMs` and inactive for `offMs`, starting active. Inactive when the
+ * fault ends.
+ */
 export type Flap = z.output<typeof FLAP>;
 
 /** Parses the values of `flap=100ms/50ms`. */
-export const parseFlap = (on?: string, off?: string) => ({ flap: { onMs: parseTime(on), offMs: parseTime(off) } });
+export const parseFlap = (on?: string, off?: string) => ({
+  flap: { onMs: parseTime(on), offMs: parseTime(off) },
+});
 
 export const drawFlap = (draws: Draws): { readonly flap?: Flap } =>
   draws.pick("flaps") < RATE.rangeIn(draws.params)[0]

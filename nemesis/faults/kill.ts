@@ -12,10 +12,17 @@ import type { NodeSelector, Signal } from "../system.js";
 export const SIGNALS = wordParam("kill.signals", ["SIGKILL", "SIGTERM"], ["SIGKILL"]);
 
 /** Parses the value of `signal=term`. */
-export const parseSignal = (text = "") => ({ signal: text.toUpperCase().replace(/^(?!SIG)/, "SIG") });
+export const parseSignal = (text = "") => ({
+  signal: text.toUpperCase().replace(/^(?!SIG)/, "SIG"),
+});
 
-export const findSignalProblem = ({ signals }: FaultLimits, { signal }: { readonly signal?: Signal }): string | null =>
-  signal === "SIGTERM" && signals?.includes(signal) === false ? "no way to terminate a node with SIGTERM" : null;
+export const findSignalProblem = (
+  { signals }: FaultLimits,
+  { signal }: { readonly signal?: Signal },
+): string | null =>
+  signal === "SIGTERM" && signals?.includes(signal) === false
+    ? "no way to terminate a node with SIGTERM"
+    : null;
 
 const fields = { who: NODES, signal: SIGNALS.schema.exactOptional() };
 

@@ -6,7 +6,13 @@ import type { FaultLimits } from "../fault-support.js";
 import { breakLinks, type Count } from "../inject/break-links.js";
 import { unsupported } from "../inject/injection-context.js";
 import { interpolate } from "../schedule/draw.js";
-import { MILLISECONDS, numberParam, shareParam, type Values, wordParam } from "../schedule/fault-params.js";
+import {
+  MILLISECONDS,
+  numberParam,
+  shareParam,
+  type Values,
+  wordParam,
+} from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
 import { drawLinks } from "../schedule/draw-targets.js";
 import { LINKS, parseLinks } from "../schedule/target-fields.js";
@@ -21,7 +27,11 @@ interface LinkFault<F extends z.ZodRawShape>
   /** The method of the network that `apply` calls. */
   readonly method: keyof Network;
   /** Null removes the effect. */
-  readonly apply: (network: Network, link: LinkName, fault: Values<F> | null) => Promise<void> | undefined;
+  readonly apply: (
+    network: Network,
+    link: LinkName,
+    fault: Values<F> | null,
+  ) => Promise<void> | undefined;
   readonly counts: readonly Count[];
 }
 
@@ -47,7 +57,9 @@ const defineLinkFault = <F extends z.ZodRawShape>({
   },
   inject: async (context, fault: Values<F> & { readonly links: readonly LinkName[] }) => {
     const { network } = context.system;
-    if (network?.[method] === undefined) return unsupported("the network does not support this fault");
+    if (network?.[method] === undefined) {
+      return unsupported("the network does not support this fault");
+    }
     return breakLinks(context, {
       name: method,
       network,
@@ -89,17 +101,30 @@ export const DELAY = defineLinkFault({
     const latencyMs = LATENCY.draw(draws, "latency");
     const jitterMs = Math.floor(latencyMs * interpolate(0, 0.5, draws.pick("jitter")));
     const distribution = DISTRIBUTION.draw(draws, "distribution");
-    return { links: drawLinks(draws), latencyMs, jitterMs, ...(distribution !== "uniform" && { distribution }) };
+    return {
+      links: drawLinks(draws),
+      latencyMs,
+      jitterMs,
+      ...(distribution !== "uniform" && { distribution }),
+    };
   },
   method: "delay",
   findUnsupportedOption: (limits, fault) =>
     explainUnshapedClients(limits, fault) ??
-    explainUnsupportedValue("delay distribution", fault.distribution ?? "uniform", limits.distributions),
+    explainUnsupportedValue(
+      "delay distribution",
+      fault.distribution ?? "uniform",
+      limits.distributions,
+    ),
   apply: (network, { from, to }, delay) =>
     network.delay?.(
       from,
       to,
-      delay && { latencyMs: delay.latencyMs, jitterMs: delay.jitterMs ?? 0, distribution: delay.distribution },
+      delay && {
+        latencyMs: delay.latencyMs,
+        jitterMs: delay.jitterMs ?? 0,
+        distribution: delay.distribution,
+      },
     ),
   counts: [["delayedBytes", "bytes delayed"]],
   describe: ({ latencyMs, jitterMs = 0, distribution = "uniform" }, links) =>
@@ -115,9 +140,11 @@ export const BANDWIDTH = defineLinkFault({
   draw: (draws) => ({ links: drawLinks(draws), bytesPerSecond: BYTES.draw(draws, "bytes") }),
   method: "bandwidth",
   findUnsupportedOption: explainUnshapedClients,
-  apply: (network, { from, to }, limit) => network.bandwidth?.(from, to, limit && limit.bytesPerSecond),
+  apply: (network, { from, to }, limit) =>
+    network.bandwidth?.(from, to, limit && limit.bytesPerSecond),
   counts: [["throttledBytes", "bytes throttled"]],
-  describe: ({ bytesPerSecond }, links) => `${links} limited to ${formatNumber(bytesPerSecond)} bytes per second`,
+  describe: ({ bytesPerSecond }, links) =>
+    `${links} limited to ${formatNumber(bytesPerSecond)} bytes per second`,
 });
 
 const LOSS = shareParam("packet.loss", [0.05, 0.4]);
@@ -137,7 +164,9 @@ export const PACKET = defineLinkFault({
       )
       .partial(),
   },
-  words: Object.fromEntries(EFFECT_NAMES.map((name) => [name, (text) => ({ effects: { [name]: parseNumber(text) } })])),
+  words: Object.fromEntries(
+    EFFECT_NAMES.map((name) => [name, (text) => ({ effects: { [name]: parseNumber(text) } })]),
+  ),
   params: [LOSS, DUPLICATE, REORDER],
   draw: (draws) => ({
     links: drawLinks(draws),
@@ -150,7 +179,9 @@ export const PACKET = defineLinkFault({
   method: "packet",
   findUnsupportedOption: ({ packetEffects }, { effects }) => {
     const wanted = EFFECT_NAMES.filter((effect) => (effects[effect] ?? 0) > 0);
-    const problems = wanted.map((effect) => explainUnsupportedValue("packet effect", effect, packetEffects));
+    const problems = wanted.map((effect) =>
+      explainUnsupportedValue("packet effect", effect, packetEffects),
+    );
     return problems.find((problem) => problem !== null) ?? null;
   },
   limitParams: ({ packetEffects }) =>

@@ -1,4 +1,7 @@
-/** Runs the system's own maintenance, such as compaction, while clients work. The evidence is what the system reports. */
+/**
+ * Runs the system's own maintenance, such as compaction, while clients work. The evidence is what
+ * the system reports.
+ */
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { describeTargets, type InjectionContext } from "../inject/injection-context.js";
@@ -26,7 +29,10 @@ export const MAINTENANCE: FaultDefinition<typeof fields> = {
 const INTERVAL_MS = 100;
 
 /** Runs it on one node after the other, as operators do, again and again until the fault ends. */
-async function repeatMaintenance(context: InjectionContext, { who }: Values<typeof fields>): Promise<InjectionResult> {
+async function repeatMaintenance(
+  context: InjectionContext,
+  { who }: Values<typeof fields>,
+): Promise<InjectionResult> {
   const { system } = context;
   const selected = await context.selectTargets(who, () => findMissingCapability(system));
   if ("why" in selected) return selected;
@@ -36,7 +42,10 @@ async function repeatMaintenance(context: InjectionContext, { who }: Values<type
       afterMs: INTERVAL_MS,
       act: async () => {
         try {
-          const report = await context.withTimeout(`maintenance of ${node.name}`, system.maintain!(node.name));
+          const report = await context.withTimeout(
+            `maintenance of ${node.name}`,
+            system.maintain!(node.name),
+          );
           if (report !== null) node.runs += 1;
           node.last = report ?? "had nothing to do";
         } catch (error) {
@@ -52,7 +61,9 @@ async function repeatMaintenance(context: InjectionContext, { who }: Values<type
     undo: () => repeater.stop(),
     evidence: async () => ({
       effective: nodes.every(({ runs }) => runs > 0),
-      evidence: nodes.map(({ name, runs, last }) => `${name}: ${formatCount(runs, "run")}, last: ${last}`).join("; "),
+      evidence: nodes
+        .map(({ name, runs, last }) => `${name}: ${formatCount(runs, "run")}, last: ${last}`)
+        .join("; "),
     }),
   };
 }

@@ -1,4 +1,7 @@
-/** Members that leave and rejoin, and new nodes that join for a while. The evidence are the members that the system reports. */
+/**
+ * Members that leave and rejoin, and new nodes that join for a while. The evidence are the members
+ * that the system reports.
+ */
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { type InjectionContext, nameChange, unsupported } from "../inject/injection-context.js";
@@ -7,7 +10,9 @@ import { listOf, NAME, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, NodeName, NodeSelector, System } from "../system.js";
 
 const findMissingCapability = (system: System): string | null =>
-  system.remove === undefined || system.add === undefined ? "the system cannot change its members" : null;
+  system.remove === undefined || system.add === undefined
+    ? "the system cannot change its members"
+    : null;
 
 const removeFields = { who: NODES };
 
@@ -40,17 +45,26 @@ async function changeMembers(
   const { system } = context;
   const remove = system.remove?.bind(system);
   const add = system.add?.bind(system);
-  if (remove === undefined || add === undefined) return unsupported("the system cannot change its members");
+  if (remove === undefined || add === undefined) {
+    return unsupported("the system cannot change its members");
+  }
   const resolved = await context.resolveNodes(who);
   if ("why" in resolved) return unsupported(resolved.why);
   const isMember = change === "remove";
-  const members = async (): Promise<readonly NodeName[] | null> => (await system.members?.().catch(() => null)) ?? null;
+  const members = async (): Promise<readonly NodeName[] | null> =>
+    (await system.members?.().catch(() => null)) ?? null;
   const before = await members();
-  const nodes = resolved.nodes.filter((node) => before === null || before.includes(node) === isMember);
-  if (nodes.length === 0)
-    return unsupported(`${resolved.nodes.join(", ")}: ${isMember ? "not a member" : "already a member"}`);
+  const nodes = resolved.nodes.filter(
+    (node) => before === null || before.includes(node) === isMember,
+  );
+  if (nodes.length === 0) {
+    return unsupported(
+      `${resolved.nodes.join(", ")}: ${isMember ? "not a member" : "already a member"}`,
+    );
+  }
   const states = nodes.map((node) =>
-    // "remove" and "add" have separate states. Null means "is a member" for "remove" and "is no member" for "add".
+    // "remove" and "add" have separate states. Null means "is a member" for "remove" and "is no
+    // member" for "add".
     context.sharedFault<true>(nameChange(change, node), (value) =>
       (value === null) === isMember ? add(node) : remove(node),
     ),

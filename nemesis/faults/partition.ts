@@ -1,6 +1,6 @@
 /**
- * Cuts links between nodes, or between nodes and clients. The evidence is the traffic that was held or reset,
- * unless the nodes had another way to each other.
+ * Cuts links between nodes, or between nodes and clients. The evidence is the traffic that was held
+ * or reset, unless the nodes had another way to each other.
  */
 
 import * as z from "zod";
@@ -8,7 +8,13 @@ import type { DrawContext, FaultDefinition, StatementOptions } from "../fault-de
 import { describeLimits } from "../fault-support.js";
 import { breakLinks } from "../inject/break-links.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
-import { createDraw, interpolateInteger, type LabelledDraw, pickOne, shuffle } from "../schedule/draw.js";
+import {
+  createDraw,
+  interpolateInteger,
+  type LabelledDraw,
+  pickOne,
+  shuffle,
+} from "../schedule/draw.js";
 import { oneOf, type Values, wordParam } from "../schedule/fault-params.js";
 import { StatementError } from "../schedule/statement-values.js";
 import {
@@ -35,21 +41,28 @@ import {
 import { formatList } from "../../checker/base/text.js";
 import { drawFlap, FLAP, FLAP_PARAMS, parseFlap } from "./flap.js";
 
-const GRUDGE: z.ZodType<Grudge> = z.record(ENDPOINT, listOf(ENDPOINT)).superRefine((grudge, context) => {
-  const links = listCutLinks(grudge);
-  if (links.length === 0) context.addIssue("cuts nothing");
-  for (const { from, to } of links) {
-    const message = from === to ? "a node always hears itself" : `${from} has no link to ${to}`;
-    if (from === to || areClients(from, to)) context.addIssue({ code: "custom", path: [to], message });
-  }
-});
+const GRUDGE: z.ZodType<Grudge> = z
+  .record(ENDPOINT, listOf(ENDPOINT))
+  .superRefine((grudge, context) => {
+    const links = listCutLinks(grudge);
+    if (links.length === 0) context.addIssue("cuts nothing");
+    for (const { from, to } of links) {
+      const message = from === to ? "a node always hears itself" : `${from} has no link to ${to}`;
+      if (from === to || areClients(from, to)) {
+        context.addIssue({ code: "custom", path: [to], message });
+      }
+    }
+  });
 
 const MODES = wordParam("partition.modes", CUT_MODES, ["drop"]);
 
 const fields = {
   /** Drawn partitions have one of the shapes; hand-written ones may be "by-hand". */
   shape: oneOf([...PARTITION_SHAPES, "by-hand"]),
-  grudge: z.union([z.literal("isolate-leader"), GRUDGE], '"isolate-leader" or { receiver: [sender, ...] }'),
+  grudge: z.union(
+    [z.literal("isolate-leader"), GRUDGE],
+    '"isolate-leader" or { receiver: [sender, ...] }',
+  ),
   mode: MODES.schema.exactOptional(),
   flap: FLAP.exactOptional(),
 };
@@ -76,11 +89,17 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   words: { mode: (mode) => ({ mode }), flap: parseFlap },
   params: [MODES, ...FLAP_PARAMS],
   draw: drawPartition,
-  aimAtClient: (client, nodes, pick) => ({ shape: "by-hand", grudge: drawClientGrudge(client, nodes, pick) }),
+  aimAtClient: (client, nodes, pick) => ({
+    shape: "by-hand",
+    grudge: drawClientGrudge(client, nodes, pick),
+  }),
   inject: cutLinks,
   describe: ({ shape, grudge, mode = "drop" }) => {
     const prefix = shape === "by-hand" ? "" : `${shape}: `;
-    const what = grudge === "isolate-leader" ? "cut the leader off from everyone" : prefix + describeCutLinks(grudge);
+    const what =
+      grudge === "isolate-leader"
+        ? "cut the leader off from everyone"
+        : prefix + describeCutLinks(grudge);
     return what + (mode === "drop" ? "" : ` (by ${mode})`);
   },
 };
@@ -91,7 +110,9 @@ const SHAPES = PARTITION_SHAPES.filter((shape) => shape !== "datacenter");
 function parsePartition(subject: string, options: StatementOptions): PartitionSubject {
   const { nodes, seed, index } = options;
   const shape = SHAPES.find((one) => one === subject);
-  if (shape !== undefined) return { shape, grudge: drawGrudge(shape, nodes, createDraw(seed, index, "script")) };
+  if (shape !== undefined) {
+    return { shape, grudge: drawGrudge(shape, nodes, createDraw(seed, index, "script")) };
+  }
   if (!subject.includes("|")) {
     throw new StatementError(
       `"partition ${subject}": expected groups such as n1 | n2,n3, or a shape: ${SHAPES.join(", ")}`,
@@ -100,7 +121,9 @@ function parsePartition(subject: string, options: StatementOptions): PartitionSu
   const groups = subject.split("|").map((group) => parseNames(group, options));
   const all = groups.flat();
   const double = all.find((node, i) => all.indexOf(node) !== i);
-  if (double !== undefined) throw new StatementError(`"partition ${subject}": ${double} is in two groups`);
+  if (double !== undefined) {
+    throw new StatementError(`"partition ${subject}": ${double} is in two groups`);
+  }
   return { shape: "by-hand", grudge: separate(groups) };
 }
 
@@ -115,12 +138,20 @@ function parseIsolation(subject: string, options: StatementOptions): PartitionSu
 }
 
 const separate = (groups: readonly (readonly string[])[]): Grudge =>
-  createGrudge(listCutLinks(completeGrudge(groups)).filter(({ from, to }) => !areClients(from, to)));
+  createGrudge(
+    listCutLinks(completeGrudge(groups)).filter(({ from, to }) => !areClients(from, to)),
+  );
 
-/** The client reaches no node, gets no replies, reaches only some nodes, or is left with a minority of them. */
+/**
+ * The client reaches no node, gets no replies, reaches only some nodes, or is left with a minority
+ * of them.
+ */
 function drawClientGrudge(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Grudge {
   const order = shuffle(nodes, pick, "client/order");
-  const some = order.slice(0, interpolateInteger(1, Math.max(1, nodes.length - 1), pick("client/size")));
+  const some = order.slice(
+    0,
+    interpolateInteger(1, Math.max(1, nodes.length - 1), pick("client/size")),
+  );
   const minority = minorityOf(nodes.length);
   const grudges = [
     isolate(client, nodes),
@@ -137,13 +168,22 @@ function createGrudge(links: readonly LinkName[]): Grudge {
   return grudge;
 }
 
-/** Uses the shapes in turn, in a random order, so that a run covers as many of them as it has partitions. */
+/**
+ * Uses the shapes in turn, in a random order, so that a run covers as many of them as it has
+ * partitions.
+ */
 function drawPartition(context: DrawContext): Values<typeof fields> {
   const { shapes, seed, turn, nodes, pick, datacenters, hub } = context;
   const shape = shuffle(shapes, createDraw(seed, 0, "partition"), "shapes")[turn % shapes.length]!;
   const drawn = drawGrudge(shape, nodes, pick, datacenters);
-  const grudge = drawn === "isolate-leader" || shape === "datacenter" ? drawn : includeHub(drawn, hub);
-  return { shape, grudge, ...(MODES.draw(context, "mode") === "reset" && { mode: "reset" }), ...drawFlap(context) };
+  const grudge =
+    drawn === "isolate-leader" || shape === "datacenter" ? drawn : includeHub(drawn, hub);
+  return {
+    shape,
+    grudge,
+    ...(MODES.draw(context, "mode") === "reset" && { mode: "reset" }),
+    ...drawFlap(context),
+  };
 }
 
 /** Swaps nodes so that the partition affects the hub. */
@@ -159,14 +199,18 @@ function includeHub(grudge: Grudge, hub: NodeName | undefined): Grudge {
   });
 }
 
-async function cutLinks(context: InjectionContext, fault: Values<typeof fields>): Promise<InjectionResult> {
+async function cutLinks(
+  context: InjectionContext,
+  fault: Values<typeof fields>,
+): Promise<InjectionResult> {
   const { shape, grudge, mode = "drop", flap } = fault;
   const { network, targets } = context.system;
   const why =
     PARTITION.findMissingCapability(context.system) ??
     PARTITION.findUnsupportedOption?.(describeLimits(context.system), fault);
   if (network === undefined || typeof why === "string") return unsupported(`${why}`);
-  const resolved = grudge === "isolate-leader" ? await context.resolveNodes("leader") : { nodes: [] };
+  const resolved =
+    grudge === "isolate-leader" ? await context.resolveNodes("leader") : { nodes: [] };
   if ("why" in resolved) return unsupported(resolved.why);
   const [leader] = resolved.nodes;
   const planned =
@@ -178,7 +222,10 @@ async function cutLinks(context: InjectionContext, fault: Values<typeof fields>)
         );
   const isDrawn = shape !== "by-hand" && grudge !== "isolate-leader";
   const actual = isDrawn
-    ? aimAtTraffic(planned, findBusyLinks(await context.withTimeout("counters", network.counters())))
+    ? aimAtTraffic(
+        planned,
+        findBusyLinks(await context.withTimeout("counters", network.counters())),
+      )
     : planned;
   const links = listCutLinks(actual);
   if (links.length === 0) return unsupported("this partition cuts no link");
@@ -187,7 +234,8 @@ async function cutLinks(context: InjectionContext, fault: Values<typeof fields>)
     network,
     links,
     value: mode,
-    apply: ({ from, to }, value) => (value === null ? network.heal(from, to) : network.cut(from, to, value)),
+    apply: ({ from, to }, value) =>
+      value === null ? network.heal(from, to) : network.cut(from, to, value),
     flap,
     counts: [
       ["heldBytes", "bytes"],
@@ -219,8 +267,8 @@ async function cutLinks(context: InjectionContext, fault: Values<typeof fields>)
 }
 
 /**
- * Links with less than this share of the busiest link's traffic count as idle: nodes may only have greeted each other.
- * Links of clients are compared with each other.
+ * Links with less than this share of the busiest link's traffic count as idle: nodes may only have
+ * greeted each other. Links of clients are compared with each other.
  */
 const BUSY_SHARE = 0.01;
 
@@ -229,7 +277,10 @@ const isOfClients = ({ from, to }: LinkName): boolean => areClients(from) || are
 /** The links that the system uses, busiest first. */
 function findBusyLinks(links: readonly LinkCounters[]): readonly LinkCounters[] {
   const busiest = (ofClients: boolean): number =>
-    Math.max(0, ...links.flatMap((link) => (isOfClients(link) === ofClients ? [link.passedBytes] : [])));
+    Math.max(
+      0,
+      ...links.flatMap((link) => (isOfClients(link) === ofClients ? [link.passedBytes] : [])),
+    );
   const max = { clients: busiest(true), nodes: busiest(false) };
   return links
     .filter(({ from, to }) => !isClient(from) && !isClient(to))
@@ -238,11 +289,14 @@ function findBusyLinks(links: readonly LinkCounters[]): readonly LinkCounters[] 
 }
 
 /**
- * Groups receivers with the same senders, and both directions of a cut: `n1 cut off from n2 and n3, both ways`, `n1 and n2
- * do not hear n3`.
+ * Groups receivers with the same senders, and both directions of a cut:
+ * `n1 cut off from n2 and n3, both ways`, `n1 and n2 do not hear n3`.
  */
 const describeCutLinks = (grudge: Grudge): string => {
-  const groups = new Map<string, { readonly senders: readonly string[]; readonly receivers: string[] }>();
+  const groups = new Map<
+    string,
+    { readonly senders: readonly string[]; readonly receivers: string[] }
+  >();
   for (const receiver of Object.keys(grudge).sort(byNumber)) {
     const senders = [...(grudge[receiver] ?? [])].sort(byNumber);
     if (senders.length === 0) continue;
@@ -254,19 +308,22 @@ const describeCutLinks = (grudge: Grudge): string => {
   for (const { senders, receivers } of groups.values()) {
     const back = groups.get(receivers.join("\n"));
     const mutual = back !== undefined && back.receivers.join("\n") === senders.join("\n");
-    if (!mutual)
+    if (!mutual) {
       sentences.push(
         `${formatList(receivers)} ${receivers.length === 1 ? "does" : "do"} not hear ${formatList(senders)}`,
       );
+    }
     // Describes a cut in both directions once, from the smaller side.
     else if (
       receivers.length < senders.length ||
       (receivers.length === senders.length && receivers[0] === first(receivers, senders))
-    )
+    ) {
       sentences.push(`${formatList(receivers)} cut off from ${formatList(senders)}, both ways`);
+    }
   }
   return sentences.length === 0 ? "no link is cut" : sentences.join("; ");
 };
 
 const byNumber = (a: string, b: string): number => a.localeCompare(b, "en", { numeric: true });
-const first = (...groups: readonly (readonly string[])[]): string | undefined => groups.flat().sort(byNumber)[0];
+const first = (...groups: readonly (readonly string[])[]): string | undefined =>
+  groups.flat().sort(byNumber)[0];

@@ -1,4 +1,7 @@
-/** Stops nodes with SIGSTOP, and continues them when the fault ends. The evidence is the process state. */
+/**
+ * Stops nodes with SIGSTOP, and continues them when the fault ends. The evidence is the process
+ * state.
+ */
 
 import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import { haltNodes } from "../inject/halt-nodes.js";
@@ -18,6 +21,7 @@ export const PAUSE: FaultDefinition<typeof fields> = {
   // A pause loses no data, so it may also hit a majority.
   draw: (context) => ({ who: drawNodes(context, "majority"), ...drawFlap(context) }),
   aimAtClient: (client) => ({ who: [client] }),
-  inject: (context, { who, flap }, begin) => haltNodes(context, who, { state: "paused", flap }, begin),
+  inject: (context, { who, flap }, begin) =>
+    haltNodes(context, who, { state: "paused", flap }, begin),
   describe: (_, nodes) => `SIGSTOP ${nodes}`,
 };

@@ -1,4 +1,7 @@
-/** Promotes a follower, as an operator would in a planned failover. The evidence is the leader before and after. */
+/**
+ * Promotes a follower, as an operator would in a planned failover. The evidence is the leader
+ * before and after.
+ */
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
@@ -15,9 +18,14 @@ const LEADER_CHANGE_MAX_MS = 2_000;
 const fields = { who: NODE_LIST };
 
 const findMissingCapability = (system: System): string | null =>
-  system.promote === undefined || system.leader === undefined ? "the system cannot change its leader" : null;
+  system.promote === undefined || system.leader === undefined
+    ? "the system cannot change its leader"
+    : null;
 
-/** Promotes the first listed node that does not lead and can be promoted. The old leader is not restored. */
+/**
+ * Promotes the first listed node that does not lead and can be promoted. The old leader is not
+ * restored.
+ */
 export const PROMOTE: FaultDefinition<typeof fields> = {
   fields,
   findMissingCapability,
@@ -29,10 +37,15 @@ export const PROMOTE: FaultDefinition<typeof fields> = {
   describe: (_, nodes) => `${nodes} promoted to leader`,
 };
 
-async function promoteNode(context: InjectionContext, { who }: Values<typeof fields>): Promise<InjectionResult> {
+async function promoteNode(
+  context: InjectionContext,
+  { who }: Values<typeof fields>,
+): Promise<InjectionResult> {
   const { system } = context;
   const promote = system.promote?.bind(system);
-  if (promote === undefined || system.leader === undefined) return unsupported("the system cannot change its leader");
+  if (promote === undefined || system.leader === undefined) {
+    return unsupported("the system cannot change its leader");
+  }
   const before = await readLeader(context);
   const failures: string[] = [];
   for (const node of who) {
@@ -63,9 +76,14 @@ async function waitForLeader(context: InjectionContext, node: NodeName): Promise
 }
 
 /** The error message, or null on success. */
-const explainFailure = (work: Promise<void>): Promise<string | null> => work.then(() => null, errorMessage);
+const explainFailure = (work: Promise<void>): Promise<string | null> =>
+  work.then(() => null, errorMessage);
 
-function describePromotion(node: NodeName, before: NodeName | null, after: NodeName | null): InjectionResult {
+function describePromotion(
+  node: NodeName,
+  before: NodeName | null,
+  after: NodeName | null,
+): InjectionResult {
   return {
     kind: "done",
     value: { nodes: [node], ...(before === null ? {} : { before }) },

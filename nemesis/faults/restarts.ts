@@ -3,7 +3,12 @@
 import * as z from "zod";
 import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import { explainUnusable, joinParts, proveStates } from "../inject/halt-nodes.js";
-import { type Begin, describeTargets, type InjectionContext, waitForAll } from "../inject/injection-context.js";
+import {
+  type Begin,
+  describeTargets,
+  type InjectionContext,
+  waitForAll,
+} from "../inject/injection-context.js";
 import { type ObservedState, waitForState } from "../inject/node-fault.js";
 import { shuffle } from "../schedule/draw.js";
 import { MILLISECONDS, numberParam, type Values } from "../schedule/fault-params.js";
@@ -28,10 +33,12 @@ const crashFields = {
 const parseDowntime = (text: string) => ({ downMs: parseTime(text) });
 
 /**
- * Kills the node, restarts it after `downMs`, kills it again `upMs` after it is ready, and so on. Restarted at the end.
+ * Kills the node, restarts it after `downMs`, kills it again `upMs` after it is ready, and so on.
+ * Restarted at the end.
  *
- * With `atSlowCalls` it need not become ready. It is killed during its first call that a slow disk holds, after the next start during
- * its second, and so on, but at the latest after `upMs`. The crashes then fall between any two steps of its recovery.
+ * With `atSlowCalls` it need not become ready. It is killed during its first call that a slow disk
+ * holds, after the next start during its second, and so on, but at the latest after `upMs`. The
+ * crashes then fall between any two steps of its recovery.
  */
 export const CRASH_LOOP: FaultDefinition<typeof crashFields> = {
   fields: crashFields,
@@ -69,15 +76,17 @@ async function injectCrashLoop(
   const crashes = new Map<string, number>();
   const crash = async (target: Target): Promise<void> => {
     await context.nodeFault(target).acquire(reference, "killed");
-    if ((await waitForState(target, "gone", context.time))?.isExpected === true)
+    if ((await waitForState(target, "gone", context.time))?.isExpected === true) {
       crashes.set(target.name, (crashes.get(target.name) ?? 0) + 1);
+    }
   };
   const release = (): Promise<void> =>
     waitForAll(targets.map((target) => context.nodeFault(target).release(reference)));
   await context.applyOrRevert(waitForAll(targets.map(crash)), release);
   // For other faults the node stays down meanwhile, because they would wait until it is ready.
   const interruptStart = async (target: Target): Promise<void> => {
-    const countCalls = async (): Promise<number> => (await target.diskHits?.("slow").catch(() => 0)) ?? 0;
+    const countCalls = async (): Promise<number> =>
+      (await target.diskHits?.("slow").catch(() => 0)) ?? 0;
     const fatalCall = (await countCalls()) + (crashes.get(target.name) ?? 1);
     const starting = target.start!().catch(() => undefined);
     await poll(upMs, async () => (await countCalls()) >= fatalCall || null, context.time);
@@ -138,7 +147,11 @@ export const ROLLING: FaultDefinition<typeof rollingFields> = {
     // As many nodes as there is time for.
     const count = Math.max(1, Math.min(nodes.length, Math.floor(forMs / TURN_MS)));
     const who = shuffle(nodes, pick, "who").slice(0, count);
-    return { who, downMs: Math.ceil((0.3 * forMs) / count), gapMs: Math.ceil((0.1 * forMs) / count) };
+    return {
+      who,
+      downMs: Math.ceil((0.3 * forMs) / count),
+      gapMs: Math.ceil((0.1 * forMs) / count),
+    };
   },
   inject: injectRollingRestart,
   describe: ({ downMs, gapMs, signal = "SIGTERM" }, nodes) =>
@@ -168,8 +181,14 @@ async function injectRollingRestart(
     waitForAll(targets.map((target) => context.nodeFault(target).release(reference)));
   const [first, ...others] = targets;
   if (first !== undefined) await context.applyOrRevert(down(first), release);
-  const up = (target: Target) => ({ afterMs: downMs, act: () => context.nodeFault(target).release(reference) });
-  const steps = others.flatMap((target, i) => [up(targets[i] ?? target), { afterMs: gapMs, act: () => down(target) }]);
+  const up = (target: Target) => ({
+    afterMs: downMs,
+    act: () => context.nodeFault(target).release(reference),
+  });
+  const steps = others.flatMap((target, i) => [
+    up(targets[i] ?? target),
+    { afterMs: gapMs, act: () => down(target) },
+  ]);
   const last = targets.at(-1);
   const repeater = context.repeat(last === undefined ? steps : [...steps, up(last)], true);
   let after: readonly (string | null)[] = [];
@@ -184,8 +203,12 @@ async function injectRollingRestart(
     evidence: async () => {
       const { effective, evidence } = proveStates(targets.slice(0, seen.length), seen, after);
       const missed = targets.slice(seen.length).map(({ name }) => name);
-      const rest = missed.length === 0 ? "" : `; the fault ended before reaching ${missed.join(", ")}`;
-      return { effective: effective && missed.length === 0, evidence: evidence + rest + repeater.describeFailure() };
+      const rest =
+        missed.length === 0 ? "" : `; the fault ended before reaching ${missed.join(", ")}`;
+      return {
+        effective: effective && missed.length === 0,
+        evidence: evidence + rest + repeater.describeFailure(),
+      };
     },
   };
 }

@@ -1,7 +1,11 @@
 /** Leaves nodes only a share of a CPU. The evidence is the time for which they could not run. */
 
 import { type FaultDefinition, formatShare, needNodeMethods } from "../fault-definition.js";
-import { describeTargets, explainMissing, type InjectionContext } from "../inject/injection-context.js";
+import {
+  describeTargets,
+  explainMissing,
+  type InjectionContext,
+} from "../inject/injection-context.js";
 import { numberParam, type Values } from "../schedule/fault-params.js";
 import { parseNumber } from "../schedule/statement-values.js";
 import { drawNodes } from "../schedule/draw-targets.js";
@@ -18,17 +22,27 @@ export const STARVE: FaultDefinition<typeof fields> = {
   parseSubject: parseNodes,
   words: { share: (text) => ({ cpuShare: parseNumber(text) }) },
   params: [SHARE],
-  draw: (context) => ({ who: drawNodes(context, "minority"), cpuShare: SHARE.draw(context, "share") }),
+  draw: (context) => ({
+    who: drawNodes(context, "minority"),
+    cpuShare: SHARE.draw(context, "share"),
+  }),
   inject: limitCpu,
   describe: ({ cpuShare }, nodes) => `${nodes} limited to ${formatShare(cpuShare)} of a CPU`,
 };
 
-async function limitCpu(context: InjectionContext, { who, cpuShare }: Values<typeof fields>): Promise<InjectionResult> {
-  const selected = await context.selectTargets(who, (target) => explainMissing(target, "starve", "starvedMs"));
+async function limitCpu(
+  context: InjectionContext,
+  { who, cpuShare }: Values<typeof fields>,
+): Promise<InjectionResult> {
+  const selected = await context.selectTargets(who, (target) =>
+    explainMissing(target, "starve", "starvedMs"),
+  );
   if ("why" in selected) return selected;
   const { targets } = selected;
   const limits = targets.map((target) =>
-    context.sharedFault<number>(`CPU limit of ${target.name}`, async (value) => target.starve?.(value)),
+    context.sharedFault<number>(`CPU limit of ${target.name}`, async (value) =>
+      target.starve?.(value),
+    ),
   );
   const starvedMs = (): Promise<readonly number[]> =>
     Promise.all(targets.map(async (target) => (await target.starvedMs?.().catch(() => 0)) ?? 0));
@@ -52,7 +66,10 @@ async function limitCpu(context: InjectionContext, { who, cpuShare }: Values<typ
       return {
         effective: gained.every((ms) => ms > 0),
         evidence: targets
-          .map(({ name }, i) => `${name} was kept from running for ${Math.round(gained[i] ?? 0)} of ${durationMs} ms`)
+          .map(
+            ({ name }, i) =>
+              `${name} was kept from running for ${Math.round(gained[i] ?? 0)} of ${durationMs} ms`,
+          )
           .join("; "),
       };
     },

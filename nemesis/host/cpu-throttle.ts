@@ -1,6 +1,6 @@
 /**
- * Limits the CPU time of processes by stopping and continuing them ten times a second, which needs no privileges. Measures how
- * long they were kept from running.
+ * Limits the CPU time of processes by stopping and continuing them ten times a second, which needs
+ * no privileges. Measures how long they were kept from running.
  */
 
 import { Repeater } from "../inject/repeat.js";
@@ -46,8 +46,9 @@ export class CpuThrottle {
       this.#active = null;
     }
     if (cpuShare === null) return;
-    if (!(cpuShare > 0 && cpuShare < 1))
+    if (!(cpuShare > 0 && cpuShare < 1)) {
       throw new Error(`invalid cpuShare: ${cpuShare} (expected a number between 0 and 1)`);
+    }
     this.#active = await this.#start(cpuShare);
   }
 

@@ -1,6 +1,7 @@
 /**
- * A file system for the data of one program, whose power can be cut: everything that was not synced is then lost, as when
- * the machine loses power. It is an ext4 image behind a loop device, which needs root.
+ * A file system for the data of one program, whose power can be cut: everything that was not synced
+ * is then lost, as when the machine loses power. It is an ext4 image behind a loop device, which
+ * needs root.
  */
 
 import { closeSync, mkdirSync, openSync, rmdirSync, rmSync, statSync, truncateSync } from "node:fs";
@@ -13,7 +14,10 @@ import { findExecutable, runSystemTool } from "./run-program.js";
 export interface DataDisk {
   /** Writes everything to the disk. */
   sync(): Promise<void>;
-  /** No program may use the directory. `release` ends other mounts of it. Resolves with a description of the loss. */
+  /**
+   * No program may use the directory. `release` ends other mounts of it. Resolves with a
+   * description of the loss.
+   */
   cutPower(release?: () => Promise<void>): Promise<string>;
   /** Unmounts the file system, which deletes its contents. */
   close(): Promise<void>;
@@ -25,7 +29,9 @@ const IMAGE_BYTES = 16 * 2 ** 30;
 /** Why no data disk can be opened here; null: it can. */
 export function explainNoDataDisk(): string | null {
   if (process.getuid?.() !== 0) return "losing unsynced writes requires root";
-  const missing = ["mkfs.ext4", "losetup", "perl"].filter((program) => findExecutable(program) === null);
+  const missing = ["mkfs.ext4", "losetup", "perl"].filter(
+    (program) => findExecutable(program) === null,
+  );
   if (missing.length > 0) return `losing unsynced writes requires ${missing.join(" and ")}`;
   try {
     // In a container, the device may exist without being accessible.
@@ -37,10 +43,11 @@ export function explainNoDataDisk(): string | null {
 }
 
 /**
- * EXT4_IOC_SHUTDOWN with the flag NOLOGFLUSH. Afterwards nothing is written, not even by the unmount. The tests of Linux
- * file systems simulate power failures in the same way.
+ * EXT4_IOC_SHUTDOWN with the flag NOLOGFLUSH. Afterwards nothing is written, not even by the
+ * unmount. The tests of Linux file systems simulate power failures in the same way.
  */
-const SHUT_DOWN = 'open(my $d, "<", $ARGV[0]) or die $!; my $f = pack("L", 2); ioctl($d, 0x8004587d, $f) or die $!';
+const SHUT_DOWN =
+  'open(my $d, "<", $ARGV[0]) or die $!; my $f = pack("L", 2); ioctl($d, 0x8004587d, $f) or die $!';
 
 /** Mounts it at `path`, which is created. */
 export async function openDataDisk(path: string): Promise<DataDisk> {

@@ -1,7 +1,8 @@
 /**
- * Clock faults for external programs by libfaketime, a preloaded library that reads the clock offset from a file. It
- * affects only dynamically linked programs that ask the C library for the time (not programs written in Go), so only
- * the program's own clock (`readClock`) proves the fault.
+ * Clock faults for external programs by libfaketime, a preloaded library that reads the clock
+ * offset from a file. It affects only dynamically linked programs that ask the C library for the
+ * time (not programs written in Go), so only the program's own clock (`readClock`) proves the
+ * fault.
  */
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
@@ -22,15 +23,18 @@ export function findFaketime(): string | null {
   for (const folder of FOLDERS) {
     const below = existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : [];
     for (const place of [folder, ...below]) {
-      for (const path of [join(place, LIBRARY), join(place, "faketime", LIBRARY)]) if (existsSync(path)) return path;
+      for (const path of [join(place, LIBRARY), join(place, "faketime", LIBRARY)]) {
+        if (existsSync(path)) return path;
+      }
     }
   }
   return null;
 }
 
 /**
- * `file`: where the offset is written; its folder is created. `pid`: returns the current process, or null while it is
- * down; needed because libfaketime applies a rate from the start of the process.
+ * `file`: where the offset is written; its folder is created. `pid`: returns the current process,
+ * or null while it is down; needed because libfaketime applies a rate from the start of the
+ * process.
  *
  * @throws if libfaketime is not installed
  */
@@ -51,27 +55,34 @@ export function createFakeClock(file: string, pid: () => number | null): FakeClo
       FAKETIME_NO_CACHE: "1",
       // Timers and timeouts use the monotonic clock, which a wall clock fault must not change.
       FAKETIME_DONT_FAKE_MONOTONIC: "1",
-      // Child processes need no shared memory. Older versions ignore this, see `removeFaketimeFiles`.
+      // Child processes need no shared memory. Older versions ignore this, see
+      // `removeFaketimeFiles`.
       FAKETIME_DISABLE_SHM: "1",
     },
-    setClock: async (clock) => write(clock === null ? TRUE_TIME : formatClock(clock, readStartMs(pid()))),
+    setClock: async (clock) =>
+      write(clock === null ? TRUE_TIME : formatClock(clock, readStartMs(pid()))),
   };
 }
 
-/** Removes the shared memory that libfaketime leaves when its program is killed. The process must have ended. */
+/**
+ * Removes the shared memory that libfaketime leaves when its program is killed. The process must
+ * have ended.
+ */
 export function removeFaketimeFiles(pid: number): void {
-  for (const name of [`faketime_shm_${pid}`, `sem.faketime_sem_${pid}`])
+  for (const name of [`faketime_shm_${pid}`, `sem.faketime_sem_${pid}`]) {
     rmSync(join("/dev/shm", name), { force: true });
+  }
 }
 
-const formatSeconds = (ms: number): string => `${ms < 0 ? "-" : "+"}${(Math.abs(ms) / 1000).toFixed(6)}`;
+const formatSeconds = (ms: number): string =>
+  `${ms < 0 ? "-" : "+"}${(Math.abs(ms) / 1000).toFixed(6)}`;
 
 /** Includes the rate, because libfaketime keeps the last one otherwise. */
 const TRUE_TIME = "+0 x1";
 
 /**
- * libfaketime applies the rate from the start of the process, so the offset subtracts what it would have gained until
- * now.
+ * libfaketime applies the rate from the start of the process, so the offset subtracts what it would
+ * have gained until now.
  */
 function formatClock({ offsetMs, rate }: ClockSetting, startMs: number | null): string {
   if (rate === 1) return `${formatSeconds(offsetMs)} x1`;

@@ -1,13 +1,22 @@
 /**
- * Disk faults for any program, also a static one or one in Go: strace attaches to its processes, and holds or fails calls on
- * data files before the kernel sees them. A write that is held when the node is killed never happens.
+ * Disk faults for any program, also a static one or one in Go: strace attaches to its processes,
+ * and holds or fails calls on data files before the kernel sees them. A write that is held when the
+ * node is killed never happens.
  *
- * strace takes exact file names and process numbers, so it is replaced when there are new ones. That releases the calls that it
- * holds, so it is avoided: new files come with snapshots and compactions, where crashes matter most.
+ * strace takes exact file names and process numbers, so it is replaced when there are new ones.
+ * That releases the calls that it holds, so it is avoided: new files come with snapshots and
+ * compactions, where crashes matter most.
  */
 
 import { spawn, spawnSync } from "node:child_process";
-import { type FSWatcher, readdirSync, readFileSync, readlinkSync, realpathSync, watch } from "node:fs";
+import {
+  type FSWatcher,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  watch,
+} from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { Repeater } from "../inject/repeat.js";
@@ -15,12 +24,15 @@ import type { ProcessId, Target, DiskFailure } from "../system.js";
 import { isAlive } from "./processes.js";
 import { findExecutable } from "./run-program.js";
 
-/** The members of a target that make its disk slow or failing. `setDisk(null)` ends everything that runs for it. */
+/**
+ * The members of a target that make its disk slow or failing. `setDisk(null)` ends everything that
+ * runs for it.
+ */
 export type FaultyDisk = Required<Pick<Target, "setDisk" | "diskHits">>;
 
 /**
- * With `?`, strace accepts a call that this processor does not have. strace cannot tell the file of an `io_submit`, so that counts as
- * a sync: databases use it to write past the page cache.
+ * With `?`, strace accepts a call that this processor does not have. strace cannot tell the file of
+ * an `io_submit`, so that counts as a sync: databases use it to write past the page cache.
  */
 const CALLS = {
   read: "read,readv,pread64,preadv,?preadv2",
@@ -47,12 +59,22 @@ function planInjection(failure: DiskFailure): Injection {
   if (failure.kind === "slow") {
     const { on, delayMs } = failure;
     // The arguments of a call are printed when it begins to be held.
-    return { on, action: `delay_enter=${Math.max(1, Math.round(1000 * delayMs))}`, hit: /\w\(0x/g, delayMs };
+    return {
+      on,
+      action: `delay_enter=${Math.max(1, Math.round(1000 * delayMs))}`,
+      hit: /\w\(0x/g,
+      delayMs,
+    };
   }
   const { on, probability = 1 } = failure.kind === "errors" ? failure : { on: "write" as const };
   // strace draws no random numbers, so every n-th call of each thread fails.
   const step = Math.min(STEP_MAX, Math.round(1 / probability));
-  return { on, action: `error=${ERRORS[failure.kind]}:when=${step}+${step}`, hit: /\(INJECTED\)/g, delayMs: 0 };
+  return {
+    on,
+    action: `error=${ERRORS[failure.kind]}:when=${step}+${step}`,
+    hit: /\(INJECTED\)/g,
+    delayMs: 0,
+  };
 }
 
 /** How often new files and processes are looked for. */
@@ -75,7 +97,15 @@ export function explainNoDiskFaults(): string | null {
   const missing = ["strace", "setpriv"].find((program) => findExecutable(program) === null);
   if (missing !== undefined) return `disk faults require ${missing}, which is not installed`;
   if (obstacle === null) {
-    const args = [...STRACE, "-qq", "-e", "trace=fsync", "-e", "inject=fsync:delay_enter=1", "true"];
+    const args = [
+      ...STRACE,
+      "-qq",
+      "-e",
+      "trace=fsync",
+      "-e",
+      "inject=fsync:delay_enter=1",
+      "true",
+    ];
     const { status, stderr } = spawnSync("setpriv", args, { encoding: "utf8" });
     obstacle = { why: status === 0 ? null : explainFailure(stderr) };
   }
@@ -91,9 +121,10 @@ function explainFailure(printed: string): string {
 }
 
 /**
- * Affects all syncs, or the reads or writes of files below `folder`, also of later files and of processes that start later. Sockets,
- * pipes and the standard output are left alone. `processes`: those that run for the node now. `alias`: a second path under
- * which they may open a file, if they have mounts of their own.
+ * Affects all syncs, or the reads or writes of files below `folder`, also of later files and of
+ * processes that start later. Sockets, pipes and the standard output are left alone. `processes`:
+ * those that run for the node now. `alias`: a second path under which they may open a file, if they
+ * have mounts of their own.
  *
  * @throws (`setDisk`) if strace is missing or may not attach
  */
@@ -124,7 +155,10 @@ export function createFaultyDisk(
         const running = await processes();
         // Only files can be synced, so that needs no names.
         const paths = injection.on === "fsync" ? [] : files.list();
-        const names = omitOutputs([...new Set(paths.flatMap((path) => [path, alias(path)]))], running);
+        const names = omitOutputs(
+          [...new Set(paths.flatMap((path) => [path, alias(path)]))],
+          running,
+        );
         const nowMs = performance.now();
         if (tracer?.follows(running) === true) {
           const isComplete = tracer.knows(names);
@@ -195,12 +229,15 @@ async function attach(
     });
   });
   if (!(await Promise.race([attached, ended]))) {
-    if ((await Promise.all(processes.map(isAlive))).includes(true)) throw new Error(explainFailure(printed));
+    if ((await Promise.all(processes.map(isAlive))).includes(true)) {
+      throw new Error(explainFailure(printed));
+    }
     return null;
   }
   const known = new Set(names);
   return {
-    // strace follows new threads and children by itself. It would let killed ones end only when their delay is over.
+    // strace follows new threads and children by itself. It would let killed ones end only when
+    // their delay is over.
     follows: (now) =>
       isRunning &&
       now.length > 0 &&
@@ -220,19 +257,26 @@ async function attach(
 
 /** Their folders in /proc. */
 const listThreads = (processes: readonly ProcessId[]): readonly string[] =>
-  processes.flatMap(({ pid }) => unlessGone(() => readdirSync(`/proc/${pid}/task`))?.map((id) => `/proc/${id}`) ?? []);
+  processes.flatMap(
+    ({ pid }) =>
+      unlessGone(() => readdirSync(`/proc/${pid}/task`))?.map((id) => `/proc/${id}`) ?? [],
+  );
 
-const readStatus = (thread: string): string => unlessGone(() => readFileSync(`${thread}/status`, "latin1")) ?? "";
+const readStatus = (thread: string): string =>
+  unlessGone(() => readFileSync(`${thread}/status`, "latin1")) ?? "";
 
 const isUntraced = (thread: string): boolean => /^TracerPid:\s0$/m.test(readStatus(thread));
 
 /** Whether the ninth bit of the pending signals is set. */
-const isKilled = ({ pid }: ProcessId): boolean => /^ShdPnd:\s\w+[13579bdf]\w\w$/m.test(readStatus(`/proc/${pid}`));
+const isKilled = ({ pid }: ProcessId): boolean =>
+  /^ShdPnd:\s\w+[13579bdf]\w\w$/m.test(readStatus(`/proc/${pid}`));
 
 /** The standard output and error are logs, wherever they are written to. */
 function omitOutputs(names: readonly string[], processes: readonly ProcessId[]): readonly string[] {
   const outputs = new Set(
-    processes.flatMap(({ pid }) => [1, 2].map((fd) => unlessGone(() => readlinkSync(`/proc/${pid}/fd/${fd}`)))),
+    processes.flatMap(({ pid }) =>
+      [1, 2].map((fd) => unlessGone(() => readlinkSync(`/proc/${pid}/fd/${fd}`))),
+    ),
   );
   return names.filter((name) => !outputs.has(name));
 }
@@ -265,11 +309,12 @@ class DataFiles {
   #addFolder(folder: string): void {
     // Folders are synced too.
     this.#names.add(folder);
-    if (!this.#watchers.has(folder))
+    if (!this.#watchers.has(folder)) {
       this.#watchers.set(
         folder,
         unlessGone(() => this.#watch(folder)),
       );
+    }
     for (const entry of unlessGone(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
       if (entry.isDirectory()) this.#addFolder(join(folder, entry.name));
       else if (entry.isFile()) this.#names.add(join(folder, entry.name));

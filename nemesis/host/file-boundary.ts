@@ -1,13 +1,15 @@
 /**
- * The files that a program sees: this machine read-only, or layers such as an image, with mounts on top. Everything that the
- * program writes ends up in one folder, where it survives a kill. The mounts end with the program.
+ * The files that a program sees: this machine read-only, or layers such as an image, with mounts on
+ * top. Everything that the program writes ends up in one folder, where it survives a kill. The
+ * mounts end with the program.
  *
  *     FOLDER/files/PATH    what the program has written to PATH (for a copy: the upper layer of overlayfs)
  *     FOLDER/work          what the kernel needs for that
  *     FOLDER/root          the root directory, in the mount namespace of the program only
  *
- * A read-only mount does not stop a connection to a Unix socket, and through it a program could change anything. An overlay does:
- * it shows the name of a socket, but nothing listens there. So the files of this machine are shown through overlays.
+ * A read-only mount does not stop a connection to a Unix socket, and through it a program could
+ * change anything. An overlay does: it shows the name of a socket, but nothing listens there. So
+ * the files of this machine are shown through overlays.
  */
 
 import { execFileSync, spawnSync } from "node:child_process";
@@ -21,23 +23,33 @@ import { findExecutable } from "./run-program.js";
 export interface FileBoundary {
   /** Takes all changes. It must be on a local file system that is no overlay. */
   readonly folder: string;
-  /** Folders that make up the root directory, the highest first. The program may change them anywhere. Default: this machine. */
+  /**
+   * Folders that make up the root directory, the highest first. The program may change them
+   * anywhere. Default: this machine.
+   */
   readonly layers?: readonly string[];
   /** Later ones cover earlier ones. Their paths are absolute and without links. */
   readonly mounts: readonly Mount[];
   /** The working directory inside. */
   readonly cwd: string;
-  /** Nothing is synced, which saves time if the files do not matter. The folder can then be used only once. Default: false. */
+  /**
+   * Nothing is synced, which saves time if the files do not matter. The folder can then be used
+   * only once. Default: false.
+   */
   readonly isVolatile?: boolean;
   /** The sockets of this machine stay reachable, except in copies. Default: false. */
   readonly keepsSockets?: boolean;
-  /** mapped: the program sees itself as `USER_ID`. changed: it is that user, which needs root. Default: the current user. */
+  /**
+   * mapped: the program sees itself as `USER_ID`. changed: it is that user, which needs root.
+   * Default: the current user.
+   */
   readonly user?: "mapped" | "changed";
 }
 
 /**
- * empty: a folder of its own. absent: a file is left out. The others show `from` of this machine, by default at the same path.
- * copy: changes stay private. read: it cannot be changed. write: changes are real, and so are sockets.
+ * empty: a folder of its own. absent: a file is left out. The others show `from` of this machine,
+ * by default at the same path. copy: changes stay private. read: it cannot be changed. write:
+ * changes are real, and so are sockets.
  */
 export interface Mount {
   readonly kind: "empty" | "absent" | "copy" | "read" | "write";
@@ -52,11 +64,13 @@ const MACHINE = "table/machine";
 type MountLine = readonly [source: string, target: string, type: string, options: string];
 
 /**
- * Arguments: the folder, three lists that end with "--", and the options of unshare with the command. The lists are the writable
- * folders, the mounts that hide sockets, and the mounts of the root directory, the last two as lines of fstab(5).
+ * Arguments: the folder, three lists that end with "--", and the options of unshare with the
+ * command. The lists are the writable folders, the mounts that hide sockets, and the mounts of the
+ * root directory, the last two as lines of fstab(5).
  *
- * All mounts are made read-only first, so that no mistake and no link of an image can change anything outside. Some file systems
- * take no overlay, such as FAT and those that this user may not enter. They have no sockets that the program could reach.
+ * All mounts are made read-only first, so that no mistake and no link of an image can change
+ * anything outside. Some file systems take no overlay, such as FAT and those that this user may not
+ * enter. They have no sockets that the program could reach.
  */
 const ENTER = `
 folder=$1
@@ -82,7 +96,10 @@ mount -n --no-canonicalize --all --fstab table/fstab ||
 chmod -R u+rwX -- */work 2>/dev/null || true
 exec unshare --root="$folder/root" "$@"`;
 
-/** Prepares the folder, and returns the words that run the rest of a command inside. The process number stays the same. */
+/**
+ * Prepares the folder, and returns the words that run the rest of a command inside. The process
+ * number stays the same.
+ */
 export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const { layers, cwd, user, isVolatile = false } = boundary;
   fs.mkdirSync(boundary.folder, { recursive: true });
@@ -103,7 +120,8 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     bind(join(MACHINE, source), path);
   };
   const overlay = (lowers: readonly string[], path: string): void => {
-    // The options of a mount cannot have every character of a path. No link may lead out of the folder, because people copy it.
+    // The options of a mount cannot have every character of a path. No link may lead out of the
+    // folder, because people copy it.
     const id = createHash("sha256").update(path).digest("hex").slice(0, 12);
     createFolder(folder, join("/", "work", id, "work"));
     const upper = join(folder, "work", id, "upper");
@@ -113,9 +131,15 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
       return `table/${id}-${i}`;
     });
     const options = `userxattr,index=off,nosuid,nodev,lowerdir=${names.join(":")},upperdir=${id}/upper,workdir=${id}/work`;
-    table.push(["kvtest", join(root, path), "overlay", isVolatile ? `volatile,${options}` : options]);
+    table.push([
+      "kvtest",
+      join(root, path),
+      "overlay",
+      isVolatile ? `volatile,${options}` : options,
+    ]);
   };
-  // Mount points are made in `files`, where they replace the links of an image and those of an earlier start.
+  // Mount points are made in `files`, where they replace the links of an image and those of an
+  // earlier start.
   const add = ({ kind, path, from = path }: Mount): void => {
     const own = join(files, path);
     const isFile = kind === "absent" || (kind !== "empty" && !isFolder(from));
@@ -143,10 +167,12 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const points = listMountPoints().filter((point) => !isWithin(point, dirname(folder)));
   if (layers === undefined) show("/", "/");
   else overlay(layers, "/");
-  const system = layers === undefined ? [] : ["/dev", "/proc", "/sys", "/etc/hosts"].filter(fs.existsSync);
+  const system =
+    layers === undefined ? [] : ["/dev", "/proc", "/sys", "/etc/hosts"].filter(fs.existsSync);
   for (const path of system) add({ kind: "read", path });
-  for (const from of layers === undefined ? [] : listEnvFiles())
+  for (const from of layers === undefined ? [] : listEnvFiles()) {
     add({ kind: "read", from, path: join(OWN_PROGRAMS, basename(from)) });
+  }
   table.push(["kvtest", join(root, "dev/shm"), "tmpfs", "nosuid"]);
   for (const mount of boundary.mounts) add(mount);
   for (const path of TEMPORARY) {
@@ -154,7 +180,9 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     fs.chmodSync(join(files, path), 0o1777);
   }
 
-  const writable = boundary.mounts.flatMap(({ kind, path, from = path }) => (kind === "write" ? [from] : []));
+  const writable = boundary.mounts.flatMap(({ kind, path, from = path }) =>
+    kind === "write" ? [from] : [],
+  );
   const ids = {
     // A user namespace leaves the program no capabilities.
     same: process.getuid?.() === 0 ? [] : ["--map-current-user"],
@@ -173,26 +201,42 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     "kvtest-files",
   ];
   const opened = [folder, ...writable.filter((path) => !isWithin(path, folder))];
-  const covers = boundary.keepsSockets === true ? [] : omitNested(shown).flatMap((path) => hideSockets(path, points));
-  const lists = [opened, covers.map(formatMount), table.map(formatMount)].flatMap((list) => [...list, "--"]);
+  const covers =
+    boundary.keepsSockets === true
+      ? []
+      : omitNested(shown).flatMap((path) => hideSockets(path, points));
+  const lists = [opened, covers.map(formatMount), table.map(formatMount)].flatMap((list) => [
+    ...list,
+    "--",
+  ]);
   return [...protect, ...shell, folder, ...lists, ...ids[user ?? "same"], `--wd=${cwd}`];
 }
 
 const formatMount = (fields: MountLine): string =>
   fields
-    .map((field) => field.replace(/[ \t\n\\]/g, (one) => `\\${one.charCodeAt(0).toString(8).padStart(3, "0")}`))
+    .map((field) =>
+      field.replace(/[ \t\n\\]/g, (one) => `\\${one.charCodeAt(0).toString(8).padStart(3, "0")}`),
+    )
     .join(" ");
 
-/** The mounts on `MACHINE` after which no socket at or below `path` can be reached. `points`: all mount points. */
+/**
+ * The mounts on `MACHINE` after which no socket at or below `path` can be reached. `points`: all
+ * mount points.
+ */
 function hideSockets(path: string, points: readonly string[]): readonly MountLine[] {
   const target = join(MACHINE, path);
   // The kernel fills these folders, and devices do not work in an overlay.
   if (/^\/(?:proc|sys)(?:\/|$)/.test(path)) return [];
-  if (!isFolder(path))
-    return attempt(() => fs.statSync(path).isSocket(), false) ? [["/dev/null", target, "none", "bind"]] : [];
+  if (!isFolder(path)) {
+    return attempt(() => fs.statSync(path).isSocket(), false)
+      ? [["/dev/null", target, "none", "bind"]]
+      : [];
+  }
   if (path.startsWith("/dev/")) return [];
   // A sandbox covers /etc/hosts later.
-  const below = [...points, "/etc/hosts"].filter((point) => point !== path && isWithin(point, path));
+  const below = [...points, "/etc/hosts"].filter(
+    (point) => point !== path && isWithin(point, path),
+  );
   if (below.length === 0 && path !== "/dev") {
     // Without an upper layer, an overlay needs two lower ones.
     const lowers = `lowerdir=${path.replace(/[\\:,]/g, "\\$&")}:table/empty`;
@@ -200,13 +244,16 @@ function hideSockets(path: string, points: readonly string[]): readonly MountLin
   }
   // The kernel makes no overlay of a folder with mounts below it.
   return attempt(() => fs.readdirSync(path, { withFileTypes: true }), [])
-    .filter((entry) => entry.isDirectory() || entry.isSocket() || below.includes(join(path, entry.name)))
+    .filter(
+      (entry) => entry.isDirectory() || entry.isSocket() || below.includes(join(path, entry.name)),
+    )
     .flatMap(({ name }) => hideSockets(join(path, name), below));
 }
 
 /**
- * Keeps the mounts of a process after its end, until the result is closed. Unmounting an overlay syncs the whole file system, which
- * would delay a kill, and leave nothing for a power failure to lose. Null: the process has ended.
+ * Keeps the mounts of a process after its end, until the result is closed. Unmounting an overlay
+ * syncs the whole file system, which would delay a kill, and leave nothing for a power failure to
+ * lose. Null: the process has ended.
  */
 export const keepMounts = (pid: number): Promise<FileHandle | null> =>
   fs.promises.open(`/proc/${pid}/ns/mnt`).catch(() => null);
@@ -214,7 +261,10 @@ export const keepMounts = (pid: number): Promise<FileHandle | null> =>
 /** Folders in which every user may create files. */
 export const TEMPORARY = ["/tmp", "/var/tmp"];
 
-/** The path under which the kernel knows a file in the folder of a boundary when the program has opened it. */
+/**
+ * The path under which the kernel knows a file in the folder of a boundary when the program has
+ * opened it.
+ */
 export function locateInRoot(folder: string, path: string): string {
   const files = join(folder, "files");
   return join(folder, "root", isWithin(path, files) ? relative(files, path) : path);
@@ -227,7 +277,10 @@ let envFiles: readonly string[] | undefined;
 /** The program, and its libraries with the dynamic linker. */
 function listEnvFiles(): readonly string[] {
   const env = findExecutable("env") ?? "/usr/bin/env";
-  return (envFiles ??= [env, ...(spawnSync("ldd", [env], { encoding: "utf8" }).stdout?.match(/\/\S+/g) ?? [])]);
+  return (envFiles ??= [
+    env,
+    ...(spawnSync("ldd", [env], { encoding: "utf8" }).stdout?.match(/\/\S+/g) ?? []),
+  ]);
 }
 
 /** The words that run `env` of this machine inside. */
@@ -243,9 +296,16 @@ const listMountPoints = (): readonly string[] =>
     .readFileSync("/proc/self/mountinfo", "utf8")
     .split("\n")
     .flatMap((line) => line.split(" ")[4] ?? [])
-    .map((path) => path.replace(/\\(\d{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8))));
+    .map((path) =>
+      path.replace(/\\(\d{3})/g, (_, code: string) =>
+        String.fromCharCode(Number.parseInt(code, 8)),
+      ),
+    );
 
-/** Creates the absolute `path` below `layer`. Replaces links on the way, which could lead out of the layer. */
+/**
+ * Creates the absolute `path` below `layer`. Replaces links on the way, which could lead out of the
+ * layer.
+ */
 export function createFolder(layer: string, path: string, owner?: number): void {
   if (path === "/") return;
   createFolder(layer, dirname(path), owner);
@@ -257,15 +317,20 @@ export function createFolder(layer: string, path: string, owner?: number): void 
   if (owner !== undefined) fs.lchownSync(folder, owner, owner);
 }
 
-const exists = (path: string): boolean => fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined;
+const exists = (path: string): boolean =>
+  fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 
-export const isWithin = (path: string, folder: string): boolean => !/^\.\.(?:\/|$)/.test(relative(folder, path));
+export const isWithin = (path: string, folder: string): boolean =>
+  !/^\.\.(?:\/|$)/.test(relative(folder, path));
 
 /** Without those that are in another one. */
 export const omitNested = (paths: readonly string[]): readonly string[] =>
-  [...new Set(paths)].filter((path) => !paths.some((other) => other !== path && isWithin(path, other)));
+  [...new Set(paths)].filter(
+    (path) => !paths.some((other) => other !== path && isWithin(path, other)),
+  );
 
-export const resolveLinks = (path: string): string => (fs.existsSync(path) ? fs.realpathSync(path) : resolve(path));
+export const resolveLinks = (path: string): string =>
+  fs.existsSync(path) ? fs.realpathSync(path) : resolve(path);
 
 /** Files may disappear at any time, or belong to others. */
 export function attempt<T>(read: () => T, otherwise: T): T {
@@ -276,7 +341,8 @@ export function attempt<T>(read: () => T, otherwise: T): T {
   }
 }
 
-export const isFolder = (path: string): boolean => attempt(() => fs.statSync(path).isDirectory(), false);
+export const isFolder = (path: string): boolean =>
+  attempt(() => fs.statSync(path).isDirectory(), false);
 
 /** Whether it exists, and this user may read it. */
 export function isOpen(path: string): boolean {

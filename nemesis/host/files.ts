@@ -1,6 +1,6 @@
 /**
- * Damages files of a node that is down, as a crash or a bad disk would. Works for every program that stores its data in
- * files; which bytes were synced must come from the program's owner.
+ * Damages files of a node that is down, as a crash or a bad disk would. Works for every program
+ * that stores its data in files; which bytes were synced must come from the program's owner.
  */
 
 import {
@@ -29,11 +29,19 @@ import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
 export interface DamageOptions {
   /** Candidate files. One that is not empty is chosen. */
   readonly files: () => readonly string[];
-  /** Text that the records of the test contain, such as the prefix of its keys. Damage prefers them. Default: none. */
+  /**
+   * Text that the records of the test contain, such as the prefix of its keys. Damage prefers them.
+   * Default: none.
+   */
   readonly marker?: string;
-  /** When the test began to write, ms since 1970. Without a marker in any file, damage prefers files changed since. */
+  /**
+   * When the test began to write, ms since 1970. Without a marker in any file, damage prefers files
+   * changed since.
+   */
   readonly sinceMs?: number;
-  /** Folder for copies of the original files. Must be outside the node's data and have enough space. */
+  /**
+   * Folder for copies of the original files. Must be outside the node's data and have enough space.
+   */
   readonly copies: string;
   /** How many bytes of the file are synced; null: unknown, so that lose-unsynced is impossible. */
   readonly syncedBytes?: (file: string) => number | null;
@@ -43,13 +51,17 @@ export interface DamageOptions {
 }
 
 /** Damage that needs no knowledge of what was synced. */
-export const FILE_DAMAGES = ["torn", "flip", "truncate"] as const satisfies readonly Damage["kind"][];
+export const FILE_DAMAGES = [
+  "torn",
+  "flip",
+  "truncate",
+] as const satisfies readonly Damage["kind"][];
 
 let copied = 0;
 
 /**
- * The node must be down. Zeros at the end of a file count as unused: databases preallocate their logs, and damage there
- * would change nothing.
+ * The node must be down. Zeros at the end of a file count as unused: databases preallocate their
+ * logs, and damage there would change nothing.
  */
 export function damageFiles(damage: Damage, options: DamageOptions): DamageResult {
   const { draw, copies, journal = NO_UNDO_JOURNAL } = options;
@@ -68,14 +80,16 @@ export function damageFiles(damage: Damage, options: DamageOptions): DamageResul
   journal.end(n);
   return {
     description:
-      done === null ? null : `${file}: ${done}${records.length > 0 ? " (the file has keys of the test)" : ""}`,
+      done === null
+        ? null
+        : `${file}: ${done}${records.length > 0 ? " (the file has keys of the test)" : ""}`,
     restore: async () => restoreFile(path, copy),
   };
 }
 
 /**
- * Every change of a node's file goes through here, because the node may have put a link to a file of the user in its place, or
- * in that of a folder above it. A missing file is created.
+ * Every change of a node's file goes through here, because the node may have put a link to a file
+ * of the user in its place, or in that of a folder above it. A missing file is created.
  *
  * @param path had no links when kvtest chose it
  * @throws if it has a link now, or the file has a second name
@@ -99,7 +113,10 @@ export const restoreFile = (path: string, copy: string): void =>
     writeFileSync(fd, content);
   });
 
-/** Writes a file for a node, such as its configuration. Whatever has that name is removed first, also a link. */
+/**
+ * Writes a file for a node, such as its configuration. Whatever has that name is removed first,
+ * also a link.
+ */
 export function replaceFile(path: string, text: string, { mode = 0o666 } = {}): void {
   rmSync(path, { force: true });
   writeFileSync(path, text, { flag: "wx", mode });
@@ -120,7 +137,10 @@ function listCandidates({
   const all = files().filter((path) => isOwnFile(path) && statSync(path).size > 0);
   const isAimed = (marker ?? sinceMs) !== undefined && draw() < AIMED_SHARE;
   const changed = isAimed ? all.filter((file) => statSync(file).mtimeMs >= (sinceMs ?? 0)) : [];
-  const found = changed.map((file) => ({ file, records: marker === undefined ? [] : findAll(file, marker) }));
+  const found = changed.map((file) => ({
+    file,
+    records: marker === undefined ? [] : findAll(file, marker),
+  }));
   const marked = found.filter(({ records }) => records.length > 0);
   if (marked.length > 0) return marked;
   return found.length > 0 ? found : all.map((file) => ({ file, records: [] }));
@@ -135,7 +155,9 @@ export function findAll(file: string, text: string): readonly number[] {
   try {
     for (let from = 0, { size } = fstatSync(fd); from < size; from += step) {
       const part = chunk.subarray(0, readSync(fd, chunk, 0, chunk.length, from));
-      for (let at = part.indexOf(text); at >= 0; at = part.indexOf(text, at + 1)) positions.push(from + at);
+      for (let at = part.indexOf(text); at >= 0; at = part.indexOf(text, at + 1)) {
+        positions.push(from + at);
+      }
     }
   } finally {
     closeSync(fd);
@@ -160,7 +182,8 @@ const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
   },
   torn: (fd, _, { syncedBytes, draw }) => {
     const size = findUsedSize(fd);
-    // Tears the unsynced bytes. If everything was synced, appends part of a write that was never acknowledged.
+    // Tears the unsynced bytes. If everything was synced, appends part of a write that was never
+    // acknowledged.
     if (syncedBytes !== null && syncedBytes < size) {
       const kept = syncedBytes + Math.floor(draw() * (size - syncedBytes));
       ftruncateSync(fd, kept);
@@ -180,8 +203,12 @@ const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
     const places: number[] = [];
     for (let i = 0; i < bits; i++) {
       // Late records are preferred, because early ones are often overwritten and never read again.
-      const record = records.length === 0 ? undefined : records.at(-1 - Math.floor(draw() ** 2 * records.length));
-      const [from, length] = record === undefined ? [0, size] : [record, Math.min(RECORD_BYTES, size - record)];
+      const record =
+        records.length === 0
+          ? undefined
+          : records.at(-1 - Math.floor(draw() ** 2 * records.length));
+      const [from, length] =
+        record === undefined ? [0, size] : [record, Math.min(RECORD_BYTES, size - record)];
       const at = from + Math.floor(draw() * length);
       readSync(fd, byte, 0, 1, at);
       byte[0] = (byte[0] ?? 0) ^ (1 << Math.floor(draw() * 8));
@@ -206,7 +233,9 @@ function findUsedSize(fd: number): number {
   for (let end = fstatSync(fd).size; end > 0; ) {
     const from = Math.max(0, end - chunk.length);
     const part = chunk.subarray(0, readSync(fd, chunk, 0, end - from, from));
-    if (!part.equals(zeros.subarray(0, part.length))) return from + part.findLastIndex((byte) => byte !== 0) + 1;
+    if (!part.equals(zeros.subarray(0, part.length))) {
+      return from + part.findLastIndex((byte) => byte !== 0) + 1;
+    }
     end = from;
   }
   return 0;
@@ -221,8 +250,9 @@ function lastLine(fd: number, size: number): Buffer {
 }
 
 /**
- * The regular files in a folder and below it, sorted. It follows no link, not even one in the place of the folder, because a
- * node may have linked files of the user. A recursive `readdirSync` follows links since Node.js 22.
+ * The regular files in a folder and below it, sorted. It follows no link, not even one in the place
+ * of the folder, because a node may have linked files of the user. A recursive `readdirSync`
+ * follows links since Node.js 22.
  */
 export function listOwnFiles(folder: string): readonly string[] {
   const list = (path: string): readonly string[] =>
@@ -239,13 +269,19 @@ function isOwnFile(path: string): boolean {
   return status?.isFile() === true && status.nlink === 1;
 }
 
-const isOwnFolder = (path: string): boolean => lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+const isOwnFolder = (path: string): boolean =>
+  lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
 
-/** Deletes everything in the folder but not the folder itself, and follows no link. Returns the number of bytes in deleted files. */
+/**
+ * Deletes everything in the folder but not the folder itself, and follows no link. Returns the
+ * number of bytes in deleted files.
+ */
 export function wipeFolder(folder: string): number {
   if (!isOwnFolder(folder)) return 0;
   const bytes = listOwnFiles(folder).reduce((sum, file) => sum + statSync(file).size, 0);
-  for (const name of readdirSync(folder)) rmSync(join(folder, name), { recursive: true, force: true });
+  for (const name of readdirSync(folder)) {
+    rmSync(join(folder, name), { recursive: true, force: true });
+  }
   return bytes;
 }
 

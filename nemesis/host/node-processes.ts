@@ -1,14 +1,16 @@
 /**
- * Finds every process that runs for a node, including those that left its process group or session, such as daemons and
- * PostgreSQL's backends.
+ * Finds every process that runs for a node, including those that left its process group or session,
+ * such as daemons and PostgreSQL's backends.
  *
  * If the node has a sandbox (`sandbox.ts`), those are the processes inside of it.
  *
- * Otherwise a process belongs to the node if it is in the group of the first process or has the node's marker in its environment; and
- * so do all its descendants. Once found, it stays a member, even if its parent ends or it overwrites its environment, as
- * Redis does. Without /proc, only groups and descendants are known.
+ * Otherwise a process belongs to the node if it is in the group of the first process or has the
+ * node's marker in its environment; and so do all its descendants. Once found, it stays a member,
+ * even if its parent ends or it overwrites its environment, as Redis does. Without /proc, only
+ * groups and descendants are known.
  *
- * Members get signals, so only descent counts. A port or a network namespace can be shared with anybody.
+ * Members get signals, so only descent counts. A port or a network namespace can be shared with
+ * anybody.
  */
 
 import { readFileSync, readlinkSync } from "node:fs";
@@ -18,7 +20,10 @@ import { addDescendants, hasEnded, isAlive, listProcesses, type ProcessInfo } fr
 /** Environment variable that the processes of a node inherit. */
 export const NODE_MARKER = "KVTEST_NODE";
 
-/** How to recognise the processes of one node. Plain data, so that another process can look for them too. */
+/**
+ * How to recognise the processes of one node. Plain data, so that another process can look for them
+ * too.
+ */
 export interface NodeIdentity {
   /** The process that was started for the node. Older processes never belong to it. */
   readonly first: ProcessId;
@@ -39,12 +44,17 @@ export class NodeProcesses {
 
   constructor({ known, ...identity }: NodeIdentity) {
     this.#identity = identity;
-    this.#known = new Map([identity.first, ...known].map(({ pid, startTicks }) => [pid, startTicks]));
+    this.#known = new Map(
+      [identity.first, ...known].map(({ pid, startTicks }) => [pid, startTicks]),
+    );
   }
 
   /** For another process that has to find the same processes. */
   get identity(): NodeIdentity {
-    return { ...this.#identity, known: [...this.#known].map(([pid, startTicks]) => ({ pid, startTicks })) };
+    return {
+      ...this.#identity,
+      known: [...this.#known].map(([pid, startTicks]) => ({ pid, startTicks })),
+    };
   }
 
   /** The members that run or are stopped, without zombies. */
@@ -56,13 +66,19 @@ export class NodeProcesses {
       return inside.length > 0 ? inside : listInside(first);
     }
     const all = await listProcesses();
-    const candidates = all.filter((one) => one.startTicks >= first.startTicks && one.pid !== process.pid);
+    const candidates = all.filter(
+      (one) => one.startTicks >= first.startTicks && one.pid !== process.pid,
+    );
     // The number of a group is not reused while the group exists.
-    const hasGroup = !all.some(({ pid, startTicks }) => pid === first.pid && startTicks !== first.startTicks);
+    const hasGroup = !all.some(
+      ({ pid, startTicks }) => pid === first.pid && startTicks !== first.startTicks,
+    );
     const members = new Set<number>();
     for (const one of candidates) {
       const isMember =
-        this.#known.get(one.pid) === one.startTicks || (hasGroup && one.pgid === first.pid) || this.#hasMarker(one);
+        this.#known.get(one.pid) === one.startTicks ||
+        (hasGroup && one.pgid === first.pid) ||
+        this.#hasMarker(one);
       if (isMember) members.add(one.pid);
     }
     addDescendants(members, candidates);
@@ -83,9 +99,13 @@ export class NodeProcesses {
 
 /** The processes in the PID namespace of this init process, and in namespaces below it. */
 async function listInside(init: ProcessId): Promise<readonly ProcessInfo[]> {
-  const candidates = (await listProcesses()).filter((one) => one.startTicks >= init.startTicks && one.pid !== init.pid);
+  const candidates = (await listProcesses()).filter(
+    (one) => one.startTicks >= init.startTicks && one.pid !== init.pid,
+  );
   const namespace = readPidNamespace(init.pid);
-  const members = new Set(candidates.flatMap(({ pid }) => (readPidNamespace(pid) === namespace ? [pid] : [])));
+  const members = new Set(
+    candidates.flatMap(({ pid }) => (readPidNamespace(pid) === namespace ? [pid] : [])),
+  );
   // Checked last: after its end, the name of the namespace may be given to another one.
   if (namespace === null || !(await isAlive(init))) return [];
   addDescendants(members, candidates);
@@ -105,7 +125,9 @@ function readPidNamespace(pid: number): string | null {
 export function readVariable(pid: number, name: string): string | null {
   try {
     const variables = readFileSync(`/proc/${pid}/environ`, "latin1").split("\0");
-    return variables.find((variable) => variable.startsWith(`${name}=`))?.slice(name.length + 1) ?? null;
+    return (
+      variables.find((variable) => variable.startsWith(`${name}=`))?.slice(name.length + 1) ?? null
+    );
   } catch {
     return null;
   }

@@ -2,11 +2,20 @@
 
 import { existsSync, readFileSync } from "node:fs";
 
-/** "daemon" or "bin" on every Linux. PostgreSQL requires that the user has a name, and "nobody" is shared by too many. */
+/**
+ * "daemon" or "bin" on every Linux. PostgreSQL requires that the user has a name, and "nobody" is
+ * shared by too many.
+ */
 export const USER_ID = 1;
 
 /** Words that run the rest of a command as that user. */
-export const AS_USER = ["setpriv", `--reuid=${USER_ID}`, `--regid=${USER_ID}`, "--clear-groups", "--no-new-privs"];
+export const AS_USER = [
+  "setpriv",
+  `--reuid=${USER_ID}`,
+  `--regid=${USER_ID}`,
+  "--clear-groups",
+  "--no-new-privs",
+];
 
 /** False for an ordinary user, also for one who is called root in a user namespace of their own. */
 export const canChangeUser = (): boolean =>
@@ -20,8 +29,12 @@ export function canMount(): boolean {
   return ((BigInt(`0x${capabilities}`) >> CAP_SYS_ADMIN) & 1n) === 1n;
 }
 
-/** Options of unshare with which an ordinary user may create the other namespaces, and keeps the user number. */
+/**
+ * Options of unshare with which an ordinary user may create the other namespaces, and keeps the
+ * user number.
+ */
 export const listUserOptions = (): readonly string[] =>
   canMount() || process.getuid?.() === 0 ? [] : ["--user", "--map-current-user", "--keep-caps"];
 
-const readIfPresent = (path: string): string => (existsSync(path) ? readFileSync(path, "utf8") : "");
+const readIfPresent = (path: string): string =>
+  existsSync(path) ? readFileSync(path, "utf8") : "";

@@ -1,9 +1,9 @@
 /**
- * A set of processes as a target: signals go to all of them. The set is a process group, or everything that runs for a
- * node (`node-processes.ts`).
+ * A set of processes as a target: signals go to all of them. The set is a process group, or
+ * everything that runs for a node (`node-processes.ts`).
  *
- * A signal takes effect asynchronously, and `kill(pid, 0)` succeeds for zombies, so the state is read from /proc, or
- * from ps where there is no /proc.
+ * A signal takes effect asynchronously, and `kill(pid, 0)` succeeds for zombies, so the state is
+ * read from /proc, or from ps where there is no /proc.
  */
 
 import type { NodeName } from "../system.js";
@@ -26,7 +26,18 @@ export type ProcessState = "running" | "stopped" | "gone";
 
 /** Capabilities of every set of processes. Only the owner can add `start`. */
 export type ProcessTarget = Required<
-  Pick<Target, "name" | "kill" | "terminate" | "pause" | "resume" | "state" | "processes" | "starve" | "starvedMs">
+  Pick<
+    Target,
+    | "name"
+    | "kill"
+    | "terminate"
+    | "pause"
+    | "resume"
+    | "state"
+    | "processes"
+    | "starve"
+    | "starvedMs"
+  >
 >;
 
 export interface ProcessTargetOptions {
@@ -34,17 +45,20 @@ export interface ProcessTargetOptions {
   readonly journal?: UndoJournal;
 }
 
-/** How long the processes may take to exit after SIGTERM, ms. Then they are killed, as `docker stop` does. */
+/**
+ * How long the processes may take to exit after SIGTERM, ms. Then they are killed, as `docker stop`
+ * does.
+ */
 const END_MAX_MS = 10_000;
 
 /**
- * Kills, terminates, pauses, resumes and throttles the process group and all its descendants, which may have groups of
- * their own, such as PostgreSQL's backends. The owner adds `start` and returns the new group
- * from `pgid`: `{ ...createProcessGroupTarget("n1", () => group), start }`. While `pgid` returns null, the group counts
- * as gone.
+ * Kills, terminates, pauses, resumes and throttles the process group and all its descendants, which
+ * may have groups of their own, such as PostgreSQL's backends. The owner adds `start` and returns
+ * the new group from `pgid`: `{ ...createProcessGroupTarget("n1", () => group), start
+ * }`. While `pgid` returns null, the group counts as gone.
  *
- * @throws (each method) if the number is not that of another group: signals to 0, 1 and -1 would reach far more
- * processes
+ * @throws (each method) if the number is not that of another group: signals to 0, 1 and -1 would
+ * reach far more processes
  */
 export function createProcessGroupTarget(
   name: NodeName,
@@ -54,8 +68,9 @@ export function createProcessGroupTarget(
   const list = async (): Promise<readonly ProcessInfo[]> => {
     const group = typeof pgid === "number" ? pgid : pgid();
     if (group === null) return [];
-    if (!Number.isSafeInteger(group) || group <= 1)
+    if (!Number.isSafeInteger(group) || group <= 1) {
       throw new Error(`invalid process group: ${group} (expected an integer above 1)`);
+    }
     if (group === (await readOwnGroup())) throw new Error(`process group ${group} is kvtest's own`);
     const others = (await listProcesses()).filter(({ pid }) => pid !== process.pid);
     const members = new Set(others.flatMap(({ pid, pgid: own }) => (own === group ? [pid] : [])));
@@ -85,7 +100,9 @@ export function createProcessTarget(
     const now = await listKnown();
     // The strace of a disk fault stops a process at each of its system calls.
     const isTraced = !isPaused && now.some((one) => one.state === "t");
-    return isTraced || summarizeStates(now) === "running" ? "running" : summarizeStates(await listAll());
+    return isTraced || summarizeStates(now) === "running"
+      ? "running"
+      : summarizeStates(await listAll());
   };
   const processes = async (): Promise<readonly ProcessId[]> =>
     (await listAll()).map(({ pid, startTicks }) => ({ pid, startTicks }));
@@ -105,7 +122,9 @@ export function createProcessTarget(
     const first = record(await listKnown());
     sendSignal(first, "SIGSTOP");
     // Some of them may have left the set.
-    await killProcesses(async () => record(await listAll())).finally(() => sendSignal(first, "SIGCONT"));
+    await killProcesses(async () => record(await listAll())).finally(() =>
+      sendSignal(first, "SIGCONT"),
+    );
     tryTo(() => stops.end());
   };
   return {
@@ -117,8 +136,9 @@ export function createProcessTarget(
       if (gone === null) await kill();
     },
     pause: async () => {
-      if ((await stopProcesses(listAll)).length === 0)
+      if ((await stopProcesses(listAll)).length === 0) {
         throw new Error(`${name} can't be paused: none of its processes is left`);
+      }
       isPaused = true;
     },
     resume: async () => {
@@ -144,7 +164,9 @@ let ownGroup: Promise<number | null> | null = null;
 
 /** The harness's own process group. Read once, because it never changes. */
 function readOwnGroup(): Promise<number | null> {
-  ownGroup ??= listProcesses().then((all) => all.find(({ pid }) => pid === process.pid)?.pgid ?? null);
+  ownGroup ??= listProcesses().then(
+    (all) => all.find(({ pid }) => pid === process.pid)?.pgid ?? null,
+  );
   return ownGroup;
 }
 

@@ -13,7 +13,10 @@ export interface ProcessInfo extends ProcessId {
   readonly pgid: number;
   /** Session, named after the process that created it. */
   readonly sid: number;
-  /** State letter as in ps: T stopped by a signal, t by a debugger, Z zombie, X dead; all others count as running. */
+  /**
+   * State letter as in ps: T stopped by a signal, t by a debugger, Z zombie, X dead; all others
+   * count as running.
+   */
   readonly state: string;
   /** CPU time of the process and its ended children, ms. */
   readonly cpuMs: number;
@@ -25,7 +28,10 @@ const HAS_PROC = existsSync("/proc/self/stat");
 /** The kernel reports CPU times in hundredths of a second (USER_HZ). */
 const TICK_MS = 10;
 
-/** What reading a file in /proc fails with if the process is gone or hidden, or if there is no /proc. */
+/**
+ * What reading a file in /proc fails with if the process is gone or hidden, or if there is no
+ * /proc.
+ */
 const MISSING = new Set(["ENOENT", "ESRCH", "EACCES", "EPERM"]);
 
 /** Null if the process is gone, or if there is no /proc. */
@@ -33,16 +39,22 @@ export const readProcess = async (pid: number): Promise<ProcessInfo | null> => r
 
 function readStat(pid: number): ProcessInfo | null {
   try {
-    // Synchronous, because /proc never blocks and each read through the thread pool takes about ten times as long.
+    // Synchronous, because /proc never blocks and each read through the thread pool takes about ten
+    // times as long.
     return parseStat(pid, readFileSync(`/proc/${pid}/stat`, "utf8"));
   } catch (error) {
     // For example, with too many open files every process would seem to be gone.
-    if (!(error instanceof Error && "code" in error && MISSING.has(String(error.code)))) throw error;
+    if (!(error instanceof Error && "code" in error && MISSING.has(String(error.code)))) {
+      throw error;
+    }
     return null;
   }
 }
 
-/** The process with its start time, which tells it from a later process with the same number; null if it is gone. */
+/**
+ * The process with its start time, which tells it from a later process with the same number; null
+ * if it is gone.
+ */
 export async function readProcessId(pid: number): Promise<ProcessId | null> {
   const [member] = await readProcesses([pid]);
   return member === undefined ? null : { pid, startTicks: member.startTicks };
@@ -50,8 +62,8 @@ export async function readProcessId(pid: number): Promise<ProcessId | null> {
 
 /** Parses /proc/PID/stat: "pid (command) state ppid pgrp ...". */
 function parseStat(pid: number, line: string): ProcessInfo {
-  // The command may contain spaces and parentheses, so parsing starts after the last one. Field numbers are those of
-  // proc(5).
+  // The command may contain spaces and parentheses, so parsing starts after the last one. Field
+  // numbers are those of proc(5).
   const fields = line.slice(line.lastIndexOf(")") + 2).split(" ");
   const field = (n: number): number => Number(fields[n - 3] ?? 0);
   const ticks = field(14) + field(15) + field(16) + field(17);
@@ -87,7 +99,8 @@ export function addDescendants(members: Set<number>, candidates: readonly Proces
 }
 
 /**
- * Whether the original process is still running: neither ended, nor a zombie, nor replaced by one with the same number.
+ * Whether the original process is still running: neither ended, nor a zombie, nor replaced by one
+ * with the same number.
  */
 export async function isAlive({ pid, startTicks }: ProcessId): Promise<boolean> {
   const now = (await readProcesses([pid]))[0];
@@ -127,8 +140,9 @@ async function listProcessesWithPs(): Promise<readonly ProcessInfo[]> {
 }
 
 /**
- * Parses the output of `ps -o pid= -o ppid= -o pgid= -o sess= -o state= -o lstart= -o comm=`. Only the first letter of the state counts ("Ss+" on
- * macOS). `startTicks` is a date in ms here; it is only compared with values from the same source.
+ * Parses the output of `ps -o pid= -o ppid= -o pgid= -o sess= -o state= -o lstart= -o comm=`. Only
+ * the first letter of the state counts ("Ss+" on macOS). `startTicks` is a date in ms here; it is
+ * only compared with values from the same source.
  */
 export function parsePsTable(table: string): readonly ProcessInfo[] {
   return table.split("\n").flatMap((line) => {

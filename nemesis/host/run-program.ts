@@ -8,7 +8,11 @@ import { delimiter, join } from "node:path";
 const PROGRAM_MAX_MS = 10_000;
 
 /** Resolves to the standard output. @throws with the standard error if the tool fails */
-export function runSystemTool(program: string, args: readonly string[], input?: string): Promise<string> {
+export function runSystemTool(
+  program: string,
+  args: readonly string[],
+  input?: string,
+): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = execFile(
       findExecutable(program) ?? program,
@@ -16,7 +20,13 @@ export function runSystemTool(program: string, args: readonly string[], input?: 
       { timeout: PROGRAM_MAX_MS },
       (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
-        else reject(new Error(`${program} ${args.join(" ")}: ${stderr.trim() || error.message}`, { cause: error }));
+        else {
+          reject(
+            new Error(`${program} ${args.join(" ")}: ${stderr.trim() || error.message}`, {
+              cause: error,
+            }),
+          );
+        }
       },
     );
     child.stdin?.on("error", () => undefined);
@@ -26,7 +36,9 @@ export function runSystemTool(program: string, args: readonly string[], input?: 
 
 /** Looks for a program on PATH and in the folders for root's tools; null if it is not installed. */
 export function findExecutable(name: string): string | null {
-  const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"].filter(Boolean);
+  const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"].filter(
+    Boolean,
+  );
   return folders.map((folder) => join(folder, name)).find(isExecutable) ?? null;
 }
 
@@ -40,7 +52,12 @@ function isExecutable(path: string): boolean {
 }
 
 /** The same command, which on Linux ends with this process, even if that is killed. */
-export function endWithParent(command: string, args: readonly string[]): [command: string, args: string[]] {
+export function endWithParent(
+  command: string,
+  args: readonly string[],
+): [command: string, args: string[]] {
   const setpriv = findExecutable("setpriv");
-  return setpriv === null ? [command, [...args]] : [setpriv, ["--pdeathsig", "KILL", "--", command, ...args]];
+  return setpriv === null
+    ? [command, [...args]]
+    : [setpriv, ["--pdeathsig", "KILL", "--", command, ...args]];
 }

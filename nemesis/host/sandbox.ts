@@ -1,8 +1,10 @@
 /**
- * Starts the program of a node so that all its processes can be found, in a sandbox if that is wanted.
+ * Starts the program of a node so that all its processes can be found, in a sandbox if that is
+ * wanted.
  *
- * A sandbox has its own PID, mount, IPC and UTS namespaces (namespaces(7)). A process belongs to the node because it is inside,
- * and the kernel kills everything inside when the init process ends, which it does with the process that started it:
+ * A sandbox has its own PID, mount, IPC and UTS namespaces (namespaces(7)). A process belongs to
+ * the node because it is inside, and the kernel kills everything inside when the init process ends,
+ * which it does with the process that started it:
  *
  *     timeout      outside; waits for the program and ends with the same status or signal
  *       cat        init process; reads from a pipe of this process
@@ -30,11 +32,17 @@ interface Sandbox {
 export interface ProgramOptions {
   /** The program and its arguments. */
   readonly words: readonly string[];
-  /** Words before those that create the sandbox, for example to enter a network namespace. Default: none. */
+  /**
+   * Words before those that create the sandbox, for example to enter a network namespace. Default:
+   * none.
+   */
   readonly prefix?: readonly string[];
   /** Words that run the program as another user, inside of everything else. Default: none. */
   readonly asUser?: readonly string[];
-  /** Added to the environment of this process, unless the boundary has layers. Only the program gets them. */
+  /**
+   * Added to the environment of this process, unless the boundary has layers. Only the program gets
+   * them.
+   */
   readonly env?: { readonly [name: string]: string };
   readonly cwd?: string;
   /** Standard input is a pipe. A number is a file descriptor. */
@@ -49,8 +57,14 @@ export interface ProgramOptions {
 export interface StartedProgram {
   /** Leads a process group of its own, which Ctrl-C does not reach. Ends like the program. */
   readonly child: ChildProcess;
-  readonly exited: Promise<{ readonly code: number | null; readonly signal: NodeJS.Signals | null }>;
-  /** Resolves when the program runs; null: it has ended already. @throws NodeJS.ErrnoException if it cannot be executed */
+  readonly exited: Promise<{
+    readonly code: number | null;
+    readonly signal: NodeJS.Signals | null;
+  }>;
+  /**
+   * Resolves when the program runs; null: it has ended already.
+   * @throws NodeJS.ErrnoException if it cannot be executed
+   */
   readonly members: Promise<NodeProcesses | null>;
   /** Ends the sandbox with everything in it. Must be called when the node has ended. */
   release(): void;
@@ -65,14 +79,19 @@ script=$1
 shift
 exec timeout --foreground 0 sh -ec "$script" $! "$@"`;
 
-/** Arguments: the number of the init process ($0), host name, lines of /etc/hosts, and the command. */
+/**
+ * Arguments: the number of the init process ($0), host name, lines of /etc/hosts, and the command.
+ */
 const INSIDE = `
 if hostname "$1" 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"')}; fi
 echo "$0" >&3
 shift 2
 exec "$@" 3>&-`;
 
-/** Shell commands that add lines to /etc/hosts in this mount namespace, without a file that could be left behind. */
+/**
+ * Shell commands that add lines to /etc/hosts in this mount namespace, without a file that could be
+ * left behind.
+ */
 export function addHosts(lines: string): string {
   return (
     `if [ -f /etc/hosts ]; then mount -t tmpfs kvtest /sys; echo ${lines} | cat - /etc/hosts >/sys/hosts; ` +
@@ -80,7 +99,10 @@ export function addHosts(lines: string): string {
   );
 }
 
-/** The words that run a command in a sandbox. Its descriptor 3 must be open as long as the sandbox is needed. */
+/**
+ * The words that run a command in a sandbox. Its descriptor 3 must be open as long as the sandbox
+ * is needed.
+ */
 function enterSandbox({ hostName, hosts = "" }: Sandbox): readonly string[] {
   const namespaces = ["--pid", "--mount", "--propagation=slave", "--ipc", "--uts"];
   const shell = ["sh", "-ec", OUTSIDE, "kvtest-sandbox", INSIDE, hostName, hosts];
@@ -90,18 +112,25 @@ function enterSandbox({ hostName, hosts = "" }: Sandbox): readonly string[] {
 /** The command that runs the program inside of everything that it needs, and its environment. */
 export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">) {
   const { words, prefix = [], asUser = [], sandbox, boundary } = options;
-  const inherited = boundary?.layers === undefined ? { ...process.env, ...(boundary && { TMPDIR: "/tmp" }) } : {};
+  const inherited =
+    boundary?.layers === undefined ? { ...process.env, ...(boundary && { TMPDIR: "/tmp" }) } : {};
   const env: NodeJS.ProcessEnv = { ...inherited, ...options.env };
   // An ordinary user has capabilities only to set up the namespaces. A boundary drops them itself.
-  const dropCapabilities = sandbox === undefined || process.getuid?.() === 0 ? [] : ["setpriv", "--inh-caps=-all"];
+  const dropCapabilities =
+    sandbox === undefined || process.getuid?.() === 0 ? [] : ["setpriv", "--inh-caps=-all"];
   const files = boundary === undefined ? dropCapabilities : enterBoundary(boundary);
   const wrappers = [...prefix, ...(sandbox ? enterSandbox(sandbox) : []), ...files, ...asUser];
   if (wrappers.length === 0) return { words, env };
-  // Under other names the variables do not affect the wrappers, and are on no command line, which every user can read.
+  // Under other names the variables do not affect the wrappers, and are on no command line, which
+  // every user can read.
   const renamed = Object.entries(env)
     .filter(([, value]) => value !== undefined)
     .map((pair, i) => [`KVTEST_${i}`, pair.join("=")] as const);
-  const restore = [...locateEnv(boundary), "-S", ["-i --", ...renamed.map(([name]) => `\${${name}}`)].join(" ")];
+  const restore = [
+    ...locateEnv(boundary),
+    "-S",
+    ["-i --", ...renamed.map(([name]) => `\${${name}}`)].join(" "),
+  ];
   // `env` would take such a program for a variable.
   const program = words[0]?.includes("=") === true ? ["nice", "-n0", ...words] : words;
   return {
@@ -113,7 +142,10 @@ export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">) 
 export function startProgram(options: ProgramOptions): StartedProgram {
   const { cwd, stdout, stderr, sandbox } = options;
   const marker = randomUUID();
-  const { words, env } = wrapProgram({ ...options, env: { ...options.env, [NODE_MARKER]: marker } });
+  const { words, env } = wrapProgram({
+    ...options,
+    env: { ...options.env, [NODE_MARKER]: marker },
+  });
   const child = spawn(words[0] ?? "", words.slice(1), {
     env,
     cwd,
@@ -140,7 +172,9 @@ export function startProgram(options: ProgramOptions): StartedProgram {
       void exited.then(() => setImmediate(() => setImmediate(resolve, null)));
     });
     const init = pid === null ? null : await readProcessId(pid);
-    return init === null ? null : new NodeProcesses({ first: init, isInit: true, marker: null, known: [] });
+    return init === null
+      ? null
+      : new NodeProcesses({ first: init, isInit: true, marker: null, known: [] });
   };
   return { child, exited, members: findMembers(), release: () => void lifeline?.destroy() };
 }
@@ -149,8 +183,8 @@ export function startProgram(options: ProgramOptions): StartedProgram {
 const SANDBOX_PROGRAMS = ["unshare", "setpriv", "nsenter", "mount", "timeout"];
 
 /**
- * Why programs cannot be started in a sandbox, or in what `describe` returns; null: they can. `whileRunning` gets the process that
- * tries it.
+ * Why programs cannot be started in a sandbox, or in what `describe` returns; null: they can.
+ * `whileRunning` gets the process that tries it.
  */
 export async function explainNoSandbox(
   describe = (): Pick<ProgramOptions, "sandbox" | "boundary"> => ({ sandbox: { hostName: "n1" } }),
@@ -161,7 +195,12 @@ export async function explainNoSandbox(
   if (missing !== undefined) return `${missing} is not installed`;
   let probe: StartedProgram | undefined;
   try {
-    probe = startProgram({ words: ["sh", "-c", "echo; exec cat"], stdout: "pipe", stderr: "pipe", ...describe() });
+    probe = startProgram({
+      words: ["sh", "-c", "echo; exec cat"],
+      stdout: "pipe",
+      stderr: "pipe",
+      ...describe(),
+    });
     const { child, exited, members } = probe;
     const visit = async (): Promise<void> => {
       await once(child.stdout!, "readable");
@@ -169,8 +208,15 @@ export async function explainNoSandbox(
       if (child.stdout!.read() !== null) whileRunning?.(child.pid!);
       child.stdin!.end();
     };
-    const [printed, { code }] = await Promise.all([readAll(child.stderr!), exited, members, visit()]);
-    return code === 0 ? null : (/^kvtest: (.*)/m.exec(printed)?.[1] ?? printed.trim().split("\n")[0]!);
+    const [printed, { code }] = await Promise.all([
+      readAll(child.stderr!),
+      exited,
+      members,
+      visit(),
+    ]);
+    return code === 0
+      ? null
+      : (/^kvtest: (.*)/m.exec(printed)?.[1] ?? printed.trim().split("\n")[0]!);
   } catch (error) {
     return errorMessage(error);
   } finally {

@@ -1,8 +1,9 @@
 /**
- * One file boundary for many commands, such as those of a shell client. Mounting takes far longer than most commands, so it is done
- * once, and each command only changes its root directory.
+ * One file boundary for many commands, such as those of a shell client. Mounting takes far longer
+ * than most commands, so it is done once, and each command only changes its root directory.
  *
- * No process waits inside. The mounts last as long as this process has them open, so they end with it, even after SIGKILL.
+ * No process waits inside. The mounts last as long as this process has them open, so they end with
+ * it, even after SIGKILL.
  */
 
 import { closeSync, openSync } from "node:fs";
@@ -12,17 +13,27 @@ import { endWithParent } from "./run-program.js";
 import { explainNoSandbox, wrapProgram } from "./sandbox.js";
 
 export interface SharedBoundary {
-  /** The words that run the rest of a command inside, in this working directory. The process number stays the same. */
+  /**
+   * The words that run the rest of a command inside, in this working directory. The process number
+   * stays the same.
+   */
   enter(cwd: string): readonly string[];
   /** Idempotent. Commands that still run stay inside, and no other one starts. */
   close(): void;
 }
 
-/** `describe`: returns a boundary without layers and without another user. A string says why there can be none. */
-export async function openSharedBoundary(describe: () => FileBoundary): Promise<SharedBoundary | string> {
+/**
+ * `describe`: returns a boundary without layers and without another user. A string says why there
+ * can be none.
+ */
+export async function openSharedBoundary(
+  describe: () => FileBoundary,
+): Promise<SharedBoundary | string> {
   let descriptors: readonly number[] = [];
   const keepOpen = (pid: number): void => {
-    descriptors = ["root", "ns/user", "ns/mnt"].map((name) => openSync(`/proc/${pid}/${name}`, "r"));
+    descriptors = ["root", "ns/user", "ns/mnt"].map((name) =>
+      openSync(`/proc/${pid}/${name}`, "r"),
+    );
   };
   const obstacle = await explainNoSandbox(() => ({ boundary: describe() }), keepOpen);
   if (obstacle !== null) return obstacle;
@@ -49,8 +60,14 @@ interface Command {
   readonly cwd?: string;
 }
 
-/** What to spawn for a command that ends with this process. Without a boundary, it has the files of this process. */
-export function wrapCommand({ command, args = [], env, cwd = "." }: Command, boundary?: SharedBoundary) {
+/**
+ * What to spawn for a command that ends with this process. Without a boundary, it has the files of
+ * this process.
+ */
+export function wrapCommand(
+  { command, args = [], env, cwd = "." }: Command,
+  boundary?: SharedBoundary,
+) {
   const wrapped = wrapProgram({
     words: [command, ...args],
     prefix: boundary?.enter(cwd),

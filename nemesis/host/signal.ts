@@ -4,7 +4,10 @@ import type { ProcessId } from "../system.js";
 import type { ProcessInfo } from "./processes.js";
 import type { UndoJournal } from "./undo-journal.js";
 
-/** Records processes before they are stopped, so that `heal` continues them after a crash. `end`: none is stopped any more. */
+/**
+ * Records processes before they are stopped, so that `heal` continues them after a crash. `end`:
+ * none is stopped any more.
+ */
 export function recordStops(journal: UndoJournal) {
   const recorded = new Set<string>();
   const entries: number[] = [];
@@ -26,7 +29,9 @@ export function recordStops(journal: UndoJournal) {
 }
 
 /** Stops every process, also those that are forked meanwhile. Resolves to the stopped processes. */
-export async function stopProcesses(list: () => Promise<readonly ProcessInfo[]>): Promise<readonly ProcessInfo[]> {
+export async function stopProcesses(
+  list: () => Promise<readonly ProcessInfo[]>,
+): Promise<readonly ProcessInfo[]> {
   const stopped = new Map<number, ProcessInfo>();
   for (;;) {
     const next = (await list()).filter(({ pid }) => !stopped.has(pid));
@@ -36,7 +41,10 @@ export async function stopProcesses(list: () => Promise<readonly ProcessInfo[]>)
   }
 }
 
-/** Stops all processes first, because the later children of a killed process might not be found any more. */
+/**
+ * Stops all processes first, because the later children of a killed process might not be found any
+ * more.
+ */
 export async function killProcesses(list: () => Promise<readonly ProcessInfo[]>): Promise<void> {
   sendSignal(await stopProcesses(list), "SIGKILL");
 }

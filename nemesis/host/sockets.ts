@@ -18,8 +18,8 @@ export interface SocketInfo {
 export const ANY_HOST = "*";
 
 /**
- * The sockets that each group of processes has open. Null if they cannot be seen, for example those of another user.
- * `inNetworkOf`: a process in their network namespace.
+ * The sockets that each group of processes has open. Null if they cannot be seen, for example those
+ * of another user. `inNetworkOf`: a process in their network namespace.
  */
 export async function listSockets(
   groups: readonly (readonly number[])[],
@@ -44,25 +44,36 @@ export function readSocketTable(
 ): readonly TableEntry[] {
   return protocols.flatMap((protocol) =>
     ["", "6"].flatMap((version) =>
-      readTable(`/proc/${pid}/net/${protocol.toLowerCase()}${version}`).map((line) => parseSocket(protocol, line)),
+      readTable(`/proc/${pid}/net/${protocol.toLowerCase()}${version}`).map((line) =>
+        parseSocket(protocol, line),
+      ),
     ),
   );
 }
 
 /**
- * The addresses at which the network namespace of a process accepts TCP connections. For each table the kernel may visit the
- * buckets of the whole machine, about 8 ms. So this skips the empty ones, and does not block the clients.
+ * The addresses at which the network namespace of a process accepts TCP connections. For each table
+ * the kernel may visit the buckets of the whole machine, about 8 ms. So this skips the empty ones,
+ * and does not block the clients.
  */
 export async function listListeners(pid: number): Promise<readonly Address[]> {
   const tables = (["", "6"] as const).map(async (version) =>
-    /^TCP6?: inuse 0\b/m.test(await readNetFile(pid, `sockstat${version}`)) ? [] : readTcpTable(pid, version),
+    /^TCP6?: inuse 0\b/m.test(await readNetFile(pid, `sockstat${version}`))
+      ? []
+      : readTcpTable(pid, version),
   );
   const sockets = (await Promise.all(tables)).flat();
   return sockets.flatMap(({ local, remote }) => (remote === null ? [local] : []));
 }
 
-/** The TCP sockets of one version of IP in the network namespace of a process. Empty if the process has ended. */
-export const readTcpTable = async (pid: number, version: "" | "6"): Promise<readonly TableEntry[]> =>
+/**
+ * The TCP sockets of one version of IP in the network namespace of a process. Empty if the process
+ * has ended.
+ */
+export const readTcpTable = async (
+  pid: number,
+  version: "" | "6",
+): Promise<readonly TableEntry[]> =>
   splitTable(await readNetFile(pid, `tcp${version}`)).map((line) => parseSocket("TCP", line));
 
 const readNetFile = (pid: number, name: string): Promise<string> =>
@@ -71,7 +82,12 @@ const readNetFile = (pid: number, name: string): Promise<string> =>
 function parseSocket(protocol: SocketInfo["protocol"], line: string): TableEntry {
   const [, local = "", remote = "", , , , , , , inode = ""] = line.trim().split(/\s+/);
   const other = parseHexAddress(remote);
-  return { protocol, local: parseHexAddress(local), remote: other.port === 0 ? null : other, inode: Number(inode) };
+  return {
+    protocol,
+    local: parseHexAddress(local),
+    remote: other.port === 0 ? null : other,
+    inode: Number(inode),
+  };
 }
 
 /** The lines after the heading. */
@@ -94,7 +110,9 @@ function parseHexAddress(text: string): Address {
   if (endianness() === "LE") bytes.swap32();
   if (bytes.every((byte) => byte === 0)) return { host: ANY_HOST, port };
   const digits = bytes.toString("hex");
-  if (bytes.length === 4 || /^0{20}ffff/.test(digits)) return { host: bytes.subarray(-4).join("."), port };
+  if (bytes.length === 4 || /^0{20}ffff/.test(digits)) {
+    return { host: bytes.subarray(-4).join("."), port };
+  }
   return { host: new URL(`http://[${digits.replaceAll(/(.{4})(?!$)/g, "$1:")}]`).hostname, port };
 }
 
@@ -105,21 +123,24 @@ function listSocketInodes(pid: number): readonly (number | null)[] {
     try {
       read();
     } catch (error) {
-      // Otherwise the process has ended, or has closed the descriptor. The kernel hides those of a process that is ending.
+      // Otherwise the process has ended, or has closed the descriptor. The kernel hides those of a
+      // process that is ending.
       if ((error as NodeJS.ErrnoException).code === "EACCES" && hasMemory(pid)) inodes.push(null);
     }
   };
   attempt(() => {
-    for (const fd of readdirSync(`/proc/${pid}/fd`))
+    for (const fd of readdirSync(`/proc/${pid}/fd`)) {
       attempt(() => {
         const inode = /^socket:\[(\d+)\]$/.exec(readlinkSync(`/proc/${pid}/fd/${fd}`))?.[1];
         if (inode !== undefined) inodes.push(Number(inode));
       });
+    }
   });
   return inodes;
 }
 
-const hasMemory = (pid: number): boolean => readTable(`/proc/${pid}/status`).some((line) => line.startsWith("VmSize"));
+const hasMemory = (pid: number): boolean =>
+  readTable(`/proc/${pid}/status`).some((line) => line.startsWith("VmSize"));
 
 const LSOF_TIMEOUT_MS = 10_000;
 
@@ -149,9 +170,17 @@ export async function listSocketsWithLsof(
       }),
     ),
   }));
-  return groups.map((pids) => processes.flatMap(({ pid, sockets }) => (pids.includes(pid) ? sockets : [])));
+  return groups.map((pids) =>
+    processes.flatMap(({ pid, sockets }) => (pids.includes(pid) ? sockets : [])),
+  );
 }
 
 /** Whether the socket accepts TCP connections to the address. */
-export const listensAt = ({ protocol, local, remote }: SocketInfo, { host, port }: Address): boolean =>
-  protocol === "TCP" && remote === null && local.port === port && (local.host === host || local.host === ANY_HOST);
+export const listensAt = (
+  { protocol, local, remote }: SocketInfo,
+  { host, port }: Address,
+): boolean =>
+  protocol === "TCP" &&
+  remote === null &&
+  local.port === port &&
+  (local.host === host || local.host === ANY_HOST);

@@ -1,23 +1,37 @@
 /**
- * A file that lists what must be undone, so that `heal` can repair the system after a crash of the harness:
+ * A file that lists what must be undone, so that `heal` can repair the system after a crash of the
+ * harness:
  *
  *     {"journal":1,"owner":{"pid":4242,"startTicks":77123}}
  *     {"n":1,"begun":{"undo":"continue","processes":[{"pid":4250,"startTicks":77140}]}}
  *     {"n":1,"ended":true}
  *
- * Each entry is written before its operation, so an entry may describe something that never happened; every undo must
- * be harmless then. If a crash cuts off the last line, its operation did not happen.
+ * Each entry is written before its operation, so an entry may describe something that never
+ * happened; every undo must be harmless then. If a crash cuts off the last line, its operation did
+ * not happen.
  *
- * `heal` kills processes and writes files according to a journal, so only read journals that nobody else could write.
+ * `heal` kills processes and writes files according to a journal, so only read journals that nobody
+ * else could write.
  */
 
-import { closeSync, existsSync, fstatSync, ftruncateSync, openSync, readFileSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readFileSync,
+  writeSync,
+} from "node:fs";
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import type { ProcessId } from "../system.js";
 import { readProcessId } from "./processes.js";
 
-/** How to undo one operation, by any process that reads it. Processes are identified so that no other one is hit. */
+/**
+ * How to undo one operation, by any process that reads it. Processes are identified so that no
+ * other one is hit.
+ */
 export type Undo =
   /** Sends SIGCONT to those processes that are still the original ones, and to their groups. */
   | { readonly undo: "continue"; readonly processes: readonly ProcessId[] }
@@ -39,12 +53,19 @@ export interface UndoJournal {
   close(): void;
 }
 
-/** Opens the journal for appending; keeps existing entries. `run`: a directory that the entries belong to. */
-export async function openUndoJournal(file: string, { run }: { readonly run?: string } = {}): Promise<UndoJournal> {
+/**
+ * Opens the journal for appending; keeps existing entries. `run`: a directory that the entries
+ * belong to.
+ */
+export async function openUndoJournal(
+  file: string,
+  { run }: { readonly run?: string } = {},
+): Promise<UndoJournal> {
   const read = existsSync(file) ? readUndoJournal(file) : null;
   const fd = openSync(file, "a");
   let last = read?.last ?? 0;
-  // Not synced: the file survives a crash of the harness, and a crash of the machine reverts most faults anyway.
+  // Not synced: the file survives a crash of the harness, and a crash of the machine reverts most
+  // faults anyway.
   const write = (line: object): void => {
     const { size } = fstatSync(fd);
     try {
@@ -67,7 +88,8 @@ export async function openUndoJournal(file: string, { run }: { readonly run?: st
       return last;
     },
     end: (n) => {
-      // Entries that end after the journal was closed stay open, and `heal` finds nothing left to do.
+      // Entries that end after the journal was closed stay open, and `heal` finds nothing left to
+      // do.
       if (isOpen) write({ n, ended: true });
     },
     close: () => {
@@ -78,7 +100,11 @@ export async function openUndoJournal(file: string, { run }: { readonly run?: st
 }
 
 /** Used when no journal is kept. */
-export const NO_UNDO_JOURNAL: UndoJournal = { begin: () => 0, end: () => undefined, close: () => undefined };
+export const NO_UNDO_JOURNAL: UndoJournal = {
+  begin: () => 0,
+  end: () => undefined,
+  close: () => undefined,
+};
 
 export interface UndoJournalContents {
   /** The process that wrote last; null for an empty file. */
@@ -93,7 +119,9 @@ export interface UndoJournalContents {
   readonly isComplete: boolean;
 }
 
-/** @throws if the file cannot be read, or if a line other than a cut-off one is not a journal entry */
+/**
+ * @throws if the file cannot be read, or if a line other than a cut-off one is not a journal entry
+ */
 export function readUndoJournal(file: string): UndoJournalContents {
   const text = readFileSync(file, "utf8");
   const isComplete = text === "" || text.endsWith("\n");
@@ -106,7 +134,8 @@ export function readUndoJournal(file: string): UndoJournalContents {
     if (line === "") return;
     const entry = parseLine(line);
     if (entry === null) {
-      // A crash leaves half a line at the end of the file, or before the first line of the next owner.
+      // A crash leaves half a line at the end of the file, or before the first line of the next
+      // owner.
       if (i === lines.length - 1 || parseLine(lines[i + 1] ?? "")?.owner !== undefined) return;
       throw new Error(`${file}:${i + 1}: not an entry of an undo journal: ${line.slice(0, 80)}`);
     }
@@ -141,4 +170,5 @@ const line = z.object({
   ended: z.boolean().exactOptional(),
 });
 
-const parseLine = (text: string): z.output<typeof line> | null => line.safeParse(parseJson(text)).data ?? null;
+const parseLine = (text: string): z.output<typeof line> | null =>
+  line.safeParse(parseJson(text)).data ?? null;

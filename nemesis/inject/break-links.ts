@@ -27,12 +27,26 @@ export interface LinkBreak<V> {
 
 export async function breakLinks<V>(
   context: InjectionContext,
-  { name, network, links, value, apply, flap, counts, otherCounts = [], remark, record }: LinkBreak<V>,
+  {
+    name,
+    network,
+    links,
+    value,
+    apply,
+    flap,
+    counts,
+    otherCounts = [],
+    remark,
+    record,
+  }: LinkBreak<V>,
 ): Promise<InjectionResult> {
   const states = links.map((link) =>
-    context.sharedFault<V>(`${name} of ${link.from} > ${link.to}`, async (setting) => apply(link, setting)),
+    context.sharedFault<V>(`${name} of ${link.from} > ${link.to}`, async (setting) =>
+      apply(link, setting),
+    ),
   );
-  const read = (): Promise<readonly LinkCounters[]> => context.withTimeout("counters", network.counters());
+  const read = (): Promise<readonly LinkCounters[]> =>
+    context.withTimeout("counters", network.counters());
   const before = await read();
   const applied = await context.apply(states, value);
   if (flap !== undefined) applied.flap(flap);
@@ -49,7 +63,8 @@ export async function breakLinks<V>(
       const after = last ?? (await read());
       const gained = (link: LinkName, [counter]: Count): number =>
         readCounter(after, link, counter) - readCounter(before, link, counter);
-      const total = (count: Count): number => links.reduce((sum, link) => sum + gained(link, count), 0);
+      const total = (count: Count): number =>
+        links.reduce((sum, link) => sum + gained(link, count), 0);
       const shown = [...counts, ...otherCounts.filter((count) => total(count) > 0)];
       const affected = links.filter((link) => shown.some((count) => gained(link, count) > 0));
       return {
@@ -63,8 +78,11 @@ export async function breakLinks<V>(
   };
 }
 
-const readCounter = (all: readonly LinkCounters[], { from, to }: LinkName, counter: keyof LinkCounters): number =>
-  Number(all.find((link) => link.from === from && link.to === to)?.[counter] ?? 0);
+const readCounter = (
+  all: readonly LinkCounters[],
+  { from, to }: LinkName,
+  counter: keyof LinkCounters,
+): number => Number(all.find((link) => link.from === from && link.to === to)?.[counter] ?? 0);
 
 /** Lists at most six links. */
 function formatLinks(links: readonly LinkName[]): string {

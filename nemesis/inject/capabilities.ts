@@ -1,6 +1,13 @@
 /** Which faults a system supports: a capability is a method that is present. */
 
-import { BUILT_IN_KINDS, definitionOf, FAULT_KINDS, type FaultKind, listClients, type TimedFault } from "../fault.js";
+import {
+  BUILT_IN_KINDS,
+  definitionOf,
+  FAULT_KINDS,
+  type FaultKind,
+  listClients,
+  type TimedFault,
+} from "../fault.js";
 import { describeLimits, type FaultSupport } from "../fault-support.js";
 import type { FaultParams } from "../schedule/fault-params.js";
 import type { System } from "../system.js";
@@ -12,7 +19,11 @@ export function describeSupport(system: System): FaultSupport {
     const why = definitionOf(kind).findMissingCapability(system);
     if (why !== null) reasons[kind] = why;
   }
-  return { kinds: BUILT_IN_KINDS.filter((kind) => !(kind in reasons)), ...describeLimits(system), reasons };
+  return {
+    kinds: BUILT_IN_KINDS.filter((kind) => !(kind in reasons)),
+    ...describeLimits(system),
+    reasons,
+  };
 }
 
 /** Kinds that can be injected and undone on every node, at least with their default options. */
@@ -30,18 +41,25 @@ export function explainUnsupported(
 ): string | null {
   const leader = after === "election" || ("who" in fault && fault.who === "leader");
   if (leader && !support.hasLeader) return "the system does not report its leader";
-  if (BUILT_IN_KINDS.some((kind) => kind === fault.f) && !support.kinds.includes(fault.f))
+  if (BUILT_IN_KINDS.some((kind) => kind === fault.f) && !support.kinds.includes(fault.f)) {
     return support.reasons?.[fault.f] ?? explainMissingKind(fault.f, support.kinds);
+  }
   const [client] = listClients(fault);
   const { clientKinds = [] } = support;
-  if (client !== undefined && !clientKinds.includes(fault.f))
+  if (client !== undefined && !clientKinds.includes(fault.f)) {
     return `it cannot hit ${client} (for a single client, expected ${clientKinds.join(", ") || "no fault here"}${fault.f === "pause" ? "; only a client program can be paused" : ""})`;
+  }
   return definitionOf(fault.f).findUnsupportedOption?.(support, fault) ?? null;
 }
 
-/** The general reason why a kind is not among `kinds`: what a system without any capability lacks for it. */
+/**
+ * The general reason why a kind is not among `kinds`: what a system without any capability lacks
+ * for it.
+ */
 export function explainMissingKind(kind: FaultKind, kinds: readonly FaultKind[] = []): string {
   const definition = definitionOf(kind);
-  if ("links" in definition.fields && kinds.includes("partition")) return "the network does not support this fault";
+  if ("links" in definition.fields && kinds.includes("partition")) {
+    return "the network does not support this fault";
+  }
   return definition.findMissingCapability({ targets: [{ name: "n1" }] }) ?? "not supported";
 }

@@ -3,10 +3,17 @@
 import type { JsonObject } from "../../checker/base/json.js";
 import type { Flap } from "../faults/flap.js";
 import type { FaultEvidence, InjectionResult, NodeSelector, Target } from "../system.js";
-import { type Begin, describeTargets, explainMissing, type InjectionContext } from "./injection-context.js";
+import {
+  type Begin,
+  describeTargets,
+  explainMissing,
+  type InjectionContext,
+} from "./injection-context.js";
 import { type NodeFault, type ObservedState, waitForState } from "./node-fault.js";
 
-/** The method that causes each state, the one that reverts it, and the process state that proves it. */
+/**
+ * The method that causes each state, the one that reverts it, and the process state that proves it.
+ */
 const STATES = {
   paused: ["pause", "resume", "stopped"],
   terminated: ["terminate", "start", "gone"],
@@ -17,13 +24,20 @@ const STATES = {
 export function explainUnusable(target: Target, state: NodeFault): string | null {
   const [method, inverse] = STATES[state];
   const back = explainMissing(target, inverse);
-  return explainMissing(target, method) ?? (back === null ? null : `${back}, so the fault could not be undone`);
+  return (
+    explainMissing(target, method) ??
+    (back === null ? null : `${back}, so the fault could not be undone`)
+  );
 }
 
 export async function haltNodes(
   context: InjectionContext,
   who: NodeSelector,
-  { state, record, flap }: { readonly state: NodeFault; readonly record?: JsonObject; readonly flap?: Flap },
+  {
+    state,
+    record,
+    flap,
+  }: { readonly state: NodeFault; readonly record?: JsonObject; readonly flap?: Flap },
   begin: Begin,
 ): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainUnusable(target, state));

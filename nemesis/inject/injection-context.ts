@@ -1,13 +1,21 @@
 /**
- * State shared by all faults of one system: what is broken, which faults need it broken, and what runs in the
- * background.
+ * State shared by all faults of one system: what is broken, which faults need it broken, and what
+ * runs in the background.
  *
- * Everything that can be broken has a reference-counted state, found by name, so that overlapping faults compose.
+ * Everything that can be broken has a reference-counted state, found by name, so that overlapping
+ * faults compose.
  */
 
 import { Repeater, type RepeatStep } from "./repeat.js";
 import type { Flap } from "../faults/flap.js";
-import type { FaultDetails, InjectionResult, NodeName, NodeSelector, System, Target } from "../system.js";
+import type {
+  FaultDetails,
+  InjectionResult,
+  NodeName,
+  NodeSelector,
+  System,
+  Target,
+} from "../system.js";
 import type { UndoJournal } from "../host/undo-journal.js";
 import { type NodeFault, createNodeFault, waitForState } from "./node-fault.js";
 import { poll, withTimeout } from "../timeout.js";
@@ -36,7 +44,10 @@ export interface AppliedFault {
   readonly describeFlapping: () => string;
 }
 
-/** Records the begin of a fault before it acts, so that nothing that it causes comes first. Otherwise the result is recorded. */
+/**
+ * Records the begin of a fault before it acts, so that nothing that it causes comes first.
+ * Otherwise the result is recorded.
+ */
 export type Begin = (value: FaultDetails) => void;
 
 export type Unsupported = Extract<InjectionResult, { readonly kind: "unsupported" }>;
@@ -44,7 +55,8 @@ export type Unsupported = Extract<InjectionResult, { readonly kind: "unsupported
 export const unsupported = (why: string): Unsupported => ({ kind: "unsupported", why });
 
 /** The name of the shared state of a node that is removed or added. */
-export const nameChange = (change: "remove" | "add", node: NodeName): string => `${change} of ${node}`;
+export const nameChange = (change: "remove" | "add", node: NodeName): string =>
+  `${change} of ${node}`;
 
 /** Nodes that a fault can be applied to, and why the others were skipped. */
 export interface SelectedTargets {
@@ -79,7 +91,10 @@ export class InjectionContext {
   nodeFault(target: Target): SharedFault<NodeFault> {
     const known = this.#nodes.get(target.name);
     if (known !== undefined) return known;
-    const created = createNodeFault(target, { operationTimeoutMs: this.operationTimeoutMs, journal: this.journal });
+    const created = createNodeFault(target, {
+      operationTimeoutMs: this.operationTimeoutMs,
+      journal: this.journal,
+    });
     this.#nodes.set(target.name, created);
     return created;
   }
@@ -105,14 +120,18 @@ export class InjectionContext {
   async revertAll(): Promise<readonly Error[]> {
     await Promise.all([...this.#repeaters].map((repeater) => repeater.stop()));
     this.#repeaters.clear();
-    return collectErrors([...this.#sharedFaults.values(), ...this.#nodes.values()].map((one) => one.revert()));
+    return collectErrors(
+      [...this.#sharedFaults.values(), ...this.#nodes.values()].map((one) => one.revert()),
+    );
   }
 
   /** Puts the value into effect in all of the states, or in none. */
   async apply<V>(states: readonly SharedFault<V>[], value: V): Promise<AppliedFault> {
     const reference = Symbol("fault");
-    const acquire = (): Promise<void> => waitForAll(states.map((state) => state.acquire(reference, value)));
-    const release = (): Promise<void> => waitForAll(states.map((state) => state.release(reference)));
+    const acquire = (): Promise<void> =>
+      waitForAll(states.map((state) => state.acquire(reference, value)));
+    const release = (): Promise<void> =>
+      waitForAll(states.map((state) => state.release(reference)));
     await this.applyOrRevert(acquire(), release);
     let repeater: Repeater | null = null;
     return {
@@ -127,7 +146,9 @@ export class InjectionContext {
         await release();
       },
       describeFlapping: () =>
-        repeater === null ? "" : `, ${1 + Math.floor(repeater.stepsDone / 2)} times${repeater.describeFailure()}`,
+        repeater === null
+          ? ""
+          : `, ${1 + Math.floor(repeater.stepsDone / 2)} times${repeater.describeFailure()}`,
     };
   }
 
@@ -143,16 +164,26 @@ export class InjectionContext {
   }
 
   /** Resolves "leader" to the current leader, waiting for one if necessary. */
-  async resolveNodes(who: NodeSelector): Promise<{ readonly nodes: readonly NodeName[] } | { readonly why: string }> {
+  async resolveNodes(
+    who: NodeSelector,
+  ): Promise<{ readonly nodes: readonly NodeName[] } | { readonly why: string }> {
     if (who !== "leader") return { nodes: who };
     const leader = this.system.leader?.bind(this.system);
     if (leader === undefined) return { why: "the system does not report its leader" };
     const question = poll(this.#leaderTimeoutMs, () => leader().catch(() => null), this.time);
-    const name = await withTimeout(2 * this.#leaderTimeoutMs, "query for the leader", question).catch(() => null);
-    return name === null ? { why: `no known leader within ${this.#leaderTimeoutMs} ms` } : { nodes: [name] };
+    const name = await withTimeout(
+      2 * this.#leaderTimeoutMs,
+      "query for the leader",
+      question,
+    ).catch(() => null);
+    return name === null
+      ? { why: `no known leader within ${this.#leaderTimeoutMs} ms` }
+      : { nodes: [name] };
   }
 
-  /** Selects the nodes for which `explain` returns null, and that are up unless they `mayBeDown`. */
+  /**
+   * Selects the nodes for which `explain` returns null, and that are up unless they `mayBeDown`.
+   */
   async selectTargets(
     who: NodeSelector,
     explain: (target: Target) => string | null,
@@ -163,7 +194,9 @@ export class InjectionContext {
     const skipped: string[] = [];
     const targets: Target[] = [];
     for (const name of resolved.nodes) {
-      const target = [...this.system.targets, ...(this.system.clients ?? [])].find((one) => one.name === name);
+      const target = [...this.system.targets, ...(this.system.clients ?? [])].find(
+        (one) => one.name === name,
+      );
       const why =
         target === undefined
           ? `unknown node "${name}"`
@@ -178,14 +211,18 @@ export class InjectionContext {
 
   async #isGone(target: Target): Promise<string | null> {
     const node = this.nodeFault(target);
-    if (node.isRequested("killed") || node.isRequested("terminated")) return `${target.name} is down already`;
+    if (node.isRequested("killed") || node.isRequested("terminated")) {
+      return `${target.name} is down already`;
+    }
     // Another fault may be restarting it, or letting it leave or join.
     await this.#sharedFaults.get(nameChange("remove", target.name))?.waitUntilIdle();
     await node.waitUntilIdle();
     return (await target.state?.()) === "gone" ? `${target.name} is gone already` : null;
   }
 
-  /** Describes the state of each node after a fault has ended; null if the node cannot report it. */
+  /**
+   * Describes the state of each node after a fault has ended; null if the node cannot report it.
+   */
   describeRecovery(targets: readonly Target[]): Promise<readonly (string | null)[]> {
     return Promise.all(
       targets.map(async (target) => {
@@ -221,11 +258,16 @@ async function collectErrors(works: readonly Promise<void>[]): Promise<readonly 
 /** Like Promise.all, but waits for all promises and reports every failure. */
 export async function waitForAll(works: readonly Promise<void>[]): Promise<void> {
   const errors = await collectErrors(works);
-  if (errors.length > 0) throw new AggregateError(errors, errors.map(({ message }) => message).join("; "));
+  if (errors.length > 0) {
+    throw new AggregateError(errors, errors.map(({ message }) => message).join("; "));
+  }
 }
 
 /** Describes the first missing capability; null if there is none. */
-export const explainMissing = (target: Target, ...methods: readonly (keyof Target)[]): string | null => {
+export const explainMissing = (
+  target: Target,
+  ...methods: readonly (keyof Target)[]
+): string | null => {
   const missing = methods.find((method) => target[method] === undefined);
   return missing === undefined ? null : `${target.name} does not support "${missing}"`;
 };

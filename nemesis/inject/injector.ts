@@ -1,8 +1,9 @@
 /**
  * Injects faults: fault + system -> what was done, how to undo it, and evidence of its effect.
  *
- * All faults of one system must go through one injector, which counts how many faults need each link cut or node down.
- * A link is healed and a node restarted only when no fault needs it otherwise.
+ * All faults of one system must go through one injector, which counts how many faults need each
+ * link cut or node down. A link is healed and a node restarted only when no fault needs it
+ * otherwise.
  */
 
 import { definitionOf, type Fault } from "../fault.js";
@@ -25,8 +26,9 @@ export class Injector {
   }
 
   /**
-   * Never throws: returns `unsupported` if the fault is impossible, and `failed`, with changes reverted as far as
-   * possible, if an operation failed. Faults that stop nodes, and those of users, call `begin` just before they do.
+   * Never throws: returns `unsupported` if the fault is impossible, and `failed`, with changes
+   * reverted as far as possible, if an operation failed. Faults that stop nodes, and those of
+   * users, call `begin` just before they do.
    */
   async inject(fault: Fault, begin: Begin = () => undefined): Promise<InjectionResult> {
     try {
@@ -38,8 +40,8 @@ export class Injector {
   }
 
   /**
-   * Reverts everything that was changed, in parallel and despite errors. Returns the errors; an empty list means that
-   * the system is back to normal. The next call retries what failed.
+   * Reverts everything that was changed, in parallel and despite errors. Returns the errors; an
+   * empty list means that the system is back to normal. The next call retries what failed.
    */
   revertAll(): Promise<readonly Error[]> {
     return this.#context.revertAll();

@@ -1,6 +1,6 @@
 /**
- * The fault of a node, shared by all faults that want it paused, terminated (SIGTERM) or killed. "Down" wins over
- * "paused": a node that should be both is paused again after its restart.
+ * The fault of a node, shared by all faults that want it paused, terminated (SIGTERM) or killed.
+ * "Down" wins over "paused": a node that should be both is paused again after its restart.
  */
 
 import type { Target } from "../system.js";
@@ -12,7 +12,10 @@ import { REAL_TIME, type Time } from "../time.js";
 
 export type NodeFault = "paused" | "terminated" | "killed";
 
-/** How long a signal may take to show in the process state. A process in uninterruptible sleep reacts late. */
+/**
+ * How long a signal may take to show in the process state. A process in uninterruptible sleep
+ * reacts late.
+ */
 const STATE_CHANGE_MAX_MS = 2_000;
 
 export interface NodeFaultOptions {
@@ -42,7 +45,9 @@ export function createNodeFault(
       if (value === "killed" || value === "terminated") {
         if (before.isKnown && isDown(before.value)) return;
         // A stopped process would handle SIGTERM only after it is continued.
-        if (value === "terminated" && (await findCurrentFault(target, before)) === "paused") await run("resume");
+        if (value === "terminated" && (await findCurrentFault(target, before)) === "paused") {
+          await run("resume");
+        }
         await run(value === "killed" ? "kill" : "terminate");
         stops.end();
         return;
@@ -61,7 +66,10 @@ const DOWN = ["killed", "terminated"] as const;
 const isDown = (value: NodeFault | null): boolean => DOWN.some((down) => down === value);
 
 /** The node's current fault. Asks the node itself only if an earlier operation failed. */
-async function findCurrentFault(target: Target, before: PreviousState<NodeFault>): Promise<NodeFault | null> {
+async function findCurrentFault(
+  target: Target,
+  before: PreviousState<NodeFault>,
+): Promise<NodeFault | null> {
   if (before.isKnown) return before.value;
   const { tried } = before;
   const state = (await target.state?.()) ?? null;
@@ -70,7 +78,10 @@ async function findCurrentFault(target: Target, before: PreviousState<NodeFault>
   return state === "stopped" ? "paused" : null;
 }
 
-/** Polls the state until it is the wanted one or the timeout expires. Null if the node cannot report its state. */
+/**
+ * Polls the state until it is the wanted one or the timeout expires. Null if the node cannot report
+ * its state.
+ */
 export async function waitForState(
   target: Target,
   wanted: "running" | "stopped" | "gone",

@@ -1,4 +1,6 @@
-/** Repeats steps in the background while a fault lasts: flapping links, crash loops, clock strobes. */
+/**
+ * Repeats steps in the background while a fault lasts: flapping links, crash loops, clock strobes.
+ */
 
 import { sleepUntil } from "../timeout.js";
 import { REAL_TIME, type Time } from "../time.js";
@@ -40,7 +42,9 @@ export class Repeater {
     try {
       for (;;) {
         for (const { afterMs, act } of steps) {
-          if (!(await sleepUntil(this.#time.nowMs() + afterMs, this.#end.signal, this.#time))) return;
+          if (!(await sleepUntil(this.#time.nowMs() + afterMs, this.#end.signal, this.#time))) {
+            return;
+          }
           await act();
           this.stepsDone += 1;
         }

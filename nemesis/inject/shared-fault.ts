@@ -1,22 +1,27 @@
 /**
- * Reference-counted fault: something that several faults may want broken at the same time, such as a cut link or a node
- * that is down.
+ * Reference-counted fault: something that several faults may want broken at the same time, such as
+ * a cut link or a node that is down.
  *
- * Each fault that needs it has a reference, and the state is reverted when the last reference is released. If an
- * operation fails half-way, the state counts as unknown and is reverted again at the end. Operations run one at a time,
- * each for the references that exist when it starts.
+ * Each fault that needs it has a reference, and the state is reverted when the last reference is
+ * released. If an operation fails half-way, the state counts as unknown and is reverted again at
+ * the end. Operations run one at a time, each for the references that exist when it starts.
  */
 
 export type FaultReference = symbol;
 
 /**
- * State before an operation. After a failure it is unknown: any value tried since the last success may be in effect.
+ * State before an operation. After a failure it is unknown: any value tried since the last success
+ * may be in effect.
  */
 export type PreviousState<V> =
-  { readonly isKnown: true; readonly value: V | null } | { readonly isKnown: false; readonly tried: readonly V[] };
+  | { readonly isKnown: true; readonly value: V | null }
+  | { readonly isKnown: false; readonly tried: readonly V[] };
 
 export interface SharedFaultOptions<V> {
-  /** Puts the value into effect; null reverts it. May be called again with the same value after a failure. */
+  /**
+   * Puts the value into effect; null reverts it. May be called again with the same value after a
+   * failure.
+   */
   readonly apply: (value: V | null, before: PreviousState<V>) => Promise<void>;
   /** Chooses which of several requested values takes effect. Default: the latest. */
   readonly select?: (values: readonly V[]) => V | null;

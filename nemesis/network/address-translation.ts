@@ -6,7 +6,8 @@
  * With `ports`, programs that expect to share 127.0.0.1 with the other nodes keep working, for TCP:
  * - A listener on 127.0.0.1 is also reached at the address of its node, and the other way round.
  * - 127.0.0.1 leads to another node at its port, and at any port on which only that node listens.
- * - Connections to those ports, or to a listener on 127.0.0.1, come from 127.0.0.1. Many servers trust no others.
+ * - Connections to those ports, or to a listener on 127.0.0.1, come from 127.0.0.1. Many servers
+ *   trust no others.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -28,7 +29,9 @@ interface AddressTranslationOptions {
 const LOOPBACK = "127.0.0.1";
 const STARTING_INTERVAL_MS = 20;
 const STARTED_INTERVAL_MS = 250;
-/** How long after its own port a node may open others. Looking for them takes time from the clients. */
+/**
+ * How long after its own port a node may open others. Looking for them takes time from the clients.
+ */
 const WATCH_MS = 5_000;
 
 let tables = 0;
@@ -63,13 +66,16 @@ export class AddressTranslation {
     const isCurrent = (): boolean => !this.#isClosed && this.#watches.get(name) === look;
     const look = async (): Promise<void> => {
       while (remainingMs > 0 && isCurrent()) {
-        for (const { host, port } of await listListeners(nodes[index]!.pid))
+        for (const { host, port } of await listListeners(nodes[index]!.pid)) {
           listeners.set(port, (listeners.get(port) ?? new Set()).add(host));
+        }
         // The next look tries again.
         if (isCurrent()) this.#update().catch(() => undefined);
         const hasStarted = listeners.has(ports[index]!);
         if (hasStarted) remainingMs -= STARTED_INTERVAL_MS;
-        await sleep(hasStarted ? STARTED_INTERVAL_MS : STARTING_INTERVAL_MS, undefined, { ref: false });
+        await sleep(hasStarted ? STARTED_INTERVAL_MS : STARTING_INTERVAL_MS, undefined, {
+          ref: false,
+        });
       }
     };
     this.#watches.set(name, look);
@@ -79,8 +85,9 @@ export class AddressTranslation {
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#updated;
-    if (this.#loaded.has(CLIENTS))
+    if (this.#loaded.has(CLIENTS)) {
       await this.#options.nft(CLIENTS, `delete table ${this.#table}\n`).catch(() => undefined);
+    }
   }
 
   /** Loads the rules that have changed. */
@@ -94,7 +101,9 @@ export class AddressTranslation {
     const updated = this.#updated.then(() =>
       Promise.all([
         ...nodes.map((node) => load(node.name, this.#formatNodeRules(node))),
-        ...(clientsHost === null || ports === null ? [] : [load(CLIENTS, this.#formatClientRules(clientsHost))]),
+        ...(clientsHost === null || ports === null
+          ? []
+          : [load(CLIENTS, this.#formatClientRules(clientsHost))]),
       ]),
     );
     this.#updated = updated.catch(() => undefined);
@@ -111,47 +120,64 @@ export class AddressTranslation {
       [...this.#expectListeners(name)].flatMap(([port, hosts]) =>
         hosts.has(at) && !hosts.has(notAt) && !hosts.has(ANY_HOST) ? [port] : [],
       );
-    const inwards = listOnlyAt(LOOPBACK, host).map((port) => `ip daddr ${host} tcp dport ${port} dnat to ${LOOPBACK}`);
+    const inwards = listOnlyAt(LOOPBACK, host).map(
+      (port) => `ip daddr ${host} tcp dport ${port} dnat to ${LOOPBACK}`,
+    );
     return this.#formatTable(host, {
       prerouting: inwards,
       input: [
         `ip daddr ${LOOPBACK} snat to ${LOOPBACK}`,
-        ...owned.filter(([, owner]) => owner.name === name).map(([port]) => `tcp dport ${port} snat to ${LOOPBACK}`),
+        ...owned
+          .filter(([, owner]) => owner.name === name)
+          .map(([port]) => `tcp dport ${port} snat to ${LOOPBACK}`),
         ...relayed.map((other) => `ip saddr ${other.alias} snat to ${other.host}`),
       ],
       output: [
         ...inwards,
-        ...listOnlyAt(host, LOOPBACK).map((port) => `ip daddr ${LOOPBACK} tcp dport ${port} dnat to ${host}`),
+        ...listOnlyAt(host, LOOPBACK).map(
+          (port) => `ip daddr ${LOOPBACK} tcp dport ${port} dnat to ${host}`,
+        ),
         ...owned
           .filter(([, owner]) => owner.name !== name)
           .map(([port, owner]) => `ip daddr ${LOOPBACK} tcp dport ${port} dnat to ${reach(owner)}`),
-        ...relayed.map((other) => `ip daddr ${other.host} meta l4proto tcp dnat to ${reach(other)}`),
+        ...relayed.map(
+          (other) => `ip daddr ${other.host} meta l4proto tcp dnat to ${reach(other)}`,
+        ),
       ],
     });
   }
 
   /**
-   * A node that joins may be called back before its listener has been seen. Until then, its port is expected at the address that
-   * an earlier node has chosen for its own.
+   * A node that joins may be called back before its listener has been seen. Until then, its port is
+   * expected at the address that an earlier node has chosen for its own.
    */
   #expectListeners(name: NodeName): ReadonlyMap<number, ReadonlySet<string>> {
     const { nodes, ports } = this.#options;
     const seen = this.#listeners.get(name)!;
     if (ports === null) return seen;
     const usual =
-      nodes.map((node, i) => this.#listeners.get(node.name)!.get(ports[i]!)).find(Boolean) ?? new Set<string>();
+      nodes.map((node, i) => this.#listeners.get(node.name)!.get(ports[i]!)).find(Boolean) ??
+      new Set<string>();
     return new Map([[ports[nodes.findIndex((node) => node.name === name)]!, usual], ...seen]);
   }
 
-  /** Only the ports of the nodes: links listen on 127.0.0.1 too, at ports that a node may use as well. */
+  /**
+   * Only the ports of the nodes: links listen on 127.0.0.1 too, at ports that a node may use as
+   * well.
+   */
   #formatClientRules(host: string): string {
     const output = this.#listOwnedPorts()
-      .filter(([port]) => this.#options.links === null || this.#options.ports?.includes(port) === true)
+      .filter(
+        ([port]) => this.#options.links === null || this.#options.ports?.includes(port) === true,
+      )
       .map(([port, owner]) => `ip daddr ${LOOPBACK} tcp dport ${port} dnat to ${owner.host}`);
     return this.#formatTable(host, { prerouting: [], input: [], output });
   }
 
-  /** The ports that identify a node. Until all nodes are up, another one may still open the same port. */
+  /**
+   * The ports that identify a node. Until all nodes are up, another one may still open the same
+   * port.
+   */
   #listOwnedPorts(): readonly (readonly [number, InterceptedNode])[] {
     const { nodes, ports } = this.#options;
     if (ports === null) return [];
@@ -162,12 +188,17 @@ export class AddressTranslation {
         nodes.every((other) => other === node || !listenersOf(other).has(port)),
       );
       const own = ports.indexOf(ports[i]!) === ports.lastIndexOf(ports[i]!) ? [ports[i]!] : [];
-      return [...new Set([...own, ...(areAllUp ? exclusive : [])])].map((port) => [port, node] as const);
+      return [...new Set([...own, ...(areAllUp ? exclusive : [])])].map(
+        (port) => [port, node] as const,
+      );
     });
   }
 
   /** Replaces the rules in one transaction. Open connections keep their translation. */
-  #formatTable(host: string, chains: Record<"prerouting" | "input" | "output", readonly string[]>): string {
+  #formatTable(
+    host: string,
+    chains: Record<"prerouting" | "input" | "output", readonly string[]>,
+  ): string {
     const postrouting = [
       `ip saddr ${LOOPBACK} ip daddr ${host.replace(/\d+$/, "0/24")} ip daddr != ${host} snat to ${host}`,
     ];

@@ -1,9 +1,11 @@
 /**
- * Looks for traffic between nodes that does not pass their links, and that a partition of links therefore does not cut:
- * connections to another port, to the address that a node announced itself, and UDP.
+ * Looks for traffic between nodes that does not pass their links, and that a partition of links
+ * therefore does not cut: connections to another port, to the address that a node announced itself,
+ * and UDP.
  *
- * It samples the sockets of the nodes. It misses Unix sockets, shared files, UDP between ports that the kernel chose, and
- * connections to the main port of a node that begin and end between two samples.
+ * It samples the sockets of the nodes. It misses Unix sockets, shared files, UDP between ports that
+ * the kernel chose, and connections to the main port of a node that begin and end between two
+ * samples.
  */
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
@@ -24,7 +26,10 @@ const SAMPLE_INTERVAL_MS = 400;
 /** Linux chooses ports from here upwards, other systems even higher ones. */
 const EPHEMERAL_PORT_MIN = 32_768;
 
-/** Returns `System.watchBypass` for nodes on this machine. `advice`: what the user should do about a bypass. */
+/**
+ * Returns `System.watchBypass` for nodes on this machine. `advice`: what the user should do about a
+ * bypass.
+ */
 export function createBypassWatcher(
   nodes: readonly WatchedNode[],
   advice: string,
@@ -60,7 +65,10 @@ class Watch {
   readonly #datagramsBefore = countDatagrams();
   /** Connections that are older than the cut, or whose dialler is known. */
   readonly #explained = new Set(readSocketTable("self", ["TCP"]).map(connectionKey));
-  /** Ports that this process or their own node connects to. Closed connections to them prove nothing. */
+  /**
+   * Ports that this process or their own node connects to. Closed connections to them prove
+   * nothing.
+   */
   readonly #innocentPorts = new Set<number>();
   /** By port: connections that were closed before their dialler was seen. */
   readonly #unexplained = new Map<number, string>();
@@ -68,7 +76,11 @@ class Watch {
   #sampled: Promise<void>;
   #isStopped = false;
 
-  constructor(nodes: readonly WatchedNode[], pairs: readonly LinkName[], seen: Map<string, string>) {
+  constructor(
+    nodes: readonly WatchedNode[],
+    pairs: readonly LinkName[],
+    seen: Map<string, string>,
+  ) {
     this.#nodes = nodes;
     this.#pairs = pairs;
     this.#seen = seen;
@@ -88,8 +100,12 @@ class Watch {
 
   async explain(): Promise<string | null> {
     await this.#sampled;
-    const talking = this.#pairs.map(({ from, to }) => this.#seen.get(pairKey(from, to))).find(Boolean);
-    if (talking !== undefined) return `the nodes were not separated, because ${talking}, past the links`;
+    const talking = this.#pairs
+      .map(({ from, to }) => this.#seen.get(pairKey(from, to)))
+      .find(Boolean);
+    if (talking !== undefined) {
+      return `the nodes were not separated, because ${talking}, past the links`;
+    }
     const doubt = this.#isBlind
       ? "the connections of the nodes cannot be seen on this machine (it needs /proc or lsof, and nodes of the same user)"
       : [...this.#unexplained].find(([port]) => !this.#innocentPorts.has(port))?.[1];
@@ -103,11 +119,15 @@ class Watch {
   };
 
   #requestSample(): void {
-    this.#sampled = this.#sampled.then(() => this.#sample()).catch(() => void (this.#isBlind = true));
+    this.#sampled = this.#sampled
+      .then(() => this.#sample())
+      .catch(() => void (this.#isBlind = true));
   }
 
   async #sample(): Promise<void> {
-    const pids = await Promise.all(this.#nodes.map(async (node) => (await node.processes()).map(({ pid }) => pid)));
+    const pids = await Promise.all(
+      this.#nodes.map(async (node) => (await node.processes()).map(({ pid }) => pid)),
+    );
     const sockets = await listSockets(pids);
     if (sockets === null) {
       this.#isBlind = true;
@@ -115,26 +135,33 @@ class Watch {
     }
     const nodes = this.#nodes.map((node, i) => ({ ...node, sockets: sockets[i]! }));
     // Unknown without /proc.
-    const hasDatagrams = this.#datagramsBefore === null || countDatagrams() !== this.#datagramsBefore;
-    for (const from of nodes)
+    const hasDatagrams =
+      this.#datagramsBefore === null || countDatagrams() !== this.#datagramsBefore;
+    for (const from of nodes) {
       for (const to of nodes) {
-        const dialled = from.sockets.filter((socket) => to.sockets.some((other) => leadsTo(socket, other)));
+        const dialled = from.sockets.filter((socket) =>
+          to.sockets.some((other) => leadsTo(socket, other)),
+        );
         for (const socket of dialled) {
           this.#explained.add(connectionKey(socket));
           const { protocol, local, remote } = socket;
           if (from === to) this.#innocentPorts.add(remote!.port);
-          else
+          else {
             this.#note(
               from,
               to,
               `${from.name} had a ${protocol} connection to ${to.name} (${format(local)} > ${format(remote!)})`,
             );
+          }
         }
-        const port = to.sockets.find((socket) => isOpenUdp(socket) && socket.local.port < EPHEMERAL_PORT_MIN)?.local
-          .port;
-        if (from !== to && port !== undefined && hasDatagrams && from.sockets.some(isOpenUdp))
+        const port = to.sockets.find(
+          (socket) => isOpenUdp(socket) && socket.local.port < EPHEMERAL_PORT_MIN,
+        )?.local.port;
+        if (from !== to && port !== undefined && hasDatagrams && from.sockets.some(isOpenUdp)) {
           this.#note(from, to, `${from.name} and ${to.name} use UDP (port ${port} of ${to.name})`);
+        }
       }
+    }
     const closed = readSocketTable("self", ["TCP"]).filter(
       (one) => one.inode === 0 && !this.#explained.has(connectionKey(one)),
     );
@@ -142,16 +169,19 @@ class Watch {
       if (!this.#pairs.some(({ from, to }) => from === name || to === name)) continue;
       for (const listener of own.filter(
         (one) => one.protocol === "TCP" && one.remote === null && one.local.port !== port,
-      ))
+      )) {
         if (
           closed.some(
-            ({ local, remote }) => receivesAt(listener, local) || (remote !== null && receivesAt(listener, remote)),
+            ({ local, remote }) =>
+              receivesAt(listener, local) || (remote !== null && receivesAt(listener, remote)),
           )
-        )
+        ) {
           this.#unexplained.set(
             listener.local.port,
             `${name} accepted short connections on ${format(listener.local)}, which no link leads to`,
           );
+        }
+      }
     }
   }
 
@@ -161,7 +191,8 @@ class Watch {
   }
 }
 
-const isOpenUdp = ({ protocol, remote }: SocketInfo): boolean => protocol === "UDP" && remote === null;
+const isOpenUdp = ({ protocol, remote }: SocketInfo): boolean =>
+  protocol === "UDP" && remote === null;
 
 /** Whether `socket` is connected to the address at which `other` receives. */
 const leadsTo = (socket: SocketInfo, other: SocketInfo): boolean =>
@@ -170,16 +201,23 @@ const leadsTo = (socket: SocketInfo, other: SocketInfo): boolean =>
   (other.remote === null || other.protocol === "UDP") &&
   receivesAt(other, socket.remote) &&
   // Another machine may use the same port.
-  (other.local.host !== ANY_HOST || isLoopback(socket.remote.host) || socket.remote.host === socket.local.host);
+  (other.local.host !== ANY_HOST ||
+    isLoopback(socket.remote.host) ||
+    socket.remote.host === socket.local.host);
 
 const receivesAt = ({ local }: SocketInfo, { host, port }: Address): boolean =>
   local.port === port && (local.host === host || local.host === ANY_HOST);
 
 const isLoopback = (host: string): boolean => host.startsWith("127.") || host === "[::1]";
 
-/** UDP datagrams that programs of this machine have received, as a text that changes with them; null without /proc. */
+/**
+ * UDP datagrams that programs of this machine have received, as a text that changes with them; null
+ * without /proc.
+ */
 function countDatagrams(): string | null {
   const files = ["/proc/self/net/snmp", "/proc/self/net/snmp6"].filter((path) => existsSync(path));
   if (files.length === 0) return null;
-  return files.map((path) => /^(?:Udp:|Udp6InDatagrams)\s+(\d+)/m.exec(readFileSync(path, "utf8"))?.[1]).join();
+  return files
+    .map((path) => /^(?:Udp:|Udp6InDatagrams)\s+(\d+)/m.exec(readFileSync(path, "utf8"))?.[1])
+    .join();
 }

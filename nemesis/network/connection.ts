@@ -1,8 +1,10 @@
 /**
- * One connection through a link: the dialler's endpoint, the endpoint to the node, and a pipe per direction.
+ * One connection through a link: the dialler's endpoint, the endpoint to the node, and a pipe per
+ * direction.
  *
- * A handshake needs both directions. While either is cut, the dialler is accepted (the operating system already did
- * that), but the node is not dialled. If the dialler gives up meanwhile, the node never sees the connection.
+ * A handshake needs both directions. While either is cut, the dialler is accepted (the operating
+ * system already did that), but the node is not dialled. If the dialler gives up meanwhile, the
+ * node never sees the connection.
  */
 
 import { type Address, LinkEndpoint } from "./endpoint.js";
@@ -59,7 +61,8 @@ export class Connection implements LinkObserver {
     }
     const node = LinkEndpoint.dial(address);
     this.#node = node;
-    // A refused connection is reported to the dialler immediately, as by the host of a node that is down.
+    // A refused connection is reported to the dialler immediately, as by the host of a node that is
+    // down.
     const refused = (): void => this.#dialler.reset();
     node.on("error", refused);
     node.on("connect", () => node.off("error", refused));

@@ -1,8 +1,10 @@
 /**
- * Finds out where the redirected connections of a node were meant to go, from the sockets of that node.
+ * Finds out where the redirected connections of a node were meant to go, from the sockets of that
+ * node.
  *
- * Reading their table takes many milliseconds. All connections that arrive meanwhile share the next reading. Otherwise a node that
- * opens a connection for each request would outrun its links, and seem not to recover.
+ * Reading their table takes many milliseconds. All connections that arrive meanwhile share the next
+ * reading. Otherwise a node that opens a connection for each request would outrun its links, and
+ * seem not to recover.
  */
 
 import { addTo } from "../../checker/base/lists.js";
@@ -19,7 +21,9 @@ export class Destinations {
     this.#tables = (["", "6"] as const).map((version) =>
       shareCalls(async () => {
         const byPort = new Map<number, TableEntry[]>();
-        for (const socket of await readTcpTable(pid, version)) addTo(byPort, socket.local.port, socket);
+        for (const socket of await readTcpTable(pid, version)) {
+          addTo(byPort, socket.local.port, socket);
+        }
         return byPort;
       }),
     );
@@ -30,7 +34,9 @@ export class Destinations {
     const found: TableEntry[] = [];
     for (const read of this.#tables) {
       const sockets = (await read()).get(localPort) ?? [];
-      found.push(...sockets.filter(({ remote }) => remote?.host === host || remote?.host === "127.0.0.1"));
+      found.push(
+        ...sockets.filter(({ remote }) => remote?.host === host || remote?.host === "127.0.0.1"),
+      );
       if (found.some(({ inode }) => inode !== 0)) break;
     }
     // A closed connection may have had the same port.

@@ -31,10 +31,11 @@ export abstract class LinkEffects {
   }
 
   async bandwidth(from: NodeName, to: NodeName, bytesPerSecond: number | null): Promise<void> {
-    if (bytesPerSecond !== null && !(bytesPerSecond > 0))
+    if (bytesPerSecond !== null && !(bytesPerSecond > 0)) {
       throw new Error(
         `invalid bandwidth: ${bytesPerSecond} bytes a second (expected more than 0; use a partition to stop all traffic)`,
       );
+    }
     await this.set(from, to, { bytesPerSecond });
   }
 }

@@ -1,9 +1,9 @@
 /**
  * One end of a relayed connection: bytes are received from it and written to it.
  *
- * The cost of a link is mostly the cost of reading. Node streams allocate and queue a new buffer for every chunk; here
- * a dialled socket reads into the same buffer again and replaces it only if the receiver keeps its bytes. Servers do not
- * offer that for accepted sockets.
+ * The cost of a link is mostly the cost of reading. Node streams allocate and queue a new buffer
+ * for every chunk; here a dialled socket reads into the same buffer again and replaces it only if
+ * the receiver keeps its bytes. Servers do not offer that for accepted sockets.
  */
 
 import { connect, type Socket } from "node:net";
@@ -12,7 +12,10 @@ import { connect, type Socket } from "node:net";
 export interface Address {
   readonly host: string;
   readonly port: number;
-  /** A Unix socket to the same listener, if there is one. `connect` of node:net prefers it over the port. */
+  /**
+   * A Unix socket to the same listener, if there is one. `connect` of node:net prefers it over the
+   * port.
+   */
   readonly path?: string;
   /** The address to dial from. Default: the operating system chooses. */
   readonly localAddress?: string;
@@ -48,13 +51,18 @@ export class LinkEndpoint {
     this.#socket = open(readBuffer, (bytes) => void this.#onBytes(bytes));
   }
 
-  /** Wraps a connection accepted by a server with `pauseOnConnect`. `accepted` must not be used afterwards. */
+  /**
+   * Wraps a connection accepted by a server with `pauseOnConnect`. `accepted` must not be used
+   * afterwards.
+   */
   static fromAccepted(accepted: Socket): LinkEndpoint {
     return new LinkEndpoint((_, onData) => accepted.on("data", onData).resume());
   }
 
   static dial(address: Address): LinkEndpoint {
-    return new LinkEndpoint((onread) => connect({ ...address, noDelay: true, allowHalfOpen: true, onread }));
+    return new LinkEndpoint((onread) =>
+      connect({ ...address, noDelay: true, allowHalfOpen: true, onread }),
+    );
   }
 
   /** Nothing can be written and nothing will arrive any more. */
@@ -82,8 +90,9 @@ export class LinkEndpoint {
   }
 
   /**
-   * Destroys the socket without a reset in three cases: for Unix sockets and unconnected sockets, which cannot be
-   * reset, and while the end of the stream is still being sent, because Node would then leak the descriptor.
+   * Destroys the socket without a reset in three cases: for Unix sockets and unconnected sockets,
+   * which cannot be reset, and while the end of the stream is still being sent, because Node would
+   * then leak the descriptor.
    */
   reset(): void {
     const socket = this.#socket;

@@ -1,6 +1,6 @@
 /**
- * Generates nft rules for the namespace or host of one node (which senders are cut off, what is counted) and parses its
- * counters. Pure.
+ * Generates nft rules for the namespace or host of one node (which senders are cut off, what is
+ * counted) and parses its counters. Pure.
  */
 
 import type { CutMode } from "../system.js";
@@ -35,10 +35,15 @@ export const formatFilterTable = (filters: readonly LinkFilter[]): string =>
     `add table inet ${TABLE}`,
     `add chain inet ${TABLE} in { type filter hook input priority 0; policy accept; }`,
     `add chain inet ${TABLE} out { type filter hook output priority 0; policy accept; }`,
-    ...filters.flatMap(({ name }) => COUNTERS.map((counter) => `add counter inet ${TABLE} ${counter}_${name}`)),
+    ...filters.flatMap(({ name }) =>
+      COUNTERS.map((counter) => `add counter inet ${TABLE} ${counter}_${name}`),
+    ),
   ].join("\n");
 
-/** Replaces all rules in one transaction. Counters keep their values. `controlPort`: a TCP port that is never filtered. */
+/**
+ * Replaces all rules in one transaction. Counters keep their values. `controlPort`: a TCP port that
+ * is never filtered.
+ */
 export const formatFilterRules = (
   filters: readonly LinkFilter[],
   classes: readonly PacketClass[],
@@ -53,7 +58,9 @@ export const formatFilterRules = (
           `add rule inet ${TABLE} in tcp dport ${controlPort} accept`,
           `add rule inet ${TABLE} out tcp sport ${controlPort} accept`,
         ]),
-    ...classes.map((one) => `add rule inet ${TABLE} out ${one.match} meta priority set ${one.class}`),
+    ...classes.map(
+      (one) => `add rule inet ${TABLE} out ${one.match} meta priority set ${one.class}`,
+    ),
     ...filters.flatMap(formatLinkRules),
   ].join("\n");
 
@@ -66,10 +73,15 @@ function formatLinkRules(filter: LinkFilter): readonly string[] {
   return [
     // Lets resets through that answer our own rejects: they tell the local end of the connection.
     ...(cut === "reset"
-      ? [`${all} tcp flags rst accept`, `${all} meta l4proto tcp ${count("reset")} reject with tcp reset`]
+      ? [
+          `${all} tcp flags rst accept`,
+          `${all} meta l4proto tcp ${count("reset")} reject with tcp reset`,
+        ]
       : []),
     ...(cut === null ? [] : [`${all} ${dial} ${count("dials")}`, `${all} ${count("held")} drop`]),
-    ...(lossPerMille > 0 ? [`${all} numgen random mod 1000 < ${lossPerMille} ${count("lost")} drop`] : []),
+    ...(lossPerMille > 0
+      ? [`${all} numgen random mod 1000 < ${lossPerMille} ${count("lost")} drop`]
+      : []),
     `${all} ${count("passed")}`,
   ];
 }
@@ -83,9 +95,12 @@ export interface Admission {
   readonly users: readonly number[];
 }
 
-/** Rules that keep everybody else from these ports. They are independent of the rules for faults. */
+/**
+ * Rules that keep everybody else from these ports. They are independent of the rules for faults.
+ */
 export function formatAdmissionRules({ ports, addresses, users }: Admission): string {
-  const set = (items: readonly (string | number)[]): string => `{ ${[...new Set(items)].join(", ")} }`;
+  const set = (items: readonly (string | number)[]): string =>
+    `{ ${[...new Set(items)].join(", ")} }`;
   const toPorts = `meta l4proto { tcp, udp } th dport ${set(ports)}`;
   const ofOthers = `${toPorts} meta skuid != ${set(users)} reject`;
   const families = ["ip", "ip6"].flatMap((family) => {
@@ -97,10 +112,15 @@ export function formatAdmissionRules({ ports, addresses, users }: Admission): st
     `add chain inet ${TABLE} admit_in { type filter hook input priority -1; policy accept; }`,
     `add chain inet ${TABLE} admit_out { type filter hook output priority -1; policy accept; }`,
     `add rule inet ${TABLE} admit_in iifname lo accept`,
-    ...families.map(({ family, members }) => `add rule inet ${TABLE} admit_in ${family} saddr ${members} accept`),
+    ...families.map(
+      ({ family, members }) => `add rule inet ${TABLE} admit_in ${family} saddr ${members} accept`,
+    ),
     `add rule inet ${TABLE} admit_in ${toPorts} reject`,
     `add rule inet ${TABLE} admit_out oifname lo ${ofOthers}`,
-    ...families.map(({ family, members }) => `add rule inet ${TABLE} admit_out ${family} daddr ${members} ${ofOthers}`),
+    ...families.map(
+      ({ family, members }) =>
+        `add rule inet ${TABLE} admit_out ${family} daddr ${members} ${ofOthers}`,
+    ),
     "",
   ].join("\n");
 }
@@ -114,9 +134,15 @@ interface UserRules {
   readonly user: number;
 }
 
-/** One line for `nft --interactive`: a table that lets only the nodes and one user of this machine reach the nodes. */
+/**
+ * One line for `nft --interactive`: a table that lets only the nodes and one user of this machine
+ * reach the nodes.
+ */
 export function formatUserRules({ name, subnet, linkPorts, user }: UserRules): string {
-  const targets = [`ip daddr ${subnet}`, ...linkPorts.map((port) => `ip daddr 127.0.0.1 tcp dport ${port}`)];
+  const targets = [
+    `ip daddr ${subnet}`,
+    ...linkPorts.map((port) => `ip daddr 127.0.0.1 tcp dport ${port}`),
+  ];
   const rules = [
     `add table ip ${name} { flags owner; }`,
     `add chain ip ${name} out { type filter hook output priority -150; }`,
@@ -133,7 +159,9 @@ export type FilterCounts = {
 
 /** Parses `nft -j list counters` into counts per filter name. */
 export function parseFilterCounts(json: string): ReadonlyMap<string, FilterCounts> {
-  const { nftables } = JSON.parse(json) as { readonly nftables: readonly { readonly counter?: NftCounter }[] }; // nft's own
+  const { nftables } = JSON.parse(json) as {
+    readonly nftables: readonly { readonly counter?: NftCounter }[];
+  }; // nft's own
   const counts = new Map<string, FilterCounts>();
   const none = { packets: 0, bytes: 0 };
   for (const { counter } of nftables) {

@@ -1,6 +1,6 @@
 /**
- * Network faults by the kernel of each node's host or namespace. nftables cuts links, loses packets and counts; traffic
- * control delays packets and limits their rate where they leave.
+ * Network faults by the kernel of each node's host or namespace. nftables cuts links, loses packets
+ * and counts; traffic control delays packets and limits their rate where they leave.
  */
 
 import { CLIENTS, CUT_MODES, type CutMode, type NodeName, type PacketEffects } from "../system.js";
@@ -26,16 +26,26 @@ import {
 
 export interface KernelNetworkOptions {
   readonly nodes: readonly NodeName[];
-  /** nft expression for the packets that arrive at `node` from `other` (in) or leave for it (out). */
+  /**
+   * nft expression for the packets that arrive at `node` from `other` (in) or leave for it (out).
+   */
   readonly match: (node: NodeName, other: NodeName, way: "in" | "out") => string;
   /** Runs the program where the node runs; tc also for CLIENTS, if `shapesClients`. */
-  readonly run: (node: NodeName, program: "nft" | "tc", args: readonly string[], input?: string) => Promise<string>;
+  readonly run: (
+    node: NodeName,
+    program: "nft" | "tc",
+    args: readonly string[],
+    input?: string,
+  ) => Promise<string>;
   /** Where the packets of a link leave. Default: no delays and no bandwidth limits. */
   readonly findPackets?: (from: NodeName, to: NodeName) => ShapedPackets;
   readonly shapesClients: boolean;
   /** Whether the kernels have netem, which delays need. */
   readonly hasNetem: boolean;
-  /** A TCP port of the node that is never filtered, because kvtest controls the node through it. Default: none. */
+  /**
+   * A TCP port of the node that is never filtered, because kvtest controls the node through it.
+   * Default: none.
+   */
   readonly controlPort?: (node: NodeName) => number;
 }
 
@@ -113,9 +123,14 @@ export class KernelNetwork implements Network {
 
   async counters(): Promise<readonly LinkCounters[]> {
     const lists = await Promise.all(
-      this.#options.nodes.map(async (node): Promise<readonly [NodeName, ReadonlyMap<string, FilterCounts>]> => {
-        return [node, parseFilterCounts(await this.#options.run(node, "nft", ["-j", "list", "counters"]))];
-      }),
+      this.#options.nodes.map(
+        async (node): Promise<readonly [NodeName, ReadonlyMap<string, FilterCounts>]> => {
+          return [
+            node,
+            parseFilterCounts(await this.#options.run(node, "nft", ["-j", "list", "counters"])),
+          ];
+        },
+      ),
     );
     const countsByNode = new Map(lists);
     const shapeCounts = await Promise.all(this.#links.map((link) => this.#countShaped(link)));
@@ -134,7 +149,9 @@ export class KernelNetwork implements Network {
     });
   }
 
-  /** Filters for all links to the node, and for its link to the clients, whose machine has no rules. */
+  /**
+   * Filters for all links to the node, and for its link to the clients, whose machine has no rules.
+   */
   #filters(node: NodeName): readonly LinkFilter[] {
     return this.#links
       .filter(({ from, to }) => to === node || (from === node && to === CLIENTS))
@@ -146,7 +163,11 @@ export class KernelNetwork implements Network {
   }
 
   #formatRules(node: NodeName): string {
-    return formatFilterRules(this.#filters(node), this.#classify(node), this.#options.controlPort?.(node) ?? null);
+    return formatFilterRules(
+      this.#filters(node),
+      this.#classify(node),
+      this.#options.controlPort?.(node) ?? null,
+    );
   }
 
   #classify(node: NodeName): readonly PacketClass[] {
@@ -158,7 +179,8 @@ export class KernelNetwork implements Network {
   }
 
   #nameOf(from: NodeName, to: NodeName): string {
-    const short = (end: NodeName): string => (end === CLIENTS ? "c" : String(this.#options.nodes.indexOf(end) + 1));
+    const short = (end: NodeName): string =>
+      end === CLIENTS ? "c" : String(this.#options.nodes.indexOf(end) + 1);
     return `${short(from)}_${short(to)}`;
   }
 
@@ -168,7 +190,10 @@ export class KernelNetwork implements Network {
     return link;
   }
 
-  /** Changes the rules where the link is filtered. Changes that are requested meanwhile are made together. */
+  /**
+   * Changes the rules where the link is filtered. Changes that are requested meanwhile are made
+   * together.
+   */
   #update(from: NodeName, to: NodeName): Promise<void> {
     const node = to === CLIENTS ? from : to;
     const latest = this.#changes.get(node);
@@ -191,10 +216,11 @@ export class KernelNetwork implements Network {
 
   async #delay(from: NodeName, to: NodeName, delay: LinkDelay | null): Promise<void> {
     const { distribution = "constant" } = delay ?? {};
-    if (!NETEM_DISTRIBUTIONS.includes(distribution))
+    if (!NETEM_DISTRIBUTIONS.includes(distribution)) {
       throw new Error(
         `unsupported delay distribution: ${distribution} (expected one of ${NETEM_DISTRIBUTIONS.join(", ")})`,
       );
+    }
     await this.#reshape(from, to, { delay });
   }
 
@@ -217,7 +243,14 @@ export class KernelNetwork implements Network {
   async #countShaped(link: KernelLink): Promise<ShapeCounters> {
     if (!link.isShaped) return link.shaped;
     const packets = this.#findPackets(link);
-    const listed = await this.#options.run(link.from, "tc", ["-s", "-j", "qdisc", "show", "dev", packets.device]);
+    const listed = await this.#options.run(link.from, "tc", [
+      "-s",
+      "-j",
+      "qdisc",
+      "show",
+      "dev",
+      packets.device,
+    ]);
     const { delayedBytes, throttledBytes } = parseShapeCounters(listed, packets);
     return {
       delayedBytes: link.shaped.delayedBytes + delayedBytes,

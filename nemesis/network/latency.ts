@@ -8,7 +8,10 @@ const PARETO_SHAPE = 3;
 /** Cuts off the long tail at this many times its mean. */
 const TAIL_MAX = 100;
 
-/** Delay in ms, never below 0. `draw` returns random numbers in [0, 1). See DISTRIBUTIONS for the parameters. */
+/**
+ * Delay in ms, never below 0. `draw` returns random numbers in [0, 1). See DISTRIBUTIONS for the
+ * parameters.
+ */
 export function sampleDelayMs(
   { latencyMs, jitterMs, distribution = "uniform" }: LinkDelay,
   draw: () => number,
@@ -16,8 +19,8 @@ export function sampleDelayMs(
   if (distribution === "constant") return latencyMs;
   if (distribution === "uniform") return Math.max(0, latencyMs + jitterMs * (2 * draw() - 1));
   if (distribution === "normal") return Math.max(0, latencyMs + jitterMs * standardNormal(draw));
-  // A Lomax distribution is a Pareto distribution shifted to 0. Its mean is scale / (shape - 1), so this scale gives
-  // mean 1.
+  // A Lomax distribution is a Pareto distribution shifted to 0. Its mean is scale / (shape - 1), so
+  // this scale gives mean 1.
   const tail =
     distribution === "exponential"
       ? -Math.log(1 - draw())

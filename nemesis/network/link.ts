@@ -71,7 +71,11 @@ export class Link {
     this.state = state;
     this.isHolding = state.cut === "drop";
     this.isAltering = state.packet !== null;
-    this.isUnaffected = !this.isHolding && !this.isAltering && state.latency === null && state.bytesPerSecond === null;
+    this.isUnaffected =
+      !this.isHolding &&
+      !this.isAltering &&
+      state.latency === null &&
+      state.bytesPerSecond === null;
     if (state.bytesPerSecond === null) this.#freeAtMs = 0;
     // Observers may be added or removed during the iteration; a Set allows that.
     for (const observer of this.#observers) observer.linkChanged();
@@ -80,7 +84,10 @@ export class Link {
   /** Not seeded: the order of bytes in a real network is not reproducible either. */
   readonly draw = (): number => Math.random();
 
-  /** When these bytes arrive if they are sent now; 0: immediately. Reserves their share of the bandwidth. */
+  /**
+   * When these bytes arrive if they are sent now; 0: immediately. Reserves their share of the
+   * bandwidth.
+   */
   dueMs(bytes: number): number {
     const { latency, bytesPerSecond } = this.state;
     if (latency === null && bytesPerSecond === null) return 0;

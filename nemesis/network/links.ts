@@ -1,6 +1,6 @@
 /**
- * Links of a cluster, relayed in a worker thread, so that a busy client does not slow down the network. The thread ends
- * with its process, so links cannot outlive the harness.
+ * Links of a cluster, relayed in a worker thread, so that a busy client does not slow down the
+ * network. The thread ends with its process, so links cannot outlive the harness.
  */
 
 import { Worker } from "node:worker_threads";
@@ -15,8 +15,8 @@ import type { LinkMessage } from "./message-log.js";
 import { packageFile } from "../host/package-file.js";
 
 /**
- * Opens one listener on loopback (and optionally a Unix socket) for every pair (from, to), where `from` is a node or
- * CLIENTS and `to` is a node.
+ * Opens one listener on loopback (and optionally a Unix socket) for every pair (from, to), where
+ * `from` is a node or CLIENTS and `to` is a node.
  *
  * @throws if node names repeat or a listener cannot be opened
  */

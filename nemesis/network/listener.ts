@@ -25,11 +25,16 @@ export class PortListener {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.#servers.splice(0).map((server) => new Promise((resolve) => server.close(resolve))));
+    await Promise.all(
+      this.#servers.splice(0).map((server) => new Promise((resolve) => server.close(resolve))),
+    );
   }
 
   async #listen(where: ListenOptions): Promise<Server> {
-    const server = createServer({ noDelay: true, allowHalfOpen: true, pauseOnConnect: true }, this.#onSocket);
+    const server = createServer(
+      { noDelay: true, allowHalfOpen: true, pauseOnConnect: true },
+      this.#onSocket,
+    );
     server.listen({ ...where, backlog: 511 });
     await once(server, "listening");
     this.#servers.push(server);

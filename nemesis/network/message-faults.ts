@@ -1,8 +1,8 @@
 /**
  * Message faults for one direction of one connection: loss, duplication and reordering.
  *
- * TCP is a byte stream, so messages can be told apart only with framing. A message that has partly passed when the
- * faults begin is left alone, and a partly received one is released when they end.
+ * TCP is a byte stream, so messages can be told apart only with framing. A message that has partly
+ * passed when the faults begin is left alone, and a partly received one is released when they end.
  */
 
 import type { Link } from "./link.js";
@@ -11,7 +11,10 @@ import type { Link } from "./link.js";
 export interface Framing {
   /** Each message ends with a line feed. */
   readonly by: "lines";
-  /** Number of messages at the start of each direction that are never affected, for example a handshake. Default 0. */
+  /**
+   * Number of messages at the start of each direction that are never affected, for example a
+   * handshake. Default 0.
+   */
   readonly spared?: number;
 }
 

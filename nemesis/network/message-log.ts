@@ -1,9 +1,9 @@
 /**
  * Log of the latest messages on the links, with the times of sending and arrival.
  *
- * Needs framing. On an unaffected link both times are the same. Otherwise outgoing messages are matched with incoming
- * ones in order, so that a held message arrives late and a lost one never does. Memory is bounded: the log keeps the
- * latest messages and the beginning of long ones.
+ * Needs framing. On an unaffected link both times are the same. Otherwise outgoing messages are
+ * matched with incoming ones in order, so that a held message arrives late and a lost one never
+ * does. Memory is bounded: the log keeps the latest messages and the beginning of long ones.
  */
 
 import type { NodeName } from "../system.js";
@@ -48,8 +48,8 @@ interface Origin {
 }
 
 /**
- * Every chunk of a run passes through here, so messages are stored in typed arrays, without objects for the garbage
- * collector. Message n is in row n modulo the size.
+ * Every chunk of a run passes through here, so messages are stored in typed arrays, without objects
+ * for the garbage collector. Message n is in row n modulo the size.
  */
 export class MessageLog {
   readonly textBytesMax: number;
@@ -95,7 +95,8 @@ export class MessageLog {
   }
 
   /**
-   * Adds a message of `bytes` bytes that starts at `at` in `head`. Returns its number, for `markArrived` and `matches`.
+   * Adds a message of `bytes` bytes that starts at `at` in `head`. Returns its number, for
+   * `markArrived` and `matches`.
    */
   record(origin: Origin, head: Buffer, at: number, bytes: number, arrivedMs: number): number {
     const row = this.#count % this.#size;
@@ -112,14 +113,20 @@ export class MessageLog {
     if (this.#isKept(message)) this.#arrivedMs[message % this.#size] = atMs;
   }
 
-  /** Whether the message has this length and, if `head` is given, this beginning. False if it is no longer kept. */
+  /**
+   * Whether the message has this length and, if `head` is given, this beginning. False if it is no
+   * longer kept.
+   */
   matches(message: number, bytes: number, head: Buffer | null, at: number): boolean {
     if (!this.#isKept(message) || this.#bytes[message % this.#size] !== bytes) return false;
     const [from, kept] = this.#slot(message);
     return head === null || this.#texts.compare(head, at, at + kept, from, from + kept) === 0;
   }
 
-  /** Messages in the order of sending, optionally only those sent since `sinceMs` (clock of `process.hrtime`). */
+  /**
+   * Messages in the order of sending, optionally only those sent since `sinceMs` (clock of
+   * `process.hrtime`).
+   */
   messages(sinceMs = 0): readonly LinkMessage[] {
     const messages: LinkMessage[] = [];
     for (let message = Math.max(0, this.#count - this.#size); message < this.#count; message++) {
@@ -178,7 +185,10 @@ export class MessageRecorder {
     if (this.#pending.length > 0) this.#pending = [];
     const nowMs = this.#log.now();
     this.#origin.atMs = nowMs;
-    this.#in.add(bytes, (head, at, length) => void this.#log.record(this.#origin, head, at, length, nowMs));
+    this.#in.add(
+      bytes,
+      (head, at, length) => void this.#log.record(this.#origin, head, at, length, nowMs),
+    );
     if (!this.#in.isMidway) return;
     // The rest of an incomplete message may be held, so its output must be tracked as well.
     this.#out.add(bytes, () => undefined);
@@ -195,11 +205,15 @@ export class MessageRecorder {
   recordDelivered(bytes: Buffer): void {
     const nowMs = this.#log.now();
     this.#out.add(bytes, (head, at, length) => {
-      // Matches by text, then by length (a bit may have been flipped). No match: it is the copy of a duplicated
-      // message.
-      const same = this.#pending.findIndex((message) => this.#log.matches(message, length, head, at));
+      // Matches by text, then by length (a bit may have been flipped). No match: it is the copy of
+      // a duplicated message.
+      const same = this.#pending.findIndex((message) =>
+        this.#log.matches(message, length, head, at),
+      );
       const found =
-        same === -1 ? this.#pending.findIndex((message) => this.#log.matches(message, length, null, 0)) : same;
+        same === -1
+          ? this.#pending.findIndex((message) => this.#log.matches(message, length, null, 0))
+          : same;
       const [message] = found === -1 ? [] : this.#pending.splice(found, 1);
       if (message !== undefined) this.#log.markArrived(message, nowMs);
     });
@@ -244,8 +258,10 @@ class LineSplitter {
 }
 
 /**
- * Difference between the clocks of `process.hrtime` and `performance.now()`. The maximum of several tries, because an
- * interruption between the two reads makes it too small.
+ * Difference between the clocks of `process.hrtime` and `performance.now()`. The maximum of several
+ * tries, because an interruption between the two reads makes it too small.
  */
 const offsetMs = (): number =>
-  Math.max(...Array.from({ length: 5 }, () => Number(process.hrtime.bigint()) / 1e6 - performance.now()));
+  Math.max(
+    ...Array.from({ length: 5 }, () => Number(process.hrtime.bigint()) / 1e6 - performance.now()),
+  );

@@ -1,13 +1,16 @@
 /**
- * A network of Linux network namespaces, one per node. Every node has its own address, and a cut affects all its traffic.
+ * A network of Linux network namespaces, one per node. Every node has its own address, and a cut
+ * affects all its traffic.
  *
- * Every pair of nodes has its own veth pair, and so have each node and the clients. nft cuts a link where its packets arrive,
- * tc shapes it where they leave. A namespace is held by a process that ends with this one, and takes its devices and rules
- * with it.
+ * Every pair of nodes has its own veth pair, and so have each node and the clients. nft cuts a link
+ * where its packets arrive, tc shapes it where they leave. A namespace is held by a process that
+ * ends with this one, and takes its devices and rules with it.
  *
- * For faults that the kernel does not have, the TCP connections between nodes are redirected through `Links`.
+ * For faults that the kernel does not have, the TCP connections between nodes are redirected
+ * through `Links`.
  *
- * The process must be allowed to configure its own network: as root, or in a user namespace (`unshare -Urn`).
+ * The process must be allowed to configure its own network: as root, or in a user namespace
+ * (`unshare -Urn`).
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -27,25 +30,39 @@ import { NETEM_DISTRIBUTIONS } from "./traffic-control.js";
 
 export interface NamespacesOptions {
   readonly nodes: readonly NodeName[];
-  /** The distributions of the delays that will be injected. Those that the kernel lacks need links. Default: none. */
+  /**
+   * The distributions of the delays that will be injected. Those that the kernel lacks need links.
+   * Default: none.
+   */
   readonly distributions?: readonly string[];
   /**
    * For programs that expect to share 127.0.0.1 with the other nodes: the port of each node. See
    * `AddressTranslation`. Default: programs use the addresses of the nodes.
    */
   readonly loopbackPorts?: readonly number[];
-  /** Whether this process has a network namespace of its own, whose rules may be changed too. Default: false, and a firewall keeps other users out. */
+  /**
+   * Whether this process has a network namespace of its own, whose rules may be changed too.
+   * Default: false, and a firewall keeps other users out.
+   */
   readonly isPrivate?: boolean;
 }
 
 /** A network with one Linux network namespace for each node. */
 export interface Namespaces {
   readonly faults: Network;
-  /** Address of a node, for other nodes and clients. All its ports are free. For CLIENTS: their address as nodes see it. */
+  /**
+   * Address of a node, for other nodes and clients. All its ports are free. For CLIENTS: their
+   * address as nodes see it.
+   */
   hostOf(node: NodeName): string;
-  /** Arguments to put before a command to run it in the node's namespace. The process id stays the same. */
+  /**
+   * Arguments to put before a command to run it in the node's namespace. The process id stays the
+   * same.
+   */
   commandPrefix(node: NodeName): readonly string[];
-  /** The links that clients must use, so that all faults affect them; null: they connect directly. */
+  /**
+   * The links that clients must use, so that all faults affect them; null: they connect directly.
+   */
   readonly links: Pick<Links, "address" | "setUpstream"> | null;
   /** With `loopbackPorts`, call this when the program of a node is started. */
   watchListeners(node: NodeName): void;
@@ -55,7 +72,10 @@ export interface Namespaces {
 
 export const NAMESPACE_PROGRAMS = ["unshare", "nsenter", "ip", "tc", "nft"];
 
-/** 198.18.0.0/15 is reserved for benchmarking (RFC 2544) and not routed. This is the number of /24 subnets in it. */
+/**
+ * 198.18.0.0/15 is reserved for benchmarking (RFC 2544) and not routed. This is the number of /24
+ * subnets in it.
+ */
 const SUBNETS = 512;
 const NODES_MAX = 100;
 const formatSubnet = (n: number): string => `198.${18 + Math.floor(n / 256)}.${n % 256}`;
@@ -75,13 +95,21 @@ export async function explainNoNamespaces(): Promise<string | null> {
   }
 }
 
-/** Creates a network namespace for each node. @throws if a program or permission is missing, after undoing what was done */
+/**
+ * Creates a network namespace for each node.
+ * @throws if a program or permission is missing, after undoing what was done
+ */
 export async function openNamespaces(options: NamespacesOptions): Promise<Namespaces> {
   const { nodes, isPrivate = false } = options;
-  if (nodes.length > NODES_MAX) throw new Error(`too many nodes: ${nodes.length} (at most ${NODES_MAX})`);
+  if (nodes.length > NODES_MAX) {
+    throw new Error(`too many nodes: ${nodes.length} (at most ${NODES_MAX})`);
+  }
   if (process.platform !== "linux") throw new Error("network namespaces require Linux");
-  for (const program of NAMESPACE_PROGRAMS)
-    if (findExecutable(program) === null) throw new Error(`network namespaces need ${program}, which is not installed`);
+  for (const program of NAMESPACE_PROGRAMS) {
+    if (findExecutable(program) === null) {
+      throw new Error(`network namespaces need ${program}, which is not installed`);
+    }
+  }
   const subnet = findFreeSubnet(isPrivate ? 0 : process.pid * 7);
   subnetsInUse.add(subnet);
   const closers: (() => unknown)[] = [() => subnetsInUse.delete(subnet)];
@@ -91,7 +119,10 @@ export async function openNamespaces(options: NamespacesOptions): Promise<Namesp
       for (const closer of closers.toReversed()) await closer();
     })());
   try {
-    return { ...(await connectNodes(options, subnet, (closer) => void closers.push(closer))), close };
+    return {
+      ...(await connectNodes(options, subnet, (closer) => void closers.push(closer))),
+      close,
+    };
   } catch (error) {
     await close();
     throw new Error(`cannot create network namespaces: ${errorMessage(error)}`, { cause: error });
@@ -105,13 +136,26 @@ async function connectNodes(
 ): Promise<Omit<Namespaces, "close">> {
   const holders = nodes.map(holdNamespace);
   onClose(() => Promise.all(holders.map(({ release }) => release())));
-  const [noNetem, ...pids] = await Promise.all([explainNoNetem(), ...holders.map(({ pid }) => pid)]);
+  const [noNetem, ...pids] = await Promise.all([
+    explainNoNetem(),
+    ...holders.map(({ pid }) => pid),
+  ]);
   const layout = new Layout(nodes, subnet, pids);
-  const run = (end: NodeName, program: string, args: readonly string[], input?: string): Promise<string> => {
-    const [command = "", ...words] = [...layout.enter(end), findExecutable(program) ?? program, ...args];
+  const run = (
+    end: NodeName,
+    program: string,
+    args: readonly string[],
+    input?: string,
+  ): Promise<string> => {
+    const [command = "", ...words] = [
+      ...layout.enter(end),
+      findExecutable(program) ?? program,
+      ...args,
+    ];
     return runSystemTool(command, words, input);
   };
-  const batch = (end: NodeName, lines: readonly string[]) => run(end, "ip", ["-batch", "-"], `${lines.join("\n")}\n`);
+  const batch = (end: NodeName, lines: readonly string[]) =>
+    run(end, "ip", ["-batch", "-"], `${lines.join("\n")}\n`);
   // The kernel would delete them a little later.
   const deletions = nodes.map((node) => `link delete ${layout.deviceOf(CLIENTS, node)}`);
   onClose(() => batch(CLIENTS, deletions).catch(() => undefined));
@@ -123,7 +167,9 @@ async function connectNodes(
     host: layout.hostOf(name),
     alias: layout.aliasOf(name),
   }));
-  const links = distributions.some((one) => noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === one))
+  const links = distributions.some(
+    (one) => noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === one),
+  )
     ? await openLinks({ nodes, intercepted })
     : null;
   onClose(() => links?.close());
@@ -131,14 +177,20 @@ async function connectNodes(
     const linkPorts = links === null ? [] : nodes.map((node) => links.address(CLIENTS, node).port);
     onClose(
       await holdRules(
-        formatUserRules({ name: layout.prefix, subnet: `${subnet}.0/24`, linkPorts, user: process.getuid!() }),
+        formatUserRules({
+          name: layout.prefix,
+          subnet: `${subnet}.0/24`,
+          linkPorts,
+          user: process.getuid!(),
+        }),
       ),
     );
   }
   const kernel = new KernelNetwork({
     nodes,
     // Not by device: what links relay arrives at the device of the clients.
-    match: (_, other, way) => `ip ${way === "in" ? "saddr" : "daddr"} { ${layout.listAddresses(other).join(", ")} }`,
+    match: (_, other, way) =>
+      `ip ${way === "in" ? "saddr" : "daddr"} { ${layout.listAddresses(other).join(", ")} }`,
     findPackets: (from, to) => ({ device: layout.deviceOf(from, to), class: null }),
     run,
     shapesClients: true,
@@ -162,7 +214,10 @@ async function connectNodes(
   };
 }
 
-/** Lets packets from and to 127.0.0.1 leave the machine, and keeps connection tracking from getting in the way. */
+/**
+ * Lets packets from and to 127.0.0.1 leave the machine, and keeps connection tracking from getting
+ * in the way.
+ */
 export const ALLOW_TRANSLATION = `
 echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet
 { echo 1 >/proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal; echo 5 >/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_time_wait; } 2>/dev/null || true`;
@@ -178,7 +233,10 @@ read -r end`;
 const holdNamespace = (): Holder =>
   hold(spawn("unshare", ["--net", "sh", "-ec", HOLD, "kvtest-network"], { detached: true }));
 
-/** Adds a table that the kernel removes with the process that owns it. Resolves with the function that ends that process. */
+/**
+ * Adds a table that the kernel removes with the process that owns it. Resolves with the function
+ * that ends that process.
+ */
 async function holdRules(rules: string): Promise<Holder["release"]> {
   // Without a home it keeps no history of commands. After an error it would wait for the next one.
   const nft = spawn(findExecutable("nft")!, ["--echo", "--interactive"], {
@@ -242,7 +300,10 @@ class Layout {
     return end === CLIENTS ? [this.hostOf(end)] : [this.hostOf(end), this.aliasOf(end)];
   }
 
-  /** Name of the device that connects `end` to `other`. Those of the clients must be unique on this machine. */
+  /**
+   * Name of the device that connects `end` to `other`. Those of the clients must be unique on this
+   * machine.
+   */
   deviceOf(end: NodeName, other: NodeName): string {
     if (end === CLIENTS) return `${this.prefix}${this.#number(other)}`;
     return other === CLIENTS ? "eth0" : `to${this.#number(other)}`;
@@ -255,7 +316,8 @@ class Layout {
   formatVethPairs(): readonly string[] {
     return this.#nodes.flatMap((node, i) => {
       const device = this.deviceOf(CLIENTS, node);
-      const inside = (one: NodeName, other: NodeName) => `name ${this.deviceOf(one, other)} netns ${this.#pidOf(one)}`;
+      const inside = (one: NodeName, other: NodeName) =>
+        `name ${this.deviceOf(one, other)} netns ${this.#pidOf(one)}`;
       return [
         `link add name ${device} type veth peer ${inside(node, CLIENTS)}`,
         ...this.#nodes
@@ -298,15 +360,24 @@ class Layout {
 
 /** A /24 subnet that is not in use on this machine; `first` or one after it. */
 function findFreeSubnet(first: number): string {
-  const addresses = Object.values(networkInterfaces()).flatMap((all) => (all ?? []).map(({ address }) => address));
+  const addresses = Object.values(networkInterfaces()).flatMap((all) =>
+    (all ?? []).map(({ address }) => address),
+  );
   for (let i = 0; i < SUBNETS; i++) {
     const subnet = formatSubnet((first + i) % SUBNETS);
-    if (!subnetsInUse.has(subnet) && !addresses.some((address) => address.startsWith(`${subnet}.`))) return subnet;
+    if (
+      !subnetsInUse.has(subnet) &&
+      !addresses.some((address) => address.startsWith(`${subnet}.`))
+    ) {
+      return subnet;
+    }
   }
   throw new Error("no free subnet for network namespaces in 198.18.0.0/15");
 }
 
-/** The kernel cuts and loses packets of all protocols. The links delay and limit TCP connections. */
+/**
+ * The kernel cuts and loses packets of all protocols. The links delay and limit TCP connections.
+ */
 const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({
   cutModes: kernel.cutModes,
   packetEffects: kernel.packetEffects,
@@ -319,7 +390,9 @@ const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({
   counters: async () => {
     const [filtered, relayed] = await Promise.all([kernel.counters(), links.counters()]);
     return filtered.map((own) => {
-      const { delayedBytes, throttledBytes } = relayed.find(({ from, to }) => from === own.from && to === own.to)!;
+      const { delayedBytes, throttledBytes } = relayed.find(
+        ({ from, to }) => from === own.from && to === own.to,
+      )!;
       return { ...own, delayedBytes, throttledBytes };
     });
   },

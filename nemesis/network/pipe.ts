@@ -1,9 +1,11 @@
 /**
- * One direction of a connection: forwards bytes from a source to a sink and applies the faults of one link.
+ * One direction of a connection: forwards bytes from a source to a sink and applies the faults of
+ * one link.
  *
- * Without faults, a chunk is written immediately, with no queue or timer. Otherwise chunks wait in order until the link
- * is healed, their delay is over, or the sink accepts more. The end of the stream and resets wait in the same queue, so
- * a close behind a cut becomes visible only after the heal.
+ * Without faults, a chunk is written immediately, with no queue or timer. Otherwise chunks wait in
+ * order until the link is healed, their delay is over, or the sink accepts more. The end of the
+ * stream and resets wait in the same queue, so a close behind a cut becomes visible only after the
+ * heal.
  */
 
 import type { LinkEndpoint } from "./endpoint.js";
@@ -56,7 +58,11 @@ export class Pipe implements LinkObserver {
   #isDiscarding = false;
   #hasEnded = false;
 
-  constructor(link: Link, source: LinkEndpoint, { bufferBytesMax, framing, messageLog, connection }: PipeOptions) {
+  constructor(
+    link: Link,
+    source: LinkEndpoint,
+    { bufferBytesMax, framing, messageLog, connection }: PipeOptions,
+  ) {
     this.#link = link;
     this.#source = source;
     this.#bufferBytesMax = bufferBytesMax;
@@ -97,14 +103,18 @@ export class Pipe implements LinkObserver {
     const { latency, bytesPerSecond } = state;
     if (bytesPerSecond === null) {
       // Without a bandwidth limit, queued chunks need not wait longer than a new chunk would.
-      const lateMs = latency === null ? 0 : performance.now() + latency.latencyMs + latency.jitterMs;
+      const lateMs =
+        latency === null ? 0 : performance.now() + latency.latencyMs + latency.jitterMs;
       for (const item of this.#queue) item.dueMs = Math.min(item.dueMs, lateMs);
       this.#lastDueMs = Math.min(this.#lastDueMs, lateMs);
     }
     this.#flush();
   }
 
-  /** Returns whether the buffer is still in use because the operating system has not taken all of it. */
+  /**
+   * Returns whether the buffer is still in use because the operating system has not taken all of
+   * it.
+   */
   #receive(chunk: Buffer): boolean {
     const link = this.#link;
     const sink = this.#sink;
@@ -155,7 +165,10 @@ export class Pipe implements LinkObserver {
 
   #enqueue(bytes: Buffer): void {
     const { bytesPerSecond } = this.#link.state;
-    const slice = bytesPerSecond === null ? bytes.length : Math.max(1, Math.ceil((bytesPerSecond * SLICE_MS) / 1_000));
+    const slice =
+      bytesPerSecond === null
+        ? bytes.length
+        : Math.max(1, Math.ceil((bytesPerSecond * SLICE_MS) / 1_000));
     for (let at = 0; at < bytes.length; at += slice) {
       const piece = bytes.subarray(at, at + slice);
       this.#push({ bytes: piece, ending: null }, this.#link.dueMs(piece.length));
@@ -217,7 +230,8 @@ export class Pipe implements LinkObserver {
   }
 
   /**
-   * Stops reading while too much is queued. The source's buffers then fill up and it blocks, as with a slow network.
+   * Stops reading while too much is queued. The source's buffers then fill up and it blocks, as
+   * with a slow network.
    */
   #updateFlowControl(): void {
     const shouldPause = this.#isSinkFull || this.#queuedBytes > this.#bufferBytesMax;

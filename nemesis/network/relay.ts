@@ -1,8 +1,9 @@
 /**
  * User-space relay, needs no root: one listener per pair (from, to), and one `Link` per direction.
  *
- * A connection from a to b carries bytes in both directions: requests obey the link a > b, answers the link b > a. So
- * one-way cuts are exact, whoever dialled. The relay runs in the calling thread; `openLinks` runs it in a worker.
+ * A connection from a to b carries bytes in both directions: requests obey the link a > b, answers
+ * the link b > a. So one-way cuts are exact, whoever dialled. The relay runs in the calling thread;
+ * `openLinks` runs it in a worker.
  */
 
 import { randomUUID } from "node:crypto";
@@ -21,13 +22,16 @@ import { type LinkMessage, MessageLog, type MessageLogOptions } from "./message-
 /** The nodes that `openLinks` connects, and how. */
 export interface LinksOptions {
   readonly nodes: readonly NodeName[];
-  /** Links only between each of these single clients and the nodes. Default: between all nodes, and CLIENTS. */
+  /**
+   * Links only between each of these single clients and the nodes. Default: between all nodes, and
+   * CLIENTS.
+   */
   readonly clients?: readonly string[];
   /** Address to listen on. Default 127.0.0.1. */
   readonly host?: string;
   /**
-   * Adds a Unix socket to every port (`Address.path`), which takes half the CPU time of TCP. It is in Linux's abstract
-   * namespace, so that it ends with the process. Default: false.
+   * Adds a Unix socket to every port (`Address.path`), which takes half the CPU time of TCP. It is
+   * in Linux's abstract namespace, so that it ends with the process. Default: false.
    */
   readonly unixSockets?: boolean;
   /** Bytes queued per direction of a connection before the sender is blocked. Default 1 MiB. */
@@ -37,8 +41,8 @@ export interface LinksOptions {
   /** Keeps a log of the latest messages; needs `framing`. Default: null, no log. */
   readonly messageLog?: MessageLogOptions | null;
   /**
-   * Nodes in network namespaces, whose connections to any port of another node are redirected to their link. Default: none,
-   * and a link leads to the address of `setUpstream`.
+   * Nodes in network namespaces, whose connections to any port of another node are redirected to
+   * their link. Default: none, and a link leads to the address of `setUpstream`.
    */
   readonly intercepted?: readonly InterceptedNode[];
 }
@@ -48,19 +52,30 @@ export interface InterceptedNode {
   /** A process in its network namespace. */
   readonly pid: number;
   readonly host: string;
-  /** An address of the relay. The links to the node listen on it, and the links from the node dial from it. */
+  /**
+   * An address of the relay. The links to the node listen on it, and the links from the node dial
+   * from it.
+   */
   readonly alias: string;
 }
 
 /** TCP proxies between all pairs of nodes, and between the clients and each node. */
 export interface Links
-  extends Required<Omit<Network, "packet" | "packetEffects" | "distributions" | "shapesClients" | "unaffected">>,
+  extends Required<
+      Omit<Network, "packet" | "packetEffects" | "distributions" | "shapesClients" | "unaffected">
+    >,
     Pick<Network, "packet" | "packetEffects"> {
-  /** The address that `from` (a node or CLIENTS) uses to reach the node `to`. Does not change when nodes restart. */
+  /**
+   * The address that `from` (a node or CLIENTS) uses to reach the node `to`. Does not change when
+   * nodes restart.
+   */
   address(from: NodeName, to: NodeName): Address;
   /** Sets the address of a node for new connections. Null: new connections are reset. */
   setUpstream(node: NodeName, upstream: Address | null): Promise<void>;
-  /** Logged messages sent since `sinceMs` (ms on the clock of `process.hrtime`). Default: all that are kept. */
+  /**
+   * Logged messages sent since `sinceMs` (ms on the clock of `process.hrtime`). Default: all that
+   * are kept.
+   */
   messages(sinceMs?: number): Promise<readonly LinkMessage[]>;
   /** Closes all connections and listeners. Idempotent. */
   close(): Promise<void>;
@@ -104,7 +119,9 @@ export class Relay extends LinkEffects implements Links {
       intercepted: [],
       ...options,
     };
-    this.#destinations = new Map(this.#options.intercepted.map(({ name, pid }) => [name, new Destinations(pid)]));
+    this.#destinations = new Map(
+      this.#options.intercepted.map(({ name, pid }) => [name, new Destinations(pid)]),
+    );
     for (const [from, to] of listPairs(options.nodes, options.clients)) {
       this.#links.set(linkKey(from, to), new Link(from, to));
     }
@@ -148,7 +165,9 @@ export class Relay extends LinkEffects implements Links {
     const link = this.#link(from, to);
     link.set(change);
     if (link.state.cut !== "reset") return;
-    for (const connection of this.#connections) if (connection.uses(link)) connection.resetBoth(link);
+    for (const connection of this.#connections) {
+      if (connection.uses(link)) connection.resetBoth(link);
+    }
   }
 
   async close(): Promise<void> {
@@ -173,15 +192,26 @@ export class Relay extends LinkEffects implements Links {
   }
 
   /** The socket stays paused until its destination is known. */
-  async #connectRedirected(accepted: Socket, source: InterceptedNode, { name, host }: InterceptedNode): Promise<void> {
-    const port = await this.#destinations.get(source.name)!.findPort(host, accepted.remotePort ?? 0);
+  async #connectRedirected(
+    accepted: Socket,
+    source: InterceptedNode,
+    { name, host }: InterceptedNode,
+  ): Promise<void> {
+    const port = await this.#destinations
+      .get(source.name)!
+      .findPort(host, accepted.remotePort ?? 0);
     const destination = port === null ? null : { host, port, localAddress: source.alias };
     if (this.#isClosed) accepted.destroy();
     else this.#connect(LinkEndpoint.fromAccepted(accepted), source.name, name, destination);
   }
 
   /** `destination`: default: the upstream address of `to`. */
-  #connect(dialler: LinkEndpoint, from: NodeName, to: NodeName, destination?: Address | null): void {
+  #connect(
+    dialler: LinkEndpoint,
+    from: NodeName,
+    to: NodeName,
+    destination?: Address | null,
+  ): void {
     const { bufferBytesMax, framing } = this.#options;
     const connection = new Connection(dialler, {
       forward: this.#link(from, to),
@@ -206,13 +236,21 @@ export class Relay extends LinkEffects implements Links {
 }
 
 /** All directed pairs of nodes, and of clients and nodes. */
-export function listPairs(nodes: readonly NodeName[], clients?: readonly string[]): [from: NodeName, to: NodeName][] {
+export function listPairs(
+  nodes: readonly NodeName[],
+  clients?: readonly string[],
+): [from: NodeName, to: NodeName][] {
   const ends = [...nodes, ...(clients ?? [CLIENTS])];
   const isLinked = (a: string, b: string): boolean =>
     clients === undefined ? a !== b : clients.includes(a) !== clients.includes(b);
-  if (new Set(ends).size !== ends.length)
-    throw new Error(`invalid node names: ${nodes.join(", ")} (expected unique names other than "${CLIENTS}")`);
-  return ends.flatMap((from) => ends.filter((to) => isLinked(from, to)).map((to): [NodeName, NodeName] => [from, to]));
+  if (new Set(ends).size !== ends.length) {
+    throw new Error(
+      `invalid node names: ${nodes.join(", ")} (expected unique names other than "${CLIENTS}")`,
+    );
+  }
+  return ends.flatMap((from) =>
+    ends.filter((to) => isLinked(from, to)).map((to): [NodeName, NodeName] => [from, to]),
+  );
 }
 
 /** JSON, because node names may contain any character. */

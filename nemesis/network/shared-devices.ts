@@ -1,6 +1,6 @@
 /**
- * Prepares the network devices of a host so that packets to some addresses can be shaped. Everything else that the host
- * sends passes unchanged.
+ * Prepares the network devices of a host so that packets to some addresses can be shaped.
+ * Everything else that the host sends passes unchanged.
  */
 
 import type { UndoJournal } from "../host/undo-journal.js";
@@ -18,15 +18,20 @@ export async function openSharedDevices(
   journal: UndoJournal,
 ): Promise<{ readonly [address: string]: string }> {
   const devices = Object.fromEntries(
-    await Promise.all(addresses.map(async (address) => [address, await findDevice(address)] as const)),
+    await Promise.all(
+      addresses.map(async (address) => [address, await findDevice(address)] as const),
+    ),
   );
   for (const device of new Set(Object.values(devices))) {
-    const found = (await listDisciplines()).find(({ dev, root }) => dev === device && root === true);
-    if (found !== undefined && found.handle !== "0:")
+    const found = (await listDisciplines()).find(
+      ({ dev, root }) => dev === device && root === true,
+    );
+    if (found !== undefined && found.handle !== "0:") {
       throw new Error(
         `${device} has a configured queueing discipline, which kvtest does not replace: ${found.kind} ${found.handle} ` +
           "(expected the default of the kernel)",
       );
+    }
     const entry = journal.begin({ undo: "traffic-control", device });
     try {
       await runTc(["qdisc", "add", "dev", device, "root", "handle", SHARED_ROOT, "htb"]);
@@ -40,12 +45,19 @@ export async function openSharedDevices(
 
 /** Returns false if there is nothing to remove. */
 export async function closeSharedDevice(device: string): Promise<boolean> {
-  if (!(await listDisciplines()).some(({ dev, handle }) => dev === device && handle === SHARED_ROOT)) return false;
+  if (
+    !(await listDisciplines()).some(({ dev, handle }) => dev === device && handle === SHARED_ROOT)
+  ) {
+    return false;
+  }
   await runTc(["qdisc", "del", "dev", device, "root", "handle", SHARED_ROOT]);
   return true;
 }
 
-/** Explains why packets cannot be delayed; null if they can. Tries it in a network namespace that ends immediately. */
+/**
+ * Explains why packets cannot be delayed; null if they can. Tries it in a network namespace that
+ * ends immediately.
+ */
 export async function explainNoNetem(): Promise<string | null> {
   const tc = findExecutable("tc");
   if (tc === null) return "tc is not installed";
@@ -58,7 +70,8 @@ export async function explainNoNetem(): Promise<string | null> {
   }
 }
 
-export const runTc = (args: readonly string[]): Promise<string> => runSystemTool(findExecutable("tc") ?? "tc", args);
+export const runTc = (args: readonly string[]): Promise<string> =>
+  runSystemTool(findExecutable("tc") ?? "tc", args);
 
 const listDisciplines = async () => parseDisciplines(await runTc(["-j", "qdisc", "show"]));
 

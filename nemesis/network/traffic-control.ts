@@ -10,7 +10,12 @@ export interface TrafficShape {
 export const NO_SHAPE: TrafficShape = { delay: null, bytesPerSecond: null };
 
 /** Distributions that netem supports. */
-export const NETEM_DISTRIBUTIONS: readonly Distribution[] = ["constant", "uniform", "normal", "pareto"];
+export const NETEM_DISTRIBUTIONS: readonly Distribution[] = [
+  "constant",
+  "uniform",
+  "normal",
+  "pareto",
+];
 
 /** The packets that are shaped. */
 export interface ShapedPackets {
@@ -19,12 +24,18 @@ export interface ShapedPackets {
   readonly class: number | null;
 }
 
-/** Handle of the queueing discipline on devices with several classes. Packets without a class pass it unchanged. */
+/**
+ * Handle of the queueing discipline on devices with several classes. Packets without a class pass
+ * it unchanged.
+ */
 export const SHARED_ROOT = "6b76:";
 
 export const formatClass = (number: number): string => SHARED_ROOT + number.toString(16);
 
-/** Arguments of the `tc` commands, in order. An empty shape removes everything. `isShaped`: there is a shape now. */
+/**
+ * Arguments of the `tc` commands, in order. An empty shape removes everything. `isShaped`: there is
+ * a shape now.
+ */
 export function formatTcCommands(
   { device, class: number }: ShapedPackets,
   { delay, bytesPerSecond }: TrafficShape,
@@ -37,13 +48,17 @@ export function formatTcCommands(
     ...(bytesPerSecond === null ? [] : [formatTbf(bytesPerSecond)]),
   ];
   const remove =
-    own === null ? ["qdisc", "del", "dev", device, "root"] : ["class", "del", "dev", device, "classid", own];
+    own === null
+      ? ["qdisc", "del", "dev", device, "root"]
+      : ["class", "del", "dev", device, "classid", own];
   // An HTB class must have a rate, and warns about the default quantum at this one.
   const create = ["class", "add", "dev", device, "parent", SHARED_ROOT, "classid", own ?? ""];
   const parents = [own === null ? ["root"] : ["parent", own], ["parent", `${upper}1`]];
   return [
     ...(isShaped ? [remove] : []),
-    ...(own === null || disciplines.length === 0 ? [] : [[...create, "htb", "rate", "10gbit", "quantum", "60000"]]),
+    ...(own === null || disciplines.length === 0
+      ? []
+      : [[...create, "htb", "rate", "10gbit", "quantum", "60000"]]),
     ...disciplines.map((discipline, i) =>
       ["qdisc", "add", "dev", device].concat(parents[i]!, "handle", [upper, lower][i]!, discipline),
     ),
@@ -57,12 +72,18 @@ const listHandles = (number: number | null): readonly [upper: string, lower: str
 
 const ms = (time: number): string => `${time.toFixed(3)}ms`;
 
-function formatDelay({ latencyMs, jitterMs, distribution = "uniform" }: LinkDelay): readonly string[] {
+function formatDelay({
+  latencyMs,
+  jitterMs,
+  distribution = "uniform",
+}: LinkDelay): readonly string[] {
   if (distribution === "constant" || jitterMs === 0) return [ms(latencyMs)];
   // Without a table netem uses a uniform distribution.
   if (distribution === "uniform") return [ms(latencyMs), ms(jitterMs)];
   // The Pareto table of netem has the mean 0 and the minimum -2/3.
-  if (distribution === "pareto") return [ms(latencyMs + jitterMs), ms(1.5 * jitterMs), "distribution", distribution];
+  if (distribution === "pareto") {
+    return [ms(latencyMs + jitterMs), ms(1.5 * jitterMs), "distribution", distribution];
+  }
   return [ms(latencyMs), ms(jitterMs), "distribution", distribution];
 }
 
@@ -78,8 +99,14 @@ export interface ShapeCounters {
   readonly throttledBytes: number;
 }
 
-/** Parses `tc -s -j qdisc show dev D`: bytes that passed netem, and bytes that passed a limit which took effect. */
-export function parseShapeCounters(json: string, { class: number }: Pick<ShapedPackets, "class">): ShapeCounters {
+/**
+ * Parses `tc -s -j qdisc show dev D`: bytes that passed netem, and bytes that passed a limit which
+ * took effect.
+ */
+export function parseShapeCounters(
+  json: string,
+  { class: number }: Pick<ShapedPackets, "class">,
+): ShapeCounters {
   const handles: readonly string[] = listHandles(number);
   const own = parseDisciplines(json).filter(({ handle }) => handles.includes(handle));
   const bytesOf = (kind: string): number =>

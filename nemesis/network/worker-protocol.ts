@@ -7,7 +7,12 @@ import type { LinkState } from "./link.js";
 import type { LinkMessage } from "./message-log.js";
 
 export type WorkerCall =
-  | { readonly call: "set"; readonly from: NodeName; readonly to: NodeName; readonly change: Partial<LinkState> }
+  | {
+      readonly call: "set";
+      readonly from: NodeName;
+      readonly to: NodeName;
+      readonly change: Partial<LinkState>;
+    }
   | { readonly call: "setUpstream"; readonly node: NodeName; readonly upstream: Address | null }
   | { readonly call: "messages"; readonly sinceMs: number }
   | { readonly call: "counters" | "close" };

@@ -1,7 +1,8 @@
 /**
  * Draws faults that are to be active at the same time. Pure: the same options give the same faults.
  *
- * The record of each kind chooses its nodes and its severity. When the faults begin and end is up to the caller.
+ * The record of each kind chooses its nodes and its severity. When the faults begin and end is up
+ * to the caller.
  */
 
 import { BUILT_IN_KINDS, type BuiltInKind, definitionOf, type Fault } from "../fault.js";
@@ -19,18 +20,30 @@ export const DRAWN_KINDS: readonly DrawnKind[] = BUILT_IN_KINDS.filter(
 
 /** The cluster that faults are drawn for, what they are drawn from, and the seed. */
 export interface DrawOptions extends Omit<DrawContext, "pick" | "name" | "stopped"> {
-  /** Single clients, the kinds of faults that can hit one, and the share of those faults that does. Default: none. */
-  readonly clients?: { readonly names: readonly string[]; readonly kinds: readonly string[]; readonly share: number };
+  /**
+   * Single clients, the kinds of faults that can hit one, and the share of those faults that does.
+   * Default: none.
+   */
+  readonly clients?: {
+    readonly names: readonly string[];
+    readonly kinds: readonly string[];
+    readonly share: number;
+  };
 }
 
-/** The record that draws a fault with this name. Any name that is not a built-in kind is that of a user's fault. */
+/**
+ * The record that draws a fault with this name. Any name that is not a built-in kind is that of a
+ * user's fault.
+ */
 const findKind = (name: string) => DRAWN_KINDS.find((kind) => kind === name) ?? "custom";
 
 /** Whether faults with this name take their nodes down. */
-export const stopsNodes = (name: string): boolean => definitionOf(findKind(name)).stopsNodes === true;
+export const stopsNodes = (name: string): boolean =>
+  definitionOf(findKind(name)).stopsNodes === true;
 
 /**
- * Draws one fault for each name, in the same order. At most one of them should stop nodes: the others avoid its nodes.
+ * Draws one fault for each name, in the same order. At most one of them should stop nodes: the
+ * others avoid its nodes.
  *
  * @example
  * const options = { nodes: ["n1", "n2", "n3"], shapes: ["one"], params: {}, hasLeader: false, forMs: 1000 } as const;
@@ -52,6 +65,7 @@ function drawFault(name: string, options: DrawOptions, stopped: NodeSelector): F
   // The only node has no links to others, but it can be paused.
   const share = nodes.length === 1 && kind !== "pause" ? 1 : (clients?.share ?? 0);
   const hitsClient = clients?.kinds.includes(kind) === true && pick("client") < share;
-  const aimed = hitsClient && definition.aimAtClient?.(pickOne(clients.names, pick("client/who")), nodes, pick);
+  const aimed =
+    hitsClient && definition.aimAtClient?.(pickOne(clients.names, pick("client/who")), nodes, pick);
   return { f: kind, ...fields, ...aimed } as Fault; // the fields are those of this kind
 }

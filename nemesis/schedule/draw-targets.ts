@@ -8,11 +8,17 @@ import { minorityOf } from "./grudge.js";
 
 /** The share of the faults that hit the leader, if the system names one. */
 const LEADER_SHARE = 0.4;
-/** Of the other faults: the shares that hit a minority and a majority instead of one node, where the kind allows that. */
+/**
+ * Of the other faults: the shares that hit a minority and a majority instead of one node, where the
+ * kind allows that.
+ */
 const MINORITY_SHARE = 0.3;
 const MAJORITY_SHARE = 0.1;
 
-/** Draws the leader, or at most so many nodes. Avoids those that another fault stops, unless it stops all. */
+/**
+ * Draws the leader, or at most so many nodes. Avoids those that another fault stops, unless it
+ * stops all.
+ */
 export function drawNodes(
   { nodes, hasLeader, stopped, pick }: DrawContext,
   atMost: "one" | "minority" | "majority",
@@ -22,18 +28,22 @@ export function drawNodes(
   const running = stopped === "leader" ? nodes : nodes.filter((node) => !stopped.includes(node));
   const order = shuffle(running.length === 0 ? nodes : running, pick, "who");
   const share = pick("what");
-  if (atMost === "majority" && share >= 1 - MAJORITY_SHARE) return order.slice(0, majorityOf(nodes.length));
+  if (atMost === "majority" && share >= 1 - MAJORITY_SHARE) {
+    return order.slice(0, majorityOf(nodes.length));
+  }
   if (atMost === "one" || share >= MINORITY_SHARE) return order.slice(0, 1);
   return order.slice(0, interpolateInteger(1, Math.max(1, minorityOf(nodes.length)), pick("size")));
 }
 
 /**
- * All links of one node (half of the faults), only its outgoing ones (a quarter), or all links between nodes. Never
- * links of clients.
+ * All links of one node (half of the faults), only its outgoing ones (a quarter), or all links
+ * between nodes. Never links of clients.
  */
 export function drawLinks({ nodes, pick }: DrawContext): readonly LinkName[] {
   const node = pickOne(nodes, pick("node"));
   const what = pick("what");
-  const all = nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => ({ from, to })));
+  const all = nodes.flatMap((from) =>
+    nodes.filter((to) => to !== from).map((to) => ({ from, to })),
+  );
   return all.filter(({ from, to }) => what >= 0.75 || from === node || (what < 0.5 && to === node));
 }

@@ -11,11 +11,12 @@ export const createDraw =
     draw(seed, index, `${place}/${label}`);
 
 /** Maps a share in [0, 1) to a number in [low, high). */
-export const interpolate = (low: number, high: number, share: number): number => low + (high - low) * share;
+export const interpolate = (low: number, high: number, share: number): number =>
+  low + (high - low) * share;
 
 /**
- * Maps a share to a number in [low, high]: linearly if the range is within one order of magnitude, otherwise
- * logarithmically.
+ * Maps a share to a number in [low, high]: linearly if the range is within one order of magnitude,
+ * otherwise logarithmically.
  */
 export const interpolateScale = ([low, high]: readonly [number, number], share: number): number =>
   low > 0 && high > 10 * low ? low * (high / low) ** share : interpolate(low, high, share);

@@ -1,4 +1,7 @@
-/** The numbers and words in a fault: which values are valid, and which ones are drawn unless `--set` says otherwise. Pure. */
+/**
+ * The numbers and words in a fault: which values are valid, and which ones are drawn unless `--set`
+ * says otherwise. Pure.
+ */
 
 import * as z from "zod";
 import { interpolate, interpolateScale, type LabelledDraw, pickOne } from "./draw.js";
@@ -13,7 +16,10 @@ export interface Limits {
   readonly unit?: "ms" | "bytes a second";
 }
 
-/** The message of every schema says what it expects, so that a problem reads "7 is not a number from 0 to 1". */
+/**
+ * The message of every schema says what it expects, so that a problem reads "7 is not a number from
+ * 0 to 1".
+ */
 function numberWithin({ min = 0, max, unit }: Limits) {
   const range = max === undefined ? `of at least ${min}` : `from ${min} to ${max}`;
   const expected = `a number ${range}${unit === undefined ? "" : ` ${unit}`}`;
@@ -25,11 +31,15 @@ function numberWithin({ min = 0, max, unit }: Limits) {
 
 export const MILLISECONDS = numberWithin({ unit: "ms" });
 
-export const oneOf = <const Word extends string>(words: readonly Word[]) => z.enum(words, `one of ${words.join(", ")}`);
+export const oneOf = <const Word extends string>(words: readonly Word[]) =>
+  z.enum(words, `one of ${words.join(", ")}`);
 
 type NumberRange = readonly [low: number, high: number];
 
-/** By the names of `--set`: the ranges and words that replace those from which values are drawn by default. */
+/**
+ * By the names of `--set`: the ranges and words that replace those from which values are drawn by
+ * default.
+ */
 export type FaultParams = { readonly [param: string]: NumberRange | readonly string[] | undefined };
 
 export interface Draws {
@@ -43,8 +53,15 @@ export type Param = { readonly name: string } & (
   | { readonly among?: undefined; readonly limits: Limits }
 );
 
-/** With `digits`, values are drawn linearly and have so many decimal places; otherwise they are integers. */
-export function numberParam(name: string, usual: NumberRange, limits: Limits & { readonly digits?: number }) {
+/**
+ * With `digits`, values are drawn linearly and have so many decimal places; otherwise they are
+ * integers.
+ */
+export function numberParam(
+  name: string,
+  usual: NumberRange,
+  limits: Limits & { readonly digits?: number },
+) {
   // The options were validated with these limits.
   const rangeIn = (params: FaultParams) => (params[name] ?? usual) as NumberRange;
   const draw = ({ pick, params }: Draws, label: string): number =>
@@ -55,9 +72,14 @@ export function numberParam(name: string, usual: NumberRange, limits: Limits & {
 }
 
 /** A number from 0 to 1. */
-export const shareParam = (name: string, usual: NumberRange) => numberParam(name, usual, { max: 1, digits: 3 });
+export const shareParam = (name: string, usual: NumberRange) =>
+  numberParam(name, usual, { max: 1, digits: 3 });
 
-export function wordParam<const Word extends string>(name: string, among: readonly Word[], usual = among) {
+export function wordParam<const Word extends string>(
+  name: string,
+  among: readonly Word[],
+  usual = among,
+) {
   // The options were validated with these words.
   const draw = ({ pick, params }: Draws, label: string) =>
     pickOne((params[name] ?? usual) as readonly Word[], pick(label));

@@ -1,15 +1,18 @@
 /**
  * Partition shapes: which receivers do not hear which senders. Pure.
  *
- * A grudge is written from the receiver's side: `{ n1: ["n2"] }` means that bytes from n2 do not arrive at n1, while n2
- * still hears n1. Term and shapes are those of `jepsen.nemesis`.
+ * A grudge is written from the receiver's side: `{ n1: ["n2"] }` means that bytes from n2 do not
+ * arrive at n1, while n2 still hears n1. Term and shapes are those of `jepsen.nemesis`.
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
 import { pickOne, type LabelledDraw, shuffle, interpolateInteger } from "./draw.js";
 import { CLIENTS, type LinkName, type NodeName } from "../system.js";
 
-/** Which links are cut: receiver -> senders whose bytes do not arrive. One-way; the term is Jepsen's. */
+/**
+ * Which links are cut: receiver -> senders whose bytes do not arrive. One-way; the term is
+ * Jepsen's.
+ */
 export type Grudge = { readonly [receiver: NodeName]: readonly NodeName[] };
 
 export const PARTITION_SHAPES = [
@@ -30,10 +33,16 @@ export type PartitionShape = (typeof PARTITION_SHAPES)[number];
 /** Size of the largest minority; 0 for one or two nodes. */
 export const minorityOf = (nodes: number): number => nodes - majorityOf(nodes);
 
-/** The largest number below a third of the nodes: the faulty nodes that a Byzantine system tolerates. */
+/**
+ * The largest number below a third of the nodes: the faulty nodes that a Byzantine system
+ * tolerates.
+ */
 export const minorityThirdOf = (nodes: number): number => Math.floor((nodes - 1) / 3);
 
-/** Shapes used by default. The others are variants for special systems, or cut off clients instead of nodes. */
+/**
+ * Shapes used by default. The others are variants for special systems, or cut off clients instead
+ * of nodes.
+ */
 export const DEFAULT_SHAPES: readonly PartitionShape[] = PARTITION_SHAPES.slice(0, 8);
 
 /** Minimum number of nodes for which a shape cuts anything. */
@@ -65,7 +74,10 @@ export function completeGrudge(components: readonly (readonly NodeName[])[]): Gr
 export const isolate = (node: NodeName, nodes: readonly NodeName[]): Grudge =>
   completeGrudge([[node], nodes.filter((other) => other !== node)]);
 
-/** Converts "who hears whom" into a grudge. A node always hears itself; a node without an entry hears only itself. */
+/**
+ * Converts "who hears whom" into a grudge. A node always hears itself; a node without an entry
+ * hears only itself.
+ */
 export function invertGrudge(
   nodes: readonly NodeName[],
   hears: { readonly [receiver: NodeName]: readonly NodeName[] },
@@ -85,8 +97,9 @@ export const listCutLinks = (grudge: Grudge): { from: NodeName; to: NodeName }[]
 /**
  * Draws the grudge of a shape for these nodes.
  *
- * Returns "isolate-leader" for the shape `leader`, because the leader is known only when the fault begins. With fewer than
- * NODES_MIN nodes the grudge may be empty or cut less than its name says: callers must check first.
+ * Returns "isolate-leader" for the shape `leader`, because the leader is known only when the fault
+ * begins. With fewer than NODES_MIN nodes the grudge may be empty or cut less than its name says:
+ * callers must check first.
  */
 export function drawGrudge(
   shape: PartitionShape,
@@ -102,11 +115,14 @@ export function drawGrudge(
 type OrderedShape = Exclude<PartitionShape, "leader" | "datacenter">;
 
 /** The grudge of each shape for nodes in random order. */
-const SHAPES: Readonly<Record<OrderedShape, (order: readonly NodeName[], pick: LabelledDraw) => Grudge>> = {
+const SHAPES: Readonly<
+  Record<OrderedShape, (order: readonly NodeName[], pick: LabelledDraw) => Grudge>
+> = {
   one: (order) => split(order, 1),
   halves: (order) => split(order, Math.floor(order.length / 2)),
   majority: (order) => split(order, majorityOf(order.length)),
-  minority: (order, pick) => split(order, interpolateInteger(1, Math.max(1, minorityOf(order.length)), pick("size"))),
+  minority: (order, pick) =>
+    split(order, interpolateInteger(1, Math.max(1, minorityOf(order.length)), pick("size"))),
   "minority-third": (order) => split(order, Math.max(1, minorityThirdOf(order.length))),
   "majorities-ring": (order) => majoritiesRing(order),
   bridge: (order) => bridge(order),
@@ -119,11 +135,11 @@ const split = (order: readonly NodeName[], size: number): Grudge =>
   completeGrudge([order.slice(0, size), order.slice(size)]);
 
 /**
- * Every node hears exactly a majority, and no two nodes hear the same one: node i hears the majority of neighbours
- * around it.
+ * Every node hears exactly a majority, and no two nodes hear the same one: node i hears the
+ * majority of neighbours around it.
  *
- * If the majority is an even number (3, 6, 7 nodes), some pairs hear each other only one way. Jepsen uses random graphs
- * above five nodes; this ring works for any number.
+ * If the majority is an even number (3, 6, 7 nodes), some pairs hear each other only one way.
+ * Jepsen uses random graphs above five nodes; this ring works for any number.
  */
 export function majoritiesRing(nodes: readonly NodeName[]): Grudge {
   const n = nodes.length;
@@ -168,12 +184,14 @@ function cutClients(cut: readonly NodeName[], pick: LabelledDraw): Grudge {
 }
 
 /**
- * Renames the nodes of a partition so that it cuts one of the busy links, if it would cut none. The shape stays the same.
- * Unchanged if no renaming helps.
+ * Renames the nodes of a partition so that it cuts one of the busy links, if it would cut none. The
+ * shape stays the same. Unchanged if no renaming helps.
  */
 export function aimAtTraffic(grudge: Grudge, busy: readonly LinkName[]): Grudge {
   const cut = listCutLinks(grudge);
-  if (busy.some((link) => cut.some(({ from, to }) => from === link.from && to === link.to))) return grudge;
+  if (busy.some((link) => cut.some(({ from, to }) => from === link.from && to === link.to))) {
+    return grudge;
+  }
   for (const link of busy) {
     const like = cut.find(({ from, to }) => isSameKind(from, link.from) && isSameKind(to, link.to));
     if (like === undefined) continue;
@@ -195,4 +213,6 @@ const swapNodes =
   };
 
 export const renameNodes = (grudge: Grudge, name: (node: NodeName) => NodeName): Grudge =>
-  Object.fromEntries(Object.entries(grudge).map(([receiver, senders]) => [name(receiver), senders.map(name)]));
+  Object.fromEntries(
+    Object.entries(grudge).map(([receiver, senders]) => [name(receiver), senders.map(name)]),
+  );

@@ -1,20 +1,28 @@
-/** Parses YAML from other people: documents that would exhaust the stack or the memory are an error, not a crash. */
+/**
+ * Parses YAML from other people: documents that would exhaust the stack or the memory are an error,
+ * not a crash.
+ */
 
 import { type Document, type LineCounter, parseDocument } from "yaml";
 
 const DEPTH_MAX = 100;
-/** Nested lists on one line (`- - - x`), and indentation that needs more levels than anybody writes. */
+/**
+ * Nested lists on one line (`- - - x`), and indentation that needs more levels than anybody writes.
+ */
 const DEEP_BLOCK = /^ *(?:[-?] +){100}|^ {1000}/m;
 
 /**
  * Syntax errors are in `errors` of the document.
  *
- * @throws for deep nesting. `toJS` and `toJSON` of the result throw for aliases that expand to a huge value.
+ * @throws for deep nesting. `toJS` and `toJSON` of the result throw for aliases that expand to a
+ * huge value.
  */
 export function parseYaml(text: string, lineCounter: LineCounter): Document.Parsed {
-  // The parser is recursive, and V8 aborts the process when the stack ends within a regular expression.
-  if (DEEP_BLOCK.test(text) || bracketDepth(text) > DEPTH_MAX)
+  // The parser is recursive, and V8 aborts the process when the stack ends within a regular
+  // expression.
+  if (DEEP_BLOCK.test(text) || bracketDepth(text) > DEPTH_MAX) {
     throw new Error(`nested too deeply (expected at most ${DEPTH_MAX} levels)`);
+  }
   return parseDocument(text, { lineCounter, prettyErrors: false });
 }
 

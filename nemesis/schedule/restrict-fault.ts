@@ -11,7 +11,10 @@ type Names = ReadonlyMap<NodeName, NodeName>;
 const rename = (nodes: readonly NodeName[], names: Names): readonly NodeName[] =>
   nodes.flatMap((node) => (areClients(node) ? [node] : (names.get(node) ?? [])));
 
-/** Renames its nodes, and drops those without a new name. Returns null if the fault has no effect on the remaining nodes. */
+/**
+ * Renames its nodes, and drops those without a new name. Returns null if the fault has no effect on
+ * the remaining nodes.
+ */
 export function restrictFault(fault: Fault, names: Names): Fault | null {
   if (fault.f === "partition") {
     const { grudge } = fault;

@@ -1,6 +1,6 @@
 /**
- * Parses the statements of a script, such as `kill leader`, `partition n1 | n2,n3` or `delay n1 <> n2 latency=50ms`.
- * Pure.
+ * Parses the statements of a script, such as `kill leader`, `partition n1 | n2,n3` or
+ * `delay n1 <> n2 latency=50ms`. Pure.
  *
  * The result is JSON; the schema `FAULT` checks whether it is a valid fault.
  */
@@ -17,15 +17,21 @@ export type ParsedStatement = { readonly fault: object } | { readonly problem: s
 const VERBS = new Map(
   FAULT_KINDS.flatMap((kind) => {
     const { parseSubject, shorthands } = definitionOf(kind);
-    return Object.entries({ [kind]: parseSubject, ...shorthands }).map(([verb, parse]) => [verb, { kind, parse }]);
+    return Object.entries({ [kind]: parseSubject, ...shorthands }).map(([verb, parse]) => [
+      verb,
+      { kind, parse },
+    ]);
   }),
 );
 
 /** `rest` is everything after the verb. */
 export function parseFault(verb: string, rest: string, options: StatementOptions): ParsedStatement {
   const statement = VERBS.get(verb);
-  if (statement === undefined)
-    return { problem: `unknown fault "${verb}" (expected one of ${[...VERBS.keys(), "heal"].join(", ")})` };
+  if (statement === undefined) {
+    return {
+      problem: `unknown fault "${verb}" (expected one of ${[...VERBS.keys(), "heal"].join(", ")})`,
+    };
+  }
   const { kind, parse } = statement;
   const parameters = new Map(Object.entries(definitionOf(kind).words ?? {}));
   const words = rest.split(/\s+/).filter((word) => word !== "");
@@ -42,21 +48,27 @@ export function parseFault(verb: string, rest: string, options: StatementOptions
 
 type ParseParameter = (...texts: string[]) => object;
 
-function parseParameters(words: readonly string[], parameters: ReadonlyMap<string, ParseParameter>): object {
+function parseParameters(
+  words: readonly string[],
+  parameters: ReadonlyMap<string, ParseParameter>,
+): object {
   const json: Record<string, unknown> = {};
   for (const word of words) {
     const [name = "", ...value] = word.split("=");
     const parse = parameters.get(name);
-    if (parse === undefined)
+    if (parse === undefined) {
       throw new StatementError(
         `unknown parameter "${name}" (expected ${parameters.size === 0 ? "none" : [...parameters.keys()].join(", ")})`,
       );
+    }
     const texts = value.length === 0 ? [] : value.join("=").split("/");
     for (const [field, parsed] of Object.entries(parseValue(word, () => parse(...texts)))) {
       // Several parameters may each set a part of one object, as `loss` and `reorder` do.
       const before = json[field];
       const isPart = isObject(before) && Object.keys(parsed).every((part) => !(part in before));
-      if (field in json && !isPart) throw new StatementError(`${word}: the ${field} is given already`);
+      if (field in json && !isPart) {
+        throw new StatementError(`${word}: the ${field} is given already`);
+      }
       json[field] = isPart ? { ...before, ...parsed } : parsed;
     }
   }

@@ -27,7 +27,10 @@ import { errorMessage } from "../../checker/base/text.js";
 
 export interface ScriptOptions {
   readonly nodes: readonly NodeName[];
-  /** Length of the run. Faults without an end last until then; without this option every fault needs an end. */
+  /**
+   * Length of the run. Faults without an end last until then; without this option every fault needs
+   * an end.
+   */
   readonly durationMs?: number;
   /** For targets that are drawn: a shape, `one`, `minority`. Default 0. */
   readonly seed?: number;
@@ -43,12 +46,17 @@ export type Script =
   | { readonly ok: true; readonly faults: readonly TimedFault[] }
   | { readonly ok: false; readonly problems: readonly ScriptProblem[] };
 
-/** Reads a schedule such as `at 6s kill leader for 2s`, also as YAML or JSON. Returns its faults, or every problem with its line. */
+/**
+ * Reads a schedule such as `at 6s kill leader for 2s`, also as YAML or JSON. Returns its faults, or
+ * every problem with its line.
+ */
 export function readScript(text: string, options: ScriptOptions): Script {
   const reader = new ScriptReader(options);
   // Text that starts with `at` would be a single string in YAML, so it is read as statements.
   if (/^\s*(#.*\s*)*at\s/i.test(text)) {
-    for (const [i, line] of text.split("\n").entries()) reader.readStatements(line.replace(/(^|\s)#.*$/, ""), i + 1);
+    for (const [i, line] of text.split("\n").entries()) {
+      reader.readStatements(line.replace(/(^|\s)#.*$/, ""), i + 1);
+    }
   } else {
     try {
       readYaml(text, reader);
@@ -61,9 +69,12 @@ export function readScript(text: string, options: ScriptOptions): Script {
 
 function readYaml(text: string, reader: ScriptReader): void {
   const lines = new LineCounter();
-  const lineOf = (node: unknown): number => (isNode(node) && node.range ? lines.linePos(node.range[0]).line : 1);
+  const lineOf = (node: unknown): number =>
+    isNode(node) && node.range ? lines.linePos(node.range[0]).line : 1;
   const document = parseYaml(text, lines);
-  for (const { pos, message } of document.errors) reader.report(lines.linePos(pos[0]).line, message);
+  for (const { pos, message } of document.errors) {
+    reader.report(lines.linePos(pos[0]).line, message);
+  }
   if (document.errors.length > 0) return;
   const top = document.contents;
   const list = isMap(top) ? top.get("faults", true) : top;
@@ -77,8 +88,9 @@ function readYaml(text: string, reader: ScriptReader): void {
   for (const item of list.items) {
     const line = lineOf(item);
     if (isScalar(item) && typeof item.value === "string") reader.readStatements(item.value, line);
-    else if (isMap(item)) reader.readFields(item.toJSON(), line, (path) => lineOf(nodeAt(item, path)));
-    else reader.report(line, 'expected "at 2s kill leader", or { at: 2s, kill: leader }');
+    else if (isMap(item)) {
+      reader.readFields(item.toJSON(), line, (path) => lineOf(nodeAt(item, path)));
+    } else reader.report(line, 'expected "at 2s kill leader", or { at: 2s, kill: leader }');
   }
 }
 
@@ -120,8 +132,9 @@ class ScriptReader {
   }
 
   readStatements(text: string, line: number): void {
-    for (const statement of text.split(";").map((part) => part.trim()))
+    for (const statement of text.split(";").map((part) => part.trim())) {
       if (statement !== "") this.#statement(statement, line);
+    }
   }
 
   /** Reads { at, for, after, kill: leader } or { id, atMs, forMs, fault }. */
@@ -136,7 +149,10 @@ class ScriptReader {
     const { at, for: lasting, after, ...acts } = fields;
     const [[verb, rest] = ["", ""], ...more] = Object.entries(acts);
     if (more.length > 0 || verb === "") {
-      this.report(line, `expected one fault besides at and for, got ${Object.keys(acts).join(", ") || "none"}`);
+      this.report(
+        line,
+        `expected one fault besides at and for, got ${Object.keys(acts).join(", ") || "none"}`,
+      );
       return;
     }
     const waits = after === undefined ? "" : `after ${formatField(after)} `;
@@ -160,7 +176,11 @@ class ScriptReader {
       return;
     }
     const index = this.#faults.length;
-    const parsed = parseFault(verb, rest, { nodes: this.#options.nodes, seed: this.#options.seed ?? 0, index });
+    const parsed = parseFault(verb, rest, {
+      nodes: this.#options.nodes,
+      seed: this.#options.seed ?? 0,
+      index,
+    });
     if ("problem" in parsed) {
       this.report(line, parsed.problem);
       return;
@@ -169,35 +189,55 @@ class ScriptReader {
     for (const problem of problems) this.report(line, problem.text);
     if (fault === null) return;
     const after = TRIGGERS.find((trigger) => trigger === waits?.toLowerCase());
-    if (waits !== undefined && after === undefined)
+    if (waits !== undefined && after === undefined) {
       this.report(line, `unknown event "${waits}" (expected after ${TRIGGERS.join(" or after ")})`);
+    }
     const lastsMs = forMs ?? (definitionOf(fault.f).isPermanent === true ? 0 : null);
-    this.#addFault({ atMs, forMs: 0, ...(after && { after }), fault }, lastsMs === null ? null : atMs + lastsMs, line);
+    this.#addFault(
+      { atMs, forMs: 0, ...(after && { after }), fault },
+      lastsMs === null ? null : atMs + lastsMs,
+      line,
+    );
   }
 
   #addFault(fault: UnnumberedFault, endMs: number | null, line: number): void {
     const { durationMs } = this.#options;
-    if (durationMs !== undefined && fault.atMs >= durationMs)
+    if (durationMs !== undefined && fault.atMs >= durationMs) {
       this.report(line, `begins at ${fault.atMs} ms, after the end of the run (${durationMs} ms)`);
+    }
     this.#faults.push({ ...fault, line, endMs });
   }
 
   #addEnding(verb: string, rest: string, atMs: number, line: number): void {
-    const kind = verb === "heal" ? (FAULT_KINDS.find((one) => one === rest) ?? null) : (ENDS.get(verb) ?? null);
+    const kind =
+      verb === "heal"
+        ? (FAULT_KINDS.find((one) => one === rest) ?? null)
+        : (ENDS.get(verb) ?? null);
     const names =
-      kind !== null && verb === "heal" ? [] : rest.split(/[\s,]+/).filter((name) => name !== "" && name !== "all");
+      kind !== null && verb === "heal"
+        ? []
+        : rest.split(/[\s,]+/).filter((name) => name !== "" && name !== "all");
     const unknown = names.filter((name) => !this.#options.nodes.includes(name) && !isClient(name));
-    if (unknown.length > 0)
+    if (unknown.length > 0) {
       this.report(
         line,
         `${verb} ${rest}: expected some of ${this.#options.nodes.join(", ")}${verb === "heal" ? ", or a kind of fault" : ""}`,
       );
-    this.#endings.push({ atMs, line, kind, nodes: names.length === 0 ? null : names, text: `${verb} ${rest}`.trim() });
+    }
+    this.#endings.push({
+      atMs,
+      line,
+      kind,
+      nodes: names.length === 0 ? null : names,
+      text: `${verb} ${rest}`.trim(),
+    });
   }
 
   #time(text: string, line: number): number | null {
     const ms = parseMs(text);
-    if (ms === null) this.report(line, `invalid time "${text}" (expected a duration such as 2s, 500ms or 1m)`);
+    if (ms === null) {
+      this.report(line, `invalid time "${text}" (expected a duration such as 2s, 500ms or 1m)`);
+    }
     return ms;
   }
 
@@ -208,18 +248,24 @@ class ScriptReader {
       const meant = this.#faults.filter(
         (fault) => !ended.has(fault) && fault.endMs === null && isEndedBy(ending, fault),
       );
-      if (meant.length === 0) this.report(ending.line, `"${ending.text}" has no effect: no such fault is active then`);
+      if (meant.length === 0) {
+        this.report(ending.line, `"${ending.text}" has no effect: no such fault is active then`);
+      }
       for (const fault of meant) ended.set(fault, ending.atMs);
     }
     const { durationMs } = this.#options;
     const faults = this.#faults.map(({ line, endMs, ...fault }, i) => {
       const at = this.#faults[i];
       const end = endMs ?? (at === undefined ? undefined : ended.get(at)) ?? durationMs;
-      if (end === undefined) this.report(line, `${fault.fault.f} has no end; add "for 2s" or a later heal`);
+      if (end === undefined) {
+        this.report(line, `${fault.fault.f} has no end; add "for 2s" or a later heal`);
+      }
       return { ...fault, forMs: Math.max(0, (end ?? fault.atMs) - fault.atMs) };
     });
     const named = assignIds(faults);
-    for (const id of findDuplicates(named.map(({ id }) => id))) this.report(1, `duplicate fault id "${id}"`);
+    for (const id of findDuplicates(named.map(({ id }) => id))) {
+      this.report(1, `duplicate fault id "${id}"`);
+    }
     return this.#problems.length > 0
       ? { ok: false, problems: this.#problems.toSorted((a, b) => a.line - b.line) }
       : { ok: true, faults: named };
@@ -245,6 +291,7 @@ const ENDS: ReadonlyMap<string, FaultKind | null> = new Map([
 function isEndedBy({ atMs, kind, nodes }: Ending, { atMs: begun, fault }: ScriptFault): boolean {
   if (begun >= atMs || (kind !== null && fault.f !== kind)) return false;
   return (
-    nodes === null || ("who" in fault && fault.who !== "leader" && fault.who.every((node) => nodes.includes(node)))
+    nodes === null ||
+    ("who" in fault && fault.who !== "leader" && fault.who.every((node) => nodes.includes(node)))
   );
 }

@@ -6,7 +6,9 @@ export class StatementError extends Error {}
 /** "2s", "500ms", "1.5m", or a plain number of seconds -> ms; null for anything else. */
 export function parseMs(text: string): number | null {
   const match = /^([+-]?\d+(?:\.\d+)?)(ms|s|m)?$/.exec(text);
-  return match === null ? null : Number(match[1]) * ({ ms: 1, s: 1000, m: 60_000 }[match[2] ?? "s"] ?? 1000);
+  return match === null
+    ? null
+    : Number(match[1]) * ({ ms: 1, s: 1000, m: 60_000 }[match[2] ?? "s"] ?? 1000);
 }
 
 /** Returns ms. @throws StatementError */

@@ -1,4 +1,7 @@
-/** The nodes and links that a fault affects: their schemas, and how the statements of a script name them. Pure. */
+/**
+ * The nodes and links that a fault affects: their schemas, and how the statements of a script name
+ * them. Pure.
+ */
 
 import * as z from "zod";
 import { majorityOf } from "../../checker/base/quorum.js";
@@ -18,7 +21,9 @@ import {
 
 export const NAME = z.string("a name").regex(NODE_NAME, "a name");
 
-/** The name of a node, or of a single client. Whether a fault can hit one is for the system to say. */
+/**
+ * The name of a node, or of a single client. Whether a fault can hit one is for the system to say.
+ */
 export const ENDPOINT = z
   .string("a node name")
   .regex(new RegExp(`${NODE_NAME.source}|${CLIENT_NAME.source}`), "a node name");
@@ -27,53 +32,81 @@ export const listOf = <Item>(item: z.ZodType<Item>) =>
   z
     .array(item, "a non-empty list")
     .min(1, "a non-empty list")
-    .refine((items) => new Set(items.map((one) => JSON.stringify(one))).size === items.length, "duplicate entry")
+    .refine(
+      (items) => new Set(items.map((one) => JSON.stringify(one))).size === items.length,
+      "duplicate entry",
+    )
     .readonly();
 
-export const NODE_LIST = listOf(ENDPOINT.refine((name) => name !== CLIENTS, `${CLIENTS} is not a node`));
+export const NODE_LIST = listOf(
+  ENDPOINT.refine((name) => name !== CLIENTS, `${CLIENTS} is not a node`),
+);
 
 export const NODES = z.union([z.literal("leader"), NODE_LIST], '"leader" or a list of nodes');
 
 export const LINKS = listOf<LinkName>(
-  z.strictObject({ from: ENDPOINT, to: ENDPOINT }, "{ from, to }").superRefine(({ from, to }, context) => {
-    if (from === to) context.addIssue(`"${from}" has no link to itself`);
-    else if (areClients(from, to)) context.addIssue(`${from} has no link to ${to}`);
-  }),
+  z
+    .strictObject({ from: ENDPOINT, to: ENDPOINT }, "{ from, to }")
+    .superRefine(({ from, to }, context) => {
+      if (from === to) context.addIssue(`"${from}" has no link to itself`);
+      else if (areClients(from, to)) context.addIssue(`${from} has no link to ${to}`);
+    }),
 );
 
 /** Clients have no links to each other. */
 export const areClients = (...ends: readonly string[]): boolean =>
   ends.every((end) => end === CLIENTS || isClient(end));
 
-/** Parses `n1,n2`, `n1 n2` or `all`. A name may also be `clients`, or one of them such as `client:0`. */
+/**
+ * Parses `n1,n2`, `n1 n2` or `all`. A name may also be `clients`, or one of them such as
+ * `client:0`.
+ */
 export function parseNames(text: string, { nodes }: StatementOptions): readonly NodeName[] {
   const names = text.split(/[\s,]+/).filter((name) => name !== "");
   if (names.length === 0) throw new StatementError("expected the name of a node");
   if (names.length === 1 && names[0] === "all") return nodes;
   const unknown = names.filter((name) => !nodes.includes(name) && !areClients(name));
-  const hint = unknown.some((name) => name.startsWith("c")) ? `, ${CLIENTS}, or one of them such as client:0` : "";
-  if (unknown.length > 0)
+  const hint = unknown.some((name) => name.startsWith("c"))
+    ? `, ${CLIENTS}, or one of them such as client:0`
+    : "";
+  if (unknown.length > 0) {
     throw new StatementError(`${unknown.join(", ")}: expected some of ${nodes.join(", ")}${hint}`);
+  }
   return names;
 }
 
-/** Parses names, `all`, `leader`, or `one`, `minority`, `majority`, which are drawn with the seed. */
-export function parseNodes(subject: string, options: StatementOptions): { readonly who: NodeSelector } {
+/**
+ * Parses names, `all`, `leader`, or `one`, `minority`, `majority`, which are drawn with the seed.
+ */
+export function parseNodes(
+  subject: string,
+  options: StatementOptions,
+): { readonly who: NodeSelector } {
   if (subject === "leader") return { who: subject };
   const { nodes, seed, index } = options;
   const pick = createDraw(seed, index, "script");
   const some = (count: number) => ({ who: shuffle(nodes, pick, "who").slice(0, count) });
   if (subject === "one") return some(1);
-  if (subject === "minority") return some(interpolateInteger(1, Math.max(1, minorityOf(nodes.length)), pick("size")));
+  if (subject === "minority") {
+    return some(interpolateInteger(1, Math.max(1, minorityOf(nodes.length)), pick("size")));
+  }
   if (subject === "majority") return some(majorityOf(nodes.length));
   return { who: parseNames(subject, options) };
 }
 
 const listLinks = (froms: readonly string[], tos: readonly string[]): readonly LinkName[] =>
-  froms.flatMap((from) => tos.filter((to) => to !== from && !areClients(from, to)).map((to) => ({ from, to })));
+  froms.flatMap((from) =>
+    tos.filter((to) => to !== from && !areClients(from, to)).map((to) => ({ from, to })),
+  );
 
-/** Parses `n1 > n2,n3`, `n1 <> n2`, `all`, or nodes (all their links to other nodes); several of these separated by `and`. */
-export function parseLinks(subject: string, options: StatementOptions): { readonly links: readonly LinkName[] } {
+/**
+ * Parses `n1 > n2,n3`, `n1 <> n2`, `all`, or nodes (all their links to other nodes); several of
+ * these separated by `and`.
+ */
+export function parseLinks(
+  subject: string,
+  options: StatementOptions,
+): { readonly links: readonly LinkName[] } {
   const links = subject.split(/\sand\s/).flatMap((part) => {
     const arrow = /^(.*?)(<>|>)(.*)$/.exec(part);
     if (arrow === null) {
@@ -84,7 +117,9 @@ export function parseLinks(subject: string, options: StatementOptions): { readon
     }
     const left = parseNames(arrow[1] ?? "", options);
     const right = parseNames(arrow[3] ?? "", options);
-    return arrow[2] === "<>" ? [...listLinks(left, right), ...listLinks(right, left)] : listLinks(left, right);
+    return arrow[2] === "<>"
+      ? [...listLinks(left, right), ...listLinks(right, left)]
+      : listLinks(left, right);
   });
   if (links.length === 0) throw new StatementError(`"${subject}" names no link`);
   return { links: [...new Map(links.map((link) => [`${link.from} ${link.to}`, link])).values()] };

@@ -18,8 +18,12 @@ export type Schedule =
  */
 export function validateSchedule(json: unknown, nodes?: readonly string[]): Schedule {
   const list = isObject(json) ? json["faults"] : json;
-  if (!Array.isArray(list))
-    return { ok: false, problems: ["invalid schedule (expected a list of faults, or { faults: [...] })"] };
+  if (!Array.isArray(list)) {
+    return {
+      ok: false,
+      problems: ["invalid schedule (expected a list of faults, or { faults: [...] })"],
+    };
+  }
   const schema = describeTimedFault(nodes);
   const read = list.map((item: unknown, i) => validate(schema, item, ["faults", i]));
   const faults = assignIds(read.flatMap(({ value }) => value ?? []));
@@ -34,7 +38,9 @@ export type UnnumberedFault = Omit<TimedFault, "id"> & { readonly id?: string };
 
 /** Sorts by time; faults without an id get one from their position. */
 export const assignIds = (faults: readonly UnnumberedFault[]): readonly TimedFault[] =>
-  faults.toSorted((a, b) => a.atMs - b.atMs).map((fault, i) => ({ ...fault, id: fault.id ?? `f${i + 1}` }));
+  faults
+    .toSorted((a, b) => a.atMs - b.atMs)
+    .map((fault, i) => ({ ...fault, id: fault.id ?? `f${i + 1}` }));
 
 export function findDuplicates(names: readonly string[]): ReadonlySet<string> {
   const seen = new Set<string>();
@@ -56,9 +62,17 @@ export const FAULT = z.discriminatedUnion(
 export const describeFault = (nodes?: readonly string[]): z.ZodType<Fault> =>
   FAULT.superRefine((fault, context) => {
     if (nodes === undefined || fault.f === "add") return;
-    for (const [input, ...path] of listNames(fault))
-      if (!nodes.includes(input) && !areClients(input))
-        context.addIssue({ code: "invalid_value", values: [], input, path, message: `one of ${nodes.join(", ")}` });
+    for (const [input, ...path] of listNames(fault)) {
+      if (!nodes.includes(input) && !areClients(input)) {
+        context.addIssue({
+          code: "invalid_value",
+          values: [],
+          input,
+          path,
+          message: `one of ${nodes.join(", ")}`,
+        });
+      }
+    }
   });
 
 export const describeTimedFault = (nodes?: readonly string[]): z.ZodType<UnnumberedFault> =>
@@ -78,11 +92,14 @@ type Path = readonly PropertyKey[];
 
 /** Each name of a node or client in a fault, followed by the path of its field. */
 function listNames(fault: Fault): readonly (readonly [name: string, ...path: Path])[] {
-  if ("who" in fault) return fault.who === "leader" ? [] : fault.who.map((name, i) => [name, "who", i]);
-  if ("links" in fault)
+  if ("who" in fault) {
+    return fault.who === "leader" ? [] : fault.who.map((name, i) => [name, "who", i]);
+  }
+  if ("links" in fault) {
     return fault.links.flatMap((link, i) =>
       (["from", "to"] as const).map((end) => [link[end], "links", i, end] as const),
     );
+  }
   if (fault.grudge === "isolate-leader") return [];
   return Object.entries(fault.grudge).flatMap(([receiver, senders]) =>
     [receiver, ...senders].map((name) => [name, "grudge", receiver] as const),
@@ -100,15 +117,24 @@ interface Validated<T> {
 export function validate<T>(schema: z.ZodType<T>, json: unknown, base: Path = []): Validated<T> {
   const { data, error } = schema.safeParse(json);
   const problems = (error?.issues ?? []).flatMap((issue) => {
-    const found = issue.path.reduce<unknown>((value, name) => Reflect.get(Object(value), name), json);
+    const found = issue.path.reduce<unknown>(
+      (value, name) => Reflect.get(Object(value), name),
+      json,
+    );
     const report = (text: string, ...more: Path) => {
       const path = [...base, ...issue.path, ...more];
       return { path, text: `${toDotPath(path) || "fault"}: ${text}` };
     };
-    if (issue.code === "unrecognized_keys") return issue.keys.map((name) => report("unknown field", name));
+    if (issue.code === "unrecognized_keys") {
+      return issue.keys.map((name) => report("unknown field", name));
+    }
     if (issue.code === "custom") return report(issue.message);
     const shown = JSON.stringify(found);
-    return report(found === undefined ? `missing (expected ${issue.message})` : `${shown} is not ${issue.message}`);
+    return report(
+      found === undefined
+        ? `missing (expected ${issue.message})`
+        : `${shown} is not ${issue.message}`,
+    );
   });
   return { value: data ?? null, problems };
 }

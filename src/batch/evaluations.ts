@@ -24,7 +24,9 @@ const EVALUATIONS = {
 };
 
 export type EvaluationName = keyof typeof EVALUATIONS;
-export type EvaluationResult<Name extends EvaluationName> = ReturnType<(typeof EVALUATIONS)[Name]["evaluate"]>;
+export type EvaluationResult<Name extends EvaluationName> = ReturnType<
+  (typeof EVALUATIONS)[Name]["evaluate"]
+>;
 
 export interface EndedRun<Result> {
   /** Null if the run failed, for the reason in `error`. */
@@ -38,9 +40,13 @@ export interface EndedRun<Result> {
   readonly thrown?: string;
 }
 
-export const shortenError = (text: string): string => text.split("\n").slice(0, 3).join(" ").slice(0, 300);
+export const shortenError = (text: string): string =>
+  text.split("\n").slice(0, 3).join(" ").slice(0, 300);
 
-/** Runs a test; without `options`, in memory. Null: the run was interrupted, and nothing is left of it. */
+/**
+ * Runs a test; without `options`, in memory. Null: the run was interrupted, and nothing is left of
+ * it.
+ */
 export async function evaluateTest(
   planned: PlannedTest,
   options: RunTestOptions | null,
@@ -56,13 +62,21 @@ export async function evaluateTest(
   }
   const began = performance.now();
   let thrown: string | undefined;
-  const observer = { clientError: (_: string, message: string) => void (thrown ??= shortenError(message)) };
+  const observer = {
+    clientError: (_: string, message: string) => void (thrown ??= shortenError(message)),
+  };
   const { dir, interrupted } = await runTest(planned, { ...options, observer });
   if (interrupted) {
     rmSync(dir, { recursive: true, force: true });
     return null;
   }
-  return { result: evaluate(await readRun(dir)), error: null, dir, costMs: performance.now() - began, thrown };
+  return {
+    result: evaluate(await readRun(dir)),
+    error: null,
+    dir,
+    costMs: performance.now() - began,
+    thrown,
+  };
 }
 
 export async function readRun(dir: string): Promise<JudgedHistory> {

@@ -1,7 +1,8 @@
 /**
- * The file in which a sweep or a campaign records its progress, as lines of JSON. It is only appended to, so a process that was killed
- * loses one line at most, and the next one continues from it. Each line has a checksum that covers the one before, so a line that was
- * changed or lost is noticed.
+ * The file in which a sweep or a campaign records its progress, as lines of JSON. It is only
+ * appended to, so a process that was killed loses one line at most, and the next one continues from
+ * it. Each line has a checksum that covers the one before, so a line that was changed or lost is
+ * noticed.
  */
 
 import { createHash } from "node:crypto";
@@ -12,7 +13,10 @@ import { parseJson } from "../../checker/base/json.js";
 import { readInput } from "../core/inputs.js";
 import { hideInJson } from "../core/secrets.js";
 
-/** Returns a function that appends a line. Half a line, as a killed process may have left, is removed first. */
+/**
+ * Returns a function that appends a line. Half a line, as a killed process may have left, is
+ * removed first.
+ */
 export function openResults(file: string): (line: object) => void {
   mkdirSync(dirname(file), { recursive: true });
   const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
@@ -26,13 +30,18 @@ export function openResults(file: string): (line: object) => void {
   };
 }
 
-/** A line is undefined if it is not as it was written, or follows a lost one. `isTorn`: half a line follows the last one. */
+/**
+ * A line is undefined if it is not as it was written, or follows a lost one. `isTorn`: half a line
+ * follows the last one.
+ */
 export function readResults<Line>(file: string, schema: z.ZodType<Line>) {
   const texts = readInput(file).split("\n");
   const isTorn = texts.pop() !== "";
   const split = texts.map(splitLine);
   const lines = split.map(({ json, sum }, i) =>
-    sum === checksum(split[i - 1]?.sum ?? "", json) ? schema.safeParse(parseJson(json)).data : undefined,
+    sum === checksum(split[i - 1]?.sum ?? "", json)
+      ? schema.safeParse(parseJson(json)).data
+      : undefined,
   );
   return { lines, isTorn };
 }

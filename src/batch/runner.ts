@@ -1,7 +1,7 @@
 /**
- * Runs the tests of suites, sweeps and campaigns side by side, each in a worker process. Simulations share workers, because a process
- * for each would spend most of its time on loading code. Real runs share one if they share a cluster. A worker that dies costs
- * only its run.
+ * Runs the tests of suites, sweeps and campaigns side by side, each in a worker process.
+ * Simulations share workers, because a process for each would spend most of its time on loading
+ * code. Real runs share one if they share a cluster. A worker that dies costs only its run.
  */
 
 import type { IOType } from "node:child_process";
@@ -13,13 +13,21 @@ import { chooseNetwork, requireResources } from "../config/requirements.js";
 import type { RunTestOptions } from "../config/run-test-options.js";
 import { type Controls, packTest, TestWorker, type WorkerJob } from "../config/worker.js";
 import type { RunResult } from "../run/result.js";
-import { type EndedRun, type EvaluationName, type EvaluationResult, shortenError } from "./evaluations.js";
+import {
+  type EndedRun,
+  type EvaluationName,
+  type EvaluationResult,
+  shortenError,
+} from "./evaluations.js";
 
 export interface RunRequest {
   readonly test: PlannedTest;
   /** Where its run directory is written; null: it is simulated in memory. */
   readonly kept: WorkerJob["options"];
-  /** Whether it may use the cluster of an earlier valid run, and leave it to a later one. Default: no. */
+  /**
+   * Whether it may use the cluster of an earlier valid run, and leave it to a later one. Default:
+   * no.
+   */
   readonly mayShareCluster?: boolean;
 }
 
@@ -33,7 +41,10 @@ interface RunnerOptions {
 }
 
 /** No process is left when the promise settles. */
-export async function withRunner<T>(options: RunnerOptions, work: (runner: Runner) => Promise<T>): Promise<T> {
+export async function withRunner<T>(
+  options: RunnerOptions,
+  work: (runner: Runner) => Promise<T>,
+): Promise<T> {
   const runner = new Runner(options);
   try {
     return await work(runner);
@@ -42,7 +53,10 @@ export async function withRunner<T>(options: RunnerOptions, work: (runner: Runne
   }
 }
 
-/** Calls `work` so many times at once, and waits for all calls. Each can raise that number with `grow`. */
+/**
+ * Calls `work` so many times at once, and waits for all calls. Each can raise that number with
+ * `grow`.
+ */
 export async function runSideBySide(
   jobs: number,
   work: (grow: (jobs: number) => void) => Promise<void>,
@@ -72,30 +86,45 @@ export class Runner {
   }
 
   /** Like `runTest`. */
-  async run(test: PlannedTest, { signal, observer, pickTrial, ...options }: RunTestOptions): Promise<RunResult> {
+  async run(
+    test: PlannedTest,
+    { signal, observer, pickTrial, ...options }: RunTestOptions,
+  ): Promise<RunResult> {
     // A job without an evaluation returns the result of `runTest`.
     return (await this.#send(test, { options }, { signal, observer, pickTrial })) as RunResult;
   }
 
-  /** Never rejects. Resolves with null if the run was interrupted or stopped; nothing is left of it then. */
+  /**
+   * Never rejects. Resolves with null if the run was interrupted or stopped; nothing is left of it
+   * then.
+   */
   async evaluate<Name extends EvaluationName>(
     { test, kept, mayShareCluster = false }: RunRequest,
     evaluation: Name,
     stop?: AbortSignal,
   ): Promise<EndedRun<EvaluationResult<Name>> | null> {
-    const signal = stop === undefined ? this.#options.signal : AbortSignal.any([this.#options.signal, stop]);
+    const signal =
+      stop === undefined ? this.#options.signal : AbortSignal.any([this.#options.signal, stop]);
     const began = performance.now();
     try {
       signal.throwIfAborted();
       // The code of a user may keep state in the database that is under no key.
-      const keepsCluster = mayShareCluster && test.database.canReconnect === true && !hasOwnCode(test.test);
+      const keepsCluster =
+        mayShareCluster && test.database.canReconnect === true && !hasOwnCode(test.test);
       // A job with an evaluation returns the result of `evaluateTest`.
-      return (await this.#send(test, { options: kept, evaluation, keepsCluster }, { signal: stop })) as EndedRun<
-        EvaluationResult<Name>
-      > | null;
+      return (await this.#send(
+        test,
+        { options: kept, evaluation, keepsCluster },
+        { signal: stop },
+      )) as EndedRun<EvaluationResult<Name>> | null;
     } catch (error) {
       if (signal.aborted) return null;
-      return { result: null, error: shortenError(errorMessage(error)), dir: null, costMs: performance.now() - began };
+      return {
+        result: null,
+        error: shortenError(errorMessage(error)),
+        dir: null,
+        costMs: performance.now() - began,
+      };
     }
   }
 
@@ -106,18 +135,27 @@ export class Runner {
     await this.#guardian.close();
   }
 
-  async #send(test: PlannedTest, job: Omit<WorkerJob, "test">, controls: Controls): Promise<unknown> {
+  async #send(
+    test: PlannedTest,
+    job: Omit<WorkerJob, "test">,
+    controls: Controls,
+  ): Promise<unknown> {
     const packed = packTest(test);
     const cluster = identifyCluster(test, job);
     const worker = (await this.#takeIdle(cluster)) ?? (await this.#start(test));
     const signal =
-      controls.signal === undefined ? this.#options.signal : AbortSignal.any([this.#options.signal, controls.signal]);
+      controls.signal === undefined
+        ? this.#options.signal
+        : AbortSignal.any([this.#options.signal, controls.signal]);
     const result = await worker.run({ ...job, test: packed }, { ...controls, signal });
     if (this.#workers.has(worker)) this.#idle.set(worker, cluster);
     return result;
   }
 
-  /** Null: none has this cluster. Another one is ended then, so that there are never more clusters than jobs. */
+  /**
+   * Null: none has this cluster. Another one is ended then, so that there are never more clusters
+   * than jobs.
+   */
   async #takeIdle(cluster: string | null): Promise<TestWorker | null> {
     const all = [...this.#idle.keys()];
     const matching = all.find((one) => this.#idle.get(one) === cluster);
@@ -132,7 +170,11 @@ export class Runner {
     // The commands have printed these notes before their first run.
     const programs = await requireResources(test, () => undefined);
     const isPrivate = (await chooseNetwork(test.test, null, () => undefined)) === "outside";
-    const worker = new TestWorker({ privateNetwork: isPrivate ? (programs?.env ?? {}) : null, output, label });
+    const worker = new TestWorker({
+      privateNetwork: isPrivate ? (programs?.env ?? {}) : null,
+      output,
+      label,
+    });
     const { pid } = worker.child;
     this.#workers.add(worker);
     if (pid !== undefined) this.#guardian.watch(pid, { group: pid });
@@ -145,8 +187,14 @@ export class Runner {
   }
 }
 
-/** The same text for jobs that one worker can do in turn. Null: the job needs a new worker, which ends with it. */
-function identifyCluster({ test, loaded }: PlannedTest, { keepsCluster }: Omit<WorkerJob, "test">): string | null {
+/**
+ * The same text for jobs that one worker can do in turn. Null: the job needs a new worker, which
+ * ends with it.
+ */
+function identifyCluster(
+  { test, loaded }: PlannedTest,
+  { keepsCluster }: Omit<WorkerJob, "test">,
+): string | null {
   if (test.simulated === true) return "simulated";
   const { database, nodes, network, datacenters } = test;
   const { dbBin, dbImage } = loaded.options;

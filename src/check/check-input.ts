@@ -87,8 +87,8 @@ export function refuseOperations(path: string, history: History): UsageError {
 type Problems = Pick<IsolationDetails, "problems" | "problemCount">;
 
 /**
- * If the assumptions of the isolation checker are violated, its verdict would be meaningless. Elle ignores some of
- * these.
+ * If the assumptions of the isolation checker are violated, its verdict would be meaningless. Elle
+ * ignores some of these.
  */
 export function refuseTransactions(path: string, { problems, problemCount }: Problems): void {
   if (problems.length === 0) return;
@@ -96,7 +96,12 @@ export function refuseTransactions(path: string, { problems, problemCount }: Pro
   throw new UsageError(`${name} cannot be checked:`, shown(problems, problemCount));
 }
 
-const shown = (problems: readonly { readonly line: number; readonly message: string }[], count: number): string[] => [
-  ...problems.slice(0, PROBLEMS_SHOWN).map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`)),
+const shown = (
+  problems: readonly { readonly line: number; readonly message: string }[],
+  count: number,
+): string[] => [
+  ...problems
+    .slice(0, PROBLEMS_SHOWN)
+    .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`)),
   ...(count > PROBLEMS_SHOWN ? [`and ${count - PROBLEMS_SHOWN} more`] : []),
 ];

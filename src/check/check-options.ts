@@ -1,4 +1,7 @@
-/** Validates the flags of `kvtest check` before anything is read or checked, and reports all problems. */
+/**
+ * Validates the flags of `kvtest check` before anything is read or checked, and reports all
+ * problems.
+ */
 
 import { existsSync } from "node:fs";
 import { invalidValue, errorMessage } from "../../checker/base/text.js";
@@ -47,7 +50,11 @@ export interface CheckCommandOptions {
 export type Warn = (line: string) => void;
 
 /** @throws UsageError with all problems */
-export async function readCheckOptions(path: string, flags: CheckFlags, warn: Warn): Promise<CheckCommandOptions> {
+export async function readCheckOptions(
+  path: string,
+  flags: CheckFlags,
+  warn: Warn,
+): Promise<CheckCommandOptions> {
   const problems: string[] = [];
   if (path !== "-" && !existsSync(path)) problems.push(`${path}: no such file or directory`);
   const run = isRunDirectory(path) ? await runFrom(path, problems, warn) : null;
@@ -58,9 +65,18 @@ export async function readCheckOptions(path: string, flags: CheckFlags, warn: Wa
   if (!isKnown && flags.expect !== undefined) readExpected(flags.expect, false, problems);
   const mapping = await readMapping(flags.map, problems);
   const availability =
-    flags.availability === undefined ? undefined : Number(flags.availability.replace("total", "1").trim() || "none");
-  if (availability !== undefined && !(availability >= 0 && availability <= 1))
-    problems.push(invalidValue("--availability", flags.availability ?? "", "expected total, or a number from 0 to 1"));
+    flags.availability === undefined
+      ? undefined
+      : Number(flags.availability.replace("total", "1").trim() || "none");
+  if (availability !== undefined && !(availability >= 0 && availability <= 1)) {
+    problems.push(
+      invalidValue(
+        "--availability",
+        flags.availability ?? "",
+        "expected total, or a number from 0 to 1",
+      ),
+    );
+  }
   const initial = initialOf(flags.initial, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
   const onViolation = () =>
@@ -71,10 +87,20 @@ export async function readCheckOptions(path: string, flags: CheckFlags, warn: Wa
     ...(stepsMax === null ? {} : { stepsMax }),
     ...(model === null ? {} : { model }),
   };
-  return { subject, mapping, availability, initial, keys: flags.keys?.split(",") ?? null, search, run };
+  return {
+    subject,
+    mapping,
+    availability,
+    initial,
+    keys: flags.keys?.split(",") ?? null,
+    search,
+    run,
+  };
 }
 
-/** A JSON value, "observed", or a file with an object of values by key. Anything else is a string. */
+/**
+ * A JSON value, "observed", or a file with an object of values by key. Anything else is a string.
+ */
 function initialOf(text: string | undefined, problems: string[]): Initial | null {
   if (text === undefined) return null;
   if (text === "observed" || !existsSync(text)) return parseInitial(text);
@@ -99,7 +125,10 @@ export const MAP_OPTION = [
 ] as const;
 
 /** Each text has rules, or names a module. */
-export async function readMapping(texts: readonly string[] | undefined, problems: string[]): Promise<MappingOptions> {
+export async function readMapping(
+  texts: readonly string[] | undefined,
+  problems: string[],
+): Promise<MappingOptions> {
   const [file, ...others] = texts?.filter((text) => /^[^=]*\.[cm]?[jt]s$/.test(text)) ?? [];
   const map = texts?.filter((text) => text !== file && !others.includes(text)).join(",");
   parseMapping(map ?? "", problems);
@@ -126,7 +155,8 @@ function stepsOf(text: string | undefined, problems: string[]): number | null {
 }
 
 async function runFrom(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {
-  // Loaded on demand, because validating a configuration takes longer to load than checking most histories.
+  // Loaded on demand, because validating a configuration takes longer to load than checking most
+  // histories.
   const { findHistory, readConfig, readTrials } = await import("../directory/run-directory.js");
   const config = readConfig(dir);
   const schedule = config.ok ? readTrials(dir, config.value) : config;

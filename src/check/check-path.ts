@@ -1,7 +1,12 @@
 /** Checks a history file or a run directory. */
 
 import { join } from "node:path";
-import { checkHistory, type CheckOptions, HistoryError, selectOperations } from "../../checker/check-history.js";
+import {
+  checkHistory,
+  type CheckOptions,
+  HistoryError,
+  selectOperations,
+} from "../../checker/check-history.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { History } from "../../checker/history/operation.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
@@ -26,7 +31,12 @@ import {
   refuseOperations,
   refuseTransactions,
 } from "./check-input.js";
-import { type CheckCommandOptions, readCheckOptions, type Warn, type CheckFlags } from "./check-options.js";
+import {
+  type CheckCommandOptions,
+  readCheckOptions,
+  type Warn,
+  type CheckFlags,
+} from "./check-options.js";
 import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./check-subject.js";
 
 export interface CheckResult {
@@ -36,21 +46,34 @@ export interface CheckResult {
   readonly input: Input;
 }
 
-/** `path`: "-" is standard input. `warn` gets one line at a time. @throws UsageError with all problems of the input */
+/**
+ * `path`: "-" is standard input. `warn` gets one line at a time.
+ * @throws UsageError with all problems of the input
+ */
 export async function checkPath(path: string, given: CheckFlags, warn: Warn): Promise<CheckResult> {
-  const flags = given.workload === undefined ? given : { ...given, workload: translateWorkloadName(given.workload) };
+  const flags =
+    given.workload === undefined
+      ? given
+      : { ...given, workload: translateWorkloadName(given.workload) };
   const options = await readCheckOptions(path, flags, warn);
   return checkLoaded(path, options, flags);
 }
 
 /** Workloads for models whose search often runs out of its budget. */
-const WITHOUT_SEARCH: { readonly [model: string]: string } = { set: "set-full", counter: "counter" };
+const WITHOUT_SEARCH: { readonly [model: string]: string } = {
+  set: "set-full",
+  counter: "counter",
+};
 
 /** Reads a history and runs every check. @throws UsageError with all problems of the input */
 export const checkEverything = async (path: string, warn: Warn): Promise<CheckResult> =>
   checkLoaded(path, await readCheckOptions(path, {}, warn), { verbose: true });
 
-async function checkLoaded(path: string, options: CheckCommandOptions, flags: CheckFlags): Promise<CheckResult> {
+async function checkLoaded(
+  path: string,
+  options: CheckCommandOptions,
+  flags: CheckFlags,
+): Promise<CheckResult> {
   const { run } = options;
   const file = run === null ? path : join(path, RUN_FILES.history);
   const wanted = options.subject?.workload?.name;
@@ -67,7 +90,12 @@ async function checkLoaded(path: string, options: CheckCommandOptions, flags: Ch
   if (!read.ok) throw refusal(file, read);
   try {
     // kvtest's own records leave nothing open.
-    return checkRead(path, run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } }, options, flags);
+    return checkRead(
+      path,
+      run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } },
+      options,
+      flags,
+    );
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
     throw refusal(file, {
@@ -80,29 +108,52 @@ async function checkLoaded(path: string, options: CheckCommandOptions, flags: Ch
   }
 }
 
-function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions, flags: CheckFlags): CheckResult {
+function checkRead(
+  path: string,
+  read: ReadHistory,
+  options: CheckCommandOptions,
+  flags: CheckFlags,
+): CheckResult {
   const { run, search, keys } = options;
-  if (run?.config.workload.check === null && flags.model === undefined && flags.workload === undefined) {
+  if (
+    run?.config.workload.check === null &&
+    flags.model === undefined &&
+    flags.workload === undefined
+  ) {
     const { history } = read;
     const config =
       flags.expect === undefined
         ? run.config
         : { ...run.config, checkers: [], ...readExpected(flags.expect, false, []) };
-    const verdict = judgeHistory(history, createJudgeOptions(config, { allowVacuous: flags.allowVacuous === true }));
+    const verdict = judgeHistory(
+      history,
+      createJudgeOptions(config, { allowVacuous: flags.allowVacuous === true }),
+    );
     const notes = ["to check it with a model of your own, add --model FILE"];
     return {
       ...run,
       history,
       verdict,
-      input: { format: FORMATS[read.format], what: describeOperations(history), notes, detected: false },
+      input: {
+        format: FORMATS[read.format],
+        what: describeOperations(history),
+        notes,
+        detected: false,
+      },
     };
   }
   const { workload, consistency, claims: expected, limits } = subjectIn(read, options, flags);
-  const selection = { keys: keys ?? undefined, initial: options.initial ?? undefined, model: search.model };
+  const selection = {
+    keys: keys ?? undefined,
+    initial: options.initial ?? undefined,
+    model: search.model,
+  };
   if (keys !== null) onlyKeys(read.history, keys);
   const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
   const decided: { readonly [checker: string]: Verdict<unknown> } =
-    workload === null ? { linearizable: checkLinearizable(selectOperations(read.history, selection), search) } : {};
+    workload === null
+      ? { linearizable: checkLinearizable(selectOperations(read.history, selection), search) }
+      : {};
   const ofRun: CheckOptions =
     run === null
       ? {}
@@ -123,7 +174,9 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
     knownVerdicts: decided,
     claims,
     checkers: [
-      ...(run === null || expected !== null || flags.model !== undefined ? [] : listRecordedCheckers(run.config)),
+      ...(run === null || expected !== null || flags.model !== undefined
+        ? []
+        : listRecordedCheckers(run.config)),
       ...limits.map(createLimitChecker),
     ],
     ...(consistency === null ? {} : { consistency }),
@@ -140,21 +193,27 @@ function checkRead(path: string, read: ReadHistory, options: CheckCommandOptions
   if (run === null && details !== null) refuseTransactions(path, details);
   const model = decided["linearizable"]?.details as { model?: string } | undefined;
   if (run === null && model?.model === "none") throw refuseOperations(path, history);
-  const cheaper = decided["linearizable"]?.status === "unknown" ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;
+  const cheaper =
+    decided["linearizable"]?.status === "unknown" ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;
   const input: Input = {
     format: FORMATS[read.format],
     what: `${describeOperations(history)}, judged as ${workload?.name ?? model?.model ?? "register"}`,
     notes: [
       ...notes,
       ...(workload?.name === "bank" && run === null ? [describeBank(workload)] : []),
-      ...(cheaper === undefined ? [] : [`--workload ${cheaper} finds the usual violations without a search`]),
+      ...(cheaper === undefined
+        ? []
+        : [`--workload ${cheaper} finds the usual violations without a search`]),
     ],
     detected: options.subject === null,
   };
   return { config: run?.config ?? null, history, verdict, input };
 }
 
-/** The summary does not say which weaker models hold, and finding that out takes longer than the verdict. */
+/**
+ * The summary does not say which weaker models hold, and finding that out takes longer than the
+ * verdict.
+ */
 const isBrief = ({ verbose, json, html }: CheckFlags): boolean =>
   verbose !== true && json !== true && html === undefined;
 const IN_SUMMARY = [...CLAIM_NAMES.filter((name) => name !== "consistency"), "statistics"];
@@ -164,13 +223,21 @@ const describeBank = ({ accounts, total, negative }: BankOptions): string =>
   `${accounts.length} accounts with ${total} in total, which may ${negative ? "" : "not "}be overdrawn${negative ? "" : " (override with --set workload.negative-balances=on)"}`;
 
 /** Determines the workload and the model from the flags, the run, or the file. */
-function subjectIn(read: ReadHistory, { run, search }: CheckCommandOptions, flags: CheckFlags): CheckSubject {
+function subjectIn(
+  read: ReadHistory,
+  { run, search }: CheckCommandOptions,
+  flags: CheckFlags,
+): CheckSubject {
   const problems: string[] = [];
   const name = CHECKABLE_NAMES.find((one) => one === flags.workload);
-  const found = run === null ? chooseWorkload(read, { workload: { name }, model: search.model }) : null;
+  const found =
+    run === null ? chooseWorkload(read, { workload: { name }, model: search.model }) : null;
   const subject = parseCheckSubject(flags, run?.config ?? null, found, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
   const { workload } = subject;
   if (workload === null || !("consistency" in workload)) return subject;
-  return { ...subject, workload: { ...workload, stepsMax: search.stepsMax, isBrief: isBrief(flags) } };
+  return {
+    ...subject,
+    workload: { ...workload, stepsMax: search.stepsMax, isBrief: isBrief(flags) },
+  };
 }

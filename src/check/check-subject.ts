@@ -5,7 +5,11 @@ import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consisten
 import { levelProblems } from "../../checker/isolation/levels.js";
 import type { ClaimName } from "../../checker/judge.js";
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
-import { checkerForWorkload, type CheckableWorkload, WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
+import {
+  checkerForWorkload,
+  type CheckableWorkload,
+  WORKLOAD_CHECKERS,
+} from "../../checker/workload/workload.js";
 import { readExpected } from "../core/expectation.js";
 import type { RunConfig } from "../core/test-spec.js";
 
@@ -59,7 +63,8 @@ export const CHECK_SETTINGS: { readonly [name: string]: CheckSetting } = {
   "workload.negative-balances": {
     workload: "bank",
     expected: "on or off",
-    parse: (text) => (/^(?:on|off|true|false)$/.test(text) ? { negative: text === "on" || text === "true" } : null),
+    parse: (text) =>
+      /^(?:on|off|true|false)$/.test(text) ? { negative: text === "on" || text === "true" } : null,
   },
   "workload.delivery": {
     workload: "total-queue",
@@ -72,16 +77,21 @@ function readSetting(text: string, workload: Name, problems: string[]): object |
   const [name = "", value = ""] = text.split("=");
   const setting = Object.hasOwn(CHECK_SETTINGS, name) ? CHECK_SETTINGS[name] : undefined;
   const options = setting?.parse(value) ?? null;
-  if (setting === undefined)
-    problems.push(invalidValue("--set", text, `expected one of ${Object.keys(CHECK_SETTINGS).join(", ")}`));
-  else if (setting.workload !== workload) problems.push(`--set ${name}: has no effect with --workload ${workload}`);
-  else if (options === null) problems.push(invalidValue(`--set ${name}`, value, `expected ${setting.expected}`));
+  if (setting === undefined) {
+    problems.push(
+      invalidValue("--set", text, `expected one of ${Object.keys(CHECK_SETTINGS).join(", ")}`),
+    );
+  } else if (setting.workload !== workload) {
+    problems.push(`--set ${name}: has no effect with --workload ${workload}`);
+  } else if (options === null) {
+    problems.push(invalidValue(`--set ${name}`, value, `expected ${setting.expected}`));
+  }
   return options;
 }
 
 /**
- * `config`: of the checked run; null for a file. `detected`: the workload according to the operations, used if no flag
- * selects one. Adds problems to `problems`.
+ * `config`: of the checked run; null for a file. `detected`: the workload according to the
+ * operations, used if no flag selects one. Adds problems to `problems`.
  */
 export function parseCheckSubject(
   flags: SubjectFlags,
@@ -95,16 +105,24 @@ export function parseCheckSubject(
   if (recorded === undefined) own = detected;
   else if (checkerForWorkload(recorded.name) === null) own = null;
 
-  const name = CHECKABLE_NAMES.find((one) => one === flags.workload) ?? own?.name ?? recorded?.name ?? "register";
+  const name =
+    CHECKABLE_NAMES.find((one) => one === flags.workload) ??
+    own?.name ??
+    recorded?.name ??
+    "register";
   if (flags.workload !== undefined && name !== flags.workload) {
-    problems.push(invalidValue("--workload", flags.workload, `expected one of ${CHECKABLE_NAMES.join(", ")}`));
+    problems.push(
+      invalidValue("--workload", flags.workload, `expected one of ${CHECKABLE_NAMES.join(", ")}`),
+    );
   }
   const hasLevels = name === "list-append" || name === "rw-register";
-  const expected = flags.expect === undefined ? null : readExpected(flags.expect, hasLevels, problems);
+  const expected =
+    flags.expect === undefined ? null : readExpected(flags.expect, hasLevels, problems);
   const models = expected === null || expected.models.length === 0 ? null : expected.models;
   if (models !== null) problems.push(...modelProblems(models, name));
-  if (hasLevels && expected?.claims.includes("linearizable") === true)
+  if (hasLevels && expected?.claims.includes("linearizable") === true) {
     problems.push(...modelProblems(["linearizable"], name));
+  }
   const ofRegisters = checkerForWorkload(name) === null;
   const searched = ofRegisters || hasLevels;
   for (const [flag, meaningful] of [
@@ -112,12 +130,14 @@ export function parseCheckSubject(
     ["stepsMax", searched],
     ["initial", ofRegisters || name === "rw-register"],
   ] as const) {
-    if (flags[flag] !== undefined && !meaningful)
+    if (flags[flag] !== undefined && !meaningful) {
       problems.push(`--${toKebabCase(flag)}: has no effect with --workload ${name}`);
+    }
   }
   const settings = (flags.set ?? []).map((text) => readSetting(text, name, problems));
   const chosen = problems.length > before ? null : workloadOf(name, own, models);
-  const workload = chosen && settings.reduce<CheckableWorkload>((all, one) => ({ ...all, ...one }), chosen);
+  const workload =
+    chosen && settings.reduce<CheckableWorkload>((all, one) => ({ ...all, ...one }), chosen);
   return {
     workload,
     consistency: ofRegisters ? models : null,
@@ -134,7 +154,8 @@ function workloadOf(
 ): CheckableWorkload | null {
   if (name === "register" || name === "unique-register") return null;
   if (name === "list-append" || name === "rw-register") {
-    const claimed = own !== null && "consistency" in own ? own.consistency : ["strict-serializable"];
+    const claimed =
+      own !== null && "consistency" in own ? own.consistency : ["strict-serializable"];
     return { name, consistency: models ?? claimed };
   }
   if (own?.name === name) return own;
@@ -147,7 +168,9 @@ function modelProblems(models: readonly string[], name: Name): readonly string[]
     return levelProblems(models).map((problem) => `--expect ${problem}`);
   }
   if (name !== "register" && name !== "unique-register") {
-    return [`--expect ${models.join(",")}: requires registers, list-append or rw-register, not ${name}`];
+    return [
+      `--expect ${models.join(",")}: requires registers, list-append or rw-register, not ${name}`,
+    ];
   }
   const unknown = models.filter((model) => parseConsistencyName(model).kind === "problem");
   return unknown.length === 0

@@ -1,4 +1,6 @@
-/** Checks the history while the run goes on, to announce the first violation and for `--fail-fast`. */
+/**
+ * Checks the history while the run goes on, to announce the first violation and for `--fail-fast`.
+ */
 
 import { readFileSync } from "node:fs";
 import { readHistory } from "../../checker/history/reader.js";
@@ -15,8 +17,9 @@ export interface EarlyCheckOptions {
 }
 
 /**
- * Returns a function that checks the history so far, if it is `growth` times as long as at the check before. Each check begins anew,
- * so that factor bounds their cost. `isSettled`: see `findEarlyViolation`.
+ * Returns a function that checks the history so far, if it is `growth` times as long as at the
+ * check before. Each check begins anew, so that factor bounds their cost. `isSettled`: see
+ * `findEarlyViolation`.
  */
 export function createEarlyCheck({ file, history, judging, onViolation }: EarlyCheckOptions) {
   let checkedEvents = 0;

@@ -31,7 +31,8 @@ export function createJudgeOptions(
     availability: config.database.availability,
     ...requiredModels(config),
     stepsMax,
-    // The built-in checkers know nothing about the workload of a user. Limits are measured by checkers that nothing claims.
+    // The built-in checkers know nothing about the workload of a user. Limits are measured by
+    // checkers that nothing claims.
     informational: workload.check === null ? ["statistics"] : usualCheckers,
   };
 }
@@ -56,5 +57,7 @@ export const listRecordedCheckers = (
 export function requiredModels({ workload }: Pick<TestSpec, "workload">): {
   readonly consistency?: readonly string[];
 } {
-  return workload.check?.consistency !== undefined ? { consistency: workload.check.consistency } : {};
+  return workload.check?.consistency !== undefined
+    ? { consistency: workload.check.consistency }
+    : {};
 }

@@ -1,4 +1,7 @@
-/** Checks the recorded history of a run, and writes its verdict, report and messages to the run directory. */
+/**
+ * Checks the recorded history of a run, and writes its verdict, report and messages to the run
+ * directory.
+ */
 
 import { join } from "node:path";
 import { errorMessage } from "../../checker/base/text.js";
@@ -43,7 +46,10 @@ export interface JudgeRunOptions extends CheckOptions {
 export interface JudgedRun extends Diagnosis {
   /** If it is invalid, `because` describes the defects. */
   readonly verdict: RunVerdict;
-  /** What the report shows of the logs. For a real database only the lines that report a panic or corruption. */
+  /**
+   * What the report shows of the logs. For a real database only the lines that report a panic or
+   * corruption.
+   */
   readonly logs: readonly NodeLog[];
 }
 
@@ -66,7 +72,11 @@ export async function judgeRun(
   const keptMessages = (
     options.messages === "all" || messages.length === 0
       ? messages
-      : selectMessages(diagnose({ ...input, messages }).violations.map(proofOf), messages, chooseMessageFormat(config))
+      : selectMessages(
+          diagnose({ ...input, messages }).violations.map(proofOf),
+          messages,
+          chooseMessageFormat(config),
+        )
   ).map((message) => ({ ...message, text: hideValues(message.text) }));
   // From the kept messages only, so that `kvtest report` creates the same page later.
   const diagnosis = diagnose({ ...input, messages: keptMessages });
@@ -74,13 +84,24 @@ export async function judgeRun(
   const verdict = addFindings(judged, violations);
   const logs = readNodeLogs(dir, config);
   const activity = violations.length === 0 ? undefined : readActivity?.();
-  const source = { operations: read.history.operations, keyPrefix: config.database.keyPrefix ?? "" };
+  const source = {
+    operations: read.history.operations,
+    keyPrefix: config.database.keyPrefix ?? "",
+  };
   const traces = (
-    activity === undefined ? [] : violations.map(({ violation }) => traceViolation(violation, activity, source))
+    activity === undefined
+      ? []
+      : violations.map(({ violation }) => traceViolation(violation, activity, source))
   ).filter(({ lines }) => lines.length > 0);
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
-    [RUN_FILES.messages, () => (keptMessages.length > 0 ? writeMessages(dir, keptMessages) : undefined)],
-    [RUN_FILES.traces, () => (traces.length > 0 ? writeJson(join(dir, RUN_FILES.traces), traces) : undefined)],
+    [
+      RUN_FILES.messages,
+      () => (keptMessages.length > 0 ? writeMessages(dir, keptMessages) : undefined),
+    ],
+    [
+      RUN_FILES.traces,
+      () => (traces.length > 0 ? writeJson(join(dir, RUN_FILES.traces), traces) : undefined),
+    ],
     [
       RUN_FILES.report,
       async () =>
@@ -118,7 +139,10 @@ export async function judgeRun(
   return { verdict, violations, table, logs };
 }
 
-/** The file exists but the system cannot read it, which is not a defect of kvtest. Has the field of Node's system errors. */
+/**
+ * The file exists but the system cannot read it, which is not a defect of kvtest. Has the field of
+ * Node's system errors.
+ */
 class UnreadableFileError extends Error {
   readonly syscall = "read";
 }

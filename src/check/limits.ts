@@ -21,11 +21,15 @@ interface LimitResult {
 
 type Judged = Pick<RunVerdict, "verdicts" | "lostWrites">;
 
-/** A checker that is named after the limit, such as "p99 < 50ms". @throws if the text is no limit */
+/**
+ * A checker that is named after the limit, such as "p99 < 50ms".
+ * @throws if the text is no limit
+ */
 export function createLimitChecker(text: string): Checker {
   const limit = parseExpectation(text);
-  if (limit.kind !== "limit")
+  if (limit.kind !== "limit") {
     throw new Error(limit.kind === "problem" ? limit.problem : `"${text}" is a claim, not a limit`);
+  }
   return {
     name: limit.text,
     check(history, found) {
@@ -45,12 +49,16 @@ function measureLimit(limit: Limit, history: History, verdict: Judged): LimitRes
   const { metric } = limit;
   if (metric === "converges within") return measureConvergence(limit, verdict);
   if (metric === "lost writes") return compare(limit, countLostWrites(limit, verdict));
-  if (metric !== "stale reads" && metric !== "inversions" && metric !== "staleness")
+  if (metric !== "stale reads" && metric !== "inversions" && metric !== "staleness") {
     return measureEachKind({ ...limit, metric }, history);
+  }
   const fresh = findDetails(verdict.verdicts, "fresh") as StalenessDetails | null;
   if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
   const count = metric === "inversions" ? fresh.inversions : fresh.stale;
-  return compare(limit, metric === "staleness" ? (fresh.staleForMs?.max ?? 0) : count / fresh.reads);
+  return compare(
+    limit,
+    metric === "staleness" ? (fresh.staleForMs?.max ?? 0) : count / fresh.reads,
+  );
 }
 
 const undecided = (explanation: string): LimitResult => ({ holds: null, value: null, explanation });
@@ -68,12 +76,16 @@ function compareLowerBound(limit: Limit, least: number, why: string): LimitResul
   return { holds, value: least, explanation: `${describeValue(limit, least, "> ")} (${why})` };
 }
 
-/** Replicas are read in rounds, so they agreed at some time between the last round that differed and the next one. */
+/**
+ * Replicas are read in rounds, so they agreed at some time between the last round that differed and
+ * the next one.
+ */
 function measureConvergence(limit: Limit, verdict: Judged): LimitResult {
   const { timeToAgreeMs: value = null, differedForMs = 0 } =
     (findDetails(verdict.verdicts, "converges") as ConvergenceDetails | null) ?? {};
-  if (value !== null && (isWithin(limit, value) || !isWithin(limit, differedForMs)))
+  if (value !== null && (isWithin(limit, value) || !isWithin(limit, differedForMs))) {
     return { holds: isWithin(limit, value), value, explanation: describeValue(limit, value) };
+  }
   const differed = `the replicas still differed after ${formatDuration(differedForMs)}`;
   if (!isWithin(limit, differedForMs)) return { holds: false, value: null, explanation: differed };
   const explanation =
@@ -108,7 +120,10 @@ type OperationLimit = Limit & {
   >;
 };
 
-/** The limit must hold for reads and for writes, as far as the history has them. The value is that of the worse kind. */
+/**
+ * The limit must hold for reads and for writes, as far as the history has them. The value is that
+ * of the worse kind.
+ */
 function measureEachKind(limit: OperationLimit, history: History): LimitResult {
   const named = OPERATION_KINDS.find((kind) => kind === limit.f);
   const f = named === undefined ? (limit.f ?? undefined) : undefined;
@@ -116,11 +131,20 @@ function measureEachKind(limit: OperationLimit, history: History): LimitResult {
     (kind) => measureKind({ ...limit, f: f ?? `${kind}s` }, history, { kind, f }) ?? [],
   );
   if (results.length === 0) return undecided(`there was no ${limit.f ?? "operation"}`);
-  const holds = results.some((one) => one.holds === false) ? false : results.every((one) => one.holds) || null;
+  const holds = results.some((one) => one.holds === false)
+    ? false
+    : results.every((one) => one.holds) || null;
   const deciding = results.filter((one) => one.holds === holds);
   const values = deciding.flatMap(({ value }) => value ?? []);
-  const value = values.length === 0 ? null : (limit.comparison.startsWith(">") ? Math.min : Math.max)(...values);
-  return { holds, value, explanation: [...new Set(deciding.map(({ explanation }) => explanation))].join("; ") };
+  const value =
+    values.length === 0
+      ? null
+      : (limit.comparison.startsWith(">") ? Math.min : Math.max)(...values);
+  return {
+    holds,
+    value,
+    explanation: [...new Set(deciding.map(({ explanation }) => explanation))].join("; "),
+  };
 }
 
 /** Null if the history has no such operations. */
@@ -144,12 +168,17 @@ function measureKind(
     if (impacts.length === 0) return undecided(noPeriod);
     // Of overlapping faults, the one that ends last has the time to recover.
     const known = impacts.flatMap(({ fault, impact }) =>
-      impact === null || (impact.isCut === true && impact.recoveryMs === 0) ? [] : { ...impact, endMs: fault.toMs },
+      impact === null || (impact.isCut === true && impact.recoveryMs === 0)
+        ? []
+        : { ...impact, endMs: fault.toMs },
     );
     if (known.length === 0) return undecided(notMeasured);
-    const longest = Math.max(...known.map(({ recoveryMs, endMs }) => recoveryMs ?? Math.max(0, span.toMs - endMs)));
-    if (known.some(({ recoveryMs }) => recoveryMs === null))
+    const longest = Math.max(
+      ...known.map(({ recoveryMs, endMs }) => recoveryMs ?? Math.max(0, span.toMs - endMs)),
+    );
+    if (known.some(({ recoveryMs }) => recoveryMs === null)) {
       return compareLowerBound(limit, longest, "not all clients were served again");
+    }
     return known.some(({ isCut }) => isCut === true)
       ? compareLowerBound(limit, longest, "not all clients were served before the next fault")
       : compare(limit, longest);
@@ -159,15 +188,22 @@ function measureKind(
   const { ok, fail, info, unsent, latency } = figures;
   if (metric === "availability") return compare(limit, figures.availability ?? notMeasured);
   if (metric === "unsent") {
-    if (unsent === null) return undecided(`${notMeasured}: the history does not record when operations were due`);
+    if (unsent === null) {
+      return undecided(`${notMeasured}: the history does not record when operations were due`);
+    }
     if (f !== undefined) return undecided("unsent operations are counted only as reads and writes");
-    return compare(limit, ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent));
+    return compare(
+      limit,
+      ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent),
+    );
   }
   if (metric === "outage") return compare(limit, figures.longestGapMs ?? notMeasured);
   if (metric === "throughput") return compare(limit, figures.throughput ?? notMeasured);
   if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
   const { ms, isLowerBound, hasFewSamples } = latency[metric];
-  const result = isLowerBound ? compareLowerBound(limit, ms, "the slowest operations timed out") : compare(limit, ms);
+  const result = isLowerBound
+    ? compareLowerBound(limit, ms, "the slowest operations timed out")
+    : compare(limit, ms);
   // A few slow operations refute a percentile, but a few fast ones do not confirm it.
   return hasFewSamples && result.holds === true && metric.startsWith("p")
     ? {
@@ -189,6 +225,11 @@ function describeMetric({ metric, f, during }: Limit): string {
 }
 
 function describeValue(limit: Limit, value: number, prefix = ""): string {
-  const format = { ms: formatDuration, share: formatPercent, "per second": formatRate, count: formatNumber };
+  const format = {
+    ms: formatDuration,
+    share: formatPercent,
+    "per second": formatRate,
+    count: formatNumber,
+  };
   return `${describeMetric(limit)}: ${prefix}${format[METRICS[limit.metric]](value).replaceAll("\u00a0", " ")}`;
 }

@@ -10,7 +10,10 @@ import { importUserModule } from "../core/user-module.js";
 type ModelFlags = { readonly model?: string; readonly initial?: string };
 
 /** null if there is none, or after adding to `problems`. */
-export async function readModel(flags: ModelFlags, problems: string[]): Promise<ModelName | Model<unknown> | null> {
+export async function readModel(
+  flags: ModelFlags,
+  problems: string[],
+): Promise<ModelName | Model<unknown> | null> {
   const text = flags.model;
   const name = MODEL_NAMES.find((one) => one === text);
   if (text === undefined || name !== undefined) return name ?? null;
@@ -18,16 +21,22 @@ export async function readModel(flags: ModelFlags, problems: string[]): Promise<
     problems.push(invalidValue("--model", text, why));
     return null;
   };
-  if (!/\.[cm]?[jt]s$/.test(text)) return refuse(`expected one of ${MODEL_NAMES.join(", ")}, or a .ts or .js file`);
+  if (!/\.[cm]?[jt]s$/.test(text)) {
+    return refuse(`expected one of ${MODEL_NAMES.join(", ")}, or a .ts or .js file`);
+  }
   if (!existsSync(text)) return refuse("no such file");
-  if (flags.initial !== undefined) problems.push("--initial: cannot be combined with a model from a file");
+  if (flags.initial !== undefined) {
+    problems.push("--initial: cannot be combined with a model from a file");
+  }
   try {
     const exported = await importUserModule(text);
     if (typeof exported !== "object" || exported === null || !("step" in exported)) {
       return refuse("expected a file with `export default defineModel({ name, init, step })`");
     }
     // `defineModel` has validated the first, and validates the second.
-    return "effect" in exported ? (exported as Model<unknown>) : defineModel(exported as ModelSpec<unknown>);
+    return "effect" in exported
+      ? (exported as Model<unknown>)
+      : defineModel(exported as ModelSpec<unknown>);
   } catch (error) {
     return refuse(errorMessage(error));
   }

@@ -1,4 +1,7 @@
-/** `kvtest campaign`: draws a test for each seed, or runs those of a suite, alone or as one of many shards, and combines the results. */
+/**
+ * `kvtest campaign`: draws a test for each seed, or runs those of a suite, alone or as one of many
+ * shards, and combines the results.
+ */
 
 import { existsSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -62,14 +65,19 @@ interface Flags extends Given {
 }
 
 const DEFAULT_TIME = "10m";
-/** Percent. Some drawn tests have a fault without effect, or a history that takes too long to check. */
+/**
+ * Percent. Some drawn tests have a fault without effect, or a history that takes too long to check.
+ */
 const DRAWN_UNKNOWN_MAX = "25";
 
 export function campaignCommand(): Command {
   const command = new Command()
     .argument("[suite]", "suite file, or its directory")
     .option("--fail-fast", "stop at the first violation")
-    .option("--for <time>", `time limit of each shard, such as 30m (default: ${DEFAULT_TIME}, unless --runs is given)`)
+    .option(
+      "--for <time>",
+      `time limit of each shard, such as 30m (default: ${DEFAULT_TIME}, unless --runs is given)`,
+    )
     .option("--runs <n>", "runs of each test, in all shards together")
     .option("--shard <k/n>", "be shard k of n (default: from the scheduler)")
     .option("--seed <n>", "first seed, the same in all shards", "1")
@@ -103,20 +111,25 @@ Examples:
 
 Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown`,
     )
-    .action(async (suite: string | undefined, flags: Flags & { readonly merge?: readonly string[] }) => {
-      const { merge, ...own } = flags;
-      allowOnly(command, "merge", ["html", "json", "quiet", "allowUnknown"]);
-      if (merge !== undefined) {
-        if (suite !== undefined)
-          throw new UsageError("invalid options:", [`${suite}: a suite has no effect with --merge`]);
-        process.exitCode = mergeShards(merge, own);
-        return;
-      }
-      const isDescribed = givenRunFlags(command).length > 0 || own.withFaults !== undefined;
-      const isDrawn = suite === undefined && (isDescribed || findSuiteFile(".") === null);
-      if (isDrawn) await addProjectDatabase(command);
-      process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command));
-    });
+    .action(
+      async (suite: string | undefined, flags: Flags & { readonly merge?: readonly string[] }) => {
+        const { merge, ...own } = flags;
+        allowOnly(command, "merge", ["html", "json", "quiet", "allowUnknown"]);
+        if (merge !== undefined) {
+          if (suite !== undefined) {
+            throw new UsageError("invalid options:", [
+              `${suite}: a suite has no effect with --merge`,
+            ]);
+          }
+          process.exitCode = mergeShards(merge, own);
+          return;
+        }
+        const isDescribed = givenRunFlags(command).length > 0 || own.withFaults !== undefined;
+        const isDrawn = suite === undefined && (isDescribed || findSuiteFile(".") === null);
+        if (isDrawn) await addProjectDatabase(command);
+        process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command));
+      },
+    );
 }
 
 const parseUnknownMax = (text: string, problems: string[]): number =>
@@ -133,35 +146,55 @@ async function run(
 ): Promise<number> {
   const problems: string[] = [];
   const shard = readShard(flags.shard, process.env, problems);
-  const seed = parseValue("--seed", flags.seed, integer({ min: 0, max: 2 ** 32 - 1 }), problems) ?? 0;
+  const seed =
+    parseValue("--seed", flags.seed, integer({ min: 0, max: 2 ** 32 - 1 }), problems) ?? 0;
   const runs = parseValue("--runs", flags.runs, integer({ min: 1, max: 1e9 }), problems) ?? null;
   const time = flags.for ?? (runs === null ? DEFAULT_TIME : undefined);
-  const forMs = parseValue("--for", time, duration({ min: 1, max: 30 * 86_400 }, "s"), problems) ?? null;
+  const forMs =
+    parseValue("--for", time, duration({ min: 1, max: 30 * 86_400 }, "s"), problems) ?? null;
   const cores = availableParallelism();
   const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems) ?? cores;
   const known = flags.known === undefined ? [] : readKnown(flags.known, problems);
-  const unknownMax = parseUnknownMax(flags.allowUnknown ?? (isDrawn ? DRAWN_UNKNOWN_MAX : "0"), problems);
-  if (shard.count > 1 && flags.html !== undefined)
+  const unknownMax = parseUnknownMax(
+    flags.allowUnknown ?? (isDrawn ? DRAWN_UNKNOWN_MAX : "0"),
+    problems,
+  );
+  if (shard.count > 1 && flags.html !== undefined) {
     problems.push("--html has no effect on one of several shards (add it to --merge)");
+  }
   const hazards = parseValue("--with-faults", flags.withFaults, someOf(HAZARDS), problems) ?? [];
-  if (hazards.length > 0 && (suite !== undefined || flags["faults"] !== undefined || flags["nemesis"] === "none"))
+  if (
+    hazards.length > 0 &&
+    (suite !== undefined || flags["faults"] !== undefined || flags["nemesis"] === "none")
+  ) {
     problems.push(
       "--with-faults cannot be combined with a suite, --faults or --nemesis none (it adds to drawn faults)",
     );
-  if (suite !== undefined && given.length > 0)
+  }
+  if (suite !== undefined && given.length > 0) {
     problems.push("options of kvtest run cannot be combined with a suite, which has its own");
-  if (shard.count > 1 && flags.out === undefined)
-    problems.push(`shard ${shard.index + 1} of ${shard.count} needs --out, a directory that --merge finds later`);
+  }
+  if (shard.count > 1 && flags.out === undefined) {
+    problems.push(
+      `shard ${shard.index + 1} of ${shard.count} needs --out, a directory that --merge finds later`,
+    );
+  }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  const { tests, databases, file } = isDrawn ? await readSettings(flags, seed, hazards) : await readSuite(suite);
-  const foreign = new Set(known.map(({ test }) => test).filter((test) => !tests.some(({ name }) => name === test)));
-  if (foreign.size > 0)
+  const { tests, databases, file } = isDrawn
+    ? await readSettings(flags, seed, hazards)
+    : await readSuite(suite);
+  const foreign = new Set(
+    known.map(({ test }) => test).filter((test) => !tests.some(({ name }) => name === test)),
+  );
+  if (foreign.size > 0) {
     throw new UsageError(
       "invalid options:",
       [...foreign].map(
-        (test) => `--known ${flags.known}: this campaign has no test "${test}" (rename it there, or remove its lines)`,
+        (test) =>
+          `--known ${flags.known}: this campaign has no test "${test}" (rename it there, or remove its lines)`,
       ),
     );
+  }
   const startedAt = new Date();
   const out = flags.out ?? join("runs", formatRunId(startedAt, ["campaign"]));
   const html = flags.html ?? join(out, PAGE_FILES.campaign);
@@ -189,13 +222,15 @@ async function run(
       jobs,
       signal: shutdown.signal,
       failFast: flags.failFast === true,
-      onProgress: (step, spentMs) => log(formatProgress(tests[step.test]?.name ?? "", step, spentMs)),
+      onProgress: (step, spentMs) =>
+        log(formatProgress(tests[step.test]?.name ?? "", step, spentMs)),
     });
-    if ("problem" in done)
+    if ("problem" in done) {
       throw new UsageError("cannot continue this campaign:", [
         done.problem,
         "choose another --out, or delete this one",
       ]);
+    }
     if (shard.count > 1) return reportShard(done.file, out, flags);
     const exitCode = mergeShards([done.file], { ...flags, html });
     if (flags.out === undefined) updateIndex("runs", { warning: warn });
@@ -213,14 +248,20 @@ function reportShard(file: string, out: string, { json }: Flags): number {
     ...problems.map((problem) => `  ${problem}`),
     `  when all shards have finished: npx kvtest campaign --merge ${quoteArgument(out)}`,
   ];
-  process.stdout.write(`${json === true ? JSON.stringify({ status, ...report, problems }) : lines.join("\n")}\n`);
+  process.stdout.write(
+    `${json === true ? JSON.stringify({ status, ...report, problems }) : lines.join("\n")}\n`,
+  );
   return exitCodeOf(status);
 }
 
 const describeStart = (
   tests: readonly CampaignTest[],
   { index, count }: Shard,
-  { forMs, runs, out }: { readonly forMs: string | null; readonly runs: string | null; readonly out: string },
+  {
+    forMs,
+    runs,
+    out,
+  }: { readonly forMs: string | null; readonly runs: string | null; readonly out: string },
 ): string =>
   [
     tests.some(({ drawn }) => drawn)
@@ -268,10 +309,17 @@ async function readSuite(given: string | undefined): Promise<CampaignSubject> {
   return { tests, databases: all.map(({ planned }) => planned.database), file };
 }
 
-async function readSettings(flags: Flags, seed: number, hazards: readonly Hazard[]): Promise<CampaignSubject> {
+async function readSettings(
+  flags: Flags,
+  seed: number,
+  hazards: readonly Hazard[],
+): Promise<CampaignSubject> {
   const problems: string[] = [];
   const { axes, fixed } = readAxes(flags, problems);
-  const settings = combineSettings(axes).map((own) => ({ own, setting: { db: REFERENCE, ...fixed, ...own } }));
+  const settings = combineSettings(axes).map((own) => ({
+    own,
+    setting: { db: REFERENCE, ...fixed, ...own },
+  }));
   const databases = await loadDatabases(settings.map(({ setting }) => setting));
   const firsts = settings.flatMap(({ setting }) => {
     const all = [undefined, ...hazards].map((hazard) =>
@@ -282,8 +330,10 @@ async function readSettings(flags: Flags, seed: number, hazards: readonly Hazard
   });
   if (problems.length > 0) throw new UsageError("invalid options:", [...new Set(problems)]);
   await requireResourcesOfAll(firsts, say);
-  // Every second run has none, so that what it finds is a violation. The checklist has only those runs.
-  const findHazard = (one: number) => (one % 2 === 0 ? hazards[(one / 2) % hazards.length] : undefined);
+  // Every second run has none, so that what it finds is a violation. The checklist has only those
+  // runs.
+  const findHazard = (one: number) =>
+    one % 2 === 0 ? hazards[(one / 2) % hazards.length] : undefined;
   const tests = settings.map(({ own, setting }, i): CampaignTest => {
     // Each setting has one, or else there was a problem.
     const { database, simulated } = firsts[i]!.test;
@@ -303,7 +353,10 @@ async function readSettings(flags: Flags, seed: number, hazards: readonly Hazard
         return findHazard(one) === undefined ? (order[place] ?? undefined) : undefined;
       },
       plan: (request) =>
-        drawRun(loaded, setting, { ...request, hazard: request.listed ? undefined : findHazard(request.seed) }),
+        drawRun(loaded, setting, {
+          ...request,
+          hazard: request.listed ? undefined : findHazard(request.seed),
+        }),
     };
   });
   return { tests, databases: firsts.map(({ database }) => database), file: null };
@@ -316,7 +369,9 @@ function drawRun(loaded: LoadedTest, given: Setting, request: DrawRequest): Camp
   const { setting, planned } = drawn.value;
   const command = `npx kvtest run ${formatArguments(setting)} --seed ${seed}`;
   // With --expect, the user requires it under the faults that --nemesis names.
-  if (hazard === undefined && given["expect"] !== undefined) return { test: planned, command, listed };
+  if (hazard === undefined && given["expect"] !== undefined) {
+    return { test: planned, command, listed };
+  }
   // The run would only say that it proves nothing. The campaign sets its findings apart instead.
   const test = { ...planned, test: { ...planned.test, unpromised: undefined } };
   return { test, command, listed, unpromised: listUnpromised(planned) };
@@ -331,27 +386,40 @@ function requireNoInputs(html: string): void {
 
 function mergeShards(paths: readonly string[], flags: Flags): number {
   const { html, json } = flags;
-  const invalid = paths.filter((path) => !existsSync(path)).map((path) => `${path}: no such file or directory`);
+  const invalid = paths
+    .filter((path) => !existsSync(path))
+    .map((path) => `${path}: no such file or directory`);
   const unknownMax = parseUnknownMax(flags.allowUnknown ?? "0", invalid);
   if (invalid.length > 0) throw new UsageError("cannot merge:", invalid);
-  const report = mergeResults(paths, html, flags.allowUnknown === undefined ? undefined : unknownMax);
+  const report = mergeResults(
+    paths,
+    html,
+    flags.allowUnknown === undefined ? undefined : unknownMax,
+  );
   if (html !== undefined) requireNoInputs(html);
   const failures = listKnownFailures(report);
   process.stdout.write(
-    json === true ? `${JSON.stringify({ status: judgeCampaign(report), ...report })}\n` : `${formatCampaign(report)}\n`,
+    json === true
+      ? `${JSON.stringify({ status: judgeCampaign(report), ...report })}\n`
+      : `${formatCampaign(report)}\n`,
   );
   if (html !== undefined) {
     writeOutput(html, renderCampaign(report));
     const failuresFile = locateFailures(html);
-    if (failures.length > 0)
+    if (failures.length > 0) {
       writeOutput(failuresFile, failures.map((failure) => `${JSON.stringify(failure)}\n`).join(""));
-    if (json !== true)
+    }
+    if (json !== true) {
       process.stdout.write(
         `  page        ${relativePath(html)}\n${failures.length === 0 ? "" : `  failures    ${relativePath(failuresFile)}\n`}`,
       );
+    }
   }
   const status = judgeCampaign(report);
-  if (status === "unknown" && json !== true)
-    process.stdout.write(`  what now    ${describeNextStep("a-campaign-is-incomplete").join("\n              ")}\n`);
+  if (status === "unknown" && json !== true) {
+    process.stdout.write(
+      `  what now    ${describeNextStep("a-campaign-is-incomplete").join("\n              ")}\n`,
+    );
+  }
   return exitCodeOf(status);
 }

@@ -43,10 +43,19 @@ export function checkCommand(): Command {
       "--expect <what>",
       "such as causal, snapshot-isolation or fresh,converges (default: linearizable, or as in the run)",
     )
-    .option("--workload <name>", "what the history contains, such as list-append (default: detected)")
-    .option("--model <name|file>", "what the operations mean: queue, lock, ./model.ts (default: detected)")
+    .option(
+      "--workload <name>",
+      "what the history contains, such as list-append (default: detected)",
+    )
+    .option(
+      "--model <name|file>",
+      "what the operations mean: queue, lock, ./model.ts (default: detected)",
+    )
     .option("--keys <keys>", "check only these keys, such as k0,k3")
-    .option("--initial <value>", 'initial value of registers: a value, a JSON file by key, or "observed"')
+    .option(
+      "--initial <value>",
+      'initial value of registers: a value, a JSON file by key, or "observed"',
+    )
     .option(...MAP_OPTION)
     .option("--verbose", "print every check, also those that do not decide the verdict")
     .option("--json", "print the verdict as JSON")
@@ -95,9 +104,14 @@ async function writePage(file: string, path: string, result: CheckResult): Promi
 }
 
 /** Loads what it needs on demand, because that takes longer than checking most histories. */
-async function explain(path: string, answer: CheckResult): Promise<Diagnosis & Pick<CheckResult, "verdict">> {
+async function explain(
+  path: string,
+  answer: CheckResult,
+): Promise<Diagnosis & Pick<CheckResult, "verdict">> {
   const { config, history, verdict } = answer;
-  if (verdict.status !== "invalid" && history.run === undefined) return { verdict, violations: [], table: null };
+  if (verdict.status !== "invalid" && history.run === undefined) {
+    return { verdict, violations: [], table: null };
+  }
   const [{ readMessages }, { diagnose }] = await Promise.all([
     import("../directory/run-directory.js"),
     import("../diagnosis/violations.js"),

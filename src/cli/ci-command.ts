@@ -17,7 +17,12 @@ import { readShard } from "../batch/campaign/campaign-shard.js";
 import { canShareTrials } from "../batch/ci/share-trials.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
-import { describeFailure, runSuite, type SelectedTest, type TestResult } from "../batch/ci/run-suite.js";
+import {
+  describeFailure,
+  runSuite,
+  type SelectedTest,
+  type TestResult,
+} from "../batch/ci/run-suite.js";
 import { writeSuitePage } from "../batch/ci/suite-page.js";
 import { formatSuiteNotes, formatTestResult } from "./ci-text.js";
 import { EXIT, UsageError, warn } from "./exit.js";
@@ -47,12 +52,27 @@ interface Flags {
 
 export function ciCommand(): Command {
   return new Command()
-    .argument("[suite]", `suite file, or a directory with ${SUITE_FILES[0]} or ${SUITE_FILES[4]} (default: .)`)
-    .option("--only <text>", "run only the test or trial with this name, or all whose names contain this text")
+    .argument(
+      "[suite]",
+      `suite file, or a directory with ${SUITE_FILES[0]} or ${SUITE_FILES[4]} (default: .)`,
+    )
+    .option(
+      "--only <text>",
+      "run only the test or trial with this name, or all whose names contain this text",
+    )
     .option("--runs <n>", "run every test n times", "1")
-    .option("--retries <n>", "repeat a test after an unknown verdict or a missed limit (default: as in the suite)")
-    .option("--jobs <n>", "clusters that share the trials of a test (default: as many as the machine has room for)")
-    .option("--shard <k/n>", "run part k of n, such as 1/3, to spread the tests and trials over machines")
+    .option(
+      "--retries <n>",
+      "repeat a test after an unknown verdict or a missed limit (default: as in the suite)",
+    )
+    .option(
+      "--jobs <n>",
+      "clusters that share the trials of a test (default: as many as the machine has room for)",
+    )
+    .option(
+      "--shard <k/n>",
+      "run part k of n, such as 1/3, to spread the tests and trials over machines",
+    )
     .option("--fail-fast", "stop at the first violation, and skip the remaining tests")
     .option("--list", "list the tests and their trials, and run nothing")
     .option("--seed <n>", "seed for tests without one of their own, or of the only selected test")
@@ -81,7 +101,9 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
       try {
         process.exitCode = await gate(file, flags, results);
       } catch (error) {
-        if (flags.list !== true) writeFiles([...results, describeFailure(errorMessage(error))], file ?? ".", flags);
+        if (flags.list !== true) {
+          writeFiles([...results, describeFailure(errorMessage(error))], file ?? ".", flags);
+        }
         throw error;
       }
     });
@@ -101,28 +123,41 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   const named = withFlags(selectTests(all, flags.only), flags);
   if (named.length === 0) {
     const names = suite.tests.flatMap((test) => [test.name, ...listTrials(test)]).join(", ");
-    throw new UsageError("no test selected:", [`no test contains --only "${flags.only}" (expected part of: ${names})`]);
+    throw new UsageError("no test selected:", [
+      `no test contains --only "${flags.only}" (expected part of: ${names})`,
+    ]);
   }
   const tests = selectShard(named, shard);
-  if (tests.length === 0)
+  if (tests.length === 0) {
     throw new UsageError("no test selected:", [
       `--shard ${flags.shard}: no test or trial is left for this shard (use fewer shards)`,
     ]);
+  }
   if (flags.list === true) {
-    for (const { test, isWanted } of tests)
-      process.stdout.write(`${[test.name, ...listTrials(test, isWanted).map((name) => `  ${name}`)].join("\n")}\n`);
+    for (const { test, isWanted } of tests) {
+      process.stdout.write(
+        `${[test.name, ...listTrials(test, isWanted).map((name) => `  ${name}`)].join("\n")}\n`,
+      );
+    }
     return EXIT.valid;
   }
   const quiet = flags.quiet === true || flags.json === true;
   const shutdown = handleShutdown((name) => {
-    if (!quiet) process.stderr.write(`\n${name}: stopping the runs in progress (repeat to exit immediately)\n`);
+    if (!quiet) {
+      process.stderr.write(
+        `\n${name}: stopping the runs in progress (repeat to exit immediately)\n`,
+      );
+    }
   });
   const style = readTerminalStyle();
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
     `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`;
-  const runs = tests.flatMap((test) => Array.from({ length: repeat }, (_, time) => withSeedOf(test, time)));
-  const listUnfinished = (): readonly SuiteTest[] => runs.slice(ended.length).map(({ test }) => test);
+  const runs = tests.flatMap((test) =>
+    Array.from({ length: repeat }, (_, time) => withSeedOf(test, time)),
+  );
+  const listUnfinished = (): readonly SuiteTest[] =>
+    runs.slice(ended.length).map(({ test }) => test);
   const listAsInterrupted = (): readonly TestResult[] => [
     ...ended,
     ...listUnfinished().map((test) => describeFailure(INTERRUPTED, test.name, command(test))),
@@ -146,26 +181,35 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
           // If kvtest is killed, the file must not still show an earlier pass.
           writeJunit(listAsInterrupted(), file, flags);
           status.summarize(null);
-          if (!quiet)
+          if (!quiet) {
             process.stderr.write(
               `\n${test.name} (${index + 1} of ${suite.tests.length}${attempt > 1 ? `, attempt ${attempt}` : ""})\n`,
             );
+          }
         },
         end: (result) => {
           ended.push(result);
-          if (flags.json !== true) process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
+          if (flags.json !== true) {
+            process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
+          }
         },
       },
       command,
     });
     status.close();
-    const skipped = selectShard(all, shard).filter(({ index }) => !results.some((one) => one.index === index)).length;
+    const skipped = selectShard(all, shard).filter(
+      ({ index }) => !results.some((one) => one.index === index),
+    ).length;
     const interrupted = shutdown.signal.aborted;
     const unfinished = listUnfinished().map(({ name }) => name);
     // A CI server shows skipped tests as green, which is right only if another test has failed.
     if (interrupted) writeFiles(listAsInterrupted(), file, flags);
     else writeFiles(results, file, flags, unfinished);
-    const page = writeSuitePage(flags.out, { file, startedAt, seed, tests, results, interrupted }, { warning: warn });
+    const page = writeSuitePage(
+      flags.out,
+      { file, startedAt, seed, tests, results, interrupted },
+      { warning: warn },
+    );
     report(results, { flags, suite, interrupted, seed, skipped, page });
     return exitOf(results, shutdown.signal.aborted);
   } finally {
@@ -177,8 +221,9 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
 type Indexed = Omit<SelectedTest, "isWanted">;
 
 /**
- * The tests of this shard. Those with `trials` are divided among all shards, and the others take turns. Trials that differ only in
- * their node stay together, because the baseline decides whether they name nodes or roles.
+ * The tests of this shard. Those with `trials` are divided among all shards, and the others take
+ * turns. Trials that differ only in their node stay together, because the baseline decides whether
+ * they name nodes or roles.
  */
 function selectShard(tests: readonly Indexed[], shard: Shard): readonly SelectedTest[] {
   return tests.flatMap(({ index, test }) => {
@@ -195,7 +240,10 @@ function selectShard(tests: readonly Indexed[], shard: Shard): readonly Selected
 
 function selectTests(tests: readonly Indexed[], only: string | undefined): readonly Indexed[] {
   const exact = tests.filter(({ test }) => test.name === only);
-  const named = exact.length > 0 ? exact : tests.filter(({ test }) => only === undefined || test.name.includes(only));
+  const named =
+    exact.length > 0
+      ? exact
+      : tests.filter(({ test }) => only === undefined || test.name.includes(only));
   if (named.length > 0 || only === undefined) return named;
   return tests.flatMap(({ index, test }) => {
     const names = listTrials(test);
@@ -208,7 +256,10 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
 }
 
 /** Of a test that has `trials`. */
-const listTrials = ({ planned }: SuiteTest, isWanted: SelectedTest["isWanted"] = () => true): readonly string[] =>
+const listTrials = (
+  { planned }: SuiteTest,
+  isWanted: SelectedTest["isWanted"] = () => true,
+): readonly string[] =>
   planned.test.nemesis.trials === undefined
     ? []
     : [
@@ -225,7 +276,10 @@ function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): r
   const most = parseValue("--retries", retries, integer({ min: 0, max: 100 }), problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return tests.map(({ index, test }) => {
-    const own = seed === undefined || only === undefined || tests.length > 1 ? test : withSeed(test, seedOf(seed));
+    const own =
+      seed === undefined || only === undefined || tests.length > 1
+        ? test
+        : withSeed(test, seedOf(seed));
     return { index, test: most === undefined ? own : { ...own, retries: most } };
   });
 }
@@ -262,12 +316,16 @@ function parseSelection(flags: Flags) {
 function seedOf(text: string | undefined): number {
   const seed = text === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(text);
   if (Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32 && text !== "") return seed;
-  throw new UsageError("cannot run this suite:", [`--seed ${text}: expected an integer from 0 to ${2 ** 32 - 1}`]);
+  throw new UsageError("cannot run this suite:", [
+    `--seed ${text}: expected an integer from 0 to ${2 ** 32 - 1}`,
+  ]);
 }
 
 function exitOf(results: readonly TestResult[], isInterrupted: boolean): number {
   if (results.some(({ outcome }) => outcome === "fail")) return EXIT.invalid;
-  return isInterrupted || results.some(({ outcome }) => outcome === "unknown") ? EXIT.unknown : EXIT.valid;
+  return isInterrupted || results.some(({ outcome }) => outcome === "unknown")
+    ? EXIT.unknown
+    : EXIT.valid;
 }
 
 interface Reporting {
@@ -280,20 +338,36 @@ interface Reporting {
   readonly page: string | null;
 }
 
-function writeJunit(results: readonly TestResult[], file: string, { junit }: Flags, skipped?: readonly string[]): void {
+function writeJunit(
+  results: readonly TestResult[],
+  file: string,
+  { junit }: Flags,
+  skipped?: readonly string[],
+): void {
   if (junit === undefined) return;
   mkdirSync(dirname(resolve(junit)), { recursive: true });
   writeOutput(junit, formatJunit(basename(file), results, skipped));
 }
 
-function writeFiles(results: readonly TestResult[], file: string, flags: Flags, skipped?: readonly string[]): void {
+function writeFiles(
+  results: readonly TestResult[],
+  file: string,
+  flags: Flags,
+  skipped?: readonly string[],
+): void {
   writeJunit(results, file, flags, skipped);
   const github = process.env["GITHUB_STEP_SUMMARY"];
-  if (github !== undefined && github !== "") appendFileSync(github, formatSummary(basename(file), results));
+  if (github !== undefined && github !== "") {
+    appendFileSync(github, formatSummary(basename(file), results));
+  }
 }
 
-function report(results: readonly TestResult[], { flags, suite, interrupted, seed, skipped, page }: Reporting): void {
-  const counts = (outcome: TestResult["outcome"]): number => results.filter((one) => one.outcome === outcome).length;
+function report(
+  results: readonly TestResult[],
+  { flags, suite, interrupted, seed, skipped, page }: Reporting,
+): void {
+  const counts = (outcome: TestResult["outcome"]): number =>
+    results.filter((one) => one.outcome === outcome).length;
   const flaky = results.filter(({ flaky }) => flaky).length;
   if (flags.json === true) {
     process.stdout.write(
@@ -307,7 +381,9 @@ function report(results: readonly TestResult[], { flags, suite, interrupted, see
       ...(skipped > 0 ? [`${skipped} ${interrupted ? "not finished" : "skipped"}`] : []),
     ];
     const total = `${interrupted ? "interrupted: " : ""}${parts.join(", ")} (seed ${seed})`;
-    process.stdout.write(["", ...formatSuiteNotes(results, page, readTerminalStyle()), total, ""].join("\n"));
+    process.stdout.write(
+      ["", ...formatSuiteNotes(results, page, readTerminalStyle()), total, ""].join("\n"),
+    );
   }
   if (process.env["GITHUB_ACTIONS"] !== "true") return;
   // With --json, annotations go to stderr. The runner reads both streams.

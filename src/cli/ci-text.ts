@@ -1,4 +1,7 @@
-/** What `kvtest ci` prints of its results: a line for a test that passed, the details of any other, and notes on all. */
+/**
+ * What `kvtest ci` prints of its results: a line for a test that passed, the details of any other,
+ * and notes on all.
+ */
 
 import { join, relative, resolve } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
@@ -20,42 +23,68 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const { name, outcome, because, flaky, attempts } = result;
   const { details, verdict, outline, dir } = attempts.at(-1)!;
   const mark = paint(style, MARKS[outcome], (flaky ? "FLAKY" : WORDS[outcome]).padEnd(8));
-  const headline = outline === undefined ? name : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
+  const headline =
+    outline === undefined
+      ? name
+      : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
   const head = `${mark} ${escapeInvisible(headline)}`;
   // A suite may accept an unknown verdict, but it is still no pass of the database.
   if (outcome === "pass" && !flaky && outline?.reason === "" && !isVerbose) return head;
   const fill = (text: string): readonly string[] =>
-    text.split("\n").flatMap((line) => wrap(escapeInvisible(line), Math.max(40, style.columns - 10)));
+    text
+      .split("\n")
+      .flatMap((line) => wrap(escapeInvisible(line), Math.max(40, style.columns - 10)));
   const missed = attempts.findLast((attempt) => attempt.outcome !== "pass");
-  const [advice, ...more] = describeNextStep(outline === undefined ? "the-run-failed" : outline.nextStep);
+  const [advice, ...more] = describeNextStep(
+    outline === undefined ? "the-run-failed" : outline.nextStep,
+  );
   const lines = [
     ...details,
     // The details describe the defects.
     ...(outcome === "fail" && verdict === "invalid" ? [] : fill(outline?.reason || because)),
-    ...(flaky ? fill(`It passed only at attempt ${attempts.length}. Before: ${missed?.because}`) : []),
+    ...(flaky
+      ? fill(`It passed only at attempt ${attempts.length}. Before: ${missed?.because}`)
+      : []),
     ...(advice === undefined ? [] : [...fill(`what now: ${advice}`), ...more]),
-    ...(dir === null ? [] : [`report: ${relative(process.cwd(), resolve(join(dir, RUN_FILES.report)))}`]),
+    ...(dir === null
+      ? []
+      : [`report: ${relative(process.cwd(), resolve(join(dir, RUN_FILES.report)))}`]),
     ...(missed === undefined ? [] : [`reproduce: ${missed.command}`]),
   ];
   return [head, ...lines.map((line) => line && INDENT + line)].join("\n");
 }
 
-function describeOutline({ expected, outcome }: TestResult, { title, reason, allowed }: Outline): string {
+function describeOutline(
+  { expected, outcome }: TestResult,
+  { title, reason, allowed }: Outline,
+): string {
   if (reason !== "") return outcome === "pass" ? `${title}, which the suite accepts` : title;
-  if (expected === "invalid") return outcome === "pass" ? `${title}, as the suite expects` : "no violation was found";
+  if (expected === "invalid") {
+    return outcome === "pass" ? `${title}, as the suite expects` : "no violation was found";
+  }
   return allowed.length === 0 ? title : `${title}; seen, but not forbidden: ${formatList(allowed)}`;
 }
 
-/** Explains the words of the results, says what the tests that passed do not cover, and names the page. Ends with an empty line. */
-export function formatSuiteNotes(results: readonly TestResult[], page: string | null, style: Style): readonly string[] {
+/**
+ * Explains the words of the results, says what the tests that passed do not cover, and names the
+ * page. Ends with an empty line.
+ */
+export function formatSuiteNotes(
+  results: readonly TestResult[],
+  page: string | null,
+  style: Style,
+): readonly string[] {
   const outlines = results.flatMap(({ attempts }) => attempts.at(-1)?.outline ?? []);
   const meanings = outlines
     .flatMap(({ expected }) => expected)
     .flatMap(({ name, meaning }) => (meaning === null ? [] : `${name}: ${meaning}`));
   const byReason = new Map<string, string[]>();
-  for (const { what, why } of outlines.flatMap(({ untested }) => untested))
+  for (const { what, why } of outlines.flatMap(({ untested }) => untested)) {
     for (const one of what) addTo(byReason, why, one);
-  const untested = abbreviateUntested([...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] })));
+  }
+  const untested = abbreviateUntested(
+    [...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] })),
+  );
   const scope = untested.length > 0 && outlines.length > 1 ? "in at least one of the tests:" : "";
   const lines = [
     ...formatField("glossary", [...new Set(meanings)], style),

@@ -1,4 +1,7 @@
-/** All commands with their summaries. The module of a command is loaded when the command line names it. */
+/**
+ * All commands with their summaries. The module of a command is loaded when the command line names
+ * it.
+ */
 
 import type { Command } from "commander";
 

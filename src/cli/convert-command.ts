@@ -5,7 +5,12 @@ import { extname, join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { Command } from "commander";
-import { lossesOf, OUTPUT_FORMATS, type OutputFormat, writeHistory } from "../../checker/history/convert.js";
+import {
+  lossesOf,
+  OUTPUT_FORMATS,
+  type OutputFormat,
+  writeHistory,
+} from "../../checker/history/convert.js";
 import { FORMATS } from "../../checker/history/reader.js";
 import { writeOutput } from "../directory/create-run.js";
 import { recordRunAsInput, RUN_FILES } from "../directory/files.js";
@@ -69,18 +74,21 @@ async function convert(
   const file = isRun ? join(input, RUN_FILES.history) : input;
   const read = await readHistoryFile(file, { ...mapping, allowTruncatedTail: isRun });
   if (!read.ok) throw refusal(file, read);
-  const history = flags.keys === undefined ? read.history : onlyKeys(read.history, flags.keys.split(","));
+  const history =
+    flags.keys === undefined ? read.history : onlyKeys(read.history, flags.keys.split(","));
   const losses = lossesOf(history, format);
   if (losses.length > 0 && flags.lossy !== true) {
-    throw new UsageError(`the format ${format} cannot represent all of ${input === "-" ? "standard input" : input}:`, [
-      ...losses,
-      "--lossy leaves this out; the formats jsonl, json and edn have a place for it",
-    ]);
+    throw new UsageError(
+      `the format ${format} cannot represent all of ${input === "-" ? "standard input" : input}:`,
+      [...losses, "--lossy leaves this out; the formats jsonl, json and edn have a place for it"],
+    );
   }
   const notes = [...read.notes, ...losses.map((loss) => `omitted: ${loss}`)];
   return {
     text: writeHistory(history, format),
-    summary: [`${describeOperations(history)}, read as ${FORMATS[read.format]}`, ...notes].join("\n  "),
+    summary: [`${describeOperations(history)}, read as ${FORMATS[read.format]}`, ...notes].join(
+      "\n  ",
+    ),
   };
 }
 

@@ -36,12 +36,15 @@ Every step can be repeated by hand in kvtest shell.`,
     });
 }
 
-const list = (): string => SCENARIOS.map(({ name, title }) => `  ${name.padEnd(20)}${title}\n`).join("");
+const list = (): string =>
+  SCENARIOS.map(({ name, title }) => `  ${name.padEnd(20)}${title}\n`).join("");
 
 function listed({ json }: Flags): number {
   const entries = SCENARIOS.map(({ name, title }) => ({ name, title }));
   process.stdout.write(
-    json === true ? `${JSON.stringify(entries)}\n` : `${list()}\nRun one: npx kvtest demo eventual\n`,
+    json === true
+      ? `${JSON.stringify(entries)}\n`
+      : `${list()}\nRun one: npx kvtest demo eventual\n`,
   );
   return EXIT.valid;
 }

@@ -1,4 +1,7 @@
-/** `kvtest doctor`: tries out a definition, or reports which features work on this machine or on remote hosts. */
+/**
+ * `kvtest doctor`: tries out a definition, or reports which features work on this machine or on
+ * remote hosts.
+ */
 
 import { Command } from "commander";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
@@ -6,7 +9,12 @@ import { withOptions } from "../config/loaded-test.js";
 import { listOperations } from "../database/definition.js";
 import { choosePrograms } from "../database/choose-programs.js";
 import { canTryRequests, DefinitionError } from "../database/preflight/preflight.js";
-import { DATABASE_OPTIONS, findProjectDatabase, isBuiltIn, requireDatabase } from "../config/load.js";
+import {
+  DATABASE_OPTIONS,
+  findProjectDatabase,
+  isBuiltIn,
+  requireDatabase,
+} from "../config/load.js";
 import { HOST_OPTIONS, TEST_OPTIONS } from "../config/options.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import { ProgramError } from "../cluster/installed-program.js";
@@ -51,15 +59,22 @@ Exit codes: 0 kvtest run works, 254 something is missing or wrong`,
     )
     .action(
       async (
-        flags: { readonly hosts?: string; readonly via?: string; readonly db?: string | true; readonly json?: boolean },
+        flags: {
+          readonly hosts?: string;
+          readonly via?: string;
+          readonly db?: string | true;
+          readonly json?: boolean;
+        },
         command: Command,
       ) => {
         const { hosts } = flags;
-        if (flags.db === undefined && hosts === undefined && (await hasOwnDefinition()))
+        if (flags.db === undefined && hosts === undefined && (await hasOwnDefinition())) {
           await addProjectDatabase(command);
+        }
         const { db: named = REFERENCE } = command.opts<typeof flags>();
-        if (typeof named === "string" && /[./]/.test(named) && hosts === undefined)
+        if (typeof named === "string" && /[./]/.test(named) && hosts === undefined) {
           return tryDefinition(named, command.opts(), flags.json === true);
+        }
         const db = named === REFERENCE ? null : named;
         if (db === true) {
           allowOnly(command, "db", []);
@@ -69,21 +84,33 @@ Exit codes: 0 kvtest run works, 254 something is missing or wrong`,
         const problems = [
           ...(db === null || DATABASES.has(db)
             ? []
-            : [invalidValue("--db", db, `expected one of ${[...DATABASES.keys()].join(", ")}, or a file`)]),
+            : [
+                invalidValue(
+                  "--db",
+                  db,
+                  `expected one of ${[...DATABASES.keys()].join(", ")}, or a file`,
+                ),
+              ]),
           ...listGivenOptions(command)
             .filter((name) => name in DEFINITION_OPTIONS && (name !== "dbBin" || db === null))
             .map((name) => `--${toKebabCase(name)} requires --db with the file of a definition`),
           ...(db === null || hosts === undefined ? [] : ["--db cannot be combined with --hosts"]),
-          ...(flags.via === undefined || hosts !== undefined ? [] : [`--via "${flags.via}" requires --hosts`]),
+          ...(flags.via === undefined || hosts !== undefined
+            ? []
+            : [`--via "${flags.via}" requires --hosts`]),
         ];
         if (problems.length > 0) throw new UsageError("invalid options:", problems);
         const { dbBin: bin } = command.opts<{ readonly dbBin?: string }>();
-        if (db !== null && bin !== undefined)
+        if (db !== null && bin !== undefined) {
           await choosePrograms({ ...DATABASES.get(db)!(), bin }).catch((error: unknown) => {
-            throw error instanceof ProgramError ? new UsageError("invalid options:", [error.message]) : error;
+            throw error instanceof ProgramError
+              ? new UsageError("invalid options:", [error.message])
+              : error;
           });
+        }
         const where = hosts === undefined ? "this machine" : "these hosts";
-        const findings = hosts === undefined ? await checkEnvironment(db) : await checkHosts(hosts, flags.via);
+        const findings =
+          hosts === undefined ? await checkEnvironment(db) : await checkHosts(hosts, flags.via);
         const run = db === null ? "kvtest run" : `kvtest run --db ${db}`;
         const healthy = findings.every(({ kind, status }) => kind === "useful" || status === "ok");
         process.stdout.write(
@@ -106,21 +133,32 @@ async function tryDefinition(file: string, flags: object, isJson: boolean): Prom
     const started = `${cluster.nodes.map(({ name }) => name).join(", ")} are ready`;
     const result = await preflight(definition);
     if (result.mistake !== null) throw new DefinitionError(definition.name, result.mistake, locate);
-    if (!canTryRequests(listOperations(definition))) return [started, "the client has no read and write to try out"];
+    if (!canTryRequests(listOperations(definition))) {
+      return [started, "the client has no read and write to try out"];
+    }
     return [started, ...describePreflight(result)];
   });
   const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE} checks this machine.`;
-  const text = isJson ? JSON.stringify({ format: 1, healthy: true, facts }) : `${facts.join("\n")}\n\n${end}`;
+  const text = isJson
+    ? JSON.stringify({ format: 1, healthy: true, facts })
+    : `${facts.join("\n")}\n\n${end}`;
   process.stdout.write(`${text}\n`);
 }
 
 /** `only`: the name of one of them; null: all. */
 async function describeDatabases(only: string | null): Promise<string> {
   const chosen = [...DATABASES].filter(([name]) => name === (only ?? name));
-  return (await Promise.all(chosen.map(([name, database]) => describeDatabase(name, database)))).join("\n");
+  return (
+    await Promise.all(chosen.map(([name, database]) => describeDatabase(name, database)))
+  ).join("\n");
 }
 
-function inWords(findings: readonly EnvironmentCheck[], healthy: boolean, run: string, where: string): string {
+function inWords(
+  findings: readonly EnvironmentCheck[],
+  healthy: boolean,
+  run: string,
+  where: string,
+): string {
   const style = readTerminalStyle();
   const width = Math.max(...findings.map(({ name }) => name.length));
   const lines = findings.flatMap(({ name, kind, status, detail, impact, install }) => {

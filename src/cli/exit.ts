@@ -1,6 +1,7 @@
 /**
- * Exit codes, as in Jepsen, and the errors behind them. `invalid` is only for a violation with a proof. `usage` stands for
- * invalid input and for an environment that does not let kvtest work: a full disk, a missing permission, an unknown host.
+ * Exit codes, as in Jepsen, and the errors behind them. `invalid` is only for a violation with a
+ * proof. `usage` stands for invalid input and for an environment that does not let kvtest work: a
+ * full disk, a missing permission, an unknown host.
  */
 
 import type { Validity } from "../../checker/verdict.js";
@@ -22,8 +23,14 @@ export class AlreadyDone extends Error {
   }
 }
 
-/** The exit code and the message for an error that ends kvtest. Only defects of kvtest have a stack trace. */
-export function describeFailure(error: unknown): { readonly exitCode: number; readonly text: string } {
+/**
+ * The exit code and the message for an error that ends kvtest. Only defects of kvtest have a stack
+ * trace.
+ */
+export function describeFailure(error: unknown): {
+  readonly exitCode: number;
+  readonly text: string;
+} {
   if (isUsageError(error)) return { exitCode: EXIT.usage, text: error.message };
   return {
     exitCode: EXIT.crash,

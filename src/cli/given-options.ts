@@ -5,16 +5,19 @@ import { toKebabCase } from "../../checker/base/text.js";
 import { UsageError } from "./exit.js";
 
 /** For a flag that may be given several times. */
-export const collectValues = (word: string, before: readonly string[] | undefined): readonly string[] => [
-  ...(before ?? []),
-  word,
-];
+export const collectValues = (
+  word: string,
+  before: readonly string[] | undefined,
+): readonly string[] => [...(before ?? []), word];
 
 /** For a flag whose value is a list. Repeating it extends the list. */
 export const joinValues = (word: string, before: string | undefined): string =>
   before === undefined ? word : `${before},${word}`;
 
-/** Omits options from `--help`, but not from the suggestions for unknown options, as `hideHelp` would. */
+/**
+ * Omits options from `--help`, but not from the suggestions for unknown options, as `hideHelp`
+ * would.
+ */
 export function filterHelp(command: Command, isShown: (option: Option) => boolean): Command {
   return command.configureHelp({
     formatHelp(of, helper) {
@@ -30,42 +33,59 @@ export const hideUnlessAll = (command: Command, names: readonly string[]): Comma
   filterHelp(
     command,
     (option) => command.args.includes("--all") || !names.includes(option.attributeName()),
-  ).addHelpText("after", () => (command.args.includes("--all") ? "" : "More options: add --all to --help"));
+  ).addHelpText("after", () =>
+    command.args.includes("--all") ? "" : "More options: add --all to --help",
+  );
 
 /** Lists of the commands that declare their options by hand. */
 const LISTS = "nemesis expect consistencyModels keys pgid".split(" ");
 
-/** Commander lets the last value of a repeated option win. After this call, lists are joined and other values must agree. */
+/**
+ * Commander lets the last value of a repeated option win. After this call, lists are joined and
+ * other values must agree.
+ */
 export function guardRepeatedOptions(command: Command): void {
   const seen = new Map<string, string>();
   const guard = (option: Option, text: string): void => {
     const before = seen.get(option.attributeName()) ?? text;
     seen.set(option.attributeName(), text);
-    if (before !== text)
-      throw new UsageError("invalid options:", [`${before} contradicts ${text} (expected one of them)`]);
+    if (before !== text) {
+      throw new UsageError("invalid options:", [
+        `${before} contradicts ${text} (expected one of them)`,
+      ]);
+    }
   };
   for (const option of command.options) {
     const name = option.attributeName();
-    if (option.variadic || (option.parseArg !== undefined && option.argChoices === undefined)) continue;
+    if (option.variadic || (option.parseArg !== undefined && option.argChoices === undefined)) {
+      continue;
+    }
     if (LISTS.includes(name)) option.argParser(joinValues);
-    else
-      command.on(`option:${option.name()}`, (value?: string) => guard(option, `${option.long} ${value ?? ""}`.trim()));
+    else {
+      command.on(`option:${option.name()}`, (value?: string) =>
+        guard(option, `${option.long} ${value ?? ""}`.trim()),
+      );
+    }
   }
 }
 
-const isGiven = (command: Command, name: string): boolean => command.getOptionValueSource(name) === "cli";
+const isGiven = (command: Command, name: string): boolean =>
+  command.getOptionValueSource(name) === "cli";
 
 /** The names of the options on the command line, in camel case. */
 export const listGivenOptions = (command: Command): readonly string[] =>
   Object.keys(command.opts()).filter((name) => isGiven(command, name));
 
 /**
- * For an option that changes what a command does, such as `--merge`. `kept`: the other options that it uses.
+ * For an option that changes what a command does, such as `--merge`. `kept`: the other options that
+ * it uses.
  * @throws UsageError if the option is given together with any other
  */
 export function allowOnly(command: Command, name: string, kept: readonly string[]): void {
   if (!isGiven(command, name)) return;
-  const others = listGivenOptions(command).filter((other) => other !== name && !kept.includes(other));
+  const others = listGivenOptions(command).filter(
+    (other) => other !== name && !kept.includes(other),
+  );
   if (others.length === 0) return;
   throw new UsageError(
     "invalid options:",
@@ -73,7 +93,10 @@ export function allowOnly(command: Command, name: string, kept: readonly string[
   );
 }
 
-/** Without `--db`, selects the database of the `kvtest.config.*` in the current directory, and says so. Returns that as arguments. */
+/**
+ * Without `--db`, selects the database of the `kvtest.config.*` in the current directory, and says
+ * so. Returns that as arguments.
+ */
 export async function addProjectDatabase(command: Command): Promise<readonly string[]> {
   if (isGiven(command, "db")) return [];
   const { findProjectDatabase } = await import("../config/load.js");
@@ -82,14 +105,22 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
   command.setOptionValueWithSource("db", project.file, "cli");
   // The process outside has said it.
   const { HAS_PRIVATE_NETWORK } = await import("../cluster/private-network.js");
-  if (!HAS_PRIVATE_NETWORK)
-    process.stderr.write(`testing the database of ${project.file} (--db reference selects the reference store)\n`);
+  if (!HAS_PRIVATE_NETWORK) {
+    process.stderr.write(
+      `testing the database of ${project.file} (--db reference selects the reference store)\n`,
+    );
+  }
   return ["--db", project.file];
 }
 
-/** Beside a store that `kvtest init` has not described yet, a pass of the reference store would be taken for its own. */
+/**
+ * Beside a store that `kvtest init` has not described yet, a pass of the reference store would be
+ * taken for its own.
+ */
 async function requireNoComposeFile(command: Command): Promise<readonly []> {
-  if (["simulate", "mode"].some((name) => isGiven(command, name)) || command.name() === "doctor") return [];
+  if (["simulate", "mode"].some((name) => isGiven(command, name)) || command.name() === "doctor") {
+    return [];
+  }
   const { findComposeFile } = await import("../database/compose/compose.js");
   const file = findComposeFile(".");
   if (file === null) return [];

@@ -28,7 +28,9 @@ interface Report {
   readonly done: readonly string[];
   /** What is still in effect. */
   readonly left: readonly string[];
-  /** Whether the process that injected the faults still runs, so that it will revert them itself. */
+  /**
+   * Whether the process that injected the faults still runs, so that it will revert them itself.
+   */
   readonly isActive: boolean;
 }
 
@@ -48,24 +50,34 @@ Healing twice is harmless. Faults of a kvtest that still runs are left to it.
 Exit codes: 0 nothing is left, 254 a fault is still in effect, or invalid input`,
     )
     .action(async (runs: readonly string[], flags: Flags) => {
-      const problems = runs.filter((run) => !isDirectory(run)).map((run) => `${run}: expected a run directory`);
-      if (flags.via !== undefined && flags.hosts === undefined) problems.push(`--via "${flags.via}" requires --hosts`);
+      const problems = runs
+        .filter((run) => !isDirectory(run))
+        .map((run) => `${run}: expected a run directory`);
+      if (flags.via !== undefined && flags.hosts === undefined) {
+        problems.push(`--via "${flags.via}" requires --hosts`);
+      }
       if (problems.length > 0) throw new UsageError("cannot heal:", problems);
       const isLocal = flags.hosts === undefined;
       let journals: readonly string[];
       if (runs.length === 0) journals = isLocal ? listJournals(null) : [];
       else journals = runs.flatMap((run) => listJournals(realpathSync(run)));
 
-      const reports: Report[] = flags.hosts === undefined ? [] : await healHosts(flags.hosts, flags.via);
+      const reports: Report[] =
+        flags.hosts === undefined ? [] : await healHosts(flags.hosts, flags.via);
       for (const journal of journals) reports.push(await healJournal(journal));
       process.stdout.write(
-        flags.json === true ? `${JSON.stringify({ format: 1, reports })}\n` : formatReports(reports),
+        flags.json === true
+          ? `${JSON.stringify({ format: 1, reports })}\n`
+          : formatReports(reports),
       );
       process.exitCode = reports.every(({ left }) => left.length === 0) ? EXIT.valid : EXIT.usage;
     });
 }
 
-/** Hosts revert everything themselves when kvtest is gone, unless their own processes were killed too. */
+/**
+ * Hosts revert everything themselves when kvtest is gone, unless their own processes were killed
+ * too.
+ */
 async function healHosts(names: string, via: string | undefined): Promise<Report[]> {
   const hosts = await openHosts(requireHostNames(names, via), via);
   try {
@@ -88,8 +100,15 @@ async function healJournal(journal: string): Promise<Report> {
   try {
     const { run, open } = readUndoJournal(journal);
     const result = await heal(journal);
-    if (result === null)
-      return { journal, run, done: [], left: open.map(({ undo }) => describeUndo(undo)), isActive: true };
+    if (result === null) {
+      return {
+        journal,
+        run,
+        done: [],
+        left: open.map(({ undo }) => describeUndo(undo)),
+        isActive: true,
+      };
+    }
     if (result.broken.length === 0) rmSync(journal, { force: true });
     return { journal, run, done: result.done, left: result.broken, isActive: false };
   } catch (error) {

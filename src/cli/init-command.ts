@@ -1,4 +1,7 @@
-/** `kvtest init`: starts the user's store, learns its requests, and writes a suite and a CI workflow. */
+/**
+ * `kvtest init`: starts the user's store, learns its requests, and writes a suite and a CI
+ * workflow.
+ */
 
 import { existsSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
@@ -17,7 +20,13 @@ import { findTemplates, type TemplateFields } from "../database/templates/protoc
 import { listShellLimits } from "../database/templates/shell.js";
 import { readCommands } from "../setup/init/commands.js";
 import { EXAMPLES, UnclearRequest } from "../setup/init/curl.js";
-import { adoptPorts, type Answers, draftDefinition, EXPECTATIONS, usesPeers } from "../setup/init/draft.js";
+import {
+  adoptPorts,
+  type Answers,
+  draftDefinition,
+  EXPECTATIONS,
+  usesPeers,
+} from "../setup/init/draft.js";
 import {
   describeOpen,
   formatBuiltInSuite,
@@ -54,10 +63,10 @@ export function initCommand(): Command {
     .argument("[dir]", "the folder of the store", ".")
     .option("--compose <file>", "the Compose file (default: that of the folder)")
     .addOption(
-      new Option("--programs <from>", "where its programs come from (default: images if possible)").choices([
-        "image",
-        "machine",
-      ]),
+      new Option(
+        "--programs <from>",
+        "where its programs come from (default: images if possible)",
+      ).choices(["image", "machine"]),
     )
     .option("--start <command>", "without Compose: the command that starts a node")
     .option("--first <command>", "another command for n1, which then starts before the others")
@@ -66,10 +75,16 @@ export function initCommand(): Command {
     .option("--nodes <n>", "the number of nodes (default: 3)")
     .option("--ports <list>", "the client port of each node, if these are fixed")
     .option("--after-start <command>", "runs after every start of a node, to join it")
-    .option("--ready-within <s>", "how long a node may take to start (default: 15, with Compose 45)")
+    .option(
+      "--ready-within <s>",
+      "how long a node may take to start (default: 15, with Compose 45)",
+    )
     .option("--writable <folders...>", "folders outside of the project that nodes write to")
     .option("--shared <folders...>", "folders that all nodes must have in common")
-    .option("--write <command>", "writes a key: curl, grpcurl, redis-cli, echo ... | nc, or any other client")
+    .option(
+      "--write <command>",
+      "writes a key: curl, grpcurl, redis-cli, echo ... | nc, or any other client",
+    )
     .option("--read <command>", "one that reads it")
     .option("--delete <command>", "one that deletes it, if the store can")
     .option("--cas <command>", "one that does a compare-and-set, if it can")
@@ -96,14 +111,19 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       const there = SUITE_FILES.filter((file) => file !== SUITE)
         .map((file) => join(dir, file))
         .filter(existsSync);
-      if (there.length > 0)
+      if (there.length > 0) {
         throw new UsageError(
           "no file was written:",
           there.map((file) => `${file}: already exists`),
         );
+      }
       const { suite, steps, next, isOpen } =
         flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
-      const written = writeProject(dir, suite, flags.workflow ? formatWorkflow(SUITE, steps) : null);
+      const written = writeProject(
+        dir,
+        suite,
+        flags.workflow ? formatWorkflow(SUITE, steps) : null,
+      );
       process.stdout.write(`${written.done.join("\n")}\n`);
       if (isOpen) process.exitCode = EXIT.unknown;
       const commands = [
@@ -112,17 +132,20 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
         "npx kvtest ci",
         ...written.next,
       ];
-      process.stdout.write(`\nNext:\n${[...next, ...commands].map((step) => `  ${step}\n`).join("")}`);
+      process.stdout.write(
+        `\nNext:\n${[...next, ...commands].map((step) => `  ${step}\n`).join("")}`,
+      );
     });
   return hideUnlessAll(command, RARE_OPTIONS);
 }
 
 function describeBuiltIn(name: string) {
   const database = DATABASES.get(name);
-  if (database === undefined)
+  if (database === undefined) {
     throw new UsageError("invalid options:", [
       invalidValue("--db", name, `expected one of ${[...DATABASES.keys()].join(", ")}`),
     ]);
+  }
   const definition = database();
   return {
     suite: formatBuiltInSuite(name, database),
@@ -133,8 +156,11 @@ function describeBuiltIn(name: string) {
 }
 
 async function describeOwnStore(dir: string, given: InitFlags) {
-  if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true)
-    throw new UsageError("invalid options:", [invalidValue("dir", dir, "expected the folder of the store")]);
+  if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    throw new UsageError("invalid options:", [
+      invalidValue("dir", dir, "expected the folder of the store"),
+    ]);
+  }
   const found = given.start === undefined ? findComposeFile(dir) : null;
   const compose = given.compose ?? (found === null ? undefined : relative(dir, found));
   const canAsk = process.stdin.isTTY && process.stdout.isTTY && !HAS_PRIVATE_NETWORK;
@@ -148,21 +174,33 @@ async function describeOwnStore(dir: string, given: InitFlags) {
         ? `--${name} cannot be combined with ${flags.compose}`
         : [],
     ),
-    ...(flags.programs === undefined || flags.compose !== undefined ? [] : ["--programs requires a Compose file"]),
+    ...(flags.programs === undefined || flags.compose !== undefined
+      ? []
+      : ["--programs requires a Compose file"]),
     ...(["write", "read"] as const).flatMap((name) =>
-      flags[name] === undefined ? `--${name} is missing (expected a command such as: ${EXAMPLES[name]})` : [],
+      flags[name] === undefined
+        ? `--${name} is missing (expected a command such as: ${EXAMPLES[name]})`
+        : [],
     ),
   ];
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  const pasted = readCommands({ write: flags.write!, read: flags.read!, delete: flags.delete, cas: flags.cas });
+  const pasted = readCommands({
+    write: flags.write!,
+    read: flags.read!,
+    delete: flags.delete,
+    cas: flags.cas,
+  });
   let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted.port);
-  const countNodes = () => ((draft.compose ?? draft.nodes) === undefined ? Number(flags.nodes ?? 3) : null);
+  const countNodes = () =>
+    (draft.compose ?? draft.nodes) === undefined ? Number(flags.nodes ?? 3) : null;
   let adoptions = 0;
   let tried: TemplateFields = pasted.templates;
   const intended = Object.fromEntries(
     (["clientNodes", "writeNodes"] as const).flatMap((field) => {
       const value = flags[field];
-      return value === undefined ? [] : [[field, value === "leader" ? value : value.split(",")] as const];
+      return value === undefined
+        ? []
+        : [[field, value === "leader" ? value : value.split(",")] as const];
     }),
   );
   const tryDraft = async (): ReturnType<typeof learnReplies> => {
@@ -183,34 +221,52 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     ).catch((error: unknown) => {
       const { cause } = error instanceof UsageError ? error : {};
       const adopted =
-        cause instanceof SlowStart && ++adoptions <= ADOPTIONS_MAX ? adoptPorts(draft, cause.ports, pasted.port) : null;
+        cause instanceof SlowStart && ++adoptions <= ADOPTIONS_MAX
+          ? adoptPorts(draft, cause.ports, pasted.port)
+          : null;
       if (adopted === null) throw error;
-      for (const [name, { port }] of Object.entries(adopted.nodes ?? {}))
-        if (port !== draft.nodes?.[name]?.port)
-          process.stderr.write(`${name} listens on port ${port}, so the definition gets that port\n`);
+      for (const [name, { port }] of Object.entries(adopted.nodes ?? {})) {
+        if (port !== draft.nodes?.[name]?.port) {
+          process.stderr.write(
+            `${name} listens on port ${port}, so the definition gets that port\n`,
+          );
+        }
+      }
       draft = adopted;
       return tryDraft();
     });
   };
   const { learned, result, facts, open } = await tryDraft().catch((error: unknown) => {
     // The flags cannot say everything, and the message names fields of the file.
-    if (error instanceof UsageError)
+    if (error instanceof UsageError) {
       error.message += `\n\nNo file was written. Change the flags, or save this as ${SUITE}, correct it and run npx kvtest doctor.\nA configuration file for each node goes into start.files.\n\n${formatOwnSuite({ ...draft, ...intended, ...tried }, { nodes: countNodes(), slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
+    }
     throw error;
   });
-  // Replicas that clients cannot read cannot be compared, but the nodes that serve must still have every write.
-  if (flags.expect === "converges" && learned.clientNodes !== undefined)
+  // Replicas that clients cannot read cannot be compared, but the nodes that serve must still have
+  // every write.
+  if (flags.expect === "converges" && learned.clientNodes !== undefined) {
     draft = { ...draft, run: { expect: "durable" } };
+  }
   const expected = `runs will expect: ${draft.run?.["expect"]?.toString() ?? flags.expect?.replace(/^converges$/, "converges,durable") ?? "linearizable (--expect, or promises in the file, changes that)"}`;
   process.stdout.write(
     `${[...describePreflight(result), "", ...facts, ...(tried.shell === undefined ? [] : listShellLimits(tried.shell)), expected].join("\n")}\n\n`,
   );
-  if (open !== null) process.stdout.write(`One thing is open: ${describeOpen(open).join("\n")}\n\n`);
+  if (open !== null) {
+    process.stdout.write(`One thing is open: ${describeOpen(open).join("\n")}\n\n`);
+  }
   return {
-    suite: formatOwnSuite({ ...draft, ...learned }, { nodes: countNodes(), slowestMs: result.slowestMs, open }),
+    suite: formatOwnSuite(
+      { ...draft, ...learned },
+      { nodes: countNodes(), slowestMs: result.slowestMs, open },
+    ),
     steps: listOwnSteps({ ...draft, ...learned }),
     next:
-      open === null ? [] : [`complete the line of ${SUITE} that is marked ${OPEN}, and try it with npx kvtest doctor`],
+      open === null
+        ? []
+        : [
+            `complete the line of ${SUITE} that is marked ${OPEN}, and try it with npx kvtest doctor`,
+          ],
     isOpen: open !== null,
   };
 }
@@ -225,7 +281,10 @@ function describeRequests(fields: TemplateFields): string {
   return `${describe("write")} and ${describe("read")}`;
 }
 
-/** Null: the key and the values of all requests can be found. @throws UsageError for any other mistake in them */
+/**
+ * Null: the key and the values of all requests can be found.
+ * @throws UsageError for any other mistake in them
+ */
 function findUnclear(flags: InitFlags): UnclearRequest | null {
   try {
     readCommands({ ...flags, write: flags.write!, read: flags.read! });
@@ -236,28 +295,39 @@ function findUnclear(flags: InitFlags): UnclearRequest | null {
   }
 }
 
-/** The answers are added to the command line, because the command may start again in private namespaces. */
+/**
+ * The answers are added to the command line, because the command may start again in private
+ * namespaces.
+ */
 async function askForMissing(flags: InitFlags): Promise<Answers> {
   const { text, select, log } = await import("@clack/prompts");
   const answers: { [name: string]: string } = {};
-  const keep = async (name: keyof InitFlags, prompt: Promise<string | symbol | undefined>): Promise<string> => {
+  const keep = async (
+    name: keyof InitFlags,
+    prompt: Promise<string | symbol | undefined>,
+  ): Promise<string> => {
     const answer = (await prompt) ?? "";
     if (typeof answer === "symbol") throw new UsageError("no file was written", []);
     if (answer.trim() !== "") answers[name] = answer;
     return answer.trim();
   };
-  const validate = (answer = ""): string | undefined => (answer.trim() === "" ? "An answer is required." : undefined);
+  const validate = (answer = ""): string | undefined =>
+    answer.trim() === "" ? "An answer is required." : undefined;
   if (flags.compose !== undefined) log.info(`The nodes are the services of ${flags.compose}.`);
   else if (flags.start === undefined) {
     const message =
       "Which command starts a node? kvtest fills in {name} {index} {host} {port} {ports.raft} {data} {peers} {n1.port}";
     const start = await keep("start", text({ message, placeholder: START_EXAMPLE, validate }));
-    if (flags.first === undefined)
+    if (flags.first === undefined) {
       await keep(
         "first",
-        text({ message: "Does the first node, n1, have another command, for example without a join flag? Enter: no" }),
+        text({
+          message:
+            "Does the first node, n1, have another command, for example without a join flag? Enter: no",
+        }),
       );
-    if (flags.peer === undefined && usesPeers(start))
+    }
+    if (flags.peer === undefined && usesPeers(start)) {
       await keep(
         "peer",
         text({
@@ -266,13 +336,19 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
           validate,
         }),
       );
+    }
   }
   if (flags.write === undefined) {
-    const message = "Paste a command that writes a key (curl, grpcurl, redis-cli, nc, ...), on one line";
+    const message =
+      "Paste a command that writes a key (curl, grpcurl, redis-cli, nc, ...), on one line";
     await keep("write", text({ message, placeholder: EXAMPLES.write, validate }));
   }
-  if (flags.read === undefined)
-    await keep("read", text({ message: "And one that reads it", placeholder: EXAMPLES.read, validate }));
+  if (flags.read === undefined) {
+    await keep(
+      "read",
+      text({ message: "And one that reads it", placeholder: EXAMPLES.read, validate }),
+    );
+  }
   for (
     let unclear = findUnclear({ ...flags, ...answers });
     unclear !== null;
@@ -281,7 +357,11 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
     const { operation, line, part } = unclear;
     await keep(
       operation,
-      text({ message: `Which part is the ${part}? Write {${part}} there`, initialValue: line, validate }),
+      text({
+        message: `Which part is the ${part}? Write {${part}} there`,
+        initialValue: line,
+        validate,
+      }),
     );
   }
   if (flags.expect === undefined) {

@@ -1,4 +1,6 @@
-/** `kvtest maelstrom test` has the options of `maelstrom test`, with the same names and defaults. */
+/**
+ * `kvtest maelstrom test` has the options of `maelstrom test`, with the same names and defaults.
+ */
 
 import { join, relative } from "node:path";
 import { Command, Option } from "commander";
@@ -12,7 +14,11 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { describeMissed, findTargets, type Measurements } from "../maelstrom/challenges.js";
 import { MaelstromCluster, type ClusterObserver } from "../maelstrom/cluster.js";
-import { createMaelstromDatabase, findNodeProgram, MAELSTROM_SETTINGS } from "../maelstrom/create-database.js";
+import {
+  createMaelstromDatabase,
+  findNodeProgram,
+  MAELSTROM_SETTINGS,
+} from "../maelstrom/create-database.js";
 import { formatProblem, type NodeProblem } from "../maelstrom/node-problem.js";
 import { MAELSTROM_OPTIONS, translateMaelstromOptions } from "../maelstrom/options.js";
 import { MAELSTROM_WORKLOADS } from "../maelstrom/workloads.js";
@@ -39,7 +45,10 @@ interface Flags extends Given {
 
 export function maelstromCommand(): Command {
   const test = new TestCommand("test");
-  test.option("-w, --workload <name>", `${Object.keys(MAELSTROM_WORKLOADS).join(", ")} (default: lin-kv)`);
+  test.option(
+    "-w, --workload <name>",
+    `${Object.keys(MAELSTROM_WORKLOADS).join(", ")} (default: lin-kv)`,
+  );
   addOptions(test, { ...MAELSTROM_OPTIONS, ...MAELSTROM_SETTINGS })
     .option("--log-stderr", "print the standard error of the nodes")
     .option("--log-net-send", "print each message when it is sent")
@@ -52,13 +61,23 @@ export function maelstromCommand(): Command {
     .action(async (args: readonly string[], flags: Flags) => {
       for (const name of listGivenOptions(test)) {
         const reason = explainNoEffect(name, flags);
-        if (reason !== null)
-          printError(`kvtest: --${toKebabCase(name === "ssh" ? "noSsh" : name)} has no effect ${reason}`);
+        if (reason !== null) {
+          printError(
+            `kvtest: --${toKebabCase(name === "ssh" ? "noSsh" : name)} has no effect ${reason}`,
+          );
+        }
       }
       process.exitCode = await runTests(args, flags);
     });
-  for (const flags of ["--node <name...>", ...IGNORED_OPTIONS]) test.addOption(new Option(flags).hideHelp());
-  return hideUnlessAll(test, [...Object.keys(MAELSTROM_SETTINGS), "nodes", "logNetSend", "logNetRecv"]);
+  for (const flags of ["--node <name...>", ...IGNORED_OPTIONS]) {
+    test.addOption(new Option(flags).hideHelp());
+  }
+  return hideUnlessAll(test, [
+    ...Object.keys(MAELSTROM_SETTINGS),
+    "nodes",
+    "logNetSend",
+    "logNetRecv",
+  ]);
 }
 
 const EXAMPLES = `
@@ -79,11 +98,16 @@ const IGNORED_OPTIONS = [
   "--logging-json",
 ];
 
-/** A warning and not an error, so that command lines written for Maelstrom keep working. Null: the option has an effect. */
+/**
+ * A warning and not an error, so that command lines written for Maelstrom keep working. Null: the
+ * option has an effect.
+ */
 function explainNoEffect(name: string, flags: Flags): string | null {
   const { nemesis, latency, nodeCount, node } = flags;
   const workload = formatValue(flags["workload"] ?? "lin-kv");
-  if (IGNORED_OPTIONS.some((ignored) => new Option(ignored).attributeName() === name)) return "in kvtest";
+  if (IGNORED_OPTIONS.some((ignored) => new Option(ignored).attributeName() === name)) {
+    return "in kvtest";
+  }
   if (name === "nemesisInterval" && nemesis === undefined) return "without --nemesis";
   if (name === "latencyDist" && latency === undefined) return "without --latency";
   if (["nodes", "node"].includes(name) && nodeCount !== undefined) return "with --node-count";
@@ -104,7 +128,9 @@ const WORKLOAD_OPTIONS: { readonly [name: string]: RegExp } = {
 class TestCommand extends Command {
   override parseOptions(argv: string[]): ReturnType<Command["parseOptions"]> {
     const end = argv.includes("--") ? argv.indexOf("--") : argv.length;
-    return super.parseOptions(argv.map((word, i) => (i < end ? word.replace(/^[–—][-–—]?(?=[a-z])/, "--") : word)));
+    return super.parseOptions(
+      argv.map((word, i) => (i < end ? word.replace(/^[–—][-–—]?(?=[a-z])/, "--") : word)),
+    );
   }
 }
 
@@ -118,8 +144,9 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
     return { database, faults: [], checkers: [], options: { ...options, seed }, origin: null };
   };
   const first = planTest(load(options["seed"]));
-  if (!first.ok || problems.length > 0)
+  if (!first.ok || problems.length > 0) {
     throw new UsageError("invalid options:", [...problems, ...(first.ok ? [] : first.problems)]);
+  }
   const verdicts: MaelstromResult["verdict"][] = [];
   for (let i = 0; i < testCount; i++) {
     const seed = (first.value.test.seed + (options["seed"] === undefined ? i : 0)) % 2 ** 32;
@@ -129,8 +156,9 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
     if (result.interrupted) break;
   }
   const invalid = verdicts.filter(({ status }) => status === "invalid").length;
-  if (verdicts.length > 1 && flags.json !== true)
+  if (verdicts.length > 1 && flags.json !== true) {
     process.stdout.write(`${invalid} of ${verdicts.length} tests were invalid\n`);
+  }
   if (invalid > 0) return EXIT.invalid;
   if (verdicts.length < testCount) return EXIT.unknown;
   return Math.max(...verdicts.map(({ status }) => exitCodeOf(status)));
@@ -145,7 +173,9 @@ async function runOnce(
 ): Promise<MaelstromResult | null> {
   const quiet = flags.quiet === true || flags.json === true;
   const shutdown = handleShutdown((name) => {
-    if (!quiet) printError(`\n${name}: stopping and checking what was recorded (again: exit immediately)`);
+    if (!quiet) {
+      printError(`\n${name}: stopping and checking what was recorded (again: exit immediately)`);
+    }
   });
   const progress = new ProgressLine(process.stderr, quiet);
   const problems = new ProblemPrinter();
@@ -173,12 +203,16 @@ async function runOnce(
         },
         cluster(cluster) {
           shutdown.onEmergency(() => cluster.killNow());
-          if (cluster instanceof MaelstromCluster)
+          if (cluster instanceof MaelstromCluster) {
             countMessages = () => cluster.network.counts.servers / Math.max(1, cluster.operations);
+          }
         },
       },
     });
-    const measurements = { messagesPerOperation: messagesPerOperation ?? 0, propagationMs: findPropagation(finished) };
+    const measurements = {
+      messagesPerOperation: messagesPerOperation ?? 0,
+      propagationMs: findPropagation(finished),
+    };
     const result = { ...finished, measurements };
     progress.close();
     problems.printCounts();
@@ -210,8 +244,11 @@ class ProblemPrinter {
   }
 
   printCounts(): void {
-    for (const [kind, count] of this.#counts)
-      if (count > PROBLEMS_PER_KIND_MAX) printError(`${count - PROBLEMS_PER_KIND_MAX} more problems (${kind})`);
+    for (const [kind, count] of this.#counts) {
+      if (count > PROBLEMS_PER_KIND_MAX) {
+        printError(`${count - PROBLEMS_PER_KIND_MAX} more problems (${kind})`);
+      }
+    }
   }
 }
 
@@ -219,7 +256,9 @@ function findPropagation({ verdict }: RunResult): Measurements["propagationMs"] 
   const found = verdict.verdicts.find(({ checker }) => checker === "eventual-set");
   // Created by `checkEventualSet` in this run. Elements that never arrived have no such time.
   const details =
-    found?.status === "valid" && verdict.status === "valid" ? (found.details as EventualSetDetails) : null;
+    found?.status === "valid" && verdict.status === "valid"
+      ? (found.details as EventualSetDetails)
+      : null;
   const latencies = details?.stableLatenciesMs ?? null;
   return latencies === null ? null : { median: latencies[1], max: latencies[4] };
 }
@@ -227,7 +266,11 @@ function findPropagation({ verdict }: RunResult): Measurements["propagationMs"] 
 function repeatCommand(seed: number): string {
   const words = process.argv.slice(4);
   const hasSeed = words.some((word) => word === "--seed" || word.startsWith("--seed="));
-  return ["npx kvtest maelstrom test", ...(hasSeed ? [] : [`--seed ${seed}`]), ...words.map(quoteArgument)].join(" ");
+  return [
+    "npx kvtest maelstrom test",
+    ...(hasSeed ? [] : [`--seed ${seed}`]),
+    ...words.map(quoteArgument),
+  ].join(" ");
 }
 
 function formatResult(result: MaelstromResult): string {
@@ -235,7 +278,9 @@ function formatResult(result: MaelstromResult): string {
   const here = relative(process.cwd(), dir) || ".";
   return [
     "",
-    ...(interrupted ? ["interrupted: the verdict covers only what was recorded until then", ""] : []),
+    ...(interrupted
+      ? ["interrupted: the verdict covers only what was recorded until then", ""]
+      : []),
     formatSummary(result, readTerminalStyle(), true),
     ...formatMeasurements(measurements, config),
     `  report     ${join(here, RUN_FILES.report)}`,
@@ -247,7 +292,9 @@ function formatResult(result: MaelstromResult): string {
 function formatMeasurements(measurements: Measurements, test: TestSpec): readonly string[] {
   const { messagesPerOperation, propagationMs } = measurements;
   const lines = [
-    ...(test.nodes.length > 1 ? [`${messagesPerOperation.toFixed(1)} messages between nodes per operation`] : []),
+    ...(test.nodes.length > 1
+      ? [`${messagesPerOperation.toFixed(1)} messages between nodes per operation`]
+      : []),
     ...(propagationMs === null
       ? []
       : [
@@ -262,4 +309,11 @@ function formatMeasurements(measurements: Measurements, test: TestSpec): readonl
 }
 
 const formatJson = ({ dir, config, verdict, interrupted, measurements }: MaelstromResult): string =>
-  JSON.stringify({ dir, seed: config.seed, command: config.command, interrupted, measurements, ...verdict });
+  JSON.stringify({
+    dir,
+    seed: config.seed,
+    command: config.command,
+    interrupted,
+    measurements,
+    ...verdict,
+  });

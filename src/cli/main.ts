@@ -2,7 +2,8 @@
 /**
  * The entry point of the command line. Only files in this folder print.
  *
- * Everything else is imported dynamically: an old version of Node must get as far as the message that says so.
+ * Everything else is imported dynamically: an old version of Node must get as far as the message
+ * that says so.
  */
 
 import module from "node:module";
@@ -10,11 +11,15 @@ import module from "node:module";
 /** Must equal `engines` in package.json. */
 const NODE_MIN = [20, 19] as const;
 
-/** Node exits with 1 when a module cannot be loaded, which would mean that a violation was found. */
+/**
+ * Node exits with 1 when a module cannot be loaded, which would mean that a violation was found.
+ */
 async function main(): Promise<number | null> {
   const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
   if (major < NODE_MIN[0] || (major === NODE_MIN[0] && minor < NODE_MIN[1])) {
-    process.stderr.write(`kvtest needs Node.js ${NODE_MIN.join(".")} or newer (this is ${process.version})\n`);
+    process.stderr.write(
+      `kvtest needs Node.js ${NODE_MIN.join(".")} or newer (this is ${process.version})\n`,
+    );
     return 254;
   }
   if (process.platform === "win32") {

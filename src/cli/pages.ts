@@ -4,7 +4,9 @@ import { relative } from "node:path";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { ADVICE, type NextStep } from "../diagnosis/next-step.js";
 
-/** `page`: below src/docs. The path is relative if kvtest is installed below the working directory. */
+/**
+ * `page`: below src/docs. The path is relative if kvtest is installed below the working directory.
+ */
 export function locatePage(page: string): string {
   const file = packageFile(`src/docs/${page}`);
   const near = relative(process.cwd(), file);

@@ -11,7 +11,10 @@ import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
 import { locatePage } from "./pages.js";
 import { guardRepeatedOptions } from "./given-options.js";
 
-/** Runs the command that the command line names. Exits with one of the exit codes of kvtest, even after a crash. */
+/**
+ * Runs the command that the command line names. Exits with one of the exit codes of kvtest, even
+ * after a crash.
+ */
 export async function runProgram(): Promise<void> {
   handleOutputErrors();
   process.on("uncaughtException", (error) => {
@@ -22,7 +25,10 @@ export async function runProgram(): Promise<void> {
   if (failed !== null) process.exit(failed);
 }
 
-/** Returns the exit code of a command that failed. Null if it has ended, and set `process.exitCode` unless it is 0. */
+/**
+ * Returns the exit code of a command that failed. Null if it has ended, and set `process.exitCode`
+ * unless it is 0.
+ */
 export async function runArguments(args: readonly string[]): Promise<number | null> {
   forgetInputs();
   try {
@@ -45,8 +51,8 @@ function reportFailure(error: unknown): number {
 }
 
 /**
- * A closed pipe (`| head -1`) is not an error. Other lost output, such as on a full disk, is an error unless a violation was
- * found.
+ * A closed pipe (`| head -1`) is not an error. Other lost output, such as on a full disk, is an
+ * error unless a violation was found.
  */
 function handleOutputErrors(): void {
   let isLost = false;
@@ -94,20 +100,28 @@ async function addCommands(program: Command, [first, second]: readonly string[])
       .helpGroup("Command groups:")
       .helpCommand(false)
       .configureHelp({ subcommandTerm: (command) => command.name() });
-    for (const entry of commands) group.addCommand(await create(entry, name === first && entry.name === second));
+    for (const entry of commands) {
+      group.addCommand(await create(entry, name === first && entry.name === second));
+    }
     program.addCommand(group);
   }
 }
 
 const create = async ({ name, summary, load }: CommandEntry, isNamed: boolean): Promise<Command> =>
-  (isNamed ? await load() : new Command()).name(name).summary(summary).description(sentence(summary));
+  (isNamed ? await load() : new Command())
+    .name(name)
+    .summary(summary)
+    .description(sentence(summary));
 
-const sentence = (summary: string): string => `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`;
+const sentence = (summary: string): string =>
+  `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`;
 
 /** Sets what all commands have in common. */
 function configure(command: Command, parent = ""): void {
   const path = `${parent} ${command.name()}`.trim();
   guardRepeatedOptions(command);
   command.exitOverride().showHelpAfterError(`See ${path} --help`);
-  for (const child of command.commands) configure(child.helpOption("-h, --help", "print this help"), path);
+  for (const child of command.commands) {
+    configure(child.helpOption("-h, --help", "print this help"), path);
+  }
 }

@@ -39,7 +39,9 @@ export class ProgressLine implements Omit<RunObserver, "cluster"> {
     this.#out = out;
     this.#quiet = quiet;
     this.#verbose = verbose;
-    if (!quiet) this.#timer = setInterval(() => this.#draw(), out.isTTY ? TERMINAL_EVERY_MS : PLAIN_EVERY_MS);
+    if (!quiet) {
+      this.#timer = setInterval(() => this.#draw(), out.isTTY ? TERMINAL_EVERY_MS : PLAIN_EVERY_MS);
+    }
     this.#timer?.unref();
   }
 
@@ -47,12 +49,17 @@ export class ProgressLine implements Omit<RunObserver, "cluster"> {
     this.#counts = counts;
   }
 
-  /** Shows this instead of the phase and the counts of a single run, until it is called with null. */
+  /**
+   * Shows this instead of the phase and the counts of a single run, until it is called with null.
+   */
   summarize(text: string | null): void {
     this.#summary = text;
   }
 
-  phase(name: "start" | "run" | "recover" | "read" | "final" | "check" | "done", detail: string): void {
+  phase(
+    name: "start" | "run" | "recover" | "read" | "final" | "check" | "done",
+    detail: string,
+  ): void {
     this.#phase = name;
     if (name !== "done") this.#log(`${PHASES[name]}${detail === "" ? "" : ` (${detail})`}`);
     if (this.#out.isTTY) this.#draw();
@@ -75,7 +82,9 @@ export class ProgressLine implements Omit<RunObserver, "cluster"> {
   }
 
   clientError(node: string, message: string): void {
-    this.warning(`uncaught exception in the client library, client of ${node} replaced: ${truncate(message, 200)}`);
+    this.warning(
+      `uncaught exception in the client library, client of ${node} replaced: ${truncate(message, 200)}`,
+    );
   }
 
   /** Printed even when progress is not, and only once. */
@@ -92,7 +101,10 @@ export class ProgressLine implements Omit<RunObserver, "cluster"> {
 
   /** What a run reports to. `shutdown` kills its cluster in an emergency. */
   observe(shutdown: Shutdown): RunObserver {
-    return { ...completeObserver(this), cluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()) };
+    return {
+      ...completeObserver(this),
+      cluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()),
+    };
   }
 
   close(): void {
@@ -115,14 +127,16 @@ export class ProgressLine implements Omit<RunObserver, "cluster"> {
       const { ok, fail, info } = this.#counts;
       const now = performance.now();
       const answered = ok + fail + info;
-      const rate = (Math.max(0, answered - this.#last.answered) / Math.max(1, now - this.#last.at)) * 1000;
+      const rate =
+        (Math.max(0, answered - this.#last.answered) / Math.max(1, now - this.#last.at)) * 1000;
       if (now - this.#last.at > 900) this.#last = { at: now, answered };
       parts.push(`${rate.toFixed(0)} ops/s`, `${ok} ok`, `${fail} failed`, `${info} unknown`);
       parts.push([...new Set(this.#active.values())].join(", ") || "no fault");
     }
     const line = parts.join(" · ");
-    if (this.#out.isTTY) this.#out.write(`\r\u001B[2K${line.slice(0, (this.#out.columns ?? 80) - 1)}`);
-    else this.#out.write(`${line}\n`);
+    if (this.#out.isTTY) {
+      this.#out.write(`\r\u001B[2K${line.slice(0, (this.#out.columns ?? 80) - 1)}`);
+    } else this.#out.write(`${line}\n`);
   }
 
   #clear(): void {
@@ -135,4 +149,6 @@ export class ProgressLine implements Omit<RunObserver, "cluster"> {
 }
 
 const evidenceOf = (value: unknown): string =>
-  typeof value === "object" && value !== null && "evidence" in value ? `: ${String(value.evidence)}` : "";
+  typeof value === "object" && value !== null && "evidence" in value
+    ? `: ${String(value.evidence)}`
+    : "";

@@ -31,7 +31,9 @@ export class TimeEstimate {
 /** Such as `12 of 31 trials done, 3 clusters, about 40 s left`. */
 export function describeTrials({ done, all, meanMs }: TrialProgress, clusters: number): string {
   const left =
-    meanMs === null || done === all ? "" : `, about ${inWords(meanMs * Math.ceil((all - done) / clusters))} left`;
+    meanMs === null || done === all
+      ? ""
+      : `, about ${inWords(meanMs * Math.ceil((all - done) / clusters))} left`;
   return `${done} of ${formatCount(all, "trial")} done, ${formatCount(clusters, "cluster")}${left}`;
 }
 

@@ -7,7 +7,12 @@ import { checkEverything } from "../check/check-path.js";
 import { isUsageError } from "../core/usage-error.js";
 import { truncate } from "../diagnosis/format.js";
 import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../directory/archive.js";
-import { listEntries, locateIndex, updateIndex, updateIndexAbove } from "../directory/update-index.js";
+import {
+  listEntries,
+  locateIndex,
+  updateIndex,
+  updateIndexAbove,
+} from "../directory/update-index.js";
 import { UsageError, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
@@ -24,7 +29,10 @@ interface Flags {
 export function reportCommand(): Command {
   return new Command("report")
     .argument("[path]", "a run directory, a history, or a directory of runs")
-    .option("--out <file>", "page to write (default: report.html in the run directory, or next to the history)")
+    .option(
+      "--out <file>",
+      "page to write (default: report.html in the run directory, or next to the history)",
+    )
     .option("--open", "open the page in a browser")
     .option("--list", "list all runs, newest first")
     .option("--json", "with --list: print JSON")
@@ -50,14 +58,19 @@ async function report(path: string | undefined, flags: Flags, command: Command):
   if (flags.list === true) return printRuns(path ?? "runs", flags.json === true);
   if (flags.json === true) throw new UsageError("invalid options:", ["--json requires --list"]);
   const isOfRuns = path !== undefined && isDirectoryOfRuns(path);
-  const file = isOfRuns ? await writeMissingReports(path, flags) : await checkAndWriteReport(path, flags);
+  const file = isOfRuns
+    ? await writeMissingReports(path, flags)
+    : await checkAndWriteReport(path, flags);
   process.stdout.write(`${file}\n`);
   if (flags.open === true) await openReport(file);
 }
 
 async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags): Promise<string> {
-  if (path === "-" && flags.out === undefined)
-    throw new UsageError("cannot create the report:", ["a history from standard input requires --out"]);
+  if (path === "-" && flags.out === undefined) {
+    throw new UsageError("cannot create the report:", [
+      "a history from standard input requires --out",
+    ]);
+  }
   const result = await checkEverything(path, warn);
   const isRun = path !== "-" && isDirectory(path);
   const file = flags.out ?? (isRun ? join(path, RUN_FILES.report) : `${path}.html`);
@@ -69,9 +82,14 @@ async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags):
 const isDirectoryOfRuns = (path: string): boolean =>
   isDirectory(path) && !existsSync(join(path, RUN_FILES.config)) && listRuns(path).length > 0;
 
-/** Returns the index. Other reports stay, because they may have findings of checkers that only their tests have. */
+/**
+ * Returns the index. Other reports stay, because they may have findings of checkers that only their
+ * tests have.
+ */
 async function writeMissingReports(out: string, flags: Flags): Promise<string> {
-  if (flags.out !== undefined) throw new UsageError("invalid options:", ["--out has no effect on a directory of runs"]);
+  if (flags.out !== undefined) {
+    throw new UsageError("invalid options:", ["--out has no effect on a directory of runs"]);
+  }
   for (const { id } of listEntries(out).filter(({ hasPage }) => !hasPage)) {
     const dir = join(out, id);
     try {
@@ -89,7 +107,9 @@ function printRuns(dir: string, isJson: boolean): void {
   const runs = listRuns(dir);
   const style = readTerminalStyle();
   if (runs.length === 0 && !isJson) process.stdout.write(`no runs in ${dir}\n`);
-  for (const run of runs) process.stdout.write(`${isJson ? formatRunJson(run) : formatRun(run, style)}\n`);
+  for (const run of runs) {
+    process.stdout.write(`${isJson ? formatRunJson(run) : formatRun(run, style)}\n`);
+  }
 }
 
 const formatRunJson = ({ id, dir, verdict }: RunSummary): string =>
@@ -97,6 +117,7 @@ const formatRunJson = ({ id, dir, verdict }: RunSummary): string =>
 
 function formatRun({ id, verdict }: RunSummary, style: Style): string {
   const because = verdict?.because ?? "no verdict yet: still running, or killed (see kvtest check)";
-  const head = verdict === null ? "-       " : paint(style, verdict.status, verdict.status.padEnd(8));
+  const head =
+    verdict === null ? "-       " : paint(style, verdict.status, verdict.status.padEnd(8));
   return `${head} ${id}  ${truncate(because, Math.max(20, style.columns - id.length - 12))}`;
 }

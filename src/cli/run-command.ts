@@ -22,7 +22,14 @@ import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
 import { handleShutdown } from "./signals.js";
 import { formatSummary } from "./summary.js";
-import { addOptions, formatBugs, formatWorkloads, OUTPUT_GROUP, shortenHelp, readTestFlags } from "./test-options.js";
+import {
+  addOptions,
+  formatBugs,
+  formatWorkloads,
+  OUTPUT_GROUP,
+  shortenHelp,
+  readTestFlags,
+} from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
 interface Flags {
@@ -50,7 +57,9 @@ More options: add --mode raft, --workload bank, --nemesis kill or --all`;
 
 export function runCommand(): Command {
   const command = addOptions(new Command("run"), RUN_OPTIONS)
-    .addOption(new Option("--like <run>", "repeat a run: same test, faults and seed").helpGroup("Test:"))
+    .addOption(
+      new Option("--like <run>", "repeat a run: same test, faults and seed").helpGroup("Test:"),
+    )
     .option("--fail-fast", "stop the clients at the first violation")
     .addOption(
       new Option("--messages <which>", "messages to record: around (a violation), all or none")
@@ -98,19 +107,29 @@ const OTHER_FLAGS: readonly string[] = [
   "verbose",
 ];
 
-async function planRepetition(dir: string, db: string | undefined, options: GivenOptions): Promise<PlannedTest> {
-  const refuse = (problems: readonly string[]) => new UsageError("cannot repeat this run:", problems);
+async function planRepetition(
+  dir: string,
+  db: string | undefined,
+  options: GivenOptions,
+): Promise<PlannedTest> {
+  const refuse = (problems: readonly string[]) =>
+    new UsageError("cannot repeat this run:", problems);
   const recorded = readRecordedTest(dir);
   if (!recorded.ok) throw refuse(recorded.problems);
   const onHosts = recorded.value.test.network === "hosts";
   const unused = onHosts ? [] : ["hosts", "via"].filter((name) => name in options);
-  if (unused.length > 0) throw refuse(unused.map((name) => `--${name} has no effect on the test in ${dir}`));
+  if (unused.length > 0) {
+    throw refuse(unused.map((name) => `--${name} has no effect on the test in ${dir}`));
+  }
   const planned = await loadRecordedTest(recorded.value, db, options);
   if (planned.ok) return planned.value;
   throw refuse(planned.problems);
 }
 
-/** The arguments of `kvtest run`, and the seed if it was drawn. Without the commands for nodes, where any word may be a password. */
+/**
+ * The arguments of `kvtest run`, and the seed if it was drawn. Without the commands for nodes,
+ * where any word may be a password.
+ */
 export function repeatCommand(argv: readonly string[], seed: number): string {
   const hasSeed = argv.some((word) => word === "--seed" || word.startsWith("--seed="));
   const shown = argv.map((word, i) =>
@@ -118,7 +137,10 @@ export function repeatCommand(argv: readonly string[], seed: number): string {
       ? word.replace(/^((?:--node-command=)?\w*=?).*/s, `$1${HIDDEN}`)
       : word,
   );
-  const words = [...shown.filter((word) => word !== "--open"), ...(hasSeed ? [] : ["--seed", String(seed)])];
+  const words = [
+    ...shown.filter((word) => word !== "--open"),
+    ...(hasSeed ? [] : ["--seed", String(seed)]),
+  ];
   return ["npx kvtest run", ...words.map(quoteArgument)].join(" ");
 }
 
@@ -134,13 +156,18 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
   const quiet = flags.quiet === true || flags.json === true;
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   const shutdown = handleShutdown((name) => {
-    if (!quiet)
-      process.stderr.write(`\n${name}: stopping; the recorded history will be checked (press again to exit at once)\n`);
+    if (!quiet) {
+      process.stderr.write(
+        `\n${name}: stopping; the recorded history will be checked (press again to exit at once)\n`,
+      );
+    }
   });
   if (flags.verbose === true) process.stderr.write(`${describeTest(test)}\n`);
   try {
     const command =
-      like === undefined ? repeatCommand(args, test.seed) : `${formatLikeCommand(planned)} ${quoteArgument(like)}`;
+      like === undefined
+        ? repeatCommand(args, test.seed)
+        : `${formatLikeCommand(planned)} ${quoteArgument(like)}`;
     const result = await runTest(planned, {
       out,
       command,
@@ -150,7 +177,9 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       observer: status.observe(shutdown),
     });
     status.close();
-    process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result, flags.verbose === true));
+    process.stdout.write(
+      flags.json === true ? formatJson(result) : formatResult(result, flags.verbose === true),
+    );
     if (flags.open === true) await openReport(join(result.dir, RUN_FILES.report));
     return exitCodeOf(result.verdict.status);
   } catch (error) {
@@ -164,7 +193,8 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
 }
 
 function describeTest(test: TestSpec): string {
-  const nemesis = test.nemesis.faults.length === 0 ? "no nemesis" : `nemesis ${test.nemesis.faults.join(", ")}`;
+  const nemesis =
+    test.nemesis.faults.length === 0 ? "no nemesis" : `nemesis ${test.nemesis.faults.join(", ")}`;
   const rate = test.rate === null ? "as fast as they can" : `${test.rate} ops/s`;
   const { workload, database } = test;
   const cas = workload.options["cas"] === false ? " without cas" : "";
@@ -187,7 +217,15 @@ function formatResult(result: RunResult, isVerbose: boolean): string {
   ].join("\n");
 }
 
-function formatJson({ dir, config, verdict, violations, table, logs, interrupted }: RunResult): string {
+function formatJson({
+  dir,
+  config,
+  verdict,
+  violations,
+  table,
+  logs,
+  interrupted,
+}: RunResult): string {
   const described = violations.map(({ violation }) => violation);
   const { seed, command } = config;
   return `${JSON.stringify({ dir, seed, command, interrupted, subject: describeSubject(config, verdict), ...verdict, violations: described, table, logs })}\n`;

@@ -51,15 +51,27 @@ export function shellCommand(): Command {
     .action(async (node: string | undefined, flags: Flags) => {
       allowOnly(command, "join", ["timeout"]);
       const problems: string[] = [];
-      const timeoutMs = parseValue("--timeout", flags.timeout, duration({ min: 10, max: 600_000 }, "ms"), problems);
-      const open: OpenShell = (control, about, signal) => shell(control, { node, timeoutMs, about, signal });
-      await (flags.join === undefined ? startCluster(flags, problems, open) : joinCluster(flags.join, problems, open));
+      const timeoutMs = parseValue(
+        "--timeout",
+        flags.timeout,
+        duration({ min: 10, max: 600_000 }, "ms"),
+        problems,
+      );
+      const open: OpenShell = (control, about, signal) =>
+        shell(control, { node, timeoutMs, about, signal });
+      await (flags.join === undefined
+        ? startCluster(flags, problems, open)
+        : joinCluster(flags.join, problems, open));
     });
   return shortenHelp(command, CLUSTER_OPTIONS, EXAMPLES);
 }
 
 /** `about`: lines for a person at a terminal. */
-type OpenShell = (control: Control, about: readonly string[], signal?: AbortSignal) => Promise<void>;
+type OpenShell = (
+  control: Control,
+  about: readonly string[],
+  signal?: AbortSignal,
+) => Promise<void>;
 
 async function startCluster(flags: Flags, problems: string[], open: OpenShell): Promise<void> {
   const options = readTestFlags({ ...flags, timeout: undefined });
@@ -67,20 +79,31 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
   const settings = readDatabaseSettings(reference(), options, problems);
   const store = configureStore(settings, readPlacement(options, problems), problems);
   const { workload, faults } = splitSettings(options);
-  if (Object.keys({ ...workload, ...faults }).length > 0)
+  if (Object.keys({ ...workload, ...faults }).length > 0) {
     problems.push("--set: the shell has no workload and no nemesis");
-  const portBase = parseValue("--port", flags.port, integer({ min: 1024, max: 65_000 }), problems) ?? null;
+  }
+  const portBase =
+    parseValue("--port", flags.port, integer({ min: 1024, max: 65_000 }), problems) ?? null;
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const dir = flags.dir ?? mkdtempSync(join(tmpdir(), "kvtest-"));
   const shutdown = handleShutdown(() => undefined);
   try {
     const cluster = await startReferenceCluster({ ...store, seed, dir, portBase });
     shutdown.onEmergency(() => cluster.killNow());
-    const control = new ClusterControl(cluster, describeProtocol(store.protocol, store.nodes.length).join("; "));
+    const control = new ClusterControl(
+      cluster,
+      describeProtocol(store.protocol, store.nodes.length).join("; "),
+    );
     const served = await serveControl(control);
-    const addresses = cluster.nodes.map(({ name, ready }) => `  ${name}  http://127.0.0.1:${ready?.httpPort}`);
+    const addresses = cluster.nodes.map(
+      ({ name, ready }) => `  ${name}  http://127.0.0.1:${ready?.httpPort}`,
+    );
     try {
-      await open(control, [...addresses, `Another client: npx kvtest shell --join ${served.id}`], shutdown.signal);
+      await open(
+        control,
+        [...addresses, `Another client: npx kvtest shell --join ${served.id}`],
+        shutdown.signal,
+      );
     } finally {
       await served.close();
       await cluster.stop();
@@ -93,10 +116,15 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
 
 async function joinCluster(id: string, problems: string[], open: OpenShell): Promise<void> {
   const up = await listClusters();
-  if (!up.includes(id))
+  if (!up.includes(id)) {
     problems.push(
-      invalidValue("--join", id, up.length === 0 ? "no other shell is open" : `expected ${up.join(" or ")}`),
+      invalidValue(
+        "--join",
+        id,
+        up.length === 0 ? "no other shell is open" : `expected ${up.join(" or ")}`,
+      ),
     );
+  }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const control = await connectControl(id);
   try {
@@ -113,12 +141,18 @@ interface ShellOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-async function shell(control: Control, { node, timeoutMs = 0, about, signal }: ShellOptions): Promise<void> {
+async function shell(
+  control: Control,
+  { node, timeoutMs = 0, about, signal }: ShellOptions,
+): Promise<void> {
   const { nodes, title } = await control.request({ do: "nodes" });
   const names = nodes.map(({ name }) => name);
   const at = node ?? names[0] ?? "";
-  if (!names.includes(at))
-    throw new UsageError("cannot open a shell:", [`no node ${at} (expected one of ${names.join(", ")})`]);
+  if (!names.includes(at)) {
+    throw new UsageError("cannot open a shell:", [
+      `no node ${at} (expected one of ${names.join(", ")})`,
+    ]);
+  }
   const session = new ShellSession({ control, at, timeoutMs, signal });
   try {
     if (process.stdin.isTTY) print([title, ...about, "Type help for the commands, quit to leave."]);
@@ -131,7 +165,11 @@ async function shell(control: Control, { node, timeoutMs = 0, about, signal }: S
 }
 
 /** Reports an invalid line and reads the next one. */
-async function runInteractively(session: ShellSession, names: readonly string[], signal?: AbortSignal): Promise<void> {
+async function runInteractively(
+  session: ShellSession,
+  names: readonly string[],
+  signal?: AbortSignal,
+): Promise<void> {
   const past = join(homedir(), ".kvtest_history");
   const history = existsSync(past) ? readFileSync(past, "utf8").split("\n").filter(Boolean) : [];
   const lines = createInterface({
@@ -161,15 +199,22 @@ async function runInteractively(session: ShellSession, names: readonly string[],
 }
 
 /** Scripts stop at the first invalid line, because the following ones depend on it. */
-async function runScript(session: ShellSession, names: readonly string[], signal?: AbortSignal): Promise<void> {
+async function runScript(
+  session: ShellSession,
+  names: readonly string[],
+  signal?: AbortSignal,
+): Promise<void> {
   let number = 0;
   for await (const line of createInterface({ input: process.stdin, signal })) {
     number++;
     const parsed = parseCommand(line, names);
-    if (!parsed.ok) throw new UsageError(`line ${number}: ${JSON.stringify(line.trim())}`, [parsed.problem]);
+    if (!parsed.ok) {
+      throw new UsageError(`line ${number}: ${JSON.stringify(line.trim())}`, [parsed.problem]);
+    }
     if (parsed.command.kind === "quit" || signal?.aborted === true) break;
     print(await session.do(parsed.command));
   }
 }
 
-const print = (lines: readonly string[]): void => void process.stdout.write(lines.map((line) => `${line}\n`).join(""));
+const print = (lines: readonly string[]): void =>
+  void process.stdout.write(lines.map((line) => `${line}\n`).join(""));

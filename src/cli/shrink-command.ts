@@ -45,7 +45,10 @@ export function shrinkCommand(): Command {
       `runs per candidate before it counts as valid (default: ${TRIES.simulated} simulated, ${TRIES.real} real), and of the result (default: ${TRIES.result})`,
     )
     .option("--within <s>", "time limit, such as 90 or 5m", "60")
-    .option("--database, --db <file>", "the definition or suite that the run was made with; its code is executed")
+    .option(
+      "--database, --db <file>",
+      "the definition or suite that the run was made with; its code is executed",
+    )
     .option("--db-bin <dir>", "where the programs of the database are, before PATH")
     .option("--db-image <image>", "the container image with the programs of the database")
     .option("--out <dir>", "directory for the smallest run (default: next to the run)")
@@ -74,28 +77,42 @@ const refuse = (...problems: readonly string[]): never => {
 };
 
 async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
-  if (!isDirectory(path)) return refuse(`${path}: ${existsSync(path) ? "not a directory" : "no such directory"}`);
+  if (!isDirectory(path)) {
+    return refuse(`${path}: ${existsSync(path) ? "not a directory" : "no such directory"}`);
+  }
   const recorded = readRecordedTest(path);
   if (!recorded.ok) return refuse(...recorded.problems);
   const verdict = readVerdict(path);
   if (verdict === null) return refuse(`${path}: no verdict (run kvtest check ${path} first)`);
   const violated = refutedClaims(verdict);
-  if (violated.length === 0) return refuse(`${path}: no claim was violated (the verdict is ${verdict.status})`);
+  if (violated.length === 0) {
+    return refuse(`${path}: no claim was violated (the verdict is ${verdict.status})`);
+  }
   const { db, dbBin, dbImage } = flags;
   const found = await loadRecordedTest(recorded.value, db, { dbBin, dbImage });
   if (!found.ok) return refuse(...found.problems);
   // A smaller test may have faults without an effect.
-  const plannedTest = { ...found.value, loaded: withOptions(found.value.loaded, { allowVacuous: true }) };
+  const plannedTest = {
+    ...found.value,
+    loaded: withOptions(found.value.loaded, { allowVacuous: true }),
+  };
   return { dir: resolve(path), violated, plannedTest, suite: recorded.value.suite };
 }
 
 async function shrinkRun(path: string, flags: Flags): Promise<number> {
   const problems: string[] = [];
   const tries = parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? null;
-  const withinMs = parseValue("--within", flags.within, duration({ min: 1, max: 86_400 }, "s"), problems);
+  const withinMs = parseValue(
+    "--within",
+    flags.within,
+    duration({ min: 1, max: 86_400 }, "s"),
+    problems,
+  );
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const invalidRun = await readInvalidRun(path, flags);
-  await requireResourcesOfAll([invalidRun.plannedTest], (text) => process.stderr.write(`${text}\n`));
+  await requireResourcesOfAll([invalidRun.plannedTest], (text) =>
+    process.stderr.write(`${text}\n`),
+  );
   const shutdown = handleShutdown(() => undefined);
   // Not AbortSignal.timeout: inside AbortSignal.any it can be garbage collected before it fires.
   const timeout = new AbortController();
@@ -114,7 +131,10 @@ async function shrinkRun(path: string, flags: Flags): Promise<number> {
       },
       onCandidate: printProgress(flags),
       onFallback: () =>
-        void (flags.quiet === true || process.stderr.write("no simulation fails; trying real processes\n")),
+        void (
+          flags.quiet === true ||
+          process.stderr.write("no simulation fails; trying real processes\n")
+        ),
     });
     return printResult(invalidRun, result, flags, shutdown);
   } finally {
@@ -128,7 +148,9 @@ const printProgress =
   ({ plannedTest, seed, count }: CandidateResult): void => {
     if (flags.quiet === true || flags.json === true) return;
     const result = seed === null ? "passes" : "fails";
-    process.stderr.write(`  ${String(count).padStart(3)}  ${describeSize(plannedTest)}: ${result}\n`);
+    process.stderr.write(
+      `  ${String(count).padStart(3)}  ${describeSize(plannedTest)}: ${result}\n`,
+    );
   };
 
 function describeSize(planned: PlannedTest): string {
@@ -143,10 +165,19 @@ function describeSize(planned: PlannedTest): string {
   ].join(", ");
 }
 
-function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags: Flags, shutdown: Shutdown): number {
+function printResult(
+  invalidRun: InvalidRun,
+  result: ShrinkResult | null,
+  flags: Flags,
+  shutdown: Shutdown,
+): number {
   if (result === null) {
     if (flags.json === true) process.stdout.write(`${JSON.stringify({ reproduced: false })}\n`);
-    else process.stdout.write("the violation did not occur again; it may be rare, so try a higher --runs\n");
+    else {
+      process.stdout.write(
+        "the violation did not occur again; it may be rare, so try a higher --runs\n",
+      );
+    }
     return EXIT.unknown;
   }
   const { plannedTest, seed, tried, isSmallest, isSimulated, runs, failures, tries, dir } = result;
@@ -163,7 +194,17 @@ function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags:
       keys: countKeys(plannedTest.test) ?? undefined,
       seed,
     };
-    const summary = { reproduced: true, isSimulated, isSmallest, tried, ...size, tries, runs, failures, dir };
+    const summary = {
+      reproduced: true,
+      isSimulated,
+      isSmallest,
+      tried,
+      ...size,
+      tries,
+      runs,
+      failures,
+      dir,
+    };
     process.stdout.write(`${JSON.stringify(summary)}\n`);
     return exitCode;
   }
@@ -180,7 +221,9 @@ function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags:
       `violates  ${invalidRun.violated.join(", ")}; ${describeFailureRate(result)}`,
       `tried     ${formatCount(tried, "smaller test")}, ${formatCount(tries, isSimulated ? "simulated run" : "run")} each`,
       "",
-      ...(dir === null ? [] : [`  report     ${join(relative(process.cwd(), dir), RUN_FILES.report)}`]),
+      ...(dir === null
+        ? []
+        : [`  report     ${join(relative(process.cwd(), dir), RUN_FILES.report)}`]),
       ...(config?.ok === true ? [`  reproduce  ${config.value.command}`] : []),
       "",
     ].join("\n"),
@@ -189,8 +232,9 @@ function printResult(invalidRun: InvalidRun, result: ShrinkResult | null, flags:
 }
 
 function describeFailureRate({ isSimulated, seed, runs, failures }: ShrinkResult): string {
-  if (isSimulated)
+  if (isSimulated) {
     return `always with seed ${seed}, and with ${failures} of ${formatCount(runs, "seed")} from there on`;
+  }
   const [least] = wilsonInterval(failures, runs);
   return `in ${failures} of ${formatCount(runs, "run")} (at least ${formatPercent(least)} of all runs, with 95 % confidence)`;
 }

@@ -1,4 +1,7 @@
-/** Handles Ctrl-C, SIGTERM, a closed terminal and crashes, so that cleanup happens before the process exits. */
+/**
+ * Handles Ctrl-C, SIGTERM, a closed terminal and crashes, so that cleanup happens before the
+ * process exits.
+ */
 
 import { isForeignError } from "../database/foreign-code.js";
 import { EXIT } from "./exit.js";

@@ -1,4 +1,7 @@
-/** Summarizes a verdict for the terminal: what was tested, and then each defect, the missing evidence, or what a pass rests on. */
+/**
+ * Summarizes a verdict for the terminal: what was tested, and then each defect, the missing
+ * evidence, or what a pass rests on.
+ */
 
 import { formatList } from "../../checker/base/text.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
@@ -6,8 +9,18 @@ import type { PerformanceDetails } from "../../checker/run/performance-details.j
 import { describeAvailability, describeUnsent } from "../../checker/run/performance-text.js";
 import { findDetails } from "../../checker/verdict.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import { formatFindings, formatTrialTable, listUndecided, wrap } from "../diagnosis/diagnosis-text.js";
-import { abbreviateList, abbreviateUntested, type Diagnosed, outlineVerdict } from "../diagnosis/outline.js";
+import {
+  formatFindings,
+  formatTrialTable,
+  listUndecided,
+  wrap,
+} from "../diagnosis/diagnosis-text.js";
+import {
+  abbreviateList,
+  abbreviateUntested,
+  type Diagnosed,
+  outlineVerdict,
+} from "../diagnosis/outline.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 
@@ -21,7 +34,9 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isValid = status === "valid";
   const isInvalid = status === "invalid";
   const hasOtherLoss =
-    !isValid && (lostWrites?.count ?? 0) > 0 && violations.every(({ violation }) => violation.pattern !== "lost write");
+    !isValid &&
+    (lostWrites?.count ?? 0) > 0 &&
+    violations.every(({ violation }) => violation.pattern !== "lost write");
   const statistics = findDetails(verdicts, "statistics") as PerformanceDetails | null;
   const counts = verdicts.find(({ checker }) => checker === "not-vacuous")?.because ?? "";
   const describeExpected = ({ name, meaning, found }: (typeof expected)[number]): string =>
@@ -36,21 +51,33 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("undecided", ...(isInvalid ? listUndecided(verdict) : [])),
     ...field("lost", hasOtherLoss ? describeLostWrites(lostWrites) : ""),
     ...field(isValid ? "held" : "expected", ...expected.map(describeExpected)),
-    ...field("allowed", allowed.length === 0 ? "" : `${formatList(allowed)}: seen, but not forbidden by this test`),
+    ...field(
+      "allowed",
+      allowed.length === 0 ? "" : `${formatList(allowed)}: seen, but not forbidden by this test`,
+    ),
     ...field("settings", config?.database.description.join("; ") ?? ""),
     ...field("trials", isValid ? abbreviateList(table?.rows.map(({ trial }) => trial) ?? []) : ""),
     ...field("load", isValid ? counts : ""),
     // Beside a counterexample it would only distract.
     ...field("service", statistics === null || isInvalid ? "" : describeAvailability(statistics)),
-    ...field("not sent", statistics !== null && (isVerbose || statistics.lateMs > 0) ? describeUnsent(statistics) : ""),
+    ...field(
+      "not sent",
+      statistics !== null && (isVerbose || statistics.lateMs > 0) ? describeUnsent(statistics) : "",
+    ),
     ...field("not tested", ...abbreviateUntested(untested)),
   ].join("\n");
 }
 
 const limitColumns = ({ columns }: Style): number => Math.max(40, Math.min(100, columns));
 
-/** Such as `  settings   reads=linearizable`. Each text begins a line, and without any there is no line. */
-export const formatField = (name: string, texts: readonly string[], style: Style): readonly string[] =>
+/**
+ * Such as `  settings   reads=linearizable`. Each text begins a line, and without any there is no line.
+ */
+export const formatField = (
+  name: string,
+  texts: readonly string[],
+  style: Style,
+): readonly string[] =>
   texts
     .flatMap((text) => (text === "" ? [] : wrap(escapeInvisible(text), limitColumns(style) - 13)))
     .map((line, i) => `  ${(i === 0 ? name : "").padEnd(11)}${line.replaceAll("\u00a0", " ")}`);

@@ -89,23 +89,40 @@ interface Flags {
 
 /** Repeated values hide stale reads, so sweeps use distinct values by default. */
 const WORKLOAD = "unique-register";
-/** With few keys, writes replace each other: that hides lost ones, and lets a slow one share the reply of a fast one. */
+/**
+ * With few keys, writes replace each other: that hides lost ones, and lets a slow one share the
+ * reply of a fast one.
+ */
 const KEYS = "50";
 const JOBS_MAX = 64;
 const PROBLEMS_MAX = 20;
-/** Without `--runs`, simulated runs are repeated until each setting has so many writes: enough for a median within a tenth. */
+/**
+ * Without `--runs`, simulated runs are repeated until each setting has so many writes: enough for a
+ * median within a tenth.
+ */
 const WRITES_MIN = 1000;
 const REPEAT_MAX = 5;
-/** Simulated runs have no folder. So many of those with a violation are repeated to get a report. */
+/**
+ * Simulated runs have no folder. So many of those with a violation are repeated to get a report.
+ */
 const REPORTS_MAX = 20;
 
 export function sweepCommand(): Command {
   const command = new Command()
-    .option("--runs <n>", "runs per setting and fault (default: 1; up to 5 if simulated runs have few writes)")
-    .option("--jobs <n>", "parallel runs (default: 1, because more distort latencies; if simulated, one per core)")
+    .option(
+      "--runs <n>",
+      "runs per setting and fault (default: 1; up to 5 if simulated runs have few writes)",
+    )
+    .option(
+      "--jobs <n>",
+      "parallel runs (default: 1, because more distort latencies; if simulated, one per core)",
+    )
     .option("--seed <n>", "seed of the first run of each setting")
     .option("--resume <dir>", "continue an interrupted sweep")
-    .option("--plot <file.svg>", "write the first chart: write latency, or throughput with --rate max")
+    .option(
+      "--plot <file.svg>",
+      "write the first chart: write latency, or throughput with --rate max",
+    )
     .option("--list", "list the settings and run nothing")
     .option("--out <dir>", "directory for the results", "runs")
     .option("--json", "print the summary as JSON")
@@ -148,18 +165,26 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   const quiet = flags.quiet === true || flags.json === true;
   const log = (line: string): void => void (quiet || process.stderr.write(`${line}\n`));
   const prepared =
-    flags.resume === undefined ? await planSweep(flags, args, log) : await readSweep(flags, flags.resume);
+    flags.resume === undefined
+      ? await planSweep(flags, args, log)
+      : await readSweep(flags, flags.resume);
   if (flags.list === true) {
-    for (const setting of prepared.plan.settings) process.stdout.write(`${formatSetting(setting)}\n`);
+    for (const setting of prepared.plan.settings) {
+      process.stdout.write(`${formatSetting(setting)}\n`);
+    }
     return EXIT.valid;
   }
   requireNoInput(flags.plot);
   const { dir, plan } =
-    "id" in prepared.plan ? { dir: flags.resume!, plan: prepared.plan } : createSweep(flags.out, prepared.plan);
+    "id" in prepared.plan
+      ? { dir: flags.resume!, plan: prepared.plan }
+      : createSweep(flags.out, prepared.plan);
   const shutdown = handleShutdown((name) =>
     log(`\n${name}: stopping the runs in progress (repeat to exit immediately)`),
   );
-  const jobs = givenJobs ?? (plan.fixed["simulate"] === undefined ? 1 : Math.min(JOBS_MAX, availableParallelism()));
+  const jobs =
+    givenJobs ??
+    (plan.fixed["simulate"] === undefined ? 1 : Math.min(JOBS_MAX, availableParallelism()));
   const control = {
     dir,
     jobs,
@@ -168,23 +193,31 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     mayRepeat: prepared.mayRepeat,
     databases: prepared.databases,
   };
-  const report = hideInJson(await runAll(plan, prepared.tests, control).finally(() => shutdown.release()));
+  const report = hideInJson(
+    await runAll(plan, prepared.tests, control).finally(() => shutdown.release()),
+  );
   writeJson(join(dir, SWEEP_FILES.summary), report);
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
   if (flags.resume === undefined) updateIndex(flags.out, { warning: warn });
   else updateIndexAbove(dir, { warning: warn });
   if (flags.plot !== undefined) await drawPlot(flags.plot, report);
-  process.stdout.write(`${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, report)}\n`);
+  process.stdout.write(
+    `${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, report)}\n`,
+  );
   return exitCodeOf(report.status);
 }
 
 function formatResult(dir: string, report: SweepReport): string {
   const { title, sentences } = report.recommendation;
   const columns = Math.max(40, Math.min(100, readTerminalStyle().columns));
-  const faults = report.faults.length === 0 ? "without faults" : `under ${formatList(report.faults)}`;
+  const faults =
+    report.faults.length === 0 ? "without faults" : `under ${formatList(report.faults)}`;
   const lines = [
     "",
-    ...wrap(`Compared ${formatCount(report.settings.length, "setting")} of ${report.database}, ${faults}:`, columns),
+    ...wrap(
+      `Compared ${formatCount(report.settings.length, "setting")} of ${report.database}, ${faults}:`,
+      columns,
+    ),
     "",
     ...formatSweepTable(report, columns),
     "",
@@ -215,14 +248,22 @@ interface SweepControl {
   readonly log: (line: string) => void;
 }
 
-async function runAll(first: SweepPlan, tests: readonly PlannedSetting[], control: SweepControl): Promise<SweepReport> {
+async function runAll(
+  first: SweepPlan,
+  tests: readonly PlannedSetting[],
+  control: SweepControl,
+): Promise<SweepReport> {
   const { dir, jobs, mayRepeat, signal, log } = control;
   let plan = first;
   const summarize = (): SweepReport => {
-    const runs = readFinished(dir, runFigures).flatMap(({ result, setting, repeat, dir: folder }): MeasuredRun | [] => {
-      const config = tests[setting]?.config;
-      return result === null || config === undefined ? [] : { ...result, config, setting, repeat, dir: folder };
-    });
+    const runs = readFinished(dir, runFigures).flatMap(
+      ({ result, setting, repeat, dir: folder }): MeasuredRun | [] => {
+        const config = tests[setting]?.config;
+        return result === null || config === undefined
+          ? []
+          : { ...result, config, setting, repeat, dir: folder };
+      },
+    );
     // Parallel runs end in any order, which must not change the examples.
     const summary = summarizeSweep(
       plan,
@@ -234,21 +275,44 @@ async function runAll(first: SweepPlan, tests: readonly PlannedSetting[], contro
   while (true) {
     const earlier = readFinished(dir, runFigures);
     const tasks = remainingTasks(plan, earlier);
-    log(`${formatCount(tasks.length, "run")} to do, with seeds from ${plan.seed}, in ${relativePath(dir)}`);
-    await runSweep({ ...control, plan, tasks, onEnd: progressOf(plan, new TimeEstimate(jobs, earlier), log) });
+    log(
+      `${formatCount(tasks.length, "run")} to do, with seeds from ${plan.seed}, in ${relativePath(dir)}`,
+    );
+    await runSweep({
+      ...control,
+      plan,
+      tasks,
+      onEnd: progressOf(plan, new TimeEstimate(jobs, earlier), log),
+    });
     const { settings, finished, planned } = summarize();
     const fewest = Math.min(...settings.map(({ write }) => write.latency?.samples ?? WRITES_MIN));
     const repeat = Math.min(REPEAT_MAX, Math.ceil((plan.repeat * WRITES_MIN) / fewest));
     const isSimulated = plan.fixed["simulate"] !== undefined;
-    if (!mayRepeat || !isSimulated || signal.aborted || finished < planned || repeat <= plan.repeat) break;
+    if (
+      !mayRepeat ||
+      !isSimulated ||
+      signal.aborted ||
+      finished < planned ||
+      repeat <= plan.repeat
+    ) {
+      break;
+    }
     plan = { ...plan, repeat };
     writePlan(dir, plan);
   }
-  const examples = summarize().settings.flatMap(({ properties }) => properties.flatMap(({ example }) => example ?? []));
-  const missing = examples.filter((one) => one.dir === null).map(({ setting, repeat }) => ({ setting, repeat }));
-  const tasks = [...new Map(missing.map((task) => [JSON.stringify(task), task])).values()].slice(0, REPORTS_MAX);
-  if (tasks.length > 0 && !signal.aborted)
+  const examples = summarize().settings.flatMap(({ properties }) =>
+    properties.flatMap(({ example }) => example ?? []),
+  );
+  const missing = examples
+    .filter((one) => one.dir === null)
+    .map(({ setting, repeat }) => ({ setting, repeat }));
+  const tasks = [...new Map(missing.map((task) => [JSON.stringify(task), task])).values()].slice(
+    0,
+    REPORTS_MAX,
+  );
+  if (tasks.length > 0 && !signal.aborted) {
     log(`writing the reports of ${formatCount(tasks.length, "run")} with a violation`);
+  }
   await runSweep({ ...control, plan, tasks, withReports: true, onEnd: () => undefined });
   return summarize();
 }
@@ -265,7 +329,9 @@ async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   const stored = readPlan(dir);
   if ("problem" in stored) throw new UsageError("cannot continue this sweep:", [stored.problem]);
   // Secrets were not stored, so the user repeats them.
-  const secrets = Object.entries(readAxes(flags, []).fixed).filter(([field]) => stored.fixed[field]?.includes(HIDDEN));
+  const secrets = Object.entries(readAxes(flags, []).fixed).filter(([field]) =>
+    stored.fixed[field]?.includes(HIDDEN),
+  );
   const plan = { ...stored, fixed: { ...stored.fixed, ...Object.fromEntries(secrets) } };
   const settings = plan.settings.map((setting) => ({ ...plan.fixed, ...setting }));
   const foreign = [...findForeignFlags(plan), ...findUnnamedPrograms(settings, flags)];
@@ -273,7 +339,9 @@ async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   const problems = [...problemsOfPlot(flags.plot, plan)];
   const databases = await loadDatabases(settings);
   const tests = resolveSettings(databases, plan, problems);
-  if (problems.length > 0) throw new UsageError("cannot continue this sweep:", problems.slice(0, PROBLEMS_MAX));
+  if (problems.length > 0) {
+    throw new UsageError("cannot continue this sweep:", problems.slice(0, PROBLEMS_MAX));
+  }
   return { plan, databases, tests, mayRepeat: false };
 }
 
@@ -302,37 +370,61 @@ function resolveSettings(
   });
 }
 
-/** The options that can choose a program. The directory may come from somebody else, so the user must repeat them. */
+/**
+ * The options that can choose a program. The directory may come from somebody else, so the user
+ * must repeat them.
+ */
 const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set", "isolation"];
 
 function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readonly string[] {
   const problems: string[] = [];
   const { axes, fixed } = readAxes(flags, problems);
-  const listValues = (all: readonly Setting[], field: string) => [...new Set(all.flatMap((one) => one[field] ?? []))];
-  const given = [fixed, ...axes.flatMap(({ flag, values }) => values.map((value) => ({ [flag]: value })))];
+  const listValues = (all: readonly Setting[], field: string) => [
+    ...new Set(all.flatMap((one) => one[field] ?? [])),
+  ];
+  const given = [
+    fixed,
+    ...axes.flatMap(({ flag, values }) => values.map((value) => ({ [flag]: value }))),
+  ];
   const tested = settings.map((setting): Setting => ({ db: REFERENCE, ...setting }));
   const fields = new Set(
-    [...given, ...tested].flatMap(Object.keys).filter((field) => PROGRAM_OPTIONS.includes(field.split(" ")[0]!)),
+    [...given, ...tested]
+      .flatMap(Object.keys)
+      .filter((field) => PROGRAM_OPTIONS.includes(field.split(" ")[0]!)),
   );
   for (const field of fields) {
     const named = listValues(given, field);
-    for (const value of named)
-      if (!listValues(tested, field).includes(value))
+    for (const value of named) {
+      if (!listValues(tested, field).includes(value)) {
         problems.push(`${formatArguments({ [field]: value })}: the sweep does not test it`);
-    // A user's definition may put a setting into a command. Built-in databases only accept listed values.
+      }
+    }
+    // A user's definition may put a setting into a command. Built-in databases only accept listed
+    // values.
     const isSetting = field.startsWith("set ") || field === "isolation";
     const risky = tested.filter(({ db = "" }) => !(field === "db" || isSetting) || !isBuiltIn(db));
-    const programs = listValues(risky, field).filter((value) => !isSetting || !PLAIN_VALUE.test(value));
+    const programs = listValues(risky, field).filter(
+      (value) => !isSetting || !PLAIN_VALUE.test(value),
+    );
     if (programs.every((value) => named.includes(value))) continue;
-    const args = formatArguments({ [field]: programs.map((value) => value.replaceAll(",", "+")).join(",") });
-    problems.push(`${SWEEP_FILES.plan} has a ${args.split(" ")[0]} that can run a program; to allow it, add ${args}`);
+    const args = formatArguments({
+      [field]: programs.map((value) => value.replaceAll(",", "+")).join(","),
+    });
+    problems.push(
+      `${SWEEP_FILES.plan} has a ${args.split(" ")[0]} that can run a program; to allow it, add ${args}`,
+    );
   }
   return problems;
 }
 
-/** What a directory from somebody else may set. Other ways to place nodes are refused, also those that are added later. */
+/**
+ * What a directory from somebody else may set. Other ways to place nodes are refused, also those
+ * that are added later.
+ */
 const RESUMED_OPTIONS = [
-  ...Object.keys({ ...LOAD_OPTIONS, ...NEMESIS_OPTIONS, ...CLUSTER_OPTIONS }).filter((name) => name in SWEPT_OPTIONS),
+  ...Object.keys({ ...LOAD_OPTIONS, ...NEMESIS_OPTIONS, ...CLUSTER_OPTIONS }).filter(
+    (name) => name in SWEPT_OPTIONS,
+  ),
   "simulate",
   "network",
   ...PROGRAM_OPTIONS,
@@ -343,22 +435,36 @@ const findForeignFlags = ({ fixed, settings }: SweepPlan): readonly string[] =>
     .filter((field) => field === "set" || !RESUMED_OPTIONS.includes(field.split(" ")[0]!))
     .map((field) => `${SWEEP_FILES.plan}: --${toKebabCase(field)} is not a flag of a sweep`);
 
-async function planSweep(flags: Flags, args: readonly string[], log: (line: string) => void): Promise<Prepared> {
+async function planSweep(
+  flags: Flags,
+  args: readonly string[],
+  log: (line: string) => void,
+): Promise<Prepared> {
   const problems: string[] = [];
   const repeat = whole("--runs", flags.runs ?? "1", 10_000);
   const seed =
-    flags.seed === undefined ? Math.floor(Math.random() * 2 ** 31) : whole("--seed", flags.seed, 2 ** 32 - 1, 0);
-  const databases = await loadDatabases((flags.db ?? REFERENCE).split(",").map((db) => ({ db: db.trim() })));
+    flags.seed === undefined
+      ? Math.floor(Math.random() * 2 ** 31)
+      : whole("--seed", flags.seed, 2 ** 32 - 1, 0);
+  const databases = await loadDatabases(
+    (flags.db ?? REFERENCE).split(",").map((db) => ({ db: db.trim() })),
+  );
   const hasWorkload = [...databases.values()].some(
     (loaded) =>
-      (loaded.workload ?? loaded.options["workload"] ?? configureCluster(loaded, 0, [])?.database.workloads) !==
-      undefined,
+      (loaded.workload ??
+        loaded.options["workload"] ??
+        configureCluster(loaded, 0, [])?.database.workloads) !== undefined,
   );
   const isReference = (flags.db ?? REFERENCE) === REFERENCE;
   const usual = isReference ? chooseUsualSweep(flags) : {};
   const isDefault = !hasWorkload && flags["workload"] === undefined;
   const read = readAxes(
-    { ...(isDefault && { workload: WORKLOAD }), ...(isReference && followersFor(flags)), ...usual, ...flags },
+    {
+      ...(isDefault && { workload: WORKLOAD }),
+      ...(isReference && followersFor(flags)),
+      ...usual,
+      ...flags,
+    },
     problems,
   );
   const { axes } = read;
@@ -376,10 +482,17 @@ async function planSweep(flags: Flags, args: readonly string[], log: (line: stri
   const settings = equalizeTrials(databases, { fixed, settings: combineSettings(axes), seed });
   problems.push(...problemsOfPlot(flags.plot, { settings }));
   const tests = resolveSettings(databases, { fixed, settings, seed }, problems);
-  if (problems.length > 0) throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
-  if (Object.keys(usual).length > 0) log(`no setting has several values, so adding ${formatArguments(usual)}`);
-  if (settings.some((setting) => "trials" in setting) && flags["trials"] === undefined)
-    log("other trials would fit into the time limit of each setting, so all get the same ones, however long they take");
+  if (problems.length > 0) {
+    throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
+  }
+  if (Object.keys(usual).length > 0) {
+    log(`no setting has several values, so adding ${formatArguments(usual)}`);
+  }
+  if (settings.some((setting) => "trials" in setting) && flags["trials"] === undefined) {
+    log(
+      "other trials would fit into the time limit of each setting, so all get the same ones, however long they take",
+    );
+  }
   const given = [
     ...args,
     ...formatOptions(toOptions(usual)),
@@ -398,7 +511,10 @@ async function planSweep(flags: Flags, args: readonly string[], log: (line: stri
   return { plan, databases, tests, mayRepeat: (flags.runs ?? usual["runs"]) === undefined };
 }
 
-/** If the user names nothing to compare: the sensible settings of the mode, under the usual faults. Given options stay. */
+/**
+ * If the user names nothing to compare: the sensible settings of the mode, under the usual faults.
+ * Given options stay.
+ */
 function chooseUsualSweep(flags: Flags): Setting {
   const { mode = "leader", nodes, datacenters, hosts, network, nemesis, faults, set } = flags;
   const usual = MODE_NAMES.filter((name) => name === mode).map((name) => MODES[name].sweep)[0];
@@ -408,10 +524,13 @@ function chooseUsualSweep(flags: Flags): Setting {
     usual === undefined ||
     isComparing ||
     !(count > 1) ||
-    (datacenters ?? hosts ?? Object.keys(splitSettings(normalizeOptions({ set }, () => undefined)).database)[0]) !==
+    (datacenters ??
+      hosts ??
+      Object.keys(splitSettings(normalizeOptions({ set }, () => undefined)).database)[0]) !==
       undefined
-  )
+  ) {
     return {};
+  }
   const axes = usual.axes(count);
   if (Object.keys(axes).some((option) => option in flags)) return {};
   const all = {
@@ -426,7 +545,10 @@ function chooseUsualSweep(flags: Flags): Setting {
   return Object.fromEntries(Object.entries(all).filter(([option]) => !(option in flags)));
 }
 
-/** The default workload uses only operations that all modes support, so that settings are comparable. */
+/**
+ * The default workload uses only operations that all modes support, so that settings are
+ * comparable.
+ */
 function commonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags): Setting {
   const hasCas = String(workload)
     .split(",")
@@ -442,16 +564,24 @@ function commonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags):
 function followersFor({ mode = "leader", nodes, writeQuorum }: Flags): { readonly nodes?: string } {
   if (mode !== "leader" || nodes !== undefined || typeof writeQuorum !== "string") return {};
   const values = parseValues(writeQuorum, false);
-  const most = "problem" in values ? 0 : Math.max(0, ...values.map(Number).filter((value) => !Number.isNaN(value)));
+  const most =
+    "problem" in values
+      ? 0
+      : Math.max(0, ...values.map(Number).filter((value) => !Number.isNaN(value)));
   return most < DEFAULT_STORE_NODES ? {} : { nodes: String(most + 1) };
 }
 
 /** Problems that would prevent the plot, checked before anything runs. */
-function problemsOfPlot(file: string | undefined, plan: Pick<SweepPlan, "settings">): readonly string[] {
+function problemsOfPlot(
+  file: string | undefined,
+  plan: Pick<SweepPlan, "settings">,
+): readonly string[] {
   if (file === undefined) return [];
   return [
     ...(file.endsWith(".svg") ? [] : [`--plot ${file}: expected a file name that ends in .svg`]),
-    ...(existsSync(dirname(resolve(file))) ? [] : [`--plot ${file}: no such directory: ${dirname(file)}`]),
+    ...(existsSync(dirname(resolve(file)))
+      ? []
+      : [`--plot ${file}: no such directory: ${dirname(file)}`]),
     ...(plan.settings.length < 2
       ? [`--plot ${file}: there is only one setting (expected an option with several values)`]
       : []),
@@ -460,9 +590,11 @@ function problemsOfPlot(file: string | undefined, plan: Pick<SweepPlan, "setting
 
 async function drawPlot(file: string, summary: SweepReport): Promise<void> {
   const [chart] = listSweepCharts(summary);
-  if (chart === undefined)
-    process.stderr.write(`kvtest: ${file} was not written, because no run has the required measurements\n`);
-  else writeOutput(file, await renderSvgFile(chart));
+  if (chart === undefined) {
+    process.stderr.write(
+      `kvtest: ${file} was not written, because no run has the required measurements\n`,
+    );
+  } else writeOutput(file, await renderSvgFile(chart));
 }
 
 function whole(flag: string, text: string, max: number, min = 1): number {
@@ -481,8 +613,11 @@ function progressOf(
   const all = plan.settings.length * plan.repeat;
   return (done) => {
     const left = pace.left(done, all);
-    const what = done.result === null ? `FAILED: ${done.error ?? ""}` : (done.dir ?? done.result.status);
-    const setting = Object.entries(plan.settings[done.setting] ?? {}).filter(([field]) => plan.axes.includes(field));
+    const what =
+      done.result === null ? `FAILED: ${done.error ?? ""}` : (done.dir ?? done.result.status);
+    const setting = Object.entries(plan.settings[done.setting] ?? {}).filter(([field]) =>
+      plan.axes.includes(field),
+    );
     log(
       `${String(pace.finished).padStart(String(all).length)}/${all}  ${formatSettingShort(Object.fromEntries(setting))}  ${(done.tookMs / 1000).toFixed(1)} s  ${what}${left}`,
     );

@@ -1,6 +1,7 @@
 /**
- * The declared options as flags, and their help. `--help` shows the common ones; `--help --mode raft` shows the options and
- * settings of that mode, and `--help --all` shows everything.
+ * The declared options as flags, and their help. `--help` shows the common ones;
+ * `--help --mode raft` shows the options and settings of that mode, and `--help --all` shows
+ * everything.
  */
 
 import { type Command, Option } from "commander";
@@ -44,7 +45,10 @@ export function addOptions(command: Command, options: Options): Command {
 export const addHiddenOptions = (command: Command, options: Options): Command =>
   filterHelp(addOptions(command, options), (option) => !(option.attributeName() in options));
 
-/** The flags on the command line that are options of a test. @throws UsageError for a `--set` without a name or with two values */
+/**
+ * The flags on the command line that are options of a test.
+ * @throws UsageError for a `--set` without a name or with two values
+ */
 export function readTestFlags(flags: object): GivenOptions {
   const problems: string[] = [];
   const given = Object.entries(flags).filter(([name]) => name in TEST_OPTIONS);
@@ -57,7 +61,9 @@ function describe(schema: Options[string]): string {
   const { default: usual } = readMeta(schema);
   const onOrOff = usual ? "on" : "off";
   const shown = typeof usual === "boolean" ? onOrOff : usual;
-  return shown === undefined ? `${schema.description}` : `${schema.description} (default: ${shown})`;
+  return shown === undefined
+    ? `${schema.description}`
+    : `${schema.description} (default: ${shown})`;
 }
 
 /** The flag and its values that an option requires. */
@@ -70,30 +76,41 @@ interface Topic {
 function topicOf(name: string): Topic | null {
   const modes = findModes(name);
   if (modes.length > 0) return { flag: "mode", values: modes };
-  return name in NEMESIS_OPTIONS && name !== "nemesis" && name !== "faults" ? { flag: "nemesis", values: [] } : null;
+  return name in NEMESIS_OPTIONS && name !== "nemesis" && name !== "faults"
+    ? { flag: "nemesis", values: [] }
+    : null;
 }
 
 function headingOf(topic: Topic | null): string {
   if (topic === null) return MORE_GROUP;
-  return topic.values.length === 0 ? `With --${topic.flag}:` : `With --${topic.flag} ${topic.values.join(" or ")}:`;
+  return topic.values.length === 0
+    ? `With --${topic.flag}:`
+    : `With --${topic.flag} ${topic.values.join(" or ")}:`;
 }
 
 /** Groups the options and shortens `--help`. To be called when the command has all its options. */
 export function shortenHelp(command: Command, specs: Options, examples: string): Command {
   for (const option of command.options) {
     const name = option.attributeName();
-    option.helpGroupHeading ||= (specs[name] && readMeta(specs[name]).group) ?? headingOf(topicOf(name));
+    option.helpGroupHeading ||=
+      (specs[name] && readMeta(specs[name]).group) ?? headingOf(topicOf(name));
   }
   const isAll = (): boolean => command.args.includes("--all");
   const valuesOf = (flag: Topic["flag"]): readonly string[] =>
-    command.getOptionValueSource(flag) === "cli" ? String(command.getOptionValue(flag)).split(",") : [];
-  const hasTopic = (): boolean => (["mode", "workload", "nemesis"] as const).some((flag) => valuesOf(flag).length > 0);
+    command.getOptionValueSource(flag) === "cli"
+      ? String(command.getOptionValue(flag)).split(",")
+      : [];
+  const hasTopic = (): boolean =>
+    (["mode", "workload", "nemesis"] as const).some((flag) => valuesOf(flag).length > 0);
   return filterHelp(command, (option) => {
     if (isAll()) return true;
     if (!hasTopic()) return !/^(With|More) /.test(option.helpGroupHeading ?? "");
     const topic = topicOf(option.attributeName());
     return (
-      topic !== null && valuesOf(topic.flag).some((value) => topic.values.length === 0 || topic.values.includes(value))
+      topic !== null &&
+      valuesOf(topic.flag).some(
+        (value) => topic.values.length === 0 || topic.values.includes(value),
+      )
     );
   }).addHelpText("after", () => {
     const modes = MODE_NAMES.filter((mode) => isAll() || valuesOf("mode").includes(mode));
@@ -102,7 +119,9 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
       modes.length === 0 ? "" : formatSettings("all modes", SHARED_SETTINGS),
       ...[...WORKLOADS]
         .filter(([name]) => "workload" in specs && (isAll() || valuesOf("workload").includes(name)))
-        .map(([name, { options }]) => formatSettings(`--workload ${name}`, options, WORKLOAD_PREFIX)),
+        .map(([name, { options }]) =>
+          formatSettings(`--workload ${name}`, options, WORKLOAD_PREFIX),
+        ),
       "nemesis" in specs
         ? formatSettings("faults", selectFaultSettings(isAll() ? DRAWN_KINDS : valuesOf("nemesis")))
         : "",
@@ -114,7 +133,9 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
 
 const selectFaultSettings = (kinds: readonly string[]): Options =>
   Object.fromEntries(
-    Object.entries(FAULT_SETTINGS).filter(([name]) => findKinds(name).some((kind) => kinds.includes(kind))),
+    Object.entries(FAULT_SETTINGS).filter(([name]) =>
+      findKinds(name).some((kind) => kinds.includes(kind)),
+    ),
   );
 
 function formatSettings(owner: string, settings: Options, prefix = ""): string {
@@ -144,14 +165,23 @@ export function formatWorkloads(): string {
 /** `mode`: only the bugs of this mode. */
 export function formatBugs(mode: string | undefined): string {
   const bugs: readonly PlantedBug[] = PLANTED_BUGS.filter((bug) => bug.mode === (mode ?? bug.mode));
-  if (bugs.length === 0)
+  if (bugs.length === 0) {
     throw new UsageError("invalid options:", [
       invalidValue("--mode", mode ?? "", `expected one of ${MODE_NAMES.join(", ")}`),
     ]);
+  }
   return bugs.map(describeBug).join("\n");
 }
 
-const describeBug = ({ name, mode, breaks, description, workload, nemesis, flags }: PlantedBug): string =>
+const describeBug = ({
+  name,
+  mode,
+  breaks,
+  description,
+  workload,
+  nemesis,
+  flags,
+}: PlantedBug): string =>
   [
     `${name} (${mode}): breaks ${breaks}`,
     `  ${description}`,

@@ -13,20 +13,28 @@ import { type TriedCluster, tryDatabase } from "../setup/doctor/try-database.js"
 import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 
-/** The command may start again in private namespaces, so nothing should be printed before. @throws UsageError */
+/**
+ * The command may start again in private namespaces, so nothing should be printed before.
+ * @throws UsageError
+ */
 export async function tryOut<T>(
   loaded: LoadedTest,
   work: (started: TriedCluster, chosen: ChosenDatabase) => Promise<T>,
 ): Promise<T> {
   const planned = requirePlan(loaded);
   const { database } = planned;
-  if (!("chosen" in database)) throw new UsageError("invalid database:", [`${database.info.name} has no definition`]);
+  if (!("chosen" in database)) {
+    throw new UsageError("invalid database:", [`${database.info.name} has no definition`]);
+  }
   const { chosen } = database as DefinedDatabase; // it has that field
   // The process outside has said the same.
-  const say = (text: string): void => void (HAS_PRIVATE_NETWORK || process.stderr.write(`${text}\n`));
+  const say = (text: string): void =>
+    void (HAS_PRIVATE_NETWORK || process.stderr.write(`${text}\n`));
   const programs = await requireResources(planned, say);
   const network = await chooseNetwork(planned.test, null, say);
-  if (network === "outside") throw new AlreadyDone(await continueInPrivateNetwork(programs?.env ?? {}));
+  if (network === "outside") {
+    throw new AlreadyDone(await continueInPrivateNetwork(programs?.env ?? {}));
+  }
   const test = { ...planned.test, network };
   process.stderr.write(`starting ${test.nodes.join(", ")}\n`);
   const shutdown = handleShutdown(() => undefined);

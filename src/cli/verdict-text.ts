@@ -6,7 +6,10 @@ import { drawAnomalyText } from "../../checker/counterexample/anomaly-text.js";
 import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { drawCounterexample } from "../../checker/counterexample/picture.js";
-import type { Counterexample, LinearizabilityDetails } from "../../checker/linearizability/details.js";
+import type {
+  Counterexample,
+  LinearizabilityDetails,
+} from "../../checker/linearizability/details.js";
 import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js";
 import type { Validity, Verdict } from "../../checker/verdict.js";
 import { escapeInvisible } from "../diagnosis/format.js";
@@ -18,7 +21,10 @@ const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;
 /** Larger counterexamples do not fit into a terminal. */
 const DRAWN_MAX = 24;
 
-/** Longer anomalies are shortened to their first and last lines, which show the transactions and the contradiction. */
+/**
+ * Longer anomalies are shortened to their first and last lines, which show the transactions and the
+ * contradiction.
+ */
 const ANOMALY_LINES_MAX = 30;
 const ANOMALY_LAST_LINES = 9;
 const NAMES_MAX = 8;
@@ -59,19 +65,27 @@ function row(verdict: Verdict<unknown>, style: Style): string {
   const head = `  ${paint(style, status, status.padEnd(8))} ${checker.padEnd(CHECKER_COLUMNS)}`;
   const indent = 2 + 8 + 1 + CHECKER_COLUMNS;
   // Keys and values come from the database, and may contain control characters.
-  return head + wrap(escapeInvisible(because), Math.max(30, style.columns - indent)).join(`\n${" ".repeat(indent)}`);
+  return (
+    head +
+    wrap(escapeInvisible(because), Math.max(30, style.columns - indent)).join(
+      `\n${" ".repeat(indent)}`,
+    )
+  );
 }
 
 function counterexample(verdict: RunVerdict, style: Style): string | null {
-  const found = verdict.verdicts.find(({ checker, status }) => checker === "linearizable" && status === "invalid");
+  const found = verdict.verdicts.find(
+    ({ checker, status }) => checker === "linearizable" && status === "invalid",
+  );
   if (found === undefined) return null;
   // Created by this version of the checker, or read from verdict.json, where parts may be missing.
   const first = (found.details as Partial<LinearizabilityDetails> | null)?.counterexamples?.[0];
   if (first === undefined) return null;
-  if (first.longestOrder !== undefined)
+  if (first.longestOrder !== undefined) {
     return listOrderLines(first.longestOrder, style.columns - 2)
       .map((line) => `  ${escapeInvisible(line)}`)
       .join("\n");
+  }
   if (first.operations.length <= DRAWN_MAX) {
     const columns = Math.min(100, style.columns);
     return [drawCounterexample(first, columns), ...stepsOf(first, columns)].join("\n");
@@ -87,7 +101,10 @@ function stepsOf(example: Counterexample, columns: number): readonly string[] {
     ...steps.flatMap((step, i) => indented(step, `  ${i + 1}. `, columns)),
   ]);
   if (lines.length <= STEP_LINES_MAX) return lines;
-  return [...lines.slice(0, STEP_LINES_MAX), `  ... ${lines.length - STEP_LINES_MAX} more lines: see the report`];
+  return [
+    ...lines.slice(0, STEP_LINES_MAX),
+    `  ... ${lines.length - STEP_LINES_MAX} more lines: see the report`,
+  ];
 }
 
 const indented = (text: string, first: string, columns: number): readonly string[] =>
@@ -97,7 +114,9 @@ const indented = (text: string, first: string, columns: number): readonly string
 
 /** The clearest anomaly in full, the number of others, and the models that remain possible. */
 function anomaly(verdict: RunVerdict, style: Style): string | null {
-  const refuted = verdict.verdicts.find(({ checker, status }) => checker === "isolation" && status === "invalid");
+  const refuted = verdict.verdicts.find(
+    ({ checker, status }) => checker === "isolation" && status === "invalid",
+  );
   // Created by this version of the checker, so it needs no validation.
   const details = (refuted?.details ?? null) as IsolationDetails | null;
   const first = details?.anomalies[0];
@@ -119,12 +138,15 @@ function anomaly(verdict: RunVerdict, style: Style): string | null {
       ? []
       : wrapDetail(`also found: ${names(others.map(([type, times]) => `${type} ${times}`))}`)),
     ...(details.not.length === 0 ? [] : wrapDetail(`rules out: ${names(details.not)}${also}`)),
-    ...(details.strongest.length === 0 ? [] : wrapDetail(`strongest that holds: ${names(details.strongest)}`)),
+    ...(details.strongest.length === 0
+      ? []
+      : wrapDetail(`strongest that holds: ${names(details.strongest)}`)),
   ].join("\n");
 }
 
 const names = (all: readonly string[]): string =>
-  all.slice(0, NAMES_MAX).join(", ") + (all.length > NAMES_MAX ? ` and ${all.length - NAMES_MAX} more` : "");
+  all.slice(0, NAMES_MAX).join(", ") +
+  (all.length > NAMES_MAX ? ` and ${all.length - NAMES_MAX} more` : "");
 
 function shortened(lines: readonly string[]): readonly string[] {
   if (lines.length <= ANOMALY_LINES_MAX) return lines;

@@ -1,6 +1,7 @@
 /**
- * A cluster of real processes on this machine. A user-space link connects each pair of nodes in each direction, and the
- * clients to each node. The kernel chooses the ports, so several clusters can run at the same time.
+ * A cluster of real processes on this machine. A user-space link connects each pair of nodes in
+ * each direction, and the clients to each node. The kernel chooses the ports, so several clusters
+ * can run at the same time.
  */
 
 import { once } from "node:events";
@@ -10,7 +11,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import { CLIENTS, type UndoJournal, type Links, REAL_TIME, type System, type Target } from "../../nemesis/index.js";
+import {
+  CLIENTS,
+  type UndoJournal,
+  type Links,
+  REAL_TIME,
+  type System,
+  type Target,
+} from "../../nemesis/index.js";
 import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { poll } from "../../nemesis/timeout.js";
 import type { StartContext } from "../core/database.js";
@@ -34,16 +42,24 @@ const REMOVED = "it was removed from the cluster";
 const addDistance = (needs: FaultNeeds): FaultNeeds =>
   mergeNeeds(needs, { kinds: ["delay"], distributions: ["uniform"], clients: [] });
 
-/** How long a node waits for those in its `soonAfter`, and until it can join those in its `after`. */
+/**
+ * How long a node waits for those in its `soonAfter`, and until it can join those in its `after`.
+ */
 const HEAD_START_MS = 5_000;
 
 export interface ClusterOptions {
   readonly nodes: readonly string[];
   /** The nodes write to `data/` and `logs/` in this directory. */
   readonly dir: string;
-  /** Records the processes, so that `kvtest heal` can end them after a crash of kvtest. Default: not recorded. */
+  /**
+   * Records the processes, so that `kvtest heal` can end them after a crash of kvtest. Default: not
+   * recorded.
+   */
   readonly journal?: UndoJournal;
-  /** Whether the links record messages. They can do so only for protocols with a known framing. Default: false. */
+  /**
+   * Whether the links record messages. They can do so only for protocols with a known framing.
+   * Default: false.
+   */
   readonly recordMessages?: boolean;
   /** Default: links. */
   readonly network?: NetworkKind;
@@ -84,14 +100,24 @@ export class Cluster implements TestCluster {
     this.#program = program;
   }
 
-  /** Starts each node as soon as it may. Resolves when all are ready. If one fails, stops all of them and throws. */
+  /**
+   * Starts each node as soon as it may. Resolves when all are ready. If one fails, stops all of
+   * them and throws.
+   */
   static async start(
     options: ClusterOptions,
     hosts: readonly Host[],
     program: NodeProgram,
     onCreated: (cluster: Cluster) => void = () => undefined,
   ): Promise<Cluster> {
-    const { nodes: names, dir, journal, network: networkKind = "links", recordMessages = false, datacenters } = options;
+    const {
+      nodes: names,
+      dir,
+      journal,
+      network: networkKind = "links",
+      recordMessages = false,
+      datacenters,
+    } = options;
     const { framing, unixSockets = false } = program;
     const ports = await program.ports(names.length);
     const network = await openClusterNetwork(networkKind, {
@@ -104,7 +130,10 @@ export class Cluster implements TestCluster {
       recordMessages,
       loopbackPorts: program.expectsLoopback === true ? ports : undefined,
       hosts: options.hosts ?? [],
-      needs: datacenters === undefined ? (options.needs ?? NO_NEEDS) : addDistance(options.needs ?? NO_NEEDS),
+      needs:
+        datacenters === undefined
+          ? (options.needs ?? NO_NEEDS)
+          : addDistance(options.needs ?? NO_NEEDS),
     }).catch(async (error: unknown) => {
       await Promise.all(hosts.map((host) => host.close()));
       throw error;
@@ -143,7 +172,8 @@ export class Cluster implements TestCluster {
         placement: network.place(name),
         runner: runners[spec.index]!,
         logFile: logFileOf(name),
-        onReady: ({ port, path }) => network.setListenAddress(name, path === undefined ? { port } : { port, path }),
+        onReady: ({ port, path }) =>
+          network.setListenAddress(name, path === undefined ? { port } : { port, path }),
         onExit: () => void network.setListenAddress(name, null).catch(() => undefined),
       });
     });
@@ -156,10 +186,13 @@ export class Cluster implements TestCluster {
       await program.prepare?.();
       await Promise.all(hardware.map(async ([, opened]) => opened.formed?.()));
     } catch (error) {
-      if (error instanceof NodeStartError)
+      if (error instanceof NodeStartError) {
         error.ports = Object.fromEntries(
-          await Promise.all(cluster.nodes.map(async (node) => [node.name, await node.listPorts()] as const)),
+          await Promise.all(
+            cluster.nodes.map(async (node) => [node.name, await node.listPorts()] as const),
+          ),
         );
+      }
       await cluster.stop();
       throw error;
     }
@@ -167,16 +200,25 @@ export class Cluster implements TestCluster {
   }
 
   async #startInOrder(): Promise<void> {
-    const starts = new Map<string, { readonly begun: Promise<unknown>; readonly ready: Promise<void> }>();
-    const start = (name: string): { readonly begun: Promise<unknown>; readonly ready: Promise<void> } => {
+    const starts = new Map<
+      string,
+      { readonly begun: Promise<unknown>; readonly ready: Promise<void> }
+    >();
+    const start = (
+      name: string,
+    ): { readonly begun: Promise<unknown>; readonly ready: Promise<void> } => {
       const known = starts.get(name);
       if (known !== undefined) return known;
       const node = this.#nodeNamed(name);
       const { after = [], soonAfter = [] } = node.definition;
       const headStarts = soonAfter
         .map(start)
-        .map(({ begun, ready }) => Promise.race([ready, begun.then(() => sleep(HEAD_START_MS, null, { ref: false }))]));
-      const earlier = after.map((other) => start(other).ready.then(() => this.#awaitJoinable(other)));
+        .map(({ begun, ready }) =>
+          Promise.race([ready, begun.then(() => sleep(HEAD_START_MS, null, { ref: false }))]),
+        );
+      const earlier = after.map((other) =>
+        start(other).ready.then(() => this.#awaitJoinable(other)),
+      );
       const begun = Promise.all([...earlier, ...headStarts]);
       const ready = begun.then(() => (this.#stopped === null ? node.startFirst() : undefined));
       starts.set(name, { begun, ready });
@@ -188,17 +230,25 @@ export class Cluster implements TestCluster {
   /** A node that joins another one may ask only once, and needs a leader there. */
   async #awaitJoinable(node: string): Promise<void> {
     const ask = async (): Promise<true | null> =>
-      this.#stopped !== null || (await this.#program.isJoinable?.(this.endpointOf(node))) !== false ? true : null;
+      this.#stopped !== null || (await this.#program.isJoinable?.(this.endpointOf(node))) !== false
+        ? true
+        : null;
     await poll(HEAD_START_MS, ask, REAL_TIME, 100);
   }
 
   async #awaitFormed(): Promise<void> {
     const { readyTimeoutMs } = this.#program;
-    const formed = await poll(readyTimeoutMs, async () => ((await this.isFormed()) ? true : null), REAL_TIME, 100);
-    if (formed === null)
+    const formed = await poll(
+      readyTimeoutMs,
+      async () => ((await this.isFormed()) ? true : null),
+      REAL_TIME,
+      100,
+    );
+    if (formed === null) {
       throw new NodeStartError(
         `the nodes formed no cluster within ${readyTimeoutMs / 1000} s; their logs: ${join(this.#dir, "logs")}${ALLOW_MORE_TIME}`,
       );
+    }
   }
 
   /** Whether the node answers requests now. Never rejects. */
@@ -240,14 +290,24 @@ export class Cluster implements TestCluster {
     return this.#program.clientFiles?.boundary;
   }
 
-  /** A stream to the node. `from`: the node or single client whose links it takes. Default: the links of the clients. */
+  /**
+   * A stream to the node. `from`: the node or single client whose links it takes. Default: the
+   * links of the clients.
+   */
   connect(node: string, from?: string): Duplex {
     return this.#network.dial(node, this.#portOf(node), from);
   }
 
-  /** Where a client connects to the node. It is a link, so that clients can be partitioned from nodes too. */
+  /**
+   * Where a client connects to the node. It is a link, so that clients can be partitioned from
+   * nodes too.
+   */
   endpointOf(node: string, client?: string): Endpoint {
-    return { name: node, ...this.addressOf(node, client), connect: () => this.connect(node, client) };
+    return {
+      name: node,
+      ...this.addressOf(node, client),
+      connect: () => this.connect(node, client),
+    };
   }
 
   /** The address of that link. */
@@ -258,7 +318,9 @@ export class Cluster implements TestCluster {
   /** The node's own listen address, without a link. */
   directAddressOf(node: string): Address {
     const ready = this.nodes.find(({ name }) => name === node)?.ready;
-    if (ready === null || ready === undefined) throw new Error(`${node} has not been started successfully yet`);
+    if (ready === null || ready === undefined) {
+      throw new Error(`${node} has not been started successfully yet`);
+    }
     return { host: this.#network.hostOf(node), port: ready.port };
   }
 
@@ -290,7 +352,10 @@ export class Cluster implements TestCluster {
 
   #watchBypass(): Pick<System, "watchBypass"> {
     if (this.#network.canBeBypassed !== true || this.#program.usesOnlyLinks === true) return {};
-    const nodes = this.nodes.map(({ name, processes }) => ({ ...processes, port: this.#portOf(name) }));
+    const nodes = this.nodes.map(({ name, processes }) => ({
+      ...processes,
+      port: this.#portOf(name),
+    }));
     const advice =
       "use --network namespaces (Linux), which cuts all traffic, or let the nodes reach each other only at the addresses in {peers}";
     return { watchBypass: createBypassWatcher(nodes, advice) };
@@ -308,7 +373,8 @@ export class Cluster implements TestCluster {
       },
       add: async (name) => {
         const node = this.#nodeNamed(name);
-        // After a change that failed half-way it may be a member, whose data must stay. Another fault may have started it.
+        // After a change that failed half-way it may be a member, whose data must stay. Another
+        // fault may have started it.
         if (!(await membership.members()).includes(name)) {
           await node.kill();
           await node.hardware.faults.wipe?.();
@@ -354,7 +420,9 @@ export class Cluster implements TestCluster {
   /** Names and listen addresses of the running nodes. */
   #runningNodes(): readonly RunningNode[] {
     return this.nodes.flatMap(({ name, pid, ready }) =>
-      pid === null || ready === null ? [] : [{ name, host: this.#network.hostOf(name), port: ready.port }],
+      pid === null || ready === null
+        ? []
+        : [{ name, host: this.#network.hostOf(name), port: ready.port }],
     );
   }
 
@@ -363,7 +431,10 @@ export class Cluster implements TestCluster {
     for (const machine of this.#hosts) machine.killNow();
   }
 
-  /** Kills every node, then closes the network and the hosts. Idempotent. Throws the first error at the end. */
+  /**
+   * Kills every node, then closes the network and the hosts. Idempotent. Throws the first error at
+   * the end.
+   */
   stop(): Promise<void> {
     this.#stopped ??= this.#stop();
     return this.#stopped;
@@ -376,7 +447,12 @@ export class Cluster implements TestCluster {
     (this.#program.files ?? this.#program.clientFiles)?.close();
     const hardware = await Promise.allSettled(this.#all.map((node) => node.hardware.close()));
     const logs = await Promise.allSettled(this.#hosts.map((host) => host.saveLogs(this.#dir)));
-    const results = [...killed, ...hardware, ...logs, ...(await Promise.allSettled([this.#network.close()]))];
+    const results = [
+      ...killed,
+      ...hardware,
+      ...logs,
+      ...(await Promise.allSettled([this.#network.close()])),
+    ];
     await Promise.all(this.#hosts.map((host) => host.close()));
     const failed = results.find((result) => result.status === "rejected");
     if (failed?.status === "rejected") throw failed.reason;
@@ -395,7 +471,9 @@ async function setDistances(
   nodes: readonly string[],
   datacenters: DatacenterConfig,
 ): Promise<void> {
-  const links = nodes.flatMap((from) => nodes.filter((to) => to !== from).map((to) => ({ from, to })));
+  const links = nodes.flatMap((from) =>
+    nodes.filter((to) => to !== from).map((to) => ({ from, to })),
+  );
   for (const { from, to } of links) {
     const distance = distanceBetween(datacenters, from, to);
     if (distance !== null) await faults?.delay?.(from, to, distance);

@@ -23,14 +23,18 @@ export async function findListeners(processes: ProcessTarget): Promise<readonly 
   const pids = (await processes.processes()).map(({ pid }) => pid);
   const [sockets] = (await listSockets([pids], pids.at(-1))) ?? [];
   return (
-    sockets?.flatMap(({ protocol, local, remote }) => (protocol === "TCP" && remote === null ? local : [])) ?? null
+    sockets?.flatMap(({ protocol, local, remote }) =>
+      protocol === "TCP" && remote === null ? local : [],
+    ) ?? null
   );
 }
 
 /** A line that follows the message of an error. `expected`: where kvtest connects. */
 export function formatListeners(listeners: readonly Address[], expected: Address): string {
   if (listeners.length === 0) return "\n  it listens on no port";
-  const places = new Set(listeners.map(({ host, port }) => (host === ANY_HOST ? `port ${port}` : `${host}:${port}`)));
+  const places = new Set(
+    listeners.map(({ host, port }) => (host === ANY_HOST ? `port ${port}` : `${host}:${port}`)),
+  );
   const hint = listeners.some(({ port }) => port === expected.port)
     ? "check the address that it binds, and `ready` in the definition"
     : "pass {port} to the program, or set `port` in the definition";

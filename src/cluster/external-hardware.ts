@@ -1,6 +1,6 @@
 /**
- * Hardware faults for a node of an external database: its clock through libfaketime, its disk through strace, and its files
- * while it is stopped.
+ * Hardware faults for a node of an external database: its clock through libfaketime, its disk
+ * through strace, and its files while it is stopped.
  */
 
 import { realpathSync } from "node:fs";
@@ -35,13 +35,17 @@ export interface ExternalHardwareOptions extends NodeHardwareOptions {
 }
 
 /** @throws when libfaketime is not installed */
-export async function openExternalHardware(options: ExternalHardwareOptions): Promise<NodeHardware> {
+export async function openExternalHardware(
+  options: ExternalHardwareOptions,
+): Promise<NodeHardware> {
   const { spec, config, faultKinds } = options;
   const address: Address = { host: spec.host, port: spec.port };
   // The library is loaded only for faults in the schedule.
-  const clock = config.clock === undefined || !faultKinds.has("clock") ? null : createClock(options, address);
+  const clock =
+    config.clock === undefined || !faultKinds.has("clock") ? null : createClock(options, address);
   const canLoseUnsynced = explainNoDataDisk() === null;
-  const dataDisk = canLoseUnsynced && faultKinds.has("damage") ? await openDataDisk(resolve(spec.dataDir)) : null;
+  const dataDisk =
+    canLoseUnsynced && faultKinds.has("damage") ? await openDataDisk(resolve(spec.dataDir)) : null;
   let formedMs: number | undefined;
   const dataDir = realpathSync(spec.dataDir);
   const disk = createFaultyDisk(dataDir, options.processes, (path) => locateInRoot(dataDir, path));
@@ -54,7 +58,8 @@ export async function openExternalHardware(options: ExternalHardwareOptions): Pr
       ...disk,
       ...createFileFaults(options, dataDisk && (() => dataDisk.cutPower(release)), () => formedMs),
     },
-    wrapLaunch: (launch) => (clock === null ? launch : addLibrary(launch, clock.env, hardwarePath(options, ""))),
+    wrapLaunch: (launch) =>
+      clock === null ? launch : addLibrary(launch, clock.env, hardwarePath(options, "")),
     processReady: async () => {
       const [first] = await options.processes();
       if (first !== undefined) mounts.push(keepMounts(first.pid));
@@ -85,7 +90,10 @@ function createClock(options: ExternalHardwareOptions, address: Address): FakeCl
   const { readClock } = options.config;
   return {
     env,
-    faults: { setClock, ...(readClock === undefined ? {} : { readClock: () => read(readClock, address) }) },
+    faults: {
+      setClock,
+      ...(readClock === undefined ? {} : { readClock: () => read(readClock, address) }),
+    },
     processEnded: removeFaketimeFiles,
   };
 }
@@ -101,8 +109,9 @@ function createFileFaults(
   return {
     damages: cutPower === null ? FILE_DAMAGES : [...FILE_DAMAGES, "lose-unsynced"],
     damage: async (damage) => {
-      if (damage.kind === "lose-unsynced" && cutPower !== null)
+      if (damage.kind === "lose-unsynced" && cutPower !== null) {
         return { description: await cutPower(), restore: () => Promise.resolve() };
+      }
       damages += 1;
       const pick = createDraw(seed + spec.index, damages, "damage");
       let draws = 0;
@@ -124,7 +133,9 @@ const PROBE_TIMEOUT_MS = 2_000;
 const read = (probe: NonNullable<HardwareAccess["readClock"]>, address: Address): Promise<number> =>
   probe(address, PROBE_TIMEOUT_MS);
 
-/** Libraries in an existing LD_PRELOAD are kept. `folder` has the files that control the new one. */
+/**
+ * Libraries in an existing LD_PRELOAD are kept. `folder` has the files that control the new one.
+ */
 function addLibrary(launch: LaunchCommand, added: FakeClock["env"], folder: string): LaunchCommand {
   const inherited = launch.env?.["LD_PRELOAD"] ?? process.env["LD_PRELOAD"];
   const libraries = [added["LD_PRELOAD"], inherited].filter(Boolean).join(":");

@@ -1,4 +1,7 @@
-/** The faults that a cluster of processes will support, known before it starts, so that a schedule can be rejected early. */
+/**
+ * The faults that a cluster of processes will support, known before it starts, so that a schedule
+ * can be rejected early.
+ */
 
 import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
@@ -55,7 +58,14 @@ const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
 export function describeProcessSupport(options: ProcessSupportOptions): FaultSupport {
   const network = NETWORKS[options.network];
   const hardware = describeHardware(options);
-  const kinds = new Set([...RESTARTS, "pause", "starve", ...network.kinds, ...hardware.kinds, ...options.more]);
+  const kinds = new Set([
+    ...RESTARTS,
+    "pause",
+    "starve",
+    ...network.kinds,
+    ...hardware.kinds,
+    ...options.more,
+  ]);
   return {
     ...network,
     ...hardware,
@@ -64,9 +74,17 @@ export function describeProcessSupport(options: ProcessSupportOptions): FaultSup
   };
 }
 
-/** Adds the kinds that can hit a single client: those of its own links, and pauses if it is a program. */
+/**
+ * Adds the kinds that can hit a single client: those of its own links, and pauses if it is a
+ * program.
+ */
 export function addClientKinds(support: FaultSupport, { isProgram = false } = {}): FaultSupport {
-  const possible: readonly FaultKind[] = ["partition", "delay", "bandwidth", ...(isProgram ? ["pause" as const] : [])];
+  const possible: readonly FaultKind[] = [
+    "partition",
+    "delay",
+    "bandwidth",
+    ...(isProgram ? ["pause" as const] : []),
+  ];
   return { ...support, clientKinds: support.kinds.filter((kind) => possible.includes(kind)) };
 }
 
@@ -74,16 +92,23 @@ const ATTACHED_HINT =
   "a running cluster supports kill and pause, with --node-command kill=... and start=..., or pause=... and resume=...";
 
 /** Of a running cluster, for whose nodes there are commands with these actions. */
-export function describeAttachedSupport(actions: readonly NodeAction[], hasLeader: boolean): FaultSupport {
-  const findMissing = (...needed: readonly NodeAction[]) => needed.find((action) => !actions.includes(action));
+export function describeAttachedSupport(
+  actions: readonly NodeAction[],
+  hasLeader: boolean,
+): FaultSupport {
+  const findMissing = (...needed: readonly NodeAction[]) =>
+    needed.find((action) => !actions.includes(action));
   const explain = (kind: FaultKind): string | null => {
     if (kind !== "pause" && !RESTARTS.some((one) => one === kind)) return explainMissingKind(kind);
-    const missing = kind === "pause" ? findMissing("pause", "resume") : findMissing("kill", "start");
+    const missing =
+      kind === "pause" ? findMissing("pause", "resume") : findMissing("kill", "start");
     return missing === undefined ? null : `no way to ${missing} a node`;
   };
   const kinds = BUILT_IN_KINDS.filter((kind) => explain(kind) === null);
   const missing = BUILT_IN_KINDS.filter((kind) => !kinds.includes(kind));
-  const reasons = Object.fromEntries(missing.map((kind) => [kind, `${explain(kind)}; ${ATTACHED_HINT}`]));
+  const reasons = Object.fromEntries(
+    missing.map((kind) => [kind, `${explain(kind)}; ${ATTACHED_HINT}`]),
+  );
   return { kinds, hasLeader, signals: ["SIGKILL"], reasons };
 }
 

@@ -3,8 +3,8 @@
 import { createServer, type ListenOptions, type Server } from "node:net";
 
 /**
- * Below the ephemeral port ranges of Linux and other systems: another process could otherwise be given the port of a node
- * that is down or does not listen yet.
+ * Below the ephemeral port ranges of Linux and other systems: another process could otherwise be
+ * given the port of a node that is down or does not listen yet.
  */
 const FIRST = 10_000;
 const COUNT = 10_000;
@@ -16,8 +16,9 @@ const reservations: Server[] = [];
 const RESERVATIONS_MAX = 256;
 
 /**
- * The port of a node that is down looks free. So on Linux, kvtest processes announce their ports to each other by abstract Unix
- * sockets, which disappear with the process. Returns false if another one has the port.
+ * The port of a node that is down looks free. So on Linux, kvtest processes announce their ports to
+ * each other by abstract Unix sockets, which disappear with the process. Returns false if another
+ * one has the port.
  */
 async function reserve(port: number): Promise<boolean> {
   if (process.platform !== "linux") return true;
@@ -27,12 +28,17 @@ async function reserve(port: number): Promise<boolean> {
   return true;
 }
 
-/** Returns distinct ports that are free now. They are held open until all are found, and then released. */
+/**
+ * Returns distinct ports that are free now. They are held open until all are found, and then
+ * released.
+ */
 export async function findFreePorts(count: number): Promise<readonly number[]> {
   const held = new Map<number, Server>();
   try {
     for (let tries = 0; held.size < count; tries++) {
-      if (tries === COUNT) throw new Error(`found no ${count} free ports from ${FIRST} to ${FIRST + COUNT - 1}`);
+      if (tries === COUNT) {
+        throw new Error(`found no ${count} free ports from ${FIRST} to ${FIRST + COUNT - 1}`);
+      }
       const port = FIRST + (next++ % COUNT);
       const server = (await reserve(port)) ? await tryListen({ port, host: "127.0.0.1" }) : null;
       if (server !== null) held.set(port, server);
@@ -40,7 +46,9 @@ export async function findFreePorts(count: number): Promise<readonly number[]> {
     return [...held.keys()];
   } finally {
     await Promise.all(
-      [...held.values()].map((server) => new Promise<void>((resolve) => server.close(() => resolve()))),
+      [...held.values()].map(
+        (server) => new Promise<void>((resolve) => server.close(() => resolve())),
+      ),
     );
   }
 }

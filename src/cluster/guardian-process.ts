@@ -1,4 +1,6 @@
-/** The program of the guardian. Imports only what it needs, because it starts with every cluster. */
+/**
+ * The program of the guardian. Imports only what it needs, because it starts with every cluster.
+ */
 
 import { createInterface } from "node:readline";
 import { NodeProcesses } from "../../nemesis/host/node-processes.js";
@@ -15,7 +17,9 @@ for await (const line of createInterface({ input: process.stdin })) {
 }
 await Promise.allSettled([...watchedByPid.values()].map(killWatched));
 const hostDir = process.argv[4];
-if (hostDir !== undefined) await (await import("./host-directory.js")).cleanUpHostDirectory(hostDir);
+if (hostDir !== undefined) {
+  await (await import("./host-directory.js")).cleanUpHostDirectory(hostDir);
+}
 
 function killWatched(watched: Watched): Promise<void> {
   if ("group" in watched) return killProcesses(() => listGroupProcesses(watched.group));

@@ -1,9 +1,9 @@
 /**
  * A process that kills the nodes when kvtest ends in any way, SIGKILL included.
  *
- * On POSIX, child processes survive their parent, and a stopped child cannot react to its end. So kvtest tells the
- * guardian over a pipe how to find the processes of each node. When that pipe closes, the guardian kills everything that
- * it was not told to forget (`guardian-process.ts`).
+ * On POSIX, child processes survive their parent, and a stopped child cannot react to its end. So
+ * kvtest tells the guardian over a pipe how to find the processes of each node. When that pipe
+ * closes, the guardian kills everything that it was not told to forget (`guardian-process.ts`).
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -13,7 +13,10 @@ import { packageFile } from "../../nemesis/host/package-file.js";
 /** Everything that runs for a node, or a process group. */
 export type Watched = NodeIdentity | { readonly group: number };
 
-/** One line of JSON on the guardian's stdin. `watched` is null when the process with this number has ended. */
+/**
+ * One line of JSON on the guardian's stdin. `watched` is null when the process with this number has
+ * ended.
+ */
 export interface GuardianMessage {
   readonly pid: number;
   readonly watched: Watched | null;
@@ -24,8 +27,8 @@ export class Guardian {
   #closed: Promise<void> | null = null;
 
   /**
-   * `label` appears in the process list, to identify the run. `hostDir`: a directory of `host-directory.ts` that the
-   * guardian cleans up after the end of this process.
+   * `label` appears in the process list, to identify the run. `hostDir`: a directory of
+   * `host-directory.ts` that the guardian cleans up after the end of this process.
    */
   constructor(label: string, hostDir?: string) {
     // Not execa, which would end the guardian together with kvtest.
@@ -57,7 +60,10 @@ export class Guardian {
     this.#send({ pid, watched: null });
   }
 
-  /** Makes the guardian kill everything now. Synchronous: used on a second Ctrl-C and when kvtest itself crashes. */
+  /**
+   * Makes the guardian kill everything now. Synchronous: used on a second Ctrl-C and when kvtest
+   * itself crashes.
+   */
   killAll(): void {
     this.#process.stdin?.destroy();
   }
@@ -70,7 +76,8 @@ export class Guardian {
   async #close(): Promise<void> {
     if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
     const gone = new Promise<void>((resolve) => this.#process.once("exit", () => resolve()));
-    // The process was unreferenced, so kvtest would otherwise exit before the guardian has finished.
+    // The process was unreferenced, so kvtest would otherwise exit before the guardian has
+    // finished.
     this.#process.ref();
     this.#process.stdin?.end();
     await gone;

@@ -1,12 +1,20 @@
 /**
- * The program that kvtest runs on a remote host. It answers calls from standard input on standard output, one JSON value
- * per line, and runs the nodes as on the machine of kvtest.
+ * The program that kvtest runs on a remote host. It answers calls from standard input on standard
+ * output, one JSON value per line, and runs the nodes as on the machine of kvtest.
  *
- * It ends everything when standard input closes or nothing arrives for `LEASE_MS`, because kvtest or the connection may be
- * gone. If it is killed itself, its guardian does that.
+ * It ends everything when standard input closes or nothing arrives for `LEASE_MS`, because kvtest
+ * or the connection may be gone. If it is killed itself, its guardian does that.
  */
 
-import { chmodSync, closeSync, existsSync, mkdirSync, openSync, readSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
@@ -19,7 +27,12 @@ import type { HealResult } from "../../nemesis/heal.js";
 import { openUndoJournal } from "../../nemesis/index.js";
 import { readProcess } from "../../nemesis/host/processes.js";
 import { readVariable } from "../../nemesis/host/node-processes.js";
-import { cleanUpHostDirectory, listHostDirectories, undoJournalOf, WORKING_DIRECTORY } from "./host-directory.js";
+import {
+  cleanUpHostDirectory,
+  listHostDirectories,
+  undoJournalOf,
+  WORKING_DIRECTORY,
+} from "./host-directory.js";
 import { openLocalHost, type ReplicaCommand } from "./local-host.js";
 
 const LEASE_MS = 30_000;
@@ -43,7 +56,9 @@ export interface HostAgent {
   describe(): Promise<HostDescription>;
   /** Wall clock, ms since 1970. */
   now(): Promise<number>;
-  /** Accepts one connection on the port, and tells the other end its address as the host sees it. */
+  /**
+   * Accepts one connection on the port, and tells the other end its address as the host sees it.
+   */
   reflect(port: number): Promise<void>;
   /** Writes a file in the agent's directory. `content`: in base64. `mode`: permissions. */
   writeFile(path: string, content: string, mode: number): Promise<void>;
@@ -53,7 +68,10 @@ export interface HostAgent {
   openReferenceHardware(name: string, seed: number): Promise<void>;
   /** Runs nft. If there is input, kvtest's table is deleted at the end. */
   nft(args: readonly string[], input?: string): Promise<string>;
-  /** Prepares the network devices that send to these addresses, and returns them. They are restored at the end. */
+  /**
+   * Prepares the network devices that send to these addresses, and returns them. They are restored
+   * at the end.
+   */
   openSharedDevices(addresses: readonly string[]): Promise<{ readonly [address: string]: string }>;
   tc(args: readonly string[]): Promise<string>;
   /** Why packets cannot be delayed; null if they can. */
@@ -72,7 +90,10 @@ export interface AgentCall {
   readonly args: readonly unknown[];
 }
 
-export type AgentReply = { readonly id: number } & ({ readonly value: unknown } | { readonly error: string });
+export type AgentReply = { readonly id: number } & (
+  | { readonly value: unknown }
+  | { readonly error: string }
+);
 
 const dir = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "");
 mkdirSync(join(dir, WORKING_DIRECTORY));
@@ -89,7 +110,8 @@ const agent: HostAgent = {
   async describe() {
     const { version } = process;
     const ssh = await findSshServer();
-    const address = ssh?.address ?? addresses.find(({ family }) => family === "IPv4")?.address ?? "127.0.0.1";
+    const address =
+      ssh?.address ?? addresses.find(({ family }) => family === "IPv4")?.address ?? "127.0.0.1";
     return { version, dir, replica: host.replica, address, controlPort: ssh?.port ?? SSH_PORT };
   },
   now: async () => Date.now(),
@@ -187,13 +209,19 @@ async function end(): Promise<void> {
 }
 
 /**
- * Where the SSH server accepted the connection of kvtest; null: unknown, or there is none. sudo removes the variable from its
- * child, and outside of SSH it may have been inherited from the machine of kvtest.
+ * Where the SSH server accepted the connection of kvtest; null: unknown, or there is none. sudo
+ * removes the variable from its child, and outside of SSH it may have been inherited from the
+ * machine of kvtest.
  */
-async function findSshServer(): Promise<{ readonly address: string; readonly port: number } | null> {
+async function findSshServer(): Promise<{
+  readonly address: string;
+  readonly port: number;
+} | null> {
   for (let pid = process.pid; pid > 1; pid = (await readProcess(pid))?.ppid ?? 0) {
     const [, , address, port] = readVariable(pid, "SSH_CONNECTION")?.split(" ") ?? [];
-    if (addresses.some((own) => own.address === address)) return { address: address!, port: Number(port) };
+    if (addresses.some((own) => own.address === address)) {
+      return { address: address!, port: Number(port) };
+    }
   }
   return null;
 }

@@ -1,4 +1,7 @@
-/** The directory that kvtest uses on a remote host: its program, the files of the nodes, and what must be undone. */
+/**
+ * The directory that kvtest uses on a remote host: its program, the files of the nodes, and what
+ * must be undone.
+ */
 
 import { lstatSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,8 +17,8 @@ export const WORKING_DIRECTORY = "program";
 export const undoJournalOf = (dir: string): string => join(dir, "undo.jsonl");
 
 /**
- * Reverts everything that is recorded in the directory, and removes it. Returns null, and does nothing, while another
- * process uses it.
+ * Reverts everything that is recorded in the directory, and removes it. Returns null, and does
+ * nothing, while another process uses it.
  */
 export async function cleanUpHostDirectory(dir: string): Promise<HealResult | null> {
   const result = await heal(undoJournalOf(dir));
@@ -23,13 +26,17 @@ export async function cleanUpHostDirectory(dir: string): Promise<HealResult | nu
   return result;
 }
 
-/** Directories of this user on this machine. Others are not trusted, since healing kills processes. */
+/**
+ * Directories of this user on this machine. Others are not trusted, since healing kills processes.
+ */
 export function listHostDirectories(): readonly string[] {
   return readdirSync(tmpdir())
     .filter((name) => name.startsWith(PREFIX))
     .map((name) => join(tmpdir(), name))
     .filter((dir) => {
       const status = lstatSync(dir);
-      return status.isDirectory() && status.uid === process.getuid?.() && (status.mode & 0o066) === 0;
+      return (
+        status.isDirectory() && status.uid === process.getuid?.() && (status.mode & 0o066) === 0
+      );
     });
 }

@@ -23,20 +23,27 @@ const FOLDERS: readonly string[] = ["/usr/lib/rabbitmq/bin"];
 const POSTGRESQL = "/usr/lib/postgresql";
 
 /**
- * Such folders. Of several versions of PostgreSQL, the latest comes first. `locate`: where a folder is on this machine; null:
- * it does not exist.
+ * Such folders. Of several versions of PostgreSQL, the latest comes first. `locate`: where a folder
+ * is on this machine; null: it does not exist.
  */
-export function listProgramFolders(locate: (path: string) => string | null = (path) => path): readonly string[] {
+export function listProgramFolders(
+  locate: (path: string) => string | null = (path) => path,
+): readonly string[] {
   const postgresql = locate(POSTGRESQL);
-  const isFolder = postgresql !== null && statSync(postgresql, { throwIfNoEntry: false })?.isDirectory() === true;
-  const versions = isFolder ? readdirSync(postgresql).toSorted((a, b) => Number(b) - Number(a)) : [];
+  const isFolder =
+    postgresql !== null && statSync(postgresql, { throwIfNoEntry: false })?.isDirectory() === true;
+  const versions = isFolder
+    ? readdirSync(postgresql).toSorted((a, b) => Number(b) - Number(a))
+    : [];
   return [...versions.map((version) => join(POSTGRESQL, version, "bin")), ...FOLDERS];
 }
 
 type FindProgram = (command: string) => string | null;
 let findElsewhere: FindProgram | null = null;
 
-/** Until the next call, `findProgram` looks there, for example in an image. Null: on this machine. */
+/**
+ * Until the next call, `findProgram` looks there, for example in an image. Null: on this machine.
+ */
 export const findProgramsWith = (find: FindProgram | null): void => void (findElsewhere = find);
 
 /** The path of the program; null if it is not installed. */
@@ -46,7 +53,9 @@ export function findProgram(command: string): string | null {
   return findExecutable(command) ?? others.find(existsSync) ?? null;
 }
 
-export const findMissingPrograms = (programs: readonly RequiredProgram[] = []): readonly RequiredProgram[] =>
+export const findMissingPrograms = (
+  programs: readonly RequiredProgram[] = [],
+): readonly RequiredProgram[] =>
   programs.filter(({ command, notLinkTo }) => {
     const path = findProgram(command);
     return path === null || (findElsewhere === null && basename(realpathSync(path)) === notLinkTo);
@@ -65,7 +74,10 @@ export function findMissingPackages(names: readonly string[] = []): readonly str
   });
 }
 
-/** The first number with a dot that the command prints, such as 3.4.23; null if it fails or prints none. */
+/**
+ * The first number with a dot that the command prints, such as 3.4.23; null if it fails or prints
+ * none.
+ */
 export async function readVersion(
   [command = "", ...args]: readonly string[],
   image?: { readonly root: string; readonly env: ProgramOptions["env"] },
@@ -73,7 +85,9 @@ export async function readVersion(
   const dir = mkdtempSync(join(tmpdir(), "kvtest-"));
   const launch = { command: findProgram(command) ?? command, args };
   // A run warns if there is no boundary.
-  const files = image ? null : await NodeFiles.open({ dir, project: ".", commands: JSON.stringify(launch) });
+  const files = image
+    ? null
+    : await NodeFiles.open({ dir, project: ".", commands: JSON.stringify(launch) });
   try {
     const { words, env } = wrapProgram({
       words: [launch.command, ...args],

@@ -19,13 +19,22 @@ export interface NodeSpec {
   readonly isRestart?: boolean;
   /** The node's own directory. It exists before the first start and is kept across restarts. */
   readonly dataDir: string;
-  /** Addresses of the other nodes as seen from this one. They are links, so that the nodes can be partitioned. */
+  /**
+   * Addresses of the other nodes as seen from this one. They are links, so that the nodes can be
+   * partitioned.
+   */
   readonly peers: readonly (Address & Pick<NodeSpec, "name" | "ports">)[];
-  /** The node joins a running cluster, to which `membership.add` has added it. `peers` are its other members. */
+  /**
+   * The node joins a running cluster, to which `membership.add` has added it. `peers` are its other
+   * members.
+   */
   readonly isJoining?: boolean;
 }
 
-/** How a node is started. Faults reach everything that runs for it, also daemons that it leaves behind. */
+/**
+ * How a node is started. Faults reach everything that runs for it, also daemons that it leaves
+ * behind.
+ */
 export interface LaunchCommand {
   readonly command: string;
   readonly args?: readonly string[];
@@ -33,15 +42,20 @@ export interface LaunchCommand {
   readonly env?: { readonly [name: string]: string };
   /** Default: the directory of the suite file. */
   readonly cwd?: string;
-  /** The file system of an image or a container. With a `cwd` inside, the node sees neither the project nor {data}. Set by kvtest. */
-  readonly root?: Required<Pick<FileBoundary, "layers" | "mounts" | "user">> & { readonly cwd?: string };
+  /**
+   * The file system of an image or a container. With a `cwd` inside, the node sees neither the
+   * project nor {data}. Set by kvtest.
+   */
+  readonly root?: Required<Pick<FileBoundary, "layers" | "mounts" | "user">> & {
+    readonly cwd?: string;
+  };
   /** Folders through which kvtest controls the node. Set by kvtest. */
   readonly writable?: readonly string[];
 }
 
 /**
- * A command on this machine, or an HTTP request, with the placeholders of the node that has started. `to`: the node that gets
- * the request; default: that node. `method`: default POST.
+ * A command on this machine, or an HTTP request, with the placeholders of the node that has
+ * started. `to`: the node that gets the request; default: that node. `method`: default POST.
  */
 export type AfterStart = Pick<LaunchTemplate, "peer" | "separator"> &
   (
@@ -55,17 +69,27 @@ export type AfterStart = Pick<LaunchTemplate, "peer" | "separator"> &
       }
   );
 
-/** A node is ready when it accepts a TCP connection, answers a GET with a status below 400, or the function returns true. */
+/**
+ * A node is ready when it accepts a TCP connection, answers a GET with a status below 400, or the
+ * function returns true.
+ */
 export type ReadyCheck = "tcp" | { readonly http: string } | ((at: Address) => Promise<boolean>);
 
 /**
- * Which hardware faults can be injected into a node, and how. Processes, links, the disk and the files of a stopped
- * node need no configuration. libfaketime is loaded with LD_PRELOAD, so the program must be dynamically linked.
+ * Which hardware faults can be injected into a node, and how. Processes, links, the disk and the
+ * files of a stopped node need no configuration. libfaketime is loaded with LD_PRELOAD, so the
+ * program must be dynamically linked.
  */
 export interface HardwareAccess<Probe = (at: Address, timeoutMs: number) => Promise<number>> {
-  /** Wall clock. Has no effect on programs that do not read the time through the C library, such as those in Go. */
+  /**
+   * Wall clock. Has no effect on programs that do not read the time through the C library, such as
+   * those in Go.
+   */
   readonly clock?: "libfaketime";
-  /** The clock as the node reads it. Without this, kvtest cannot confirm that a clock fault took effect. */
+  /**
+   * The clock as the node reads it. Without this, kvtest cannot confirm that a clock fault took
+   * effect.
+   */
   readonly readClock?: Probe;
 }
 
@@ -78,49 +102,75 @@ export interface ClusterDefinition {
   readonly name: string;
   /** How kvtest starts a node. Not needed with `attach` or `compose`. */
   readonly start?: LaunchTemplate | ((node: NodeSpec) => LaunchCommand);
-  /** The nodes by name, with what differs between them. With `compose`: corrections. Default: n1, n2, ... */
+  /**
+   * The nodes by name, with what differs between them. With `compose`: corrections. Default: n1,
+   * n2, ...
+   */
   readonly nodes?: { readonly [name: string]: NodeDefinition };
   /** The port on which a node listens for clients, if it is fixed and does not come from {port}. */
   readonly port?: number;
   /** Names of further ports that each node gets, for {ports.NAME}. */
   readonly ports?: readonly string[];
-  /** The defaults of settings for `--set`. A setting fills {NAME} in templates; if there is none, it is a variable of the nodes. */
+  /**
+   * The defaults of settings for `--set`. A setting fills {NAME} in templates; if there is none, it
+   * is a variable of the nodes.
+   */
   readonly settings?: { readonly [name: string]: string | number | boolean };
   /** Default "tcp". */
   readonly ready?: ReadyCheck;
-  /** Follows every start of a replica: the first one when all nodes are ready, and a restart when that node is. */
+  /**
+   * Follows every start of a replica: the first one when all nodes are ready, and a restart when
+   * that node is.
+   */
   readonly afterStart?: AfterStart;
   /**
-   * Protects the machine from those who can reach the database. Under root, nodes run as an unprivileged user. On remote hosts,
-   * a firewall admits only the nodes and clients to their port and to `ports`; without the right to add it, the run is
-   * refused, unless the database `hasPassword`. Default: neither.
+   * Protects the machine from those who can reach the database. Under root, nodes run as an
+   * unprivileged user. On remote hosts, a firewall admits only the nodes and clients to their port
+   * and to `ports`; without the right to add it, the run is refused, unless the database
+   * `hasPassword`. Default: neither.
    */
   readonly closed?: { readonly ports?: readonly number[]; readonly hasPassword?: boolean };
   /**
-   * A node that exits by itself fails the run, unless the exit has one of these `codes` and a text like `log` in the last
-   * lines of its output, for example because the node fences itself. It is started again after the faults.
+   * A node that exits by itself fails the run, unless the exit has one of these `codes` and a text
+   * like `log` in the last lines of its output, for example because the node fences itself. It is
+   * started again after the faults.
    */
   readonly mayExit?: { readonly codes?: readonly number[]; readonly log?: string };
-  /** Restart a node that exits, as a supervisor would. Without `mayExit`, every exit is then allowed. Default: false. */
+  /**
+   * Restart a node that exits, as a supervisor would. Without `mayExit`, every exit is then
+   * allowed. Default: false.
+   */
   readonly restart?: boolean;
-  /** Files and folders with earlier data, relative to the working directory of a node. It starts without them. */
+  /**
+   * Files and folders with earlier data, relative to the working directory of a node. It starts
+   * without them.
+   */
   readonly hide?: readonly string[];
-  /** Further folders that nodes write to, relative to the definition. Each node gets a private copy. */
+  /**
+   * Further folders that nodes write to, relative to the definition. Each node gets a private copy.
+   */
   readonly writable?: readonly string[];
-  /** Folders of which all nodes get the same copy, relative to the definition. No partition cuts what they exchange there. */
+  /**
+   * Folders of which all nodes get the same copy, relative to the definition. No partition cuts
+   * what they exchange there.
+   */
   readonly shared?: readonly string[];
   /** Take the programs from this directory, before PATH. Set by `--db-bin`. */
   readonly bin?: string;
-  /** Programs that `start` runs, which must be installed or in the image. Checked before anything starts. */
+  /**
+   * Programs that `start` runs, which must be installed or in the image. Checked before anything
+   * starts.
+   */
   readonly programs?: readonly RequiredProgram[];
   /** npm packages that the client needs, if kvtest does not depend on them. Checked as well. */
   readonly packages?: readonly string[];
 }
 
 /**
- * A launch command as a template. Its texts may contain the placeholders {name} {index} {number} {host} {port} {ports.NAME}
- * {data}, those of another node such as {n1.host}, and {peers} (the other replicas) or {nodes} (all of them). An argument that
- * is {peers...} or {nodes...} becomes separate arguments. `\{` is a brace.
+ * A launch command as a template. Its texts may contain the placeholders {name} {index} {number}
+ * {host} {port} {ports.NAME} {data}, those of another node such as {n1.host}, and {peers} (the
+ * other replicas) or {nodes} (all of them). An argument that is {peers...} or {nodes...} becomes
+ * separate arguments. `\{` is a brace.
  */
 export interface LaunchTemplate extends Partial<Omit<LaunchCommand, "root" | "writable">> {
   /** Follow `args` at the first start only, such as --bootstrap. */
@@ -129,22 +179,25 @@ export interface LaunchTemplate extends Partial<Omit<LaunchCommand, "root" | "wr
   readonly firstEnv?: LaunchCommand["env"];
   /** By name: the text of a file that is written to the data directory before every start. */
   readonly files?: { readonly [name: string]: string };
-  /** One node in {peers} and {nodes}. A list is several arguments. Default "{name}={host}:{port}". */
+  /**
+   * One node in {peers} and {nodes}. A list is several arguments. Default "{name}={host}:{port}".
+   */
   readonly peer?: string | readonly string[];
   /** Default ",". */
   readonly separator?: string;
 }
 
 /**
- * replica: holds data. router: clients connect to the routers only. helper: runs without clients and faults. task: a helper
- * that runs once, to its end, before the test. none: is not started.
+ * replica: holds data. router: clients connect to the routers only. helper: runs without clients
+ * and faults. task: a helper that runs once, to its end, before the test. none: is not started.
  */
 export const NODE_ROLES = ["replica", "router", "helper", "task", "none"] as const;
 
 export type NodeRole = (typeof NODE_ROLES)[number];
 
 /** One node. What it leaves out comes from the definition of the database. */
-export interface NodeDefinition extends Pick<ClusterDefinition, "start" | "port" | "restart" | "afterStart"> {
+export interface NodeDefinition
+  extends Pick<ClusterDefinition, "start" | "port" | "restart" | "afterStart"> {
   /** Default "replica". */
   readonly role?: NodeRole;
   readonly ready?: ReadyCheck;
@@ -156,20 +209,32 @@ export interface NodeDefinition extends Pick<ClusterDefinition, "start" | "port"
   readonly hostNames?: readonly string[];
   /** Ports of localhost that stand for it in redirects. */
   readonly published?: readonly number[];
-  /** Gives it a file system of its own. `start.command` then replaces the ENTRYPOINT, and `start.args` the CMD. */
+  /**
+   * Gives it a file system of its own. `start.command` then replaces the ENTRYPOINT, and
+   * `start.args` the CMD.
+   */
   readonly container?: Container;
 }
 
-/** The files of a node. It may change them anywhere; the changes survive a kill, and are kept in its data directory. */
+/**
+ * The files of a node. It may change them anywhere; the changes survive a kill, and are kept in its
+ * data directory.
+ */
 export interface Container {
   readonly image?: string;
   /** Has precedence over `image`. */
   readonly build?: Build;
   /** Built instead of an `image` that cannot be pulled. */
   readonly fallback?: Build;
-  /** By absolute path inside: a file or folder of this machine, of which the node gets a copy; null: an empty folder. */
+  /**
+   * By absolute path inside: a file or folder of this machine, of which the node gets a copy; null:
+   * an empty folder.
+   */
   readonly volumes?: { readonly [path: string]: string | null };
-  /** Where programs come from. Default: from the image if podman or Docker can provide it, otherwise from this machine. */
+  /**
+   * Where programs come from. Default: from the image if podman or Docker can provide it, otherwise
+   * from this machine.
+   */
   readonly programs?: "image" | "machine";
 }
 

@@ -11,7 +11,11 @@ import type { NodeProcesses } from "../../nemesis/host/node-processes.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { canChangeUser } from "../../nemesis/host/privileges.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
-import { type ProgramOptions, type StartedProgram, startProgram } from "../../nemesis/host/sandbox.js";
+import {
+  type ProgramOptions,
+  type StartedProgram,
+  startProgram,
+} from "../../nemesis/host/sandbox.js";
 import { killProcesses } from "../../nemesis/host/signal.js";
 import { listensAt, listSockets, readSocketTable } from "../../nemesis/host/sockets.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
@@ -25,9 +29,14 @@ import type { ReadyLine } from "./node-hardware.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
 import { prepareWithoutRoot } from "./without-root.js";
 
-/** How often a node whose first process has ended is asked whether anything else still runs for it. */
+/**
+ * How often a node whose first process has ended is asked whether anything else still runs for it.
+ */
 const END_POLL_INTERVAL_MS = 50;
-/** How long output may stay open after the end of all known processes. Without a sandbox, others may have inherited it. */
+/**
+ * How long output may stay open after the end of all known processes. Without a sandbox, others may
+ * have inherited it.
+ */
 const OUTPUT_END_MS = 2_000;
 
 /** A machine that runs nodes. */
@@ -59,20 +68,25 @@ export type NodePlacement = Pick<ProgramOptions, "prefix" | "sandbox">;
 export interface NodeLaunch extends LaunchCommand, NodePlacement, Pick<ProgramOptions, "boundary"> {
   /** The data directory, if it is not the whole folder of the node. */
   readonly dataDir?: string;
-  /** Contents of files that must exist, by absolute path. Existing files are kept. Default: none. */
+  /**
+   * Contents of files that must exist, by absolute path. Existing files are kept. Default: none.
+   */
   readonly files?: { readonly [path: string]: string };
   /** Whether the program must not have root's rights to files. Default: false. */
   readonly withoutRoot?: boolean;
   /** Whether the program prints a ready line on stdout. Otherwise its stdout goes to the log. */
   readonly hasReadyLine: boolean;
   /**
-   * For a program on this machine that talks over its standard streams. `open` gets them before any output can be lost.
-   * Standard error goes to the log, unless `hasStderr`.
+   * For a program on this machine that talks over its standard streams. `open` gets them before any
+   * output can be lost. Standard error goes to the log, unless `hasStderr`.
    */
   readonly pipes?: { readonly hasStderr: boolean; open(child: ChildProcess): void };
 }
 
-/** Runs the program of one node. Arguments and results are JSON values, because the node may be on a remote host. */
+/**
+ * Runs the program of one node. Arguments and results are JSON values, because the node may be on a
+ * remote host.
+ */
 export interface NodeRunner {
   /** Everything that runs for the node. */
   readonly processes: ProcessTarget;
@@ -80,11 +94,19 @@ export interface NodeRunner {
   start(launch: NodeLaunch): Promise<number>;
   /** Never resolves if the program ends without a ready line. */
   awaitReadyLine(): Promise<ReadyLine>;
-  /** Records the processes that the node has by now. Daemons among them may not be recognisable later. */
+  /**
+   * Records the processes that the node has by now. Daemons among them may not be recognisable
+   * later.
+   */
   recordProcesses(): Promise<void>;
-  /** Resolves when nothing runs for the node any more; the first process may end before the others. */
+  /**
+   * Resolves when nothing runs for the node any more; the first process may end before the others.
+   */
   awaitEnd(): Promise<ExitStatus>;
-  /** Whether a process that does not belong to the node listens at this address of the host. False if that is unknown. */
+  /**
+   * Whether a process that does not belong to the node listens at this address of the host. False
+   * if that is unknown.
+   */
   hasForeignListener(at: Address): Promise<boolean>;
 }
 
@@ -107,15 +129,27 @@ export function openLocalHost(
   const guardian = new Guardian(dir, isRemote ? dir : undefined);
   mkdirSync(join(dir, "logs"), { recursive: true });
   return {
-    replica: { command: process.execPath, program: packageFile("dist/src/reference/server/main.js") },
+    replica: {
+      command: process.execPath,
+      program: packageFile("dist/src/reference/server/main.js"),
+    },
     dir,
     async openNode(name) {
       const dataDir = resolve(dir, "data", name);
       mkdirSync(dataDir, { recursive: true });
-      return createNodeRunner(name, { dataDir, logFile: join(dir, "logs", `${name}.log`), guardian, journal });
+      return createNodeRunner(name, {
+        dataDir,
+        logFile: join(dir, "logs", `${name}.log`),
+        guardian,
+        journal,
+      });
     },
     openReferenceHardware: async (name, seed) =>
-      createReferenceHardware({ file: join(dir, "hardware", name), dataDir: join(dir, "data", name), seed }),
+      createReferenceHardware({
+        file: join(dir, "hardware", name),
+        dataDir: join(dir, "data", name),
+        seed,
+      }),
     saveLogs: () => Promise.resolve(),
     killNow: () => guardian.killAll(),
     close: () => guardian.close(),
@@ -129,7 +163,10 @@ interface RunnerOptions {
   readonly journal: UndoJournal;
 }
 
-export function createNodeRunner(name: string, { dataDir, logFile, guardian, journal }: RunnerOptions): NodeRunner {
+export function createNodeRunner(
+  name: string,
+  { dataDir, logFile, guardian, journal }: RunnerOptions,
+): NodeRunner {
   let pid: number | null = null;
   let members: NodeProcesses | null = null;
   let readyLine: Promise<ReadyLine> = new Promise(() => undefined);
@@ -143,10 +180,16 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
     const { identity } = members;
     guardian.watch(pid, identity);
     // A sandbox ends by itself.
-    if (identity.isInit !== true) undoEntries.push(journal.begin({ undo: "end", processes: identity.known }));
+    if (identity.isInit !== true) {
+      undoEntries.push(journal.begin({ undo: "end", processes: identity.known }));
+    }
   };
 
-  const awaitEnd = async (program: StartedProgram, firstPid: number, hasPipes: boolean): Promise<ExitStatus> => {
+  const awaitEnd = async (
+    program: StartedProgram,
+    firstPid: number,
+    hasPipes: boolean,
+  ): Promise<ExitStatus> => {
     const endLimit = limitLog(logFile);
     const { code, signal } = await program.exited;
     // Nothing can talk to the other processes of such a node any more.
@@ -165,7 +208,16 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
 
   return {
     processes,
-    async start({ command, args = [], cwd = ".", files = {}, withoutRoot = false, hasReadyLine, pipes, ...where }) {
+    async start({
+      command,
+      args = [],
+      cwd = ".",
+      files = {},
+      withoutRoot = false,
+      hasReadyLine,
+      pipes,
+      ...where
+    }) {
       if (pid !== null) throw new Error(`${name} is already running`);
       for (const [path, text] of Object.entries(files)) {
         if (existsSync(path)) continue;
@@ -190,7 +242,9 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
       if (started !== null) guardian.watch(started, { group: started });
       if (hasReadyLine) readyLine = readReadyLine(stdout ?? null);
       members = await program.members.catch((error: unknown) => {
-        throw new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`, { cause: error });
+        throw new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`, {
+          cause: error,
+        });
       });
       // Without a number, `members` has thrown.
       ended = awaitEnd(program, started!, pipes !== undefined);
@@ -205,9 +259,11 @@ export function createNodeRunner(name: string, { dataDir, logFile, guardian, jou
     awaitEnd: () => ended,
     async hasForeignListener(at) {
       if (members?.identity.isInit === true) return false;
-      const isTaken = (): boolean => readSocketTable("self", ["TCP"]).some((socket) => listensAt(socket, at));
+      const isTaken = (): boolean =>
+        readSocketTable("self", ["TCP"]).some((socket) => listensAt(socket, at));
       if (!isTaken()) return false;
-      const [own] = (await listSockets([(await processes.processes()).map((one) => one.pid)])) ?? [];
+      const [own] =
+        (await listSockets([(await processes.processes()).map((one) => one.pid)])) ?? [];
       // The node may have closed its own listener meanwhile.
       return own?.some((socket) => listensAt(socket, at)) === false && isTaken();
     },
@@ -222,13 +278,19 @@ async function readRemainingOutput({ stdout, stderr }: ChildProcess): Promise<vo
 }
 
 /** What starts a program without root's rights to files. */
-function changeUser(dataDir: string, cwd: string, { env, boundary }: Partial<ProgramOptions>): Partial<ProgramOptions> {
+function changeUser(
+  dataDir: string,
+  cwd: string,
+  { env, boundary }: Partial<ProgramOptions>,
+): Partial<ProgramOptions> {
   const asUser = prepareWithoutRoot(dataDir, cwd);
   if (asUser.length === 0) return {};
   // The boundary does it for an image, and for root in a user namespace.
   const user = boundary?.user ?? (canChangeUser() ? undefined : "mapped");
   const own = { TMPDIR: "/tmp", HOME: dataDir, ...env };
-  return boundary === undefined || user === undefined ? { asUser, env: own } : { boundary: { ...boundary, user } };
+  return boundary === undefined || user === undefined
+    ? { asUser, env: own }
+    : { boundary: { ...boundary, user } };
 }
 
 /** Never resolves if the stream ends without a ready line. */
@@ -245,8 +307,15 @@ function parseReadyLine(line: string): ReadyLine | null {
   try {
     const parsed = JSON.parse(line) as Partial<ReadyLine>;
     const { ready, name, port, httpPort, pid, path } = parsed;
-    if (ready !== true || name === undefined || port === undefined || httpPort === undefined || pid === undefined)
+    if (
+      ready !== true ||
+      name === undefined ||
+      port === undefined ||
+      httpPort === undefined ||
+      pid === undefined
+    ) {
       return null;
+    }
     return { ready, name, port, httpPort, pid, path };
   } catch {
     return null;

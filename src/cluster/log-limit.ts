@@ -1,6 +1,14 @@
 /** Limits the size of a log that a program appends to. */
 
-import { closeSync, constants, fstatSync, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  writeSync,
+} from "node:fs";
 
 const LOG_BYTES_MAX = 32 * 2 ** 20;
 const INTERVAL_MS = 50;
@@ -8,7 +16,10 @@ const INTERVAL_MS = 50;
 /** The line in the place of the middle of a log. */
 export const OMISSION = "kvtest: the log was too long, so lines are left out here\n";
 
-/** Until the result is called, a log that exceeds the limit is cut down to its first and its last lines, a quarter of it each. */
+/**
+ * Until the result is called, a log that exceeds the limit is cut down to its first and its last
+ * lines, a quarter of it each.
+ */
 export function limitLog(file: string, bytesMax = LOG_BYTES_MAX): () => void {
   const fd = openSync(file, constants.O_RDWR | constants.O_CREAT);
   const read = (from: number, length: number): Buffer => {
@@ -20,10 +31,13 @@ export function limitLog(file: string, bytesMax = LOG_BYTES_MAX): () => void {
     if (size <= bytesMax) return;
     const kept = Math.floor(bytesMax / 4);
     const start = read(0, kept);
-    const cut = start.includes(OMISSION) ? start.indexOf(OMISSION) : start.lastIndexOf("\n") + 1 || kept;
+    const cut = start.includes(OMISSION)
+      ? start.indexOf(OMISSION)
+      : start.lastIndexOf("\n") + 1 || kept;
     const end = read(size - kept, kept);
     let length = cut + writeSync(fd, OMISSION, cut);
-    const append = (bytes: Buffer): void => void (length += writeSync(fd, bytes, 0, bytes.length, length));
+    const append = (bytes: Buffer): void =>
+      void (length += writeSync(fd, bytes, 0, bytes.length, length));
     append(end.subarray(end.indexOf("\n") + 1));
     // What the program has written meanwhile.
     append(read(size, kept));

@@ -1,10 +1,19 @@
-/** Connects the nodes with each other and with the clients: through user-space links, network namespaces, hosts, or directly. */
+/**
+ * Connects the nodes with each other and with the clients: through user-space links, network
+ * namespaces, hosts, or directly.
+ */
 
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import { errorMessage } from "../../checker/base/text.js";
 import { USER_ID } from "../../nemesis/host/privileges.js";
-import { CLIENTS, type Links, type Network, openLinks, openNamespaces } from "../../nemesis/index.js";
+import {
+  CLIENTS,
+  type Links,
+  type Network,
+  openLinks,
+  openNamespaces,
+} from "../../nemesis/index.js";
 import { formatAdmissionRules } from "../../nemesis/network/firewall.js";
 import { KernelNetwork } from "../../nemesis/network/kernel-network.js";
 import type { Framing } from "../../nemesis/network/message-faults.js";
@@ -26,9 +35,15 @@ export interface ClusterNetwork {
   readonly canBeBypassed?: boolean;
   /** The address that a node listens on. */
   hostOf(node: string): string;
-  /** The address at which `from` (a node, CLIENTS, or one of `clients`) reaches `to`. `port`: the port of `to` if it is known already, or 0. */
+  /**
+   * The address at which `from` (a node, CLIENTS, or one of `clients`) reaches `to`. `port`: the
+   * port of `to` if it is known already, or 0.
+   */
   address(from: string, to: string, port: number): Address;
-  /** Opens a client connection to the node from this process. `from`: over the link of one of `clients`, or, with links, of a node. */
+  /**
+   * Opens a client connection to the node from this process. `from`: over the link of one of
+   * `clients`, or, with links, of a node.
+   */
   dial(to: string, port: number, from?: string): Duplex;
   place(node: string): NodePlacement;
   /** Tells the links where the node listens; null: it is down. */
@@ -58,7 +73,10 @@ interface ClusterNetworkOptions {
   readonly needs: FaultNeeds;
 }
 
-export async function openClusterNetwork(kind: NetworkKind, options: ClusterNetworkOptions): Promise<ClusterNetwork> {
+export async function openClusterNetwork(
+  kind: NetworkKind,
+  options: ClusterNetworkOptions,
+): Promise<ClusterNetwork> {
   const { nodes, clients = [] } = options;
   const network = await {
     links: openLinkNetwork,
@@ -67,7 +85,8 @@ export async function openClusterNetwork(kind: NetworkKind, options: ClusterNetw
     direct: openDirectNetwork,
   }[kind](options);
   if (clients.length === 0) return network;
-  // In namespaces, ports of 127.0.0.1 may lead to nodes, and only the subnet is closed to other users.
+  // In namespaces, ports of 127.0.0.1 may lead to nodes, and only the subnet is closed to other
+  // users.
   const host = kind === "namespaces" ? network.hostOf(CLIENTS) : HOST;
   const links = await openLinks({ nodes, clients, host }).catch(async (error: unknown) => {
     await network.close();
@@ -76,7 +95,10 @@ export async function openClusterNetwork(kind: NetworkKind, options: ClusterNetw
   return addClientLinks(network, links);
 }
 
-/** The links of single clients lead to the addresses that all clients use, so the faults of all clients hit them too. */
+/**
+ * The links of single clients lead to the addresses that all clients use, so the faults of all
+ * clients hit them too.
+ */
 function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
   const shared = network.faults;
   const choose = (from: string, to: string): Network => {
@@ -97,11 +119,15 @@ function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
       delay: async (from, to, delay) => choose(from, to).delay?.(from, to, delay),
       bandwidth: async (from, to, limit) => choose(from, to).bandwidth?.(from, to, limit),
       packet: shared?.packet?.bind(shared),
-      counters: async () => (await Promise.all([shared?.counters() ?? [], links.counters()])).flat(),
+      counters: async () =>
+        (await Promise.all([shared?.counters() ?? [], links.counters()])).flat(),
     },
-    address: (from, to, port) => (isClient(from) ? links.address(from, to) : network.address(from, to, port)),
+    address: (from, to, port) =>
+      isClient(from) ? links.address(from, to) : network.address(from, to, port),
     dial: (to, port, from) =>
-      isClient(from) ? connect({ ...links.address(from, to), noDelay: true }) : network.dial(to, port, from),
+      isClient(from)
+        ? connect({ ...links.address(from, to), noDelay: true })
+        : network.dial(to, port, from),
     setListenAddress: async (node, at) => {
       await network.setListenAddress(node, at);
       await links.setUpstream(node, at && network.address(CLIENTS, node, at.port));
@@ -112,8 +138,8 @@ function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
 
 const HOST = "127.0.0.1";
 /**
- * Nodes with their own network namespace or host use fixed ports, which are free there and which the other nodes know in
- * advance.
+ * Nodes with their own network namespace or host use fixed ports, which are free there and which
+ * the other nodes know in advance.
  */
 export const OWN_PORT_BASE = 7000;
 
@@ -123,7 +149,13 @@ async function openLinkNetwork({
   unixSockets,
   recordMessages,
 }: ClusterNetworkOptions): Promise<ClusterNetwork> {
-  const links = await openLinks({ nodes, host: HOST, unixSockets, framing, messageLog: recordMessages ? {} : null });
+  const links = await openLinks({
+    nodes,
+    host: HOST,
+    unixSockets,
+    framing,
+    messageLog: recordMessages ? {} : null,
+  });
   return {
     faults: links,
     canBeBypassed: true,
@@ -131,7 +163,8 @@ async function openLinkNetwork({
     address: (from, to) => links.address(from, to),
     dial: (to, _, from = CLIENTS) => connect({ ...links.address(from, to), noDelay: true }),
     place: () => ({}),
-    setListenAddress: (node, at) => links.setUpstream(node, at === null ? null : { host: HOST, ...at }),
+    setListenAddress: (node, at) =>
+      links.setUpstream(node, at === null ? null : { host: HOST, ...at }),
     messages: (sinceMs) => links.messages(sinceMs),
     close: () => links.close(),
   };
@@ -150,14 +183,20 @@ async function openNamespaceNetwork({
     isPrivate: HAS_PRIVATE_NETWORK,
   }).catch((error: unknown) => {
     const hint = "a program gets the right to it with: unshare -Urn PROGRAM";
-    throw new HostError(HAS_PRIVATE_NETWORK ? errorMessage(error) : `${errorMessage(error)}; ${hint}`, {
-      cause: error,
-    });
+    throw new HostError(
+      HAS_PRIVATE_NETWORK ? errorMessage(error) : `${errorMessage(error)}; ${hint}`,
+      {
+        cause: error,
+      },
+    );
   });
-  // Relaying a request costs as much as sending it, so clients connect directly unless a fault needs their links.
+  // Relaying a request costs as much as sending it, so clients connect directly unless a fault
+  // needs their links.
   const links = needs.slowsClients === true ? network.links : null;
   const hosts = nodes
-    .map((node, i) => [network.hostOf(node), ...new Set([node, ...(hostNames?.[i] ?? [])])].join(" "))
+    .map((node, i) =>
+      [network.hostOf(node), ...new Set([node, ...(hostNames?.[i] ?? [])])].join(" "),
+    )
     .join("\n");
   return {
     faults: network.faults,
@@ -165,23 +204,39 @@ async function openNamespaceNetwork({
     address: (from, to, port) =>
       (from === CLIENTS ? links?.address(from, to) : null) ?? { host: network.hostOf(to), port },
     dial: (to, port) =>
-      connect({ ...(links?.address(CLIENTS, to) ?? { host: network.hostOf(to), port }), noDelay: true }),
+      connect({
+        ...(links?.address(CLIENTS, to) ?? { host: network.hostOf(to), port }),
+        noDelay: true,
+      }),
     place: (node) => ({ prefix: network.commandPrefix(node), sandbox: { hostName: node, hosts } }),
     setListenAddress: async (node, at) => {
       if (at !== null) network.watchListeners(node);
-      await links?.setUpstream(node, at === null ? null : { host: network.hostOf(node), port: at.port });
+      await links?.setUpstream(
+        node,
+        at === null ? null : { host: network.hostOf(node), port: at.port },
+      );
     },
     messages: () => Promise.resolve([]),
     close: () => network.close(),
   };
 }
 
-/** Changes the firewall and the traffic control of the hosts only if the faults or a closed database need it. */
-async function openHostNetwork({ nodes, hosts, needs, closed }: ClusterNetworkOptions): Promise<ClusterNetwork> {
+/**
+ * Changes the firewall and the traffic control of the hosts only if the faults or a closed database
+ * need it.
+ */
+async function openHostNetwork({
+  nodes,
+  hosts,
+  needs,
+  closed,
+}: ClusterNetworkOptions): Promise<ClusterNetwork> {
   const faultKinds = new Set(needs.kinds);
   const hostOf = (node: string): RemoteHost => hosts[nodes.indexOf(node)]!;
-  const clientAddresses = await Promise.all(hosts.map((host) => findOwnAddress(host, OWN_PORT_BASE)));
-  if (closed !== undefined)
+  const clientAddresses = await Promise.all(
+    hosts.map((host) => findOwnAddress(host, OWN_PORT_BASE)),
+  );
+  if (closed !== undefined) {
     await prepareHosts(hosts, async ({ name, agent }, index) => {
       const rules = formatAdmissionRules({
         ports: [OWN_PORT_BASE, ...(closed.ports ?? [])],
@@ -196,17 +251,23 @@ async function openHostNetwork({ nodes, hosts, needs, closed }: ClusterNetworkOp
         );
       });
     });
+  }
   const needsShaping = faultKinds.has("delay") || faultKinds.has("bandwidth");
   const needsFaults = needsShaping || faultKinds.has("partition") || faultKinds.has("packet");
   const addressOf = (node: string, other: string): string =>
     other === CLIENTS ? clientAddresses[nodes.indexOf(node)]! : hostOf(other).address;
-  const listOthers = (node: string): readonly string[] => [...nodes.filter((other) => other !== node), CLIENTS];
+  const listOthers = (node: string): readonly string[] => [
+    ...nodes.filter((other) => other !== node),
+    CLIENTS,
+  ];
   const devices = needsShaping
     ? await prepareHosts(hosts, async (host) => {
         const why = faultKinds.has("delay") ? await host.agent.explainNoNetem() : null;
         if (why !== null) throw new Error(`${host.name}: packets cannot be delayed: ${why}`);
         const node = nodes[hosts.indexOf(host)]!;
-        return host.agent.openSharedDevices(listOthers(node).map((other) => addressOf(node, other)));
+        return host.agent.openSharedDevices(
+          listOthers(node).map((other) => addressOf(node, other)),
+        );
       })
     : null;
   const network = new KernelNetwork({
@@ -228,10 +289,11 @@ async function openHostNetwork({ nodes, hosts, needs, closed }: ClusterNetworkOp
     shapesClients: false,
     hasNetem: faultKinds.has("delay"),
   });
-  if (needsFaults)
+  if (needsFaults) {
     await network.open().catch((error: unknown) => {
       throw new HostError(errorMessage(error), { cause: error });
     });
+  }
   return {
     faults: needsFaults ? network : null,
     hostOf: (node) => hostOf(node).address,
@@ -250,7 +312,9 @@ async function prepareHosts<T>(
   prepare: (host: RemoteHost, index: number) => Promise<T>,
 ): Promise<T[]> {
   const results = await Promise.allSettled(hosts.map(prepare));
-  const problems = results.flatMap((result) => (result.status === "rejected" ? [errorMessage(result.reason)] : []));
+  const problems = results.flatMap((result) =>
+    result.status === "rejected" ? [errorMessage(result.reason)] : [],
+  );
   if (problems.length > 0) throw new HostError(problems.join("\n"));
   return results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
 }

@@ -2,11 +2,23 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../nemesis/host/files.js";
-import type { ClusterDefinition, LaunchCommand, NodeSpec, LaunchTemplate, NodeRole, NodeDefinition } from "./launch.js";
+import type {
+  ClusterDefinition,
+  LaunchCommand,
+  NodeSpec,
+  LaunchTemplate,
+  NodeRole,
+  NodeDefinition,
+} from "./launch.js";
 
 /** The names of the nodes with these roles. Empty if the definition does not name its nodes. */
-export const listNodes = ({ nodes = {} }: ClusterDefinition, ...roles: readonly NodeRole[]): readonly string[] =>
-  Object.entries(nodes).flatMap(([name, { role = "replica" }]) => (roles.includes(role) ? [name] : []));
+export const listNodes = (
+  { nodes = {} }: ClusterDefinition,
+  ...roles: readonly NodeRole[]
+): readonly string[] =>
+  Object.entries(nodes).flatMap(([name, { role = "replica" }]) =>
+    roles.includes(role) ? [name] : [],
+  );
 
 export const hasContainers = ({ nodes = {} }: ClusterDefinition): boolean =>
   Object.values(nodes).some(({ container, role }) => container !== undefined && role !== "none");
@@ -16,7 +28,10 @@ export function resolveNode(database: ClusterDefinition, name: string): NodeDefi
   const { start, port, ready, restart, afterStart, nodes = {} } = database;
   const own = (Object.hasOwn(nodes, name) && nodes[name]) || {};
   if (own.role === "helper" || own.role === "task") return own;
-  return mergeNodes({ start, port, ready, restart, ...(own.role !== "router" && afterStart && { afterStart }) }, own);
+  return mergeNodes(
+    { start, port, ready, restart, ...(own.role !== "router" && afterStart && { afterStart }) },
+    own,
+  );
 }
 
 /** `own` has precedence. Variables and files are merged by name. */
@@ -33,15 +48,27 @@ export function mergeNodes(common: NodeDefinition, own: NodeDefinition): NodeDef
           files: { ...below.files, ...above.files },
         }
       : (above ?? below);
-  const container = (common.container ?? own.container) && { ...common.container, ...own.container };
+  const container = (common.container ?? own.container) && {
+    ...common.container,
+    ...own.container,
+  };
   return { ...common, ...own, ...(start && { start }), ...(container && { container }) };
 }
 
-/** The node that a URL of the database means, for example in a redirect; null if it is none of the named nodes. */
-export function findNodeAt({ nodes = {} }: ClusterDefinition, hostName: string, port: number): string | null {
+/**
+ * The node that a URL of the database means, for example in a redirect; null if it is none of the
+ * named nodes.
+ */
+export function findNodeAt(
+  { nodes = {} }: ClusterDefinition,
+  hostName: string,
+  port: number,
+): string | null {
   const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(hostName);
   const found = Object.entries(nodes).find(([name, { hostNames = [], published = [] }]) =>
-    isLocal ? published.includes(port) : [name, ...hostNames].some((one) => one.toLowerCase() === hostName),
+    isLocal
+      ? published.includes(port)
+      : [name, ...hostNames].some((one) => one.toLowerCase() === hostName),
   );
   return found?.[0] ?? null;
 }
@@ -50,10 +77,13 @@ const DAEMON_CLIENT =
   /(?:^|[\s/;&|(])((?:docker(?:-compose)?|nerdctl|kubectl|systemctl|service)\s(?:[^;&|]*\s)?(?:run|start|restart|up|exec|apply))\b/;
 
 /**
- * Explains why a launch command cannot be used because it only asks a daemon to start the database; null if it does not.
- * The processes would then belong to the daemon.
+ * Explains why a launch command cannot be used because it only asks a daemon to start the database;
+ * null if it does not. The processes would then belong to the daemon.
  */
-export function explainDaemonClient({ command = "", args = [] }: Partial<LaunchCommand>): string | null {
+export function explainDaemonClient({
+  command = "",
+  args = [],
+}: Partial<LaunchCommand>): string | null {
   const client = DAEMON_CLIENT.exec([command, ...args].join(" "))?.[1];
   return client === undefined
     ? null
@@ -61,7 +91,10 @@ export function explainDaemonClient({ command = "", args = [] }: Partial<LaunchC
         "(expected the database program itself, for example redis-server --port {port}; `compose` takes it from a Compose file, `image` from a container image)";
 }
 
-/** The command that starts a node. Writes the files of its template. @throws if it asks a daemon to start the node */
+/**
+ * The command that starts a node. Writes the files of its template.
+ * @throws if it asks a daemon to start the node
+ */
 export function resolveLaunchCommand(database: ClusterDefinition, node: NodeSpec): LaunchCommand {
   const { start } = resolveNode(database, node.name);
   if (start === undefined) throw new Error(`no start command for ${database.name}`);
@@ -89,7 +122,8 @@ export const escapeBraces = (text: string): string => text.replaceAll("{", "\\{"
 /**
  * `command` is empty if the template has none.
  *
- * @param onUnknown called with each placeholder that has no value, and those that have one; it stays as it is
+ * @param onUnknown called with each placeholder that has no value, and those that have one; it
+ * stays as it is
  */
 export function fillLaunchTemplate(
   database: ClusterDefinition,
@@ -104,7 +138,15 @@ export function fillLaunchTemplate(
       if (text[at - 1] !== "$" && !/^\d+$/.test(name)) onUnknown(whole, Object.keys(values));
       return whole;
     });
-  const { command = "", args = [], env, cwd, files, peer = "{name}={host}:{port}", separator = "," } = template;
+  const {
+    command = "",
+    args = [],
+    env,
+    cwd,
+    files,
+    peer = "{name}={host}:{port}",
+    separator = ",",
+  } = template;
   const all = node.peers.toSpliced(node.index, 0, node);
   const describe = (one: Peer): Values => ({
     name: one.name,
@@ -112,11 +154,16 @@ export function fillLaunchTemplate(
     number: String(all.indexOf(one) + 1),
     host: one.host,
     port: String(one.port),
-    ...Object.fromEntries(Object.entries(one.ports ?? {}).map(([name, port]) => [`ports.${name}`, String(port)])),
+    ...Object.fromEntries(
+      Object.entries(one.ports ?? {}).map(([name, port]) => [`ports.${name}`, String(port)]),
+    ),
   });
-  const isReplica = ({ name }: Peer): boolean => (resolveNode(database, name).role ?? "replica") === "replica";
+  const isReplica = ({ name }: Peer): boolean =>
+    (resolveNode(database, name).role ?? "replica") === "replica";
   const list = (nodes: readonly Peer[]): readonly string[] =>
-    nodes.filter(isReplica).flatMap((one) => [peer].flat().map((text) => fill(text, describe(one))));
+    nodes
+      .filter(isReplica)
+      .flatMap((one) => [peer].flat().map((text) => fill(text, describe(one))));
   const peers = list(node.peers);
   const nodes = list(all);
   const values: Values = {
@@ -125,7 +172,9 @@ export function fillLaunchTemplate(
     peers: peers.join(separator),
     nodes: nodes.join(separator),
     ...Object.fromEntries(
-      all.flatMap((one) => Object.entries(describe(one)).map(([name, value]) => [`${one.name}.${name}`, value])),
+      all.flatMap((one) =>
+        Object.entries(describe(one)).map(([name, value]) => [`${one.name}.${name}`, value]),
+      ),
     ),
   };
   const fillAll = (texts: Values = {}): Values =>

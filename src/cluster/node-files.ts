@@ -1,10 +1,12 @@
 /**
- * The files of the nodes of an external database. A node sees the project, the folder around it and the home folder as private
- * copies, has its own /tmp and data directory, and cannot change anything else. All that it writes is in `data/NODE` of the run
- * directory, or in `data/.shared` for the folders that the definition shares.
+ * The files of the nodes of an external database. A node sees the project, the folder around it and
+ * the home folder as private copies, has its own /tmp and data directory, and cannot change
+ * anything else. All that it writes is in `data/NODE` of the run directory, or in `data/.shared`
+ * for the folders that the definition shares.
  *
- * The other programs of a definition, which are its clients and the commands after a start, share one more such view. It also has
- * the data directories of all nodes with their sockets. What these programs write elsewhere is discarded.
+ * The other programs of a definition, which are its clients and the commands after a start, share
+ * one more such view. It also has the data directories of all nodes with their sockets. What these
+ * programs write elsewhere is discarded.
  */
 
 import {
@@ -47,11 +49,16 @@ export interface NodeFilesOptions extends Pick<ClusterDefinition, "writable" | "
   readonly hide?: readonly string[];
   /** All keys of the test begin with it. Default: shared files cannot be recognised. */
   readonly keyPrefix?: string;
-  /** A text with the commands of the other programs. They see what it names in /tmp. Default: none. */
+  /**
+   * A text with the commands of the other programs. They see what it names in /tmp. Default: none.
+   */
   readonly commands?: string;
   /** The nodes are servers of this machine, so clients may need its sockets. Default: false. */
   readonly keepsSockets?: boolean;
-  /** Called if the nodes have no boundary, or started with earlier files. Default: no warning is given. */
+  /**
+   * Called if the nodes have no boundary, or started with earlier files. Default: no warning is
+   * given.
+   */
   readonly warn?: (text: string) => void;
 }
 
@@ -86,10 +93,17 @@ export class NodeFiles {
     if (typeof opened !== "string") this.boundary = opened;
   }
 
-  /** Opens the boundary of the other programs. That also shows whether the kernel and the file systems allow one for nodes. */
+  /**
+   * Opens the boundary of the other programs. That also shows whether the kernel and the file
+   * systems allow one for nodes.
+   */
   static async open(given: NodeFilesOptions): Promise<NodeFiles> {
     mkdirSync(join(given.dir, "data"), { recursive: true });
-    const options = { ...given, dir: realpathSync(given.dir), project: resolveLinks(given.project) };
+    const options = {
+      ...given,
+      dir: realpathSync(given.dir),
+      project: resolveLinks(given.project),
+    };
     const { dir, commands = "", keepsSockets } = options;
     for (const mount of listSharedMounts(options)) copyShared(mount, dir);
     const opened = await openSharedBoundary(() => ({
@@ -98,8 +112,9 @@ export class NodeFiles {
       isVolatile: true,
       keepsSockets,
     }));
-    if (typeof opened === "string" && !isAnnounced)
+    if (typeof opened === "string" && !isAnnounced) {
       given.warn?.(`no file boundary (${opened}), so ${announceNoBoundary()}`);
+    }
     return new NodeFiles(options, opened);
   }
 
@@ -121,51 +136,74 @@ export class NodeFiles {
   }
 
   /** Adds the boundary. A node with a `root` gets one in any case, or does not start. */
-  confine<Launch extends LaunchCommand>(node: string, launch: Launch): Launch & { readonly boundary?: FileBoundary } {
+  confine<Launch extends LaunchCommand>(
+    node: string,
+    launch: Launch,
+  ): Launch & { readonly boundary?: FileBoundary } {
     this.#launches.set(node, launch);
     if (this.obstacle !== null && launch.root === undefined) return launch;
     const folder = join(this.#options.dir, "data", node);
-    const boundary = { ...describeBoundary(this.#options, launch, this.createDataDir(node)), folder };
+    const boundary = {
+      ...describeBoundary(this.#options, launch, this.createDataDir(node)),
+      folder,
+    };
     this.#launches.set(node, { ...launch, boundary });
     return { ...launch, boundary };
   }
 
-  /** Call it when the nodes have done their work, or have failed. Later calls give the same result. */
+  /**
+   * Call it when the nodes have done their work, or have failed. Later calls give the same result.
+   */
   inspect(): FileFindings {
     if (this.#findings !== null) return this.#findings;
     const { project, warn } = this.#options;
-    const shorten = (paths: readonly string[]) => [...new Set(paths)].toSorted().slice(0, FILES_MAX);
+    const shorten = (paths: readonly string[]) =>
+      [...new Set(paths)].toSorted().slice(0, FILES_MAX);
     const boundaries = [...this.#launches.values()].flatMap(({ boundary }) => boundary ?? []);
     const earlier = shorten(boundaries.flatMap((boundary) => listEarlierFiles(boundary, project)));
-    if (earlier.length > 0)
+    if (earlier.length > 0) {
       warn?.(
         `nodes started with files from before the run: ${earlier.join(", ")} (to start without them, list them or their folder in "hide" of the definition)`,
       );
+    }
     return (this.#findings = { earlier, shared: shorten(this.#listSharedFiles()) });
   }
 
-  /** What the boundary has kept from the nodes, as far as their files and this output of theirs show it. Null: nothing. */
+  /**
+   * What the boundary has kept from the nodes, as far as their files and this output of theirs show
+   * it. Null: nothing.
+   */
   explainFailure(output: string): string | null {
     if (this.obstacle !== null) return null;
     if (READ_ONLY.test(output)) return READ_ONLY_ADVICE;
     const share = (path: string): string =>
       `to give all nodes the same folder, add \`shared: [${isWithin(path, this.#options.project) ? relative(this.#options.project, dirname(path)) || "." : dirname(path)}]\` to the definition (kvtest init: --shared)`;
-    const complaints = output.split("\n").filter((line) => /no such file|ENOENT|refused/i.test(line));
+    const complaints = output
+      .split("\n")
+      .filter((line) => /no such file|ENOENT|refused/i.test(line));
     for (const [node, { boundary }] of this.#launches) {
       if (boundary === undefined) continue;
       const files = join(boundary.folder, "files");
-      const own = attempt(() => readdirSync(files, { recursive: true, withFileTypes: true }), []).find(
+      const own = attempt(
+        () => readdirSync(files, { recursive: true, withFileTypes: true }),
+        [],
+      ).find(
         (entry) =>
           entry.isSocket() ||
-          (entry.isFile() && entry.name.length > 1 && complaints.some((line) => line.includes(`/${entry.name}`))),
+          (entry.isFile() &&
+            entry.name.length > 1 &&
+            complaints.some((line) => line.includes(`/${entry.name}`))),
       );
       const path = own && join(own.parentPath, own.name).slice(files.length);
-      if (path !== undefined) return `only ${node} sees ${path}, because every node has its own files; ${share(path)}`;
+      if (path !== undefined) {
+        return `only ${node} sees ${path}, because every node has its own files; ${share(path)}`;
+      }
     }
     const named = complaints.flatMap((line) => line.match(/\/[\w./-]*\w/g) ?? []);
     const socket = named.find((path) => attempt(() => statSync(path).isSocket(), false));
-    if (socket !== undefined)
+    if (socket !== undefined) {
       return `nodes cannot reach ${socket} or any other socket of this machine; start that server as a node with \`role: helper\`, and ${share(socket)}`;
+    }
     const hidden = named.find(
       (path) =>
         TEMPORARY.some((folder) => isWithin(dirname(path), folder)) &&
@@ -178,26 +216,41 @@ export class NodeFiles {
       : `every node has its own /tmp, which lacks ${hidden}; to give it a copy, list that path under \`writable\` in the definition (kvtest init: --writable)`;
   }
 
-  /** Without a boundary: the files with keys of the test that are not named after one node, where the nodes may have written. */
+  /**
+   * Without a boundary: the files with keys of the test that are not named after one node, where
+   * the nodes may have written.
+   */
   #listSharedFiles(): readonly string[] {
     const { dir, project, keyPrefix } = this.#options;
     if (this.obstacle === null || keyPrefix === undefined || this.#launches.size < 2) return [];
-    const names = [...this.#launches.keys()].map((node) => new RegExp(`(?<![a-z\\d])${node}(?!\\d)`));
-    const isOfOneNode = (path: string): boolean => names.filter((name) => name.test(path)).length === 1;
+    const names = [...this.#launches.keys()].map(
+      (node) => new RegExp(`(?<![a-z\\d])${node}(?!\\d)`),
+    );
+    const isOfOneNode = (path: string): boolean =>
+      names.filter((name) => name.test(path)).length === 1;
     const hasKeys = (path: string): boolean =>
-      statSync(path).mtimeMs >= this.#startedMs && (path.includes(keyPrefix) || findAll(path, keyPrefix).length > 0);
+      statSync(path).mtimeMs >= this.#startedMs &&
+      (path.includes(keyPrefix) || findAll(path, keyPrefix).length > 0);
     const places = [...this.#launches.values()].flatMap(({ cwd = project, args = [], env = {} }) =>
-      [".", ...args, ...Object.values(env)].map((word) => resolveLinks(resolve(cwd, word.replace(/^-[\w-]+=/, "")))),
+      [".", ...args, ...Object.values(env)].map((word) =>
+        resolveLinks(resolve(cwd, word.replace(/^-[\w-]+=/, ""))),
+      ),
     );
     let folders = 0;
     return [...new Set(places)]
-      .flatMap((path) => listFiles(path, (folder) => !isWithin(folder, dir) && folders++ < FOLDERS_MAX))
-      .filter((path) => !isOfOneNode(relative(project, path)) && attempt(() => hasKeys(path), false))
+      .flatMap((path) =>
+        listFiles(path, (folder) => !isWithin(folder, dir) && folders++ < FOLDERS_MAX),
+      )
+      .filter(
+        (path) => !isOfOneNode(relative(project, path)) && attempt(() => hasKeys(path), false),
+      )
       .map((path) => relative(project, path));
   }
 }
 
-/** What a program sees. `dataDir`: the only part of the run directory that it sees, and may change. */
+/**
+ * What a program sees. `dataDir`: the only part of the run directory that it sees, and may change.
+ */
 function describeBoundary(
   options: NodeFilesOptions,
   launch: LaunchCommand,
@@ -208,16 +261,21 @@ function describeBoundary(
   const cwd = root?.cwd ?? resolveLinks(launch.cwd ?? project);
   const shared = listSharedMounts(options);
   // A folder that does not exist yet is created in a copy of the one above it.
-  const above = [...writable.map((path) => locateFolder(project, path)), ...shared.map(({ path }) => path)].map(
-    findExisting,
+  const above = [
+    ...writable.map((path) => locateFolder(project, path)),
+    ...shared.map(({ path }) => path),
+  ].map(findExisting);
+  const further = [...[dirname(project)].filter(isWritable), ...above].filter(
+    (path) => !TEMPORARY.includes(path),
   );
-  const further = [...[dirname(project)].filter(isWritable), ...above].filter((path) => !TEMPORARY.includes(path));
   let copies: readonly string[] = [];
   if (root === undefined) copies = listCopies(launch, [project, cwd, ...further]);
   else if (root.cwd === undefined) copies = [cwd];
 
   const locate = (path: string): readonly string[] =>
-    copies.some((copy) => isWithin(path, copy)) ? [path] : (root?.layers ?? []).map((layer) => join(layer, path));
+    copies.some((copy) => isWithin(path, copy))
+      ? [path]
+      : (root?.layers ?? []).map((layer) => join(layer, path));
   const hidden = hide
     .map((path) => resolve(cwd, path.replace(/^~(?=\/)/, homedir())))
     .map((path) => (root === undefined ? resolveLinks(path) : path))
@@ -228,15 +286,22 @@ function describeBoundary(
     { kind: "write", path: dataDir },
   ];
   const mounts: readonly Mount[] = [
-    ...(root?.mounts ?? TEMPORARY.filter(isFolder).map((path) => ({ kind: "empty", path }) as const)),
+    ...(root?.mounts ??
+      TEMPORARY.filter(isFolder).map((path) => ({ kind: "empty", path }) as const)),
     // Inner folders come later, so that they are not covered.
     ...[
-      ...copies.filter((path) => !isWithin(path, dir)).map((path) => ({ kind: "copy", path }) as const),
+      ...copies
+        .filter((path) => !isWithin(path, dir))
+        .map((path) => ({ kind: "copy", path }) as const),
       ...shared,
     ].toSorted((a, b) => a.path.length - b.path.length),
-    ...hidden.map((path) => ({ kind: locate(path).some(isFolder) ? "empty" : "absent", path }) as const),
+    ...hidden.map(
+      (path) => ({ kind: locate(path).some(isFolder) ? "empty" : "absent", path }) as const,
+    ),
     ...(root?.cwd === undefined ? data : []),
-    ...(launch.writable ?? []).map((path) => ({ kind: "write", path: realpathSync(path) }) as const),
+    ...(launch.writable ?? []).map(
+      (path) => ({ kind: "write", path: realpathSync(path) }) as const,
+    ),
   ];
   return { layers: root?.layers, user: root?.user, mounts, cwd };
 }
@@ -244,25 +309,35 @@ function describeBoundary(
 const locateFolder = (project: string, path: string): string =>
   resolveLinks(resolve(project, path.replace(/^~(?=\/)/, homedir())));
 
-const findExisting = (path: string): string => (existsSync(path) ? path : findExisting(dirname(path)));
+const findExisting = (path: string): string =>
+  existsSync(path) ? path : findExisting(dirname(path));
 
-const isWritable = (path: string): boolean => attempt(() => accessSync(path, constants.W_OK) === undefined, false);
+const isWritable = (path: string): boolean =>
+  attempt(() => accessSync(path, constants.W_OK) === undefined, false);
 
-const listSharedMounts = ({ dir, project, shared = [] }: NodeFilesOptions): readonly Required<Mount>[] =>
+const listSharedMounts = ({
+  dir,
+  project,
+  shared = [],
+}: NodeFilesOptions): readonly Required<Mount>[] =>
   shared
     .map((path) => locateFolder(project, path))
     .map((path) => ({ kind: "write", path, from: join(dir, "data", ".shared", path) }));
 
-/** A shared folder begins with what it has on this machine, except for earlier runs and sockets. A shared /tmp begins empty. */
+/**
+ * A shared folder begins with what it has on this machine, except for earlier runs and sockets. A
+ * shared /tmp begins empty.
+ */
 function copyShared({ path, from }: Required<Mount>, runDir: string): void {
   mkdirSync(from, { recursive: true });
   const names = isFolder(path) && !TEMPORARY.includes(path) ? readdirSync(path) : [];
-  const filter = (file: string): boolean => isOpen(file) && !lstatSync(file).isSocket() && !lstatSync(file).isFIFO();
+  const filter = (file: string): boolean =>
+    isOpen(file) && !lstatSync(file).isSocket() && !lstatSync(file).isFIFO();
   for (const name of names) {
     const inner = { kind: "write", path: join(path, name), from: join(from, name) } as const;
-    if (!isWithin(runDir, inner.path))
+    if (!isWithin(runDir, inner.path)) {
       cpSync(inner.path, inner.from, { recursive: true, verbatimSymlinks: true, filter });
-    else if (!isWithin(inner.path, dirname(runDir))) copyShared(inner, runDir);
+    } else if (!isWithin(inner.path, dirname(runDir))) copyShared(inner, runDir);
   }
 }
 
@@ -284,24 +359,31 @@ function listFiles(path: string, isEntered: (folder: string) => boolean): readon
 }
 
 /**
- * The files from before the run that a node has changed, and those next to what it has written. The kernel does not record what
- * was only read.
+ * The files from before the run that a node has changed, and those next to what it has written. The
+ * kernel does not record what was only read.
  */
-function listEarlierFiles({ folder, layers = [], mounts, cwd }: FileBoundary, project: string): readonly string[] {
+function listEarlierFiles(
+  { folder, layers = [], mounts, cwd }: FileBoundary,
+  project: string,
+): readonly string[] {
   const files = join(folder, "files");
   const written = listFiles(files, () => true).map((path) => path.slice(files.length));
   const locate = (path: string): readonly string[] => {
     const kind = mounts.findLast((mount) => isWithin(path, mount.path))?.kind;
     if (kind !== undefined) return kind === "copy" ? [path] : [];
     // The lowest layer is the system, unless an engine has built the project into it.
-    return (cwd !== "/" && isWithin(path, cwd) ? layers : layers.slice(0, -1)).map((layer) => join(layer, path));
+    return (cwd !== "/" && isWithin(path, cwd) ? layers : layers.slice(0, -1)).map((layer) =>
+      join(layer, path),
+    );
   };
   // Programs are there too.
   const general = [cwd, project, dirname(project), resolveLinks(homedir()), "/", ...TEMPORARY];
   const neighbours = [...new Set(written.map((path) => dirname(path)))]
     .filter((path) => !general.includes(path))
     .flatMap((path) =>
-      locate(path).flatMap((lower) => attempt(() => readdirSync(lower), []).map((name) => join(path, name))),
+      locate(path).flatMap((lower) =>
+        attempt(() => readdirSync(lower), []).map((name) => join(path, name)),
+      ),
     );
   return [...written, ...neighbours]
     .filter((path) => locate(path).some((lower) => listFiles(lower, () => false).length > 0))
@@ -311,12 +393,28 @@ function listEarlierFiles({ folder, layers = [], mounts, cwd }: FileBoundary, pr
 /** In the run directory. It takes what the other programs write. */
 const SHARED_FOLDER = ".clients";
 
-/** The home folder, the given ones, and what the command or its variables name in /tmp. None contains another. */
-function listCopies({ command, args = [], env }: LaunchCommand, folders: readonly string[]): readonly string[] {
-  const given = [resolveLinks(homedir()), ...folders].filter((path) => path !== "/" && isFolder(path));
+/**
+ * The home folder, the given ones, and what the command or its variables name in /tmp. None
+ * contains another.
+ */
+function listCopies(
+  { command, args = [], env }: LaunchCommand,
+  folders: readonly string[],
+): readonly string[] {
+  const given = [resolveLinks(homedir()), ...folders].filter(
+    (path) => path !== "/" && isFolder(path),
+  );
   const { TMPDIR: _, ...inherited } = process.env;
-  const texts = [command, ...args, ...Object.values({ ...inherited, ...env }), ...given, ...folders].join("\n");
-  const named = [...texts.matchAll(/(?<![\w./-])(?:\/var)?\/tmp\/(?!\.\.?\/)(?:[^/\n]+(?=\/)|[^/\s:,;"']+)/g)]
+  const texts = [
+    command,
+    ...args,
+    ...Object.values({ ...inherited, ...env }),
+    ...given,
+    ...folders,
+  ].join("\n");
+  const named = [
+    ...texts.matchAll(/(?<![\w./-])(?:\/var)?\/tmp\/(?!\.\.?\/)(?:[^/\n]+(?=\/)|[^/\s:,;"']+)/g),
+  ]
     .flatMap(([path]) => [path, path.split(/[\s:,;"']/)[0]!])
     .filter((path) => TEMPORARY.includes(dirname(resolve(path))) && isOpen(path));
   return omitNested([...given, ...named]);

@@ -15,13 +15,25 @@ export interface ReadyLine {
 }
 
 export type HardwareFaults = Partial<
-  Pick<Target, "setClock" | "readClock" | "setDisk" | "diskHits" | "diskFailures" | "damage" | "damages" | "wipe">
+  Pick<
+    Target,
+    | "setClock"
+    | "readClock"
+    | "setDisk"
+    | "diskHits"
+    | "diskFailures"
+    | "damage"
+    | "damages"
+    | "wipe"
+  >
 >;
 
 /** The simulated hardware of one node. It is opened before the node's first start. */
 export interface NodeHardware {
   readonly faults: HardwareFaults;
-  /** Changes the launch command so that hardware faults can be injected, for example by LD_PRELOAD. */
+  /**
+   * Changes the launch command so that hardware faults can be injected, for example by LD_PRELOAD.
+   */
   wrapLaunch(launch: LaunchCommand): LaunchCommand;
   /** Called when the cluster has formed, before the first operation. */
   formed?(): Promise<void>;
@@ -43,7 +55,9 @@ export interface NodeHardwareOptions {
   readonly journal: UndoJournal;
 }
 
-/** Hardware of nodes whose launch command does not change, because they need no LD_PRELOAD wrapper. */
+/**
+ * Hardware of nodes whose launch command does not change, because they need no LD_PRELOAD wrapper.
+ */
 export const createPlainHardware = (faults: HardwareFaults): NodeHardware => ({
   faults,
   wrapLaunch: (launch) => launch,

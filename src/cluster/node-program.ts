@@ -19,28 +19,44 @@ export interface NodeProgram {
   ): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir" | "pipes" | "sandbox">;
   /** Default: the nodes have the files of their host. */
   readonly files?: NodeFiles;
-  /** Those of clients and of the commands after a start. The cluster closes them. Default: there are no such programs. */
+  /**
+   * Those of clients and of the commands after a start. The cluster closes them. Default: there are
+   * no such programs.
+   */
   readonly clientFiles?: NodeFiles;
   /**
-   * How to detect that a node is ready: it prints a ready line on stdout, `isReady` is polled, or a handshake succeeds. A
-   * handshake has its own timeout, and explains its own failures, also an early exit.
+   * How to detect that a node is ready: it prints a ready line on stdout, `isReady` is polled, or a
+   * handshake succeeds. A handshake has its own timeout, and explains its own failures, also an
+   * early exit.
    */
   readonly readyBy: "ready line" | "polling" | ((spec: NodeSpec) => Promise<void>);
   readonly readyTimeoutMs: number;
   /** Default: a replica that starts at once and must not exit by itself. */
   describeNode?(name: string): NodeDefinition & Pick<ClusterDefinition, "mayExit">;
-  /** Whether the node answers. `nodeAddress` is its own port, `clientAddress` the link that clients use. Never rejects. */
+  /**
+   * Whether the node answers. `nodeAddress` is its own port, `clientAddress` the link that clients
+   * use. Never rejects.
+   */
   isReady(
     at: { readonly name: string; readonly nodeAddress: Address; readonly clientAddress: Address },
     timeoutMs: number,
   ): Promise<boolean>;
   /** The ports that the nodes will listen on. */
   ports(count: number): Promise<readonly number[]>;
-  /** How the byte stream between nodes is divided into messages; null: unknown, so single messages cannot be lost or recorded. */
+  /**
+   * How the byte stream between nodes is divided into messages; null: unknown, so single messages
+   * cannot be lost or recorded.
+   */
   readonly framing: Framing | null;
-  /** Whether the nodes also listen on Unix sockets, and prefer them for their connections. Default: false. */
+  /**
+   * Whether the nodes also listen on Unix sockets, and prefer them for their connections. Default:
+   * false.
+   */
   readonly unixSockets?: boolean;
-  /** Whether the nodes are known to reach each other only at the addresses of their peers. Default: false. */
+  /**
+   * Whether the nodes are known to reach each other only at the addresses of their peers. Default:
+   * false.
+   */
   readonly usesOnlyLinks?: boolean;
   /** Whether the nodes may assume that they all run on 127.0.0.1. Default: false. */
   readonly expectsLoopback?: boolean;
@@ -48,21 +64,36 @@ export interface NodeProgram {
   readonly closed?: ClusterDefinition["closed"];
   /** Sets up the hardware faults of a node. @throws when this machine does not support them */
   openHardware(spec: NodeSpec, options: NodeHardwareOptions): Promise<NodeHardware>;
-  /** Finds the current leader among the running nodes; null: the program has no leader, or cannot report it. */
+  /**
+   * Finds the current leader among the running nodes; null: the program has no leader, or cannot
+   * report it.
+   */
   readonly leader: ((up: readonly RunningNode[]) => Promise<string | null>) | null;
   readonly maintain?: System["maintain"];
   /** Whether others can join this node, which is ready. Never rejects. Default: always. */
   isJoinable?(node: Endpoint): Promise<boolean>;
-  /** Follows a start. `signal`: aborted when the process ends. Rejects only after the first start, if it does not succeed. */
+  /**
+   * Follows a start. `signal`: aborted when the process ends. Rejects only after the first start,
+   * if it does not succeed.
+   */
   afterStart?(spec: NodeSpec, signal: AbortSignal): Promise<void>;
   /** Called when nothing runs for a node any more. `status`: null if kvtest ended it. */
   afterEnd?(name: string, status: ExitStatus | null): void;
-  /** Whether the nodes have formed a cluster. Never rejects. Default: as soon as all of them are ready. */
+  /**
+   * Whether the nodes have formed a cluster. Never rejects. Default: as soon as all of them are
+   * ready.
+   */
   isFormed?(): Promise<boolean>;
   /** Called once, when the cluster has formed for the first time. */
   prepare?(): Promise<void>;
   /** For nodes that add and remove members or promote leaders while they run. */
-  administer?(this: void, up: () => readonly RunningNode[]): Pick<System, "members" | "remove" | "add" | "promote">;
-  /** For members that stop when they leave. `remove` is called before the node stops, `add` before it starts without data. */
+  administer?(
+    this: void,
+    up: () => readonly RunningNode[],
+  ): Pick<System, "members" | "remove" | "add" | "promote">;
+  /**
+   * For members that stop when they leave. `remove` is called before the node stops, `add` before
+   * it starts without data.
+   */
   readonly membership?: Required<Pick<System, "members" | "remove" | "add">>;
 }

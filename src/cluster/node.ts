@@ -1,4 +1,7 @@
-/** One node of a cluster: starts its program, detects when it is ready, and restarts it on the same port. */
+/**
+ * One node of a cluster: starts its program, detects when it is ready, and restarts it on the same
+ * port.
+ */
 
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,7 +10,12 @@ import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-gro
 import type { Address } from "../core/endpoint.js";
 import { hideSecrets } from "../core/secrets.js";
 import { findMissingDependency } from "./container/container.js";
-import { ALLOW_MORE_TIME, findListeners, formatLastOutput, formatListeners } from "./explain-not-ready.js";
+import {
+  ALLOW_MORE_TIME,
+  findListeners,
+  formatLastOutput,
+  formatListeners,
+} from "./explain-not-ready.js";
 import type { NodeSpec } from "./launch.js";
 import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeHardware, ReadyLine } from "./node-hardware.js";
@@ -18,7 +26,9 @@ const POLL_TIMEOUT_MS = 1000;
 
 export interface ClusterNodeOptions {
   readonly program: NodeProgram;
-  /** `port` may be 0 for the first start. After a restart the node listens on the same port again. */
+  /**
+   * `port` may be 0 for the first start. After a restart the node listens on the same port again.
+   */
   readonly spec: NodeSpec;
   /** The link that clients use to reach the node. */
   readonly clientAddress: Address;
@@ -27,7 +37,10 @@ export interface ClusterNodeOptions {
   readonly runner: NodeRunner;
   /** Where the user finds the log when the node does not start. */
   readonly logFile: string;
-  /** Called with the node's port: when it is ready, or just before that if the port is known in advance. */
+  /**
+   * Called with the node's port: when it is ready, or just before that if the port is known in
+   * advance.
+   */
   readonly onReady: (ready: ReadyLine) => Promise<void>;
   /** Called when the process has ended, for whatever reason. Its port may then be reused. */
   readonly onExit: () => void;
@@ -44,7 +57,10 @@ const EXIT_LINES = 20;
 const RESTART_DELAY_MS = 500;
 const FIRST_STARTS_MAX = 12;
 
-/** The last lines from the byte `from` on, unless the log was shortened. The log of a remote host is not on this machine. */
+/**
+ * The last lines from the byte `from` on, unless the log was shortened. The log of a remote host is
+ * not on this machine.
+ */
 export function readLogEnd(
   logFile: string,
   from: number,
@@ -66,10 +82,15 @@ export function readLogEnd(
   }
 }
 
-/** A program that refuses its arguments prints its usage before or after the error, which would push the error out of sight. */
+/**
+ * A program that refuses its arguments prints its usage before or after the error, which would push
+ * the error out of sight.
+ */
 export function dropUsage(lines: readonly string[]): readonly string[] {
   const at = lines.findLastIndex((line) => /^usage(?::(?! *\d)| of \S+:$)/i.test(line));
-  const kept = lines.filter((line, i) => at === -1 || i < at || /^(?:\S+ )?(?:error|fatal|panic)\b.*:/i.test(line));
+  const kept = lines.filter(
+    (line, i) => at === -1 || i < at || /^(?:\S+ )?(?:error|fatal|panic)\b.*:/i.test(line),
+  );
   return kept.length === 0 ? lines : kept;
 }
 
@@ -80,8 +101,13 @@ export const describeStatus = ({ code, signal }: ExitStatus): string => {
 
 /** The program of a node did not start, which is not a defect of kvtest. */
 export class NodeStartError extends Error {
-  /** By node: the TCP ports that it listened on when the start was given up, and the one that kvtest tried. */
-  ports: { readonly [node: string]: { readonly open: readonly number[]; readonly expected: number } } = {};
+  /**
+   * By node: the TCP ports that it listened on when the start was given up, and the one that kvtest
+   * tried.
+   */
+  ports: {
+    readonly [node: string]: { readonly open: readonly number[]; readonly expected: number };
+  } = {};
 }
 
 /** A node was not ready in time. */
@@ -123,7 +149,10 @@ export class ClusterNode {
   readonly #allowances = new Map<string, number>();
   /** Called when the node ends although kvtest did not stop it, or does not become ready. */
   onUnexpectedExit: ((exit: NodeExit) => void) | null = null;
-  /** A start is not given up before this time of `performance.now()`, even if it exceeds the limit of the program. */
+  /**
+   * A start is not given up before this time of `performance.now()`, even if it exceeds the limit
+   * of the program.
+   */
   waitsUntilMs = 0;
 
   constructor(options: ClusterNodeOptions) {
@@ -143,7 +172,10 @@ export class ClusterNode {
     return this.#pid;
   }
 
-  /** Resolves when the node is ready. Throws with the path of its log when it ends before that. Does nothing if it is running. */
+  /**
+   * Resolves when the node is ready. Throws with the path of its log when it ends before that. Does
+   * nothing if it is running.
+   */
   start(): Promise<ReadyLine> {
     const started: Promise<ReadyLine> = (this.#started ??= this.#start().catch((error: unknown) => {
       if (this.#started === started) this.#started = null;
@@ -153,8 +185,8 @@ export class ClusterNode {
   }
 
   /**
-   * The first start. A node with `restart` may end a few times, for example until others are up. Resolves when a task has
-   * ended.
+   * The first start. A node with `restart` may end a few times, for example until others are up.
+   * Resolves when a task has ended.
    */
   async startFirst(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
@@ -200,7 +232,8 @@ export class ClusterNode {
     this.#pid = pid;
     const { signal } = (this.#alive = new AbortController());
     this.#exited = this.#awaitEnd(pid);
-    // Some databases are ready only after the other nodes have reached them, so the links need the port now.
+    // Some databases are ready only after the other nodes have reached them, so the links need the
+    // port now.
     if (!hasReadyLine) await onReady(this.#buildReadyLine(pid));
     const ready =
       typeof program.readyBy === "function"
@@ -239,7 +272,8 @@ export class ClusterNode {
 
   /** `status`: null if the node did not exit, but did not become ready either. */
   #findAllowance(status: ExitStatus | null, log: readonly string[]): string | null {
-    const [byFault] = [...this.#allowances].find(([, untilMs]) => performance.now() < untilMs) ?? [];
+    const [byFault] =
+      [...this.#allowances].find(([, untilMs]) => performance.now() < untilMs) ?? [];
     if (byFault !== undefined || status === null) return byFault ?? null;
     const { mayExit, restart = false } = this.definition;
     if (mayExit === undefined) return restart ? "its definition asks for restarts" : null;
@@ -256,7 +290,10 @@ export class ClusterNode {
     if (this.#state === "running") await this.start().catch(() => null);
   }
 
-  /** Sends SIGKILL to everything that runs for the node and waits until it has ended. Works on stopped processes too. */
+  /**
+   * Sends SIGKILL to everything that runs for the node and waits until it has ended. Works on
+   * stopped processes too.
+   */
   kill(): Promise<void> {
     return this.#stop(() => this.processes.kill());
   }
@@ -310,7 +347,10 @@ export class ClusterNode {
     }
   }
 
-  /** `readyLine`: null if `isReady` is polled. If the node does not become ready, all its processes are killed. */
+  /**
+   * `readyLine`: null if `isReady` is polled. If the node does not become ready, all its processes
+   * are killed.
+   */
   async #awaitReady(readyLine: Promise<ReadyLine> | null, pid: number): Promise<ReadyLine> {
     const { logFile, program } = this.#options;
     const over = new AbortController();
@@ -330,14 +370,17 @@ export class ClusterNode {
           return;
         }
         const status = `not ready within ${Math.round(waitedMs / 100) / 10} s`;
-        if (this.#state === "starting") this.#report("not-ready", status, this.#findAllowance(null, []));
+        if (this.#state === "starting") {
+          this.#report("not-ready", status, this.#findAllowance(null, []));
+        }
         reject(new SlowStart(failure(`was ${status}`).message));
       };
       let late = setTimeout(giveUp, program.readyTimeoutMs, program.readyTimeoutMs);
       over.signal.addEventListener("abort", () => clearTimeout(late));
     });
     const ended = this.#exited.then((status) => {
-      const missing = status?.code === 0 ? null : findMissingDependency(readLogEnd(logFile, this.#logFrom));
+      const missing =
+        status?.code === 0 ? null : findMissingDependency(readLogEnd(logFile, this.#logFrom));
       if (missing !== null) throw failure(`lacks ${missing}`);
       throw new EarlyExit(
         failure(this.definition.role === "task" ? "failed" : "ended before it was ready").message,
@@ -346,7 +389,11 @@ export class ClusterNode {
     });
     try {
       if (this.definition.role === "task") return await Promise.race([timeout, ended]);
-      return await Promise.race([readyLine ?? this.#pollUntilReady(pid, over.signal), timeout, ended]);
+      return await Promise.race([
+        readyLine ?? this.#pollUntilReady(pid, over.signal),
+        timeout,
+        ended,
+      ]);
     } catch (error) {
       over.abort();
       if (error instanceof NodeStartError && readyLine === null) {
@@ -371,14 +418,19 @@ export class ClusterNode {
     const { program, spec, clientAddress, runner } = this.#options;
     const nodeAddress = { host: spec.host, port: spec.port };
     for (;;) {
-      // After the node has ended another program may answer on its port, so check the processes last.
-      const answers = await program.isReady({ name: this.name, nodeAddress, clientAddress }, POLL_TIMEOUT_MS);
+      // After the node has ended another program may answer on its port, so check the processes
+      // last.
+      const answers = await program.isReady(
+        { name: this.name, nodeAddress, clientAddress },
+        POLL_TIMEOUT_MS,
+      );
       const isUp = answers && (await this.state()) !== "gone";
-      if (answers && (await runner.hasForeignListener(nodeAddress)))
+      if (answers && (await runner.hasForeignListener(nodeAddress))) {
         throw new NodeStartError(
           `${this.name}: the program on port ${spec.port} is not among the processes of the start command, so kvtest cannot ` +
             "kill, pause or stop it. Start the database program itself, in the foreground and not through a daemon such as Docker",
         );
+      }
       if (isUp || over.aborted) return this.#buildReadyLine(pid);
       await sleep(POLL_INTERVAL_MS);
     }

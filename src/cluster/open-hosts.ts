@@ -5,12 +5,16 @@ import { connectHosts, type RemoteHost } from "../cluster/remote-host.js";
 import { UsageError } from "../core/usage-error.js";
 
 /** @throws UsageError with the problems of all hosts */
-export async function openHosts(names: readonly string[], via: string | undefined): Promise<readonly RemoteHost[]> {
+export async function openHosts(
+  names: readonly string[],
+  via: string | undefined,
+): Promise<readonly RemoteHost[]> {
   try {
     return await connectHosts(names, via);
   } catch (error) {
-    if (error instanceof AggregateError)
+    if (error instanceof AggregateError) {
       throw new UsageError("cannot use these hosts:", error.errors.map(errorMessage));
+    }
     throw error;
   }
 }

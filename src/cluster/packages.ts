@@ -16,7 +16,9 @@ const COMMANDS: { readonly [manager in PackageManager]: string } = {
 };
 
 /** Package names that differ between systems; null: not available. */
-const PACKAGES: { readonly [what: string]: { readonly [manager in PackageManager]?: string | null } } = {
+const PACKAGES: {
+  readonly [what: string]: { readonly [manager in PackageManager]?: string | null };
+} = {
   iproute2: { dnf: "iproute-tc", brew: null },
   nftables: { brew: null },
   libfaketime: { "apt-get": "faketime" },
@@ -45,12 +47,17 @@ export const listWorkflowCommands = (what: string): readonly string[] =>
     : [installCommand(what, "apt-get", false)];
 
 /** Detected from /etc/os-release; null: unknown. */
-export function detectPackageManager(osRelease: string | null, platform: string): PackageManager | null {
+export function detectPackageManager(
+  osRelease: string | null,
+  platform: string,
+): PackageManager | null {
   if (platform === "darwin") return "brew";
   const ids = new Set(
     (osRelease ?? "")
       .split("\n")
-      .flatMap((line) => /^ID(?:_LIKE)?=(.*)$/.exec(line)?.[1]?.replaceAll('"', "").split(" ") ?? []),
+      .flatMap(
+        (line) => /^ID(?:_LIKE)?=(.*)$/.exec(line)?.[1]?.replaceAll('"', "").split(" ") ?? [],
+      ),
   );
   const has = (...names: readonly string[]): boolean => names.some((name) => ids.has(name));
   if (has("debian", "ubuntu")) return "apt-get";
@@ -60,8 +67,14 @@ export function detectPackageManager(osRelease: string | null, platform: string)
 }
 
 /** The install command, or a sentence if there is none. */
-export function installCommand(what: string, manager: PackageManager | null, isRoot: boolean): string {
-  if (FROM_CONDA_FORGE.has(what)) return `${createEnvironment("micromamba", what)} && PATH=~/${what}/bin:$PATH`;
+export function installCommand(
+  what: string,
+  manager: PackageManager | null,
+  isRoot: boolean,
+): string {
+  if (FROM_CONDA_FORGE.has(what)) {
+    return `${createEnvironment("micromamba", what)} && PATH=~/${what}/bin:$PATH`;
+  }
   const name = manager === null ? what : PACKAGES[what]?.[manager];
   if (manager === null) return `install ${what} with the package manager of this system`;
   if (name === null) return `not packaged for ${manager}: see the website of ${what}`;
@@ -71,20 +84,32 @@ export function installCommand(what: string, manager: PackageManager | null, isR
 /** The command that installs it on this machine. */
 export function installHere(what: string): string {
   const release = existsSync("/etc/os-release") ? readFileSync("/etc/os-release", "utf8") : null;
-  return installCommand(what, detectPackageManager(release, process.platform), process.getuid?.() === 0);
+  return installCommand(
+    what,
+    detectPackageManager(release, process.platform),
+    process.getuid?.() === 0,
+  );
 }
 
-/** What must be installed to test the database, such as `etcd not found: apt-get install -y etcd-server`. */
+/**
+ * What must be installed to test the database, such as
+ * `etcd not found: apt-get install -y etcd-server`.
+ */
 export const listMissing = ({
   programs,
   packages,
   attach,
-}: Pick<ClusterDefinition, "programs" | "packages"> & { readonly attach?: object }): readonly string[] => [
+}: Pick<ClusterDefinition, "programs" | "packages"> & {
+  readonly attach?: object;
+}): readonly string[] => [
   ...findMissingPrograms(attach === undefined ? programs : []).map(
     ({ command, package: name }) => `${command} not found: ${installHere(name)}, or use --db-image`,
   ),
-  ...findMissingPackages(packages).map((name) => `npm package ${name} not found: npm install ${name}`),
+  ...findMissingPackages(packages).map(
+    (name) => `npm package ${name} not found: npm install ${name}`,
+  ),
 ];
 
 /** What the user can do to get private namespaces. */
-export const describeFix = ({ fix, packages }: Obstacle): string => fix ?? packages.map(installHere).join(" && ");
+export const describeFix = ({ fix, packages }: Obstacle): string =>
+  fix ?? packages.map(installHere).join(" && ");

@@ -1,7 +1,8 @@
 /**
- * Starts a process of kvtest in network and mount namespaces of its own, and for an ordinary user in a user namespace. There it may
- * give each node a network, and nobody else on the machine can connect to the nodes. The clients must be there too, and a
- * running process with threads cannot enter a user namespace.
+ * Starts a process of kvtest in network and mount namespaces of its own, and for an ordinary user
+ * in a user namespace. There it may give each node a network, and nobody else on the machine can
+ * connect to the nodes. The clients must be there too, and a running process with threads cannot
+ * enter a user namespace.
  */
 
 import { type ChildProcess, type IOType, spawn } from "node:child_process";
@@ -10,17 +11,24 @@ import { errorMessage } from "../../checker/base/text.js";
 import { listUserOptions } from "../../nemesis/host/privileges.js";
 import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
 import { addHosts, explainNoSandbox } from "../../nemesis/host/sandbox.js";
-import { ALLOW_TRANSLATION, NAMESPACE_PROGRAMS, privateHostOf } from "../../nemesis/network/namespaces.js";
+import {
+  ALLOW_TRANSLATION,
+  NAMESPACE_PROGRAMS,
+  privateHostOf,
+} from "../../nemesis/network/namespaces.js";
 import { NODES_MAX } from "../core/test-spec.js";
 
-/** The number of the process that waits outside. Children inherit it, but they have another parent. */
+/**
+ * The number of the process that waits outside. Children inherit it, but they have another parent.
+ */
 const VARIABLE = "KVTEST_OUTSIDE";
 
 export const HAS_PRIVATE_NETWORK = process.env[VARIABLE] === String(process.ppid);
 
 /**
- * Containers protect /proc/sys. Shared mounts let nodes see the disks that are mounted and unmounted later. From Linux 6.1 on, each
- * node can have its own table of TCP connections. Otherwise every look at its sockets searches the table of the whole machine.
+ * Containers protect /proc/sys. Shared mounts let nodes see the disks that are mounted and
+ * unmounted later. From Linux 6.1 on, each node can have its own table of TCP connections.
+ * Otherwise every look at its sockets searches the table of the whole machine.
  */
 const SET_UP = `
 PATH=$PATH:/usr/sbin:/sbin
@@ -42,14 +50,19 @@ const enter = (script: string): readonly string[] => [
   "kvtest",
 ];
 
-/** Runs Node.js with these arguments. The child is killed when this process ends, and has a channel for messages. */
+/**
+ * Runs Node.js with these arguments. The child is killed when this process ends, and has a channel
+ * for messages.
+ */
 export function startInPrivateNetwork(
   args: readonly string[],
   env: { readonly [name: string]: string },
   stdio: IOType = "inherit",
 ): ChildProcess {
   // Nodes may tell clients their host names.
-  const hosts = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`).join("\n");
+  const hosts = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`).join(
+    "\n",
+  );
   // Unless this process has ended before the signal was arranged.
   const script = `${addHosts(`"${hosts}"`)}\nexec setpriv --pdeathsig KILL sh -c '[ $PPID = $${VARIABLE} ] && exec "$@"' sh "$@"`;
   // Detached: it must get Ctrl-C only once, from this process.
@@ -68,7 +81,11 @@ export interface Obstacle {
   readonly packages: readonly string[];
 }
 
-const PACKAGES: { readonly [program: string]: string } = { ip: "iproute2", tc: "iproute2", nft: "nftables" };
+const PACKAGES: { readonly [program: string]: string } = {
+  ip: "iproute2",
+  tc: "iproute2",
+  nft: "nftables",
+};
 
 const PROBE = `
 PATH=$PATH:/usr/sbin:/sbin
@@ -78,9 +95,16 @@ trap - EXIT`;
 
 /** Why nodes cannot have private namespaces on this machine; null: they can. */
 export async function findObstacle(): Promise<Obstacle | null> {
-  if (process.platform !== "linux")
-    return { why: "namespaces require Linux", fix: "use a Linux machine, directly or with --hosts", packages: [] };
-  const missing = [...NAMESPACE_PROGRAMS, "setpriv"].filter((program) => findExecutable(program) === null);
+  if (process.platform !== "linux") {
+    return {
+      why: "namespaces require Linux",
+      fix: "use a Linux machine, directly or with --hosts",
+      packages: [],
+    };
+  }
+  const missing = [...NAMESPACE_PROGRAMS, "setpriv"].filter(
+    (program) => findExecutable(program) === null,
+  );
   if (missing.length > 0) {
     const packages = [...new Set(missing.map((program) => PACKAGES[program] ?? "util-linux"))];
     return { why: `not installed: ${missing.join(", ")}`, fix: null, packages };
@@ -96,7 +120,10 @@ export async function findObstacle(): Promise<Obstacle | null> {
   return why === null ? null : { why, fix: suggestFix(why), packages: [] };
 }
 
-/** Settings of the kernel that forbid user namespaces: name, the value that does, and one that does not. */
+/**
+ * Settings of the kernel that forbid user namespaces: name, the value that does, and one that does
+ * not.
+ */
 const SETTINGS = [
   ["kernel.apparmor_restrict_unprivileged_userns", "1", "0"],
   ["kernel.unprivileged_userns_clone", "0", "1"],
@@ -111,10 +138,13 @@ function suggestFix(why: string): string {
   if (isContainer && /^Seccomp:\s*2/m.test(status)) return PRIVILEGED;
   for (const [name, forbidding, allowing] of SETTINGS) {
     const file = `/proc/sys/${name.replace(".", "/")}`;
-    if (existsSync(file) && readFileSync(file, "utf8").trim() === forbidding)
+    if (existsSync(file) && readFileSync(file, "utf8").trim() === forbidding) {
       return `sudo sysctl -w ${name}=${allowing}`;
+    }
   }
-  if (!/permitted|denied|space left/i.test(why)) return "sudo modprobe -a veth nf_tables nft_chain_nat nft_nat";
+  if (!/permitted|denied|space left/i.test(why)) {
+    return "sudo modprobe -a veth nf_tables nft_chain_nat nft_nat";
+  }
   if (isContainer) return PRIVILEGED;
   return process.getuid?.() === 0
     ? "run it with the capabilities SYS_ADMIN and NET_ADMIN"

@@ -1,6 +1,7 @@
 /**
- * Hardware faults of a reference-store node. The node reads clock and disk faults from a file. Its log is damaged directly
- * while the node is stopped. Both happen on the machine where the node runs.
+ * Hardware faults of a reference-store node. The node reads clock and disk faults from a file. Its
+ * log is damaged directly while the node is stopped. Both happen on the machine where the node
+ * runs.
  */
 
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
@@ -14,7 +15,9 @@ import type { HardwareFaults } from "./node-hardware.js";
 /** Arguments and results are JSON values, because the node may be on a remote host. */
 export interface ReferenceHardware
   extends Required<Pick<HardwareFaults, "setClock" | "setDisk" | "diskHits" | "wipe">> {
-  readonly damage: (damage: Damage) => Promise<{ readonly description: string | null; readonly id: number }>;
+  readonly damage: (
+    damage: Damage,
+  ) => Promise<{ readonly description: string | null; readonly id: number }>;
   /** Restores the files from before the damage with this number. */
   readonly restore: (id: number) => Promise<void>;
 }
@@ -39,18 +42,27 @@ export const createReferenceFaults = (
   },
   async readClock() {
     const { host, port } = http();
-    const response = await fetch(`http://${host}:${port}/clock`, { signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+    const response = await fetch(`http://${host}:${port}/clock`, {
+      signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
+    });
     const { value } = (await response.json()) as { readonly value?: unknown };
-    if (typeof value !== "number") throw new Error(`invalid clock reading from the node: ${JSON.stringify(value)}`);
+    if (typeof value !== "number") {
+      throw new Error(`invalid clock reading from the node: ${JSON.stringify(value)}`);
+    }
     return value;
   },
 });
 
-export function createReferenceHardware({ file, dataDir, seed }: ReferenceHardwareOptions): ReferenceHardware {
+export function createReferenceHardware({
+  file,
+  dataDir,
+  seed,
+}: ReferenceHardwareOptions): ReferenceHardware {
   mkdirSync(dirname(file), { recursive: true });
   const state: { clock: object | null; disk: object | null } = { clock: null, disk: null };
   const write = async (): Promise<void> => {
-    // Renamed into place, so that the node never reads half of it. Then wait until the node has read it.
+    // Renamed into place, so that the node never reads half of it. Then wait until the node has
+    // read it.
     writeFileSync(`${file}.new`, JSON.stringify(state));
     renameSync(`${file}.new`, file);
     await new Promise((resolve) => void setTimeout(resolve, NODE_POLL_MS));

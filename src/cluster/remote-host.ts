@@ -1,9 +1,10 @@
 /**
- * Hosts on which kvtest runs nodes through a command such as `ssh {}`, `docker exec -i {}` or `kubectl exec -i {} --`.
+ * Hosts on which kvtest runs nodes through a command such as `ssh {}`, `docker exec -i {}` or
+ * `kubectl exec -i {} --`.
  *
- * The command runs `sh` on the host. kvtest writes to its standard input: first a line that starts Node.js, then the
- * program that answers all further calls (`host-agent.ts`). So one connection is enough, and nothing needs to be installed
- * there except Node.js.
+ * The command runs `sh` on the host. kvtest writes to its standard input: first a line that starts
+ * Node.js, then the program that answers all further calls (`host-agent.ts`). So one connection is
+ * enough, and nothing needs to be installed there except Node.js.
  */
 
 import { spawn } from "node:child_process";
@@ -19,8 +20,11 @@ import type { AgentCall, AgentReply, HostAgent, HostDescription } from "./host-a
 import type { Host, NodeRunner } from "./local-host.js";
 import type { ReferenceHardware } from "./reference-hardware.js";
 
-/** Asks no questions. Ends 15 s after the host has become unreachable, even if kvtest is gone too. */
-const SSH = "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=5 -o ServerAliveCountMax=3 {}";
+/**
+ * Asks no questions. Ends 15 s after the host has become unreachable, even if kvtest is gone too.
+ */
+const SSH =
+  "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=5 -o ServerAliveCountMax=3 {}";
 
 const CONNECT_TIMEOUT_MS = 30_000;
 const REFLECT_TIMEOUT_MS = 5_000;
@@ -40,10 +44,18 @@ export interface RemoteHost extends Host, HostDescription {
   readonly clock: { readonly offsetMs: number; readonly errorMs: number };
 }
 
-/** `via`: the command that runs a program on the host `{}`. @throws AggregateError with a HostError for each host that failed */
-export async function connectHosts(names: readonly string[], via = SSH): Promise<readonly RemoteHost[]> {
+/**
+ * `via`: the command that runs a program on the host `{}`.
+ * @throws AggregateError with a HostError for each host that failed
+ */
+export async function connectHosts(
+  names: readonly string[],
+  via = SSH,
+): Promise<readonly RemoteHost[]> {
   const results = await Promise.allSettled(names.map((name) => connectHost(name, via)));
-  const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason as unknown] : []));
+  const errors = results.flatMap((result) =>
+    result.status === "rejected" ? [result.reason as unknown] : [],
+  );
   const hosts = results.flatMap((result) => (result.status === "fulfilled" ? [result.value] : []));
   if (errors.length === 0) return hosts;
   await Promise.allSettled(hosts.map((host) => host.close()));
@@ -67,7 +79,10 @@ async function connectHost(name: string, via: string): Promise<RemoteHost> {
         await agent.openNode(node);
         nodes.push(node);
         const processes = connection.createProxy<Processes>(`processes ${node}`, PROCESSES_METHODS);
-        const runner = connection.createProxy<Omit<NodeRunner, "processes">>(`node ${node}`, RUNNER_METHODS);
+        const runner = connection.createProxy<Omit<NodeRunner, "processes">>(
+          `node ${node}`,
+          RUNNER_METHODS,
+        );
         return { ...runner, processes: { name: node, ...processes } };
       },
       async openReferenceHardware(node, seed) {
@@ -108,20 +123,31 @@ async function measureClock(agent: HostAgent): Promise<RemoteHost["clock"]> {
   return best;
 }
 
-/** The address of this machine as the host sees it. @throws HostError if programs on the host cannot be reached */
-export async function findOwnAddress({ name, address, agent }: RemoteHost, port: number): Promise<string> {
+/**
+ * The address of this machine as the host sees it.
+ * @throws HostError if programs on the host cannot be reached
+ */
+export async function findOwnAddress(
+  { name, address, agent }: RemoteHost,
+  port: number,
+): Promise<string> {
   await agent.reflect(port).catch((error: unknown) => {
     if (!String(error).includes("EADDRINUSE")) throw error;
-    throw new HostError(`${name}: port ${port} is in use, probably by another run; a host can serve one run at a time`);
+    throw new HostError(
+      `${name}: port ${port} is in use, probably by another run; a host can serve one run at a time`,
+    );
   });
   const socket = connect({ host: address, port, timeout: REFLECT_TIMEOUT_MS });
   socket.on("timeout", () => socket.destroy(new Error("timeout")));
   try {
     return await readAll(socket);
   } catch (error) {
-    throw new HostError(`${name}: this machine cannot connect to ${address}:${port}, so clients could not either`, {
-      cause: error,
-    });
+    throw new HostError(
+      `${name}: this machine cannot connect to ${address}:${port}, so clients could not either`,
+      {
+        cause: error,
+      },
+    );
   }
 }
 
@@ -172,8 +198,8 @@ const HELLO = "kvtest host agent: Node.js ";
 const NODE_MAJOR_MIN = 20;
 const AGENT = "dist/src/cluster/host-agent.js";
 /**
- * Creates a directory, writes the files of the next input line to it and becomes the agent. It must fit on one line of a
- * shell script, between single quotes.
+ * Creates a directory, writes the files of the next input line to it and becomes the agent. It must
+ * fit on one line of a shell script, between single quotes.
  */
 const LOADER = `
 import fs from "node:fs"; import os from "node:os"; import path from "node:path";
@@ -197,10 +223,14 @@ process.stdin.setEncoding("utf8").on("data", function read(chunk) {
 /** The files that run on hosts, with everything that they import. */
 function readProgram(): { readonly [path: string]: string } {
   const root = packageFile("dist/host");
-  const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter((path) => path.endsWith(".js"));
+  const files = readdirSync(root, { recursive: true, encoding: "utf8" }).filter((path) =>
+    path.endsWith(".js"),
+  );
   return {
     "package.json": '{"type":"module"}',
-    ...Object.fromEntries(files.map((path) => [`dist/${path}`, readFileSync(join(root, path), "utf8")])),
+    ...Object.fromEntries(
+      files.map((path) => [`dist/${path}`, readFileSync(join(root, path), "utf8")]),
+    ),
   };
 }
 
@@ -273,8 +303,11 @@ class Connection {
     // The shell may read ahead, so the program must not follow before Node.js runs.
     const major = await Promise.race([greeted, this.#ended]);
     if (this.#error !== null) throw this.#error;
-    if (Number(major) < NODE_MAJOR_MIN)
-      throw new HostError(`${this.#name}: Node.js ${major} is too old (expected ${NODE_MAJOR_MIN} or newer)`);
+    if (Number(major) < NODE_MAJOR_MIN) {
+      throw new HostError(
+        `${this.#name}: Node.js ${major} is too old (expected ${NODE_MAJOR_MIN} or newer)`,
+      );
+    }
     lines.on("line", (line) => this.#receive(JSON.parse(line) as AgentReply)); // Written by the agent.
     stdin.write(`${JSON.stringify(readProgram())}\n`);
     this.#heardAtMs = performance.now();
@@ -332,10 +365,14 @@ class Connection {
 }
 
 function explainEnd(stderr: string): string {
-  if (/node: (?:command )?not found/.test(stderr)) return "Node.js was not found in the PATH of non-interactive shells";
+  if (/node: (?:command )?not found/.test(stderr)) {
+    return "Node.js was not found in the PATH of non-interactive shells";
+  }
   const lines = stderr.trim().split("\n");
   // Node.js prints an error before its stack trace.
-  return (lines.find((line) => line.includes("Error: ")) ?? lines.at(-1)) || "the connection was closed";
+  return (
+    (lines.find((line) => line.includes("Error: ")) ?? lines.at(-1)) || "the connection was closed"
+  );
 }
 
 /** Detached: Ctrl-C in the terminal must not reach it. */

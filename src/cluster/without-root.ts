@@ -8,8 +8,9 @@ import { findExecutable } from "../../nemesis/host/run-program.js";
 import { HostError } from "../core/usage-error.js";
 
 /**
- * Covers each folder that the user cannot enter, such as /root, with an empty one, and shows there only what the program needs.
- * Arguments: "cover FOLDER", "show PATH" (relative to that folder), and after "--" the command.
+ * Covers each folder that the user cannot enter, such as /root, with an empty one, and shows there
+ * only what the program needs. Arguments: "cover FOLDER", "show PATH" (relative to that folder),
+ * and after "--" the command.
  */
 const SHOW = `
 work=$PWD
@@ -30,8 +31,8 @@ cd "$work"
 exec "$@"`;
 
 /**
- * Makes the data directory private. For root, gives it to an unprivileged user. Returns the words that run the rest of a
- * command as that user.
+ * Makes the data directory private. For root, gives it to an unprivileged user. Returns the words
+ * that run the rest of a command as that user.
  *
  * @param cwd the working directory of the command
  * @throws HostError if the user cannot be changed, or cannot reach the data directory
@@ -40,11 +41,14 @@ export function prepareWithoutRoot(dataDir: string, cwd: string): readonly strin
   chmodSync(dataDir, 0o700);
   if (process.getuid?.() !== 0) return [];
   // Some servers refuse the number 0 all the same.
-  if (!canChangeUser()) return ["unshare", "--ipc", `--map-user=${USER_ID}`, `--map-group=${USER_ID}`];
-  if (findExecutable("setpriv") === null)
+  if (!canChangeUser()) {
+    return ["unshare", "--ipc", `--map-user=${USER_ID}`, `--map-group=${USER_ID}`];
+  }
+  if (findExecutable("setpriv") === null) {
     throw new HostError(
       "a database must not run as root, and setpriv is missing: install util-linux, or do not use root",
     );
+  }
   changeOwner(dataDir, USER_ID);
   if (!canMount()) {
     const closed = findClosedAncestor(realpathSync(dataDir));
@@ -56,7 +60,19 @@ export function prepareWithoutRoot(dataDir: string, cwd: string): readonly strin
   }
   const steps = listSteps([...listProgramTrees(), cwd, dataDir]);
   // In an IPC namespace of its own no shared memory is left when the server is killed.
-  return ["unshare", "--ipc", "--mount", "--propagation=slave", "sh", "-ec", SHOW, "sh", ...steps, "--", ...AS_USER];
+  return [
+    "unshare",
+    "--ipc",
+    "--mount",
+    "--propagation=slave",
+    "sh",
+    "-ec",
+    SHOW,
+    "sh",
+    ...steps,
+    "--",
+    ...AS_USER,
+  ];
 }
 
 /** The folders on PATH, with the libraries next to a `bin`. */
@@ -80,13 +96,19 @@ function listSteps(paths: readonly string[]): readonly string[] {
   return [...new Set(shown.map((path) => findClosedAncestor(path)!))].flatMap((closed) => [
     "cover",
     closed,
-    ...shown.filter((path) => contains(closed, path)).flatMap((path) => ["show", relative(closed, path)]),
+    ...shown
+      .filter((path) => contains(closed, path))
+      .flatMap((path) => ["show", relative(closed, path)]),
   ]);
 }
 
-/** The outermost folder from `within` down to the parent of `path` that other users cannot enter. */
+/**
+ * The outermost folder from `within` down to the parent of `path` that other users cannot enter.
+ */
 function findClosedAncestor(path: string, within = "/"): string | null {
   if (path === within) return null;
   const parent = dirname(path);
-  return findClosedAncestor(parent, within) ?? ((statSync(parent).mode & 0o001) === 0 ? parent : null);
+  return (
+    findClosedAncestor(parent, within) ?? ((statSync(parent).mode & 0o001) === 0 ? parent : null)
+  );
 }

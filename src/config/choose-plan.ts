@@ -1,4 +1,7 @@
-/** Reads the options of a test that concern faults, chooses its plan, and checks that the database supports the plan. */
+/**
+ * Reads the options of a test that concern faults, chooses its plan, and checks that the database
+ * supports the plan.
+ */
 
 import { invalidValue } from "../../checker/base/text.js";
 import { definitionOf, listClients, nameFault, type TimedFault } from "../../nemesis/fault.js";
@@ -11,8 +14,20 @@ import type { NemesisConfig, ScheduledTest, TestSpec } from "../core/test-spec.j
 import { listFaults, type Plan, type Trial } from "../core/trial.js";
 import { formatValue, parseValue, readOptions, readSettings, someOf } from "../option.js";
 import { FAULT_SETTINGS } from "./faults.js";
-import { formatOptions, type GivenOptions, NEMESIS_OPTIONS, PLAN_OPTIONS, splitSettings } from "./options.js";
-import { describeDraws, drawIntervals, listUsualShapes, type PlanInput, findKinds } from "../plan/drawn-faults.js";
+import {
+  formatOptions,
+  type GivenOptions,
+  NEMESIS_OPTIONS,
+  PLAN_OPTIONS,
+  splitSettings,
+} from "./options.js";
+import {
+  describeDraws,
+  drawIntervals,
+  listUsualShapes,
+  type PlanInput,
+  findKinds,
+} from "../plan/drawn-faults.js";
 import { createRandomPlan, type RandomInput } from "../plan/random-plan.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
@@ -28,23 +43,41 @@ export function readNemesis(
   }: Pick<TestSpec, "nodes" | "datacenters"> & Pick<NemesisConfig, "own" | "leaseMs">,
   problems: string[],
 ): NemesisConfig {
-  const { nemesis, faults: script, nemesisInterval, random, trials } = readOptions(NEMESIS_OPTIONS, options, problems);
+  const {
+    nemesis,
+    faults: script,
+    nemesisInterval,
+    random,
+    trials,
+  } = readOptions(NEMESIS_OPTIONS, options, problems);
   const written = nemesis.join();
   const known = someOf([...DRAWN_KINDS, ...(own ?? [])], 'or "all" or "none"');
-  const faults = written === "none" ? [] : (parseValue("--nemesis", written, known, problems) ?? []);
-  if (script !== undefined && options["nemesis"] !== undefined)
+  const faults =
+    written === "none" ? [] : (parseValue("--nemesis", written, known, problems) ?? []);
+  if (script !== undefined && options["nemesis"] !== undefined) {
     problems.push(
       `--faults ${script} cannot be combined with --nemesis ${written} (a schedule names all its faults, so leave these out of nemesis)`,
     );
+  }
   const given = splitSettings(options).faults;
   const settings = readSettings(FAULT_SETTINGS, given, problems, { owner: "the nemesis" });
-  for (const [name, value] of Object.entries(given))
-    if (name in FAULT_SETTINGS && !findKinds(name).some((kind) => nemesis.includes(kind)))
-      problems.push(`--set ${name}=${formatValue(value)} requires --nemesis ${findKinds(name).join(" or ")}`);
-  const plans = PLAN_OPTIONS.map((name) => formatOptions({ [name]: options[name] }).join(" ")).filter(Boolean);
-  if (plans.length > 1)
-    problems.push(`${plans[0]} cannot be combined with ${plans[1]} (each says which trials there are)`);
-  else if (written === "none" && nemesisInterval !== undefined) problems.push(`${plans[0]} requires --nemesis`);
+  for (const [name, value] of Object.entries(given)) {
+    if (name in FAULT_SETTINGS && !findKinds(name).some((kind) => nemesis.includes(kind))) {
+      problems.push(
+        `--set ${name}=${formatValue(value)} requires --nemesis ${findKinds(name).join(" or ")}`,
+      );
+    }
+  }
+  const plans = PLAN_OPTIONS.map((name) =>
+    formatOptions({ [name]: options[name] }).join(" "),
+  ).filter(Boolean);
+  if (plans.length > 1) {
+    problems.push(
+      `${plans[0]} cannot be combined with ${plans[1]} (each says which trials there are)`,
+    );
+  } else if (written === "none" && nemesisInterval !== undefined) {
+    problems.push(`${plans[0]} requires --nemesis`);
+  }
   // As their schemas return them.
   const {
     "partition.shapes": shapes,
@@ -54,30 +87,46 @@ export function readNemesis(
     readonly "partition.shapes"?: readonly PartitionShape[];
     readonly "partition.between"?: readonly string[];
   };
-  const partitions = shapes ?? (datacenters === undefined ? listUsualShapes(nodes) : ["datacenter"]);
+  const partitions =
+    shapes ?? (datacenters === undefined ? listUsualShapes(nodes) : ["datacenter"]);
   const needsPeers = faults.filter(
-    (kind) => LINK_KINDS.includes(kind) && (kind !== "partition" || partitions.join() !== "clients"),
+    (kind) =>
+      LINK_KINDS.includes(kind) && (kind !== "partition" || partitions.join() !== "clients"),
   );
   if (nodes.length < 2 && needsPeers.length > 0 && leaseMs === undefined) {
     const or = needsPeers.join() === "partition" ? ", or --set partition.shapes=clients" : "";
-    problems.push(`--nemesis ${written} requires --nodes 2 or more${or} (a single node has no peers)`);
+    problems.push(
+      `--nemesis ${written} requires --nodes 2 or more${or} (a single node has no peers)`,
+    );
   }
   // A delayed link would lose its distance when the fault ends.
-  if (datacenters !== undefined && faults.includes("delay"))
-    problems.push("--nemesis delay cannot be combined with --datacenters (use --wan-delay and --wan-jitter)");
+  if (datacenters !== undefined && faults.includes("delay")) {
+    problems.push(
+      "--nemesis delay cannot be combined with --datacenters (use --wan-delay and --wan-jitter)",
+    );
+  }
   const places = Object.keys(datacenters?.nodes ?? {});
-  if (between !== undefined && (between.length !== 2 || places.filter((place) => between.includes(place)).length !== 2))
+  if (
+    between !== undefined &&
+    (between.length !== 2 || places.filter((place) => between.includes(place)).length !== 2)
+  ) {
     problems.push(
       places.length < 2
         ? `--set partition.between=${between.join()} requires --datacenters`
-        : invalidValue("--set partition.between", between.join(), `expected two of ${places.join(", ")}`),
+        : invalidValue(
+            "--set partition.between",
+            between.join(),
+            `expected two of ${places.join(", ")}`,
+          ),
     );
+  }
   for (const shape of faults.includes("partition") && nodes.length > 1 ? partitions : []) {
     const isDatacenter = shape === "datacenter";
-    if ((isDatacenter ? places : nodes).length < NODES_MIN[shape])
+    if ((isDatacenter ? places : nodes).length < NODES_MIN[shape]) {
       problems.push(
         `the partition "${shape}" requires at least ${NODES_MIN[shape]} ${isDatacenter ? "data centres" : "nodes"}`,
       );
+    }
   }
   const params = Object.entries(rest).filter(([, value]) => value !== undefined);
   return {
@@ -94,9 +143,9 @@ export function readNemesis(
   };
 }
 
-const LINK_KINDS = DRAWN_KINDS.filter((kind) => kind === "partition" || "links" in definitionOf(kind).fields).map(
-  String,
-);
+const LINK_KINDS = DRAWN_KINDS.filter(
+  (kind) => kind === "partition" || "links" in definitionOf(kind).fields,
+).map(String);
 
 /** The plan of a test for which `findPlanProblems` finds nothing. */
 export function createPlan(input: RandomInput & ScheduledTest, problems: string[] = []): Plan {
@@ -105,7 +154,9 @@ export function createPlan(input: RandomInput & ScheduledTest, problems: string[
   if (nemesis.random === true) return createRandomPlan(input);
   if (nemesis.trials !== undefined) return createStandardPlan(input, problems);
   if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);
-  if (nemesis.intervalMs !== undefined) return createWrittenPlan([drawIntervals(input, nemesis.intervalMs)]);
+  if (nemesis.intervalMs !== undefined) {
+    return createWrittenPlan([drawIntervals(input, nemesis.intervalMs)]);
+  }
   return createStandardPlan(input, problems);
 }
 
@@ -117,22 +168,30 @@ export function findPlanProblems(input: RandomInput & ScheduledTest): readonly s
   const faults = listFaults(createPlan(input, problems).known);
   const source = nemesis.script === undefined ? "" : `${nemesis.script}: `;
   problems.push(...findUnsupportedFaults(input, faults).map((problem) => source + problem));
-  for (const client of new Set(faults.flatMap(({ fault }) => listClients(fault))))
-    if (numberOfClient(client) >= concurrency)
+  for (const client of new Set(faults.flatMap(({ fault }) => listClients(fault)))) {
+    if (numberOfClient(client) >= concurrency) {
       problems.push(
         `a fault hits ${client}, which requires --concurrency ${numberOfClient(client) + 1} or more (clients count from 0)`,
       );
+    }
+  }
   return problems;
 }
 
-/** Why the database does not support the kinds of the test, with one of the words that its settings let them be drawn with. */
+/**
+ * Why the database does not support the kinds of the test, with one of the words that its settings
+ * let them be drawn with.
+ */
 function findUnsupportedKinds(input: PlanInput): string[] {
   const { faults: kinds, params = {} } = input.test.nemesis;
   const draws = { ...describeDraws(input), forMs: 1, turn: 0, clients: undefined };
-  if (kinds.includes("partition") && draws.shapes.length === 0)
+  if (kinds.includes("partition") && draws.shapes.length === 0) {
     return ['the partition "leader" requires a database that reports its leader'];
+  }
   const words = Object.entries(params).flatMap(([name, values = []]) =>
-    [...values].filter((word) => typeof word === "string").map((word): FaultParams => ({ [name]: [word] })),
+    [...values]
+      .filter((word) => typeof word === "string")
+      .map((word): FaultParams => ({ [name]: [word] })),
   );
   const faults = [{}, ...words].flatMap((word) =>
     kinds.flatMap((kind) => drawFaults([kind], { ...draws, params: { ...draws.params, ...word } })),
@@ -152,8 +211,9 @@ export function findUnsupportedFaults(
   const { own } = nemesis;
   const instead = `${simulated === true ? "a simulated cluster" : "this cluster"} supports ${[...supported.kinds, ...(own ?? [])].join(", ") || "no faults"}`;
   const reasons = faults.flatMap((timed) => {
-    if (timed.after === "election" && fixedLeader !== undefined)
+    if (timed.after === "election" && fixedLeader !== undefined) {
       return `after election: there are no elections, because ${fixedLeader} always leads`;
+    }
     const why = explainUnsupported({ ...supported, own }, timed);
     return why === null ? [] : `${timed.fault.f}: ${why}; ${instead}`;
   });

@@ -9,7 +9,8 @@ import { readExpected } from "../core/expectation.js";
 import type { TestSpec, WorkloadInfo } from "../core/test-spec.js";
 import type { Workload } from "../workload/workload.js";
 
-type Claimed = Pick<TestSpec, "claims" | "limits" | "convergesIfReadable" | "unpromised"> & Pick<WorkloadInfo, "check">;
+type Claimed = Pick<TestSpec, "claims" | "limits" | "convergesIfReadable" | "unpromised"> &
+  Pick<WorkloadInfo, "check">;
 
 interface Subject {
   readonly database: Pick<ConfiguredDatabase, "info" | "promises" | "support">;
@@ -19,7 +20,11 @@ interface Subject {
 }
 
 /** `expect`: absent if the user states nothing. */
-export function chooseClaims(subject: Subject, expect: readonly string[] | undefined, problems: string[]): Claimed {
+export function chooseClaims(
+  subject: Subject,
+  expect: readonly string[] | undefined,
+  problems: string[],
+): Claimed {
   const {
     database: { promises },
     workload,
@@ -36,15 +41,20 @@ export function chooseClaims(subject: Subject, expect: readonly string[] | undef
       : readExpected(expect.join(), checker === "isolation", problems);
   const limited = limits.length > 0 && { limits };
   if (promises.always !== undefined) {
-    if (claims.length > 0)
+    if (claims.length > 0) {
       problems.push(
         `--expect ${expect?.join()}: the workload decides what these nodes must provide (expected only limits)`,
       );
+    }
     return { check, claims: [checker ?? "linearizable", ...promises.always], ...limited };
   }
   if (expect === undefined) return claimPromises(subject, check);
   problems.push(...findExpectProblems(subject, claims, models));
-  return { check: check && models.length > 0 ? { ...check, consistency: models } : check, claims, ...limited };
+  return {
+    check: check && models.length > 0 ? { ...check, consistency: models } : check,
+    claims,
+    ...limited,
+  };
 }
 
 function claimPromises(
@@ -52,25 +62,38 @@ function claimPromises(
   check: Claimed["check"],
 ): Claimed {
   const isExcepted = check !== null && promises.except?.includes(check.name) === true;
-  if (check === null || isExcepted || workload.needsExpect === true || (faults.length > 0 && !promises.underFaults))
+  if (
+    check === null ||
+    isExcepted ||
+    workload.needsExpect === true ||
+    (faults.length > 0 && !promises.underFaults)
+  ) {
     return { check, claims: [] };
+  }
   const { registers, transactions, convergesUnder = faults } = promises;
   const checker = checkerForWorkload(check.name);
   const isWeak = checker === null && registers !== null && registers !== "linearizable";
   let main: readonly ClaimName[] = [];
   if (checker === null) main = registers === null ? [] : [isWeak ? "consistency" : "linearizable"];
-  else if (workload.methods !== undefined || isPromised(workload, checker, transactions)) main = [checker];
+  else if (workload.methods !== undefined || isPromised(workload, checker, transactions)) {
+    main = [checker];
+  }
 
   // Registers can be read one by one, at the nodes that serve clients.
-  const isReadable = support.operations.includes("dump") || (checker === null && support.clientNodes === "all");
+  const isReadable =
+    support.operations.includes("dump") || (checker === null && support.clientNodes === "all");
   const converges =
-    isReadable && workload.methods === undefined && faults.every((kind) => convergesUnder.includes(kind));
+    isReadable &&
+    workload.methods === undefined &&
+    faults.every((kind) => convergesUnder.includes(kind));
   const needsDurable = checker === null && registers !== "linearizable";
   const unpromised = promises.unpromised?.filter((kind) => faults.includes(kind)) ?? [];
   return {
     check: isWeak ? { ...check, consistency: [registers] } : check,
     // Linearizability includes that no write is lost.
-    claims: converges ? [...main, "converges", ...(needsDurable ? (["durable"] as const) : [])] : main,
+    claims: converges
+      ? [...main, "converges", ...(needsDurable ? (["durable"] as const) : [])]
+      : main,
     ...(checker === null &&
       support.clientNodes === "some" &&
       main.length > 0 &&
@@ -90,7 +113,9 @@ function isPromised(
   const required = levelNamed(requiredIsolation);
   return (
     checker === "isolation" ||
-    (promised.kind === "level" && required.kind === "level" && implies(promised.level, required.level))
+    (promised.kind === "level" &&
+      required.kind === "level" &&
+      implies(promised.level, required.level))
   );
 }
 
@@ -122,16 +147,19 @@ function findExpectProblems(
       : `some of ${decidable.map((claim) => MEANINGS[claim] ?? claim).join(", ")}`;
   let wrongModels: readonly string[] = [];
   if (checker === "isolation") wrongModels = levelProblems(models);
-  else if (checker === null)
+  else if (checker === null) {
     wrongModels = models
       .map(parseConsistencyName)
       .flatMap((parsed) => (parsed.kind === "problem" ? parsed.problem : []));
+  }
 
   return [
     ...wrongModels.map((problem) => `--expect: ${problem}`),
     ...(undecided.length === 0
       ? []
-      : [`--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`]),
+      : [
+          `--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`,
+        ]),
     ...(claims.includes("converges") && !support.operations.includes("dump") && checker !== null
       ? [`converges requires the state of each node, but the client of ${info.name} has no dump`]
       : []),

@@ -16,7 +16,10 @@ import { wrapSchedule } from "../plan/written-plan.js";
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
 const isStatement = (faults: string): boolean => /^at\s/i.test(faults);
 
-/** `faults`: statements, a file, or the folder of a run, named from `cwd`. Problems carry the file and the line. */
+/**
+ * `faults`: statements, a file, or the folder of a run, named from `cwd`. Problems carry the file
+ * and the line.
+ */
 export function readWrittenTrials(
   faults: string,
   test: Pick<TestSpec, "nodes" | "timeLimitMs" | "seed">,
@@ -26,7 +29,10 @@ export function readWrittenTrials(
   const parse = (text: string, locate: (line: number) => string): ParseResult<readonly Trial[]> => {
     const script = readScript(text, { nodes, seed, durationMs: timeLimitMs });
     if (script.ok) return { ok: true, value: [wrapSchedule(script.faults, timeLimitMs)] };
-    return { ok: false, problems: script.problems.map((problem) => `${locate(problem.line)}: ${problem.text}`) };
+    return {
+      ok: false,
+      problems: script.problems.map((problem) => `${locate(problem.line)}: ${problem.text}`),
+    };
   };
   if (isStatement(faults)) return parse(faults, () => "--faults");
   const path = cwd === "." ? faults : resolve(cwd, faults);
@@ -39,5 +45,7 @@ export function readWrittenTrials(
   const json = parseJson(text);
   if (!isObject(json) || !("trials" in json)) return parse(text, (line) => `${path}:${line}`);
   const saved = parseTrials(json, nodes);
-  return saved.ok ? saved : { ok: false, problems: saved.problems.map((problem) => `${path}: ${problem}`) };
+  return saved.ok
+    ? saved
+    : { ok: false, problems: saved.problems.map((problem) => `${path}: ${problem}`) };
 }

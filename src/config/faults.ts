@@ -20,13 +20,18 @@ import {
 /** The limits of a setting are those of the fault's own field. */
 function findLimits(param: string): Bounds {
   const spec = FAULT_PARAMS.get(param);
-  if (spec === undefined || spec.among !== undefined) throw new Error(`${param} is not a number of a fault`);
+  if (spec === undefined || spec.among !== undefined) {
+    throw new Error(`${param} is not a number of a fault`);
+  }
   return { min: spec.limits.min ?? 0, max: spec.limits.max ?? Number.MAX_VALUE };
 }
 const times = (param: string) => timeRange(findLimits(param));
 const numbers = (param: string) => numberRange(findLimits(param));
 
-/** By the part of their names before the dot. Each fault draws one of the words, or a number of the range. */
+/**
+ * By the part of their names before the dot. Each fault draws one of the words, or a number of the
+ * range.
+ */
 const SETTINGS = {
   partition: {
     shapes: option(
@@ -49,7 +54,10 @@ const SETTINGS = {
   packet: {
     loss: option("probability that a message is lost", numbers("packet.loss")),
     duplicate: option("probability that a message arrives twice", numbers("packet.duplicate")),
-    reorder: option("probability that a message is swapped with the next", numbers("packet.reorder")),
+    reorder: option(
+      "probability that a message is swapped with the next",
+      numbers("packet.reorder"),
+    ),
   },
   "crash-loop": {
     up: option("how long the node runs each time", times("crash-loop.up")),
@@ -72,7 +80,10 @@ const SETTINGS = {
     time: option("delay of each call of a slow disk", times("disk.time")),
   },
   damage: {
-    kinds: option("what happens to the files of a stopped node", someOf(["lose-unsynced", "torn", "flip", "truncate"])),
+    kinds: option(
+      "what happens to the files of a stopped node",
+      someOf(["lose-unsynced", "torn", "flip", "truncate"]),
+    ),
     bits: option("number of flipped bits", numbers("damage.bits")),
     bytes: option("number of bytes that are cut off or torn", numbers("damage.bytes")),
   },
@@ -96,12 +107,18 @@ function defineFault<Shape extends Options>(name: DrawnKind, options: Shape) {
     const problems: string[] = [];
     readSettings(options, given, problems, { owner: name, prefix: `${name}.` });
     if (problems.length > 0) throw new RangeError(problems.join("\n"));
-    return { name, set: Object.fromEntries(Object.entries(given).map(([key, value]) => [`${name}.${key}`, value])) };
+    return {
+      name,
+      set: Object.fromEntries(
+        Object.entries(given).map(([key, value]) => [`${name}.${key}`, value]),
+      ),
+    };
   };
 }
 
 /**
- * The kinds of faults of kvtest. Call one with its settings. @throws RangeError for invalid ones
+ * The kinds of faults of kvtest. Call one with its settings.
+ * @throws RangeError for invalid ones
  *
  * @example
  * await runTest({ database: "etcd", faults: [faults.partition(), faults.delay({ latency: "50ms..1s" })] });

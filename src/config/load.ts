@@ -49,8 +49,13 @@ export async function loadTest(
   const problems: string[] = [];
   const own = splitTest(rest, problems);
   const loaded = await loadDatabase(database, cwd, { outer });
-  if (!loaded.ok || problems.length > 0) return refuse(...problems, ...(loaded.ok ? [] : loaded.problems));
-  return { ok: true, value: { ...addParts(loaded.value, own), ...(hasCode(own) && { origin: null }) } };
+  if (!loaded.ok || problems.length > 0) {
+    return refuse(...problems, ...(loaded.ok ? [] : loaded.problems));
+  }
+  return {
+    ok: true,
+    value: { ...addParts(loaded.value, own), ...(hasCode(own) && { origin: null }) },
+  };
 }
 
 const hasCode = ({ workload, faults, checkers }: TestParts): boolean =>
@@ -72,7 +77,11 @@ export async function loadDatabase(
   cwd: string,
   { locate, outer }: Place = {},
 ): Promise<ParseResult<LoadedTest>> {
-  const found = (database: Database, portable: unknown, set: Given = {}): ParseResult<LoadedTest> => ({
+  const found = (
+    database: Database,
+    portable: unknown,
+    set: Given = {},
+  ): ParseResult<LoadedTest> => ({
     ok: true,
     value: {
       database,
@@ -86,22 +95,37 @@ export async function loadDatabase(
   const call = findPresetCall(given);
   const name = call?.name ?? (typeof given === "string" ? given : undefined);
   if (name === undefined) {
-    if (typeof given === "object" && given !== null && "configure" in given) return found(given as Database, null); // the compiler checks it
+    if (typeof given === "object" && given !== null && "configure" in given) {
+      return found(given as Database, null);
+    } // the compiler checks it
     const isPreset = typeof given === "function" && "create" in given;
-    if (!isPreset && (typeof given !== "object" || given === null))
-      return refuse(invalidValue("database", String(given), `expected a definition, or one of ${NAMES}`));
+    if (!isPreset && (typeof given !== "object" || given === null)) {
+      return refuse(
+        invalidValue("database", String(given), `expected a definition, or one of ${NAMES}`),
+      );
+    }
     const preset = isPreset ? (given as unknown as DatabasePreset) : null;
     const known = [...DATABASES].find(([, one]) => one === preset)?.[0];
     if (known !== undefined) return loadDatabase(known, cwd);
     const parsed = parseDefinition(preset === null ? given : preset());
     if (!parsed.ok) return parsed;
-    const source = { definition: preset ?? parsed.value, isBuiltIn: false, cwd: resolve(cwd), locate };
+    const source = {
+      definition: preset ?? parsed.value,
+      isBuiltIn: false,
+      cwd: resolve(cwd),
+      locate,
+    };
     return found(createDatabase(source, parsed.value.name), hasFunctions(given) ? null : given);
   }
   if (name === REFERENCE) return found(reference(), name, call?.given);
   const definition = DATABASES.get(name);
-  if (definition !== undefined)
-    return found(createDatabase({ definition, isBuiltIn: true, cwd: resolve(".") }, name), name, call?.given);
+  if (definition !== undefined) {
+    return found(
+      createDatabase({ definition, isBuiltIn: true, cwd: resolve(".") }, name),
+      name,
+      call?.given,
+    );
+  }
   if (!name.startsWith(MAELSTROM_PREFIX)) return loadFile(name, cwd, outer);
   const file = findNodeProgram(name.slice(MAELSTROM_PREFIX.length), cwd);
   return file === null
@@ -128,23 +152,32 @@ export const DATABASE_OPTIONS = [
   "network",
 ];
 
-const suitePart = z.object({ database: z.unknown().optional(), run: z.record(z.string(), z.unknown()).optional() });
+const suitePart = z.object({
+  database: z.unknown().optional(),
+  run: z.record(z.string(), z.unknown()).optional(),
+});
 /** The parts of a suite that choose its database. */
 const suiteOutline = suitePart
   // A definition has `run` too, and a name.
   .extend({ tests: z.array(suitePart).optional(), name: z.unknown().optional() })
   .refine(
-    ({ tests, run, database, name }) => tests !== undefined || (name === undefined && (run ?? database) !== undefined),
+    ({ tests, run, database, name }) =>
+      tests !== undefined || (name === undefined && (run ?? database) !== undefined),
   );
 
 /** The file has a definition, a test, or a suite whose tests agree on their database. */
-async function loadFile(name: string, cwd: string, outer: readonly string[] = []): Promise<ParseResult<LoadedTest>> {
+async function loadFile(
+  name: string,
+  cwd: string,
+  outer: readonly string[] = [],
+): Promise<ParseResult<LoadedTest>> {
   const file = resolve(cwd, name);
   if (!existsSync(file) || extname(file) === "") {
     const expected = `expected one of ${NAMES}, or the file of a definition or test such as ./mydb.ts`;
     return refuse(invalidValue("--db", name, /[/\\.]/.test(name) ? "no such file" : expected));
   }
-  const inFile = (...problems: readonly string[]) => refuse(...problems.map((problem) => `${name}: ${problem}`));
+  const inFile = (...problems: readonly string[]) =>
+    refuse(...problems.map((problem) => `${name}: ${problem}`));
   if (outer.includes(file)) return inFile("names itself as its database");
   const read = await readConfigFile(file);
   if ("problems" in read) return inFile(...read.problems);
@@ -155,29 +188,44 @@ async function loadFile(name: string, cwd: string, outer: readonly string[] = []
   else tests = [suite];
 
   const [first, ...others] = tests;
-  if (others.some(({ database }) => database !== first?.database))
-    return inFile("its tests use different databases (choose one with --db NAME, --db FILE or --db reference)");
+  if (others.some(({ database }) => database !== first?.database)) {
+    return inFile(
+      "its tests use different databases (choose one with --db NAME, --db FILE or --db reference)",
+    );
+  }
   const given = suite === undefined ? read.data : (first?.database ?? REFERENCE);
   const locate = locateIn(name, read, suite === undefined ? [] : ["database"]);
   const loaded = await loadDatabase(given, dirname(file), { locate, outer: [...outer, file] });
   if (!loaded.ok) return inFile(...loaded.problems);
   // `kvtest ci` reports the problems of the others.
-  const run = normalizeOptions({ ...suite?.run, ...(first && "run" in first && first.run) }, () => undefined);
+  const run = normalizeOptions(
+    { ...suite?.run, ...(first && "run" in first && first.run) },
+    () => undefined,
+  );
   const options = {
     ...Object.fromEntries(DATABASE_OPTIONS.map((option) => [option, run[option]])),
     set: splitSettings(run).database,
   };
-  return { ok: true, value: { ...withOptions(loaded.value, options), origin: { database: name, cwd } } };
+  return {
+    ok: true,
+    value: { ...withOptions(loaded.value, options), origin: { database: name, cwd } },
+  };
 }
 
 /**
- * The `kvtest.config.*` in the current directory. Null: there is no such file, or it only tests the reference store.
+ * The `kvtest.config.*` in the current directory. Null: there is no such file, or it only tests the
+ * reference store.
  * @throws UsageError if the file cannot be read, or has several databases
  */
-export async function findProjectDatabase(): Promise<{ readonly file: string; readonly loaded: LoadedTest } | null> {
+export async function findProjectDatabase(): Promise<{
+  readonly file: string;
+  readonly loaded: LoadedTest;
+} | null> {
   const file = findSuiteFile(".");
   if (file === null) return null;
   const loaded = await loadFile(file, ".");
   if (!loaded.ok) throw new UsageError(`cannot use the database of ${file}:`, loaded.problems);
-  return loaded.value.database.name === REFERENCE && !hasCode(loaded.value) ? null : { file, loaded: loaded.value };
+  return loaded.value.database.name === REFERENCE && !hasCode(loaded.value)
+    ? null
+    : { file, loaded: loaded.value };
 }

@@ -7,7 +7,10 @@ import type { TestParts } from "./test.js";
 /** A test with its code. Its options have not been validated. */
 export interface LoadedTest extends TestParts {
   readonly database: Database;
-  /** How another process gets the same code; null: it cannot, because the test has functions that no file exports. */
+  /**
+   * How another process gets the same code; null: it cannot, because the test has functions that no
+   * file exports.
+   */
   readonly origin: Origin | null;
   /** The folder that the file of a schedule is named from. Default: the working directory. */
   readonly scheduleFolder?: string;

@@ -31,7 +31,9 @@ type Limit = `${string}${"<" | ">" | "="}${string}` | `converges within ${string
 /** A check, a consistency model, an isolation level, or a limit such as "p99 < 50ms". */
 export type Expect = ClaimName | ConsistencyName | LevelName | Limit;
 
-const PAIRS = z.custom<{ readonly [name: string]: unknown } | string | readonly string[]>().meta({ form: "pairs" });
+const PAIRS = z
+  .custom<{ readonly [name: string]: unknown } | string | readonly string[]>()
+  .meta({ form: "pairs" });
 
 const NODES = defineType<number | readonly string[], readonly string[]>(
   "<n>",
@@ -49,7 +51,9 @@ const NODE_NAMES = z
 
 /** The options of `kvtest shell`, which a test has too. */
 export const CLUSTER_OPTIONS = {
-  seed: option("repeat the random choices", integer({ min: 0, max: 2 ** 32 - 1 }), { group: "Test:" }),
+  seed: option("repeat the random choices", integer({ min: 0, max: 2 ** 32 - 1 }), {
+    group: "Test:",
+  }),
   set: option("setting of the database, the workload or a fault", PAIRS, {
     placeholder: "<name=value>",
     group: "Cluster:",
@@ -60,24 +64,37 @@ export const CLUSTER_OPTIONS = {
       const parsed = (Array.isArray(given) ? NODE_NAMES : NODES).safeParse(given);
       if (parsed.success) return parsed.data;
       context.addIssue(
-        Array.isArray(given) ? "expected different names, such as n1,n2,n3" : parsed.error.issues[0]!.message,
+        Array.isArray(given)
+          ? "expected different names, such as n1,n2,n3"
+          : parsed.error.issues[0]!.message,
       );
       return z.NEVER;
     }),
     { placeholder: "<n>", group: "Cluster:" },
   ),
   ...REFERENCE_OPTIONS,
-  datacenters: option("places the nodes, such as eu=3,us=3,asia=1; the first one has the leader", list(), {
-    placeholder: "<sizes>",
-  }),
-  wanDelay: option("round trips between data centres, such as eu-us=80,eu-asia=160 (default: none)", list(), {
-    placeholder: "<ms>",
-  }),
+  datacenters: option(
+    "places the nodes, such as eu=3,us=3,asia=1; the first one has the leader",
+    list(),
+    {
+      placeholder: "<sizes>",
+    },
+  ),
+  wanDelay: option(
+    "round trips between data centres, such as eu-us=80,eu-asia=160 (default: none)",
+    list(),
+    {
+      placeholder: "<ms>",
+    },
+  ),
   wanJitter: option("maximum deviation of these delays", PERCENT, { default: "10%" }),
 };
 
 export const LOAD_OPTIONS = {
-  workload: option("register by default; without a name: list all", text(), { placeholder: "[name]", group: "Test:" }),
+  workload: option("register by default; without a name: list all", text(), {
+    placeholder: "[name]",
+    group: "Test:",
+  }),
   timeLimit: option("how long clients run", duration({ min: 0.1, max: 86_400 }, "s"), {
     alias: "duration",
     default: 15,
@@ -114,8 +131,15 @@ export const LOAD_OPTIONS = {
 };
 
 export const NEMESIS_OPTIONS = {
-  nemesis: option("partition,kill,... or all", list(), { placeholder: "<faults>", default: "none", group: "Faults:" }),
-  faults: option("faults from a file or an earlier run", text(), { placeholder: "<schedule>", group: "Faults:" }),
+  nemesis: option("partition,kill,... or all", list(), {
+    placeholder: "<faults>",
+    default: "none",
+    group: "Faults:",
+  }),
+  faults: option("faults from a file or an earlier run", text(), {
+    placeholder: "<schedule>",
+    group: "Faults:",
+  }),
   trials: option(
     "run the trials with these names, however long they take: all, a part of a name, or 'not NAME'",
     list(),
@@ -134,7 +158,9 @@ export const NEMESIS_OPTIONS = {
 export const PLAN_OPTIONS = ["faults", "trials", "random", "nemesisInterval"];
 
 export const HOST_OPTIONS = {
-  hosts: option("remote hosts, as ssh knows them, such as db-1,db-2,db-3", list(), { placeholder: "<names>" }),
+  hosts: option("remote hosts, as ssh knows them, such as db-1,db-2,db-3", list(), {
+    placeholder: "<names>",
+  }),
   via: option(
     "opens a connection to host {}, such as 'docker exec -i {}' or 'kubectl exec -i {} --', which are untested (default: ssh {})",
     text(),
@@ -150,15 +176,21 @@ export const PLACEMENT_OPTIONS = {
     choice(["links", "namespaces", "direct"]),
     { placeholder: "<kind>" },
   ),
-  dbBin: option("with --db: where its programs are, before PATH; for example another version", text(), {
-    placeholder: "<dir>",
-  }),
+  dbBin: option(
+    "with --db: where its programs are, before PATH; for example another version",
+    text(),
+    {
+      placeholder: "<dir>",
+    },
+  ),
   dbImage: option(
     "with --db: take its programs from a container image, such as postgres:17, through podman or Docker (untested)",
     text(),
     { placeholder: "<image>" },
   ),
-  endpoints: option("with --db: test a cluster that runs already", list(), { placeholder: "<host:port,...>" }),
+  endpoints: option("with --db: test a cluster that runs already", list(), {
+    placeholder: "<host:port,...>",
+  }),
   nodeCommand: option(
     "with --endpoints: how to kill, start, pause or resume a node, such as kill='ssh {host} pkill -9 etcd'; repeatable",
     PAIRS,
@@ -167,7 +199,12 @@ export const PLACEMENT_OPTIONS = {
   ...HOST_OPTIONS,
 };
 
-export const TEST_OPTIONS = { ...LOAD_OPTIONS, ...NEMESIS_OPTIONS, ...CLUSTER_OPTIONS, ...PLACEMENT_OPTIONS };
+export const TEST_OPTIONS = {
+  ...LOAD_OPTIONS,
+  ...NEMESIS_OPTIONS,
+  ...CLUSTER_OPTIONS,
+  ...PLACEMENT_OPTIONS,
+};
 
 /** On the command line, the database is an option too. */
 export const DB_OPTION = {
@@ -181,24 +218,32 @@ export const DB_OPTION = {
 /** The options of a test in camel case: `{ nodes: 3, timeLimit: "10s", set: { wait: 1 } }`. */
 export type TestOptions = Inputs<typeof TEST_OPTIONS>;
 
-/** Options by their names in camel case, with pairs as objects. Their values have not been validated. */
+/**
+ * Options by their names in camel case, with pairs as objects. Their values have not been
+ * validated.
+ */
 export type GivenOptions = Given & { readonly set?: Given; readonly nodeCommand?: Given };
 
 /** Names may be in camel case or kebab case. Reports those that are unknown or given twice. */
-export function normalizeOptions(given: object, report: (problem: string, name: string) => void): GivenOptions {
+export function normalizeOptions(
+  given: object,
+  report: (problem: string, name: string) => void,
+): GivenOptions {
   const options = new Map<string, unknown>();
   for (const [written, value] of Object.entries(given)) {
     if (value === undefined) continue;
     const name = findOption(TEST_OPTIONS, written);
     const known = Object.keys(TEST_OPTIONS).map(toKebabCase).join(", ");
-    if (name === undefined) report(`${written}: unknown option (expected one of ${known})`, written);
-    else if (options.has(name)) report(`${written}: is set twice`, written);
+    if (name === undefined) {
+      report(`${written}: unknown option (expected one of ${known})`, written);
+    } else if (options.has(name)) report(`${written}: is set twice`, written);
     else if (name !== "set" && name !== "nodeCommand") options.set(name, value);
-    else
+    else {
       options.set(
         name,
         readPairs(name, value, (problem) => report(problem, written)),
       );
+    }
   }
   return Object.fromEntries(options);
 }
@@ -206,7 +251,11 @@ export function normalizeOptions(given: object, report: (problem: string, name: 
 /** "a=1,b=2" has two settings, and "a=1,2" one. A command is never split. */
 const splitPairs = (given: string): readonly string[] => given.split(/, *(?=[\w.-]+=)/);
 
-function readPairs(name: "set" | "nodeCommand", value: unknown, report: (problem: string) => void): Given {
+function readPairs(
+  name: "set" | "nodeCommand",
+  value: unknown,
+  report: (problem: string) => void,
+): Given {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
   const flag = `--${toKebabCase(name)}`;
   const pairs = new Map<string, string>();
@@ -215,10 +264,13 @@ function readPairs(name: "set" | "nodeCommand", value: unknown, report: (problem
     .map(String)
     .flatMap((one) => (name === "set" ? splitPairs(one) : one))) {
     const [, key, own] = /^\s*([\w.-]+)=(.*)$/s.exec(pair) ?? [];
-    if (key === undefined || own === undefined) report(invalidValue(flag, pair, "expected NAME=VALUE"));
-    else if ((pairs.get(key) ?? own) !== own)
-      report(`${flag}: ${key} has several values: ${key}=${pairs.get(key)}, ${pair} (expected one)`);
-    else pairs.set(key, own);
+    if (key === undefined || own === undefined) {
+      report(invalidValue(flag, pair, "expected NAME=VALUE"));
+    } else if ((pairs.get(key) ?? own) !== own) {
+      report(
+        `${flag}: ${key} has several values: ${key}=${pairs.get(key)}, ${pair} (expected one)`,
+      );
+    } else pairs.set(key, own);
   }
   return Object.fromEntries(pairs);
 }
@@ -230,7 +282,9 @@ export const omit = (given: Given, names: readonly string[]): Given =>
 export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOptions {
   const has = (name: string): boolean => given[name] !== undefined;
   const named = new Set(
-    [...Object.keys(given.set ?? {}), ...Object.keys(REFERENCE_OPTIONS).filter(has)].map(toKebabCase),
+    [...Object.keys(given.set ?? {}), ...Object.keys(REFERENCE_OPTIONS).filter(has)].map(
+      toKebabCase,
+    ),
   );
   const isNamed = (name: string): boolean => named.has(toKebabCase(name));
   const drawn = has("nemesis") || has("faults") ? given["nemesis"] : base["nemesis"];
@@ -244,7 +298,11 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   ];
   const inherited = base.set ?? {};
   const set = { ...omit(inherited, Object.keys(inherited).filter(isNamed)), ...given.set };
-  return { ...omit(base, replaced), ...Object.fromEntries(Object.entries(given).filter(([name]) => has(name))), set };
+  return {
+    ...omit(base, replaced),
+    ...Object.fromEntries(Object.entries(given).filter(([name]) => has(name))),
+    set,
+  };
 }
 
 export const WORKLOAD_PREFIX = "workload.";
@@ -256,8 +314,9 @@ export function splitSettings({ set = {} }: GivenOptions): {
   const parts = { database: new Map(), workload: new Map(), faults: new Map() };
   for (const [name, value] of Object.entries(set)) {
     if (value === undefined) continue;
-    if (name.startsWith(WORKLOAD_PREFIX)) parts.workload.set(name.slice(WORKLOAD_PREFIX.length), value);
-    else parts[isFaultSetting(name) ? "faults" : "database"].set(name, value);
+    if (name.startsWith(WORKLOAD_PREFIX)) {
+      parts.workload.set(name.slice(WORKLOAD_PREFIX.length), value);
+    } else parts[isFaultSetting(name) ? "faults" : "database"].set(name, value);
   }
   return {
     database: Object.fromEntries(parts.database),
@@ -271,6 +330,11 @@ export const formatOptions = (options: GivenOptions): readonly string[] =>
   Object.entries(options).flatMap(([name, value]) => {
     const flag = `--${toKebabCase(name)}`;
     if (value === undefined || value === false) return [];
-    if (name !== "set" && name !== "nodeCommand") return value === true ? [flag] : [flag, formatValue(value)];
-    return Object.entries(options[name] ?? {}).flatMap(([key, own]) => [flag, `${key}=${formatValue(own)}`]);
+    if (name !== "set" && name !== "nodeCommand") {
+      return value === true ? [flag] : [flag, formatValue(value)];
+    }
+    return Object.entries(options[name] ?? {}).flatMap(([key, own]) => [
+      flag,
+      `${key}=${formatValue(own)}`,
+    ]);
   });

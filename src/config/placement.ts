@@ -1,4 +1,6 @@
-/** Reads the options that say where the nodes run, and gives them to the database with its settings. */
+/**
+ * Reads the options that say where the nodes run, and gives them to the database with its settings.
+ */
 
 import { UsageError } from "../core/usage-error.js";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
@@ -6,10 +8,23 @@ import { NODE_NAME } from "../../nemesis/system.js";
 import type { Placement, Database } from "../core/database.js";
 import type { DatacenterConfig } from "../core/datacenters.js";
 import { nameNodes, NODES_MAX } from "../core/test-spec.js";
-import { type Values, readOptions, type Given, formatValue, parseValue, duration } from "../option.js";
+import {
+  type Values,
+  readOptions,
+  type Given,
+  formatValue,
+  parseValue,
+  duration,
+} from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
-import { HOST_OPTIONS, type GivenOptions, CLUSTER_OPTIONS, PLACEMENT_OPTIONS, splitSettings } from "./options.js";
+import {
+  HOST_OPTIONS,
+  type GivenOptions,
+  CLUSTER_OPTIONS,
+  PLACEMENT_OPTIONS,
+  splitSettings,
+} from "./options.js";
 
 const HOST_NAME = /^[\w][\w.:@%-]*$/;
 
@@ -19,9 +34,21 @@ function findHostProblems({ hosts, via }: Partial<Values<typeof HOST_OPTIONS>>):
   return [
     ...(hosts.every((name, i) => HOST_NAME.test(name) && hosts.indexOf(name) === i)
       ? []
-      : [invalidValue("--hosts", hosts.join(), "expected different names of hosts, such as db-1,db-2,db-3")]),
+      : [
+          invalidValue(
+            "--hosts",
+            hosts.join(),
+            "expected different names of hosts, such as db-1,db-2,db-3",
+          ),
+        ]),
     ...(via?.includes("{}") === false
-      ? [invalidValue("--via", via, "expected a command with {} for the name of the host, such as ssh {}")]
+      ? [
+          invalidValue(
+            "--via",
+            via,
+            "expected a command with {} for the name of the host, such as ssh {}",
+          ),
+        ]
       : []),
   ];
 }
@@ -35,24 +62,28 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
   );
   const { hosts, nodes } = read;
   problems.push(...findHostProblems(read));
-  if (hosts !== undefined && (nodes ?? hosts).length !== hosts.length)
+  if (hosts !== undefined && (nodes ?? hosts).length !== hosts.length) {
     problems.push(
       `--nodes ${nodes?.length} does not match --hosts, which names ${hosts.length} (each host runs one node)`,
     );
-  if (hosts !== undefined && read.network !== undefined)
+  }
+  if (hosts !== undefined && read.network !== undefined) {
     problems.push(`--network ${read.network} cannot be combined with --hosts`);
+  }
   const datacenters = readDatacenters(read, options["wanJitter"], problems);
   const placed = datacenters && Object.values(datacenters.nodes).flat();
   const chosen = hosts === undefined ? (nodes ?? placed) : nameNodes(hosts.length);
-  if (placed !== undefined && placed.length !== chosen?.length)
+  if (placed !== undefined && placed.length !== chosen?.length) {
     problems.push(
       `--nodes ${chosen?.length} does not match --datacenters ${read.datacenters?.join()}, which has ${placed.length} nodes`,
     );
+  }
   const network = hosts === undefined ? read.network : "hosts";
-  if (datacenters !== undefined && (network ?? "links") !== "links")
+  if (datacenters !== undefined && (network ?? "links") !== "links") {
     problems.push(
       `${hosts === undefined ? `--network ${network}` : "--hosts"} cannot be combined with --datacenters (only links delay messages between them)`,
     );
+  }
   return {
     nodes: chosen,
     datacenters,
@@ -65,40 +96,60 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
   };
 }
 
-/** The settings of the database: those in `set`, and those that have options of their own, such as `mode`. */
-export function readDatabaseSettings({ name: database }: Database, options: GivenOptions, problems: string[]): Given {
+/**
+ * The settings of the database: those in `set`, and those that have options of their own, such as
+ * `mode`.
+ */
+export function readDatabaseSettings(
+  { name: database }: Database,
+  options: GivenOptions,
+  problems: string[],
+): Given {
   const settings = new Map(Object.entries(splitSettings(options).database));
   for (const name of Object.keys(REFERENCE_OPTIONS).filter((one) => options[one] !== undefined)) {
     const written = toKebabCase(name);
     const value = options[name];
     const other = settings.get(written) ?? settings.get(name) ?? value;
-    if (formatValue(other) !== formatValue(value))
+    if (formatValue(other) !== formatValue(value)) {
       problems.push(
         `--set ${written}=${formatValue(other)} contradicts --${written} ${formatValue(value)} (expected one of them)`,
       );
+    }
     settings.delete(name);
     // Other databases have isolation levels too.
     if (database === REFERENCE || name === "isolation") settings.set(written, value);
-    else
+    else {
       problems.push(
         `--${written} applies to the reference store only, not to ${database} (--db ${REFERENCE} selects it)`,
       );
+    }
   }
   return Object.fromEntries(settings);
 }
 
 function readDatacenters(
-  { datacenters, wanDelay, wanJitter }: Pick<Values<typeof CLUSTER_OPTIONS>, "datacenters" | "wanDelay" | "wanJitter">,
+  {
+    datacenters,
+    wanDelay,
+    wanJitter,
+  }: Pick<Values<typeof CLUSTER_OPTIONS>, "datacenters" | "wanDelay" | "wanJitter">,
   givenJitter: unknown,
   problems: string[],
 ): DatacenterConfig | undefined {
   if (datacenters === undefined) {
-    for (const [flag, value] of Object.entries({ "--wan-delay": wanDelay, "--wan-jitter": givenJitter }))
-      if (value !== undefined) problems.push(`${flag} ${formatValue(value)} requires --datacenters`);
+    for (const [flag, value] of Object.entries({
+      "--wan-delay": wanDelay,
+      "--wan-jitter": givenJitter,
+    })) {
+      if (value !== undefined) {
+        problems.push(`${flag} ${formatValue(value)} requires --datacenters`);
+      }
+    }
     return undefined;
   }
-  if (givenJitter !== undefined && wanDelay === undefined)
+  if (givenJitter !== undefined && wanDelay === undefined) {
     problems.push(`--wan-jitter ${formatValue(givenJitter)} requires --wan-delay`);
+  }
   const nodes: { [name: string]: readonly string[] } = {};
   let count = 0;
   for (const part of datacenters) {
@@ -122,24 +173,30 @@ function readDatacenters(
     nodes[name] = nameNodes(count + Number(size)).slice(count);
     count += Number(size);
   }
-  const roundTrips = [...new Set(wanDelay)].flatMap((part, i, all): DatacenterConfig["roundTrips"] => {
-    const [, a = "", b = "", ms] = /^([^-=]+)-([^-=]+)=(.+)$/.exec(part) ?? [];
-    if (nodes[a] === undefined || nodes[b] === undefined || a === b) {
-      problems.push(
-        invalidValue(
-          "--wan-delay",
-          part,
-          `expected two data centres and ms, such as eu-us=80, among ${Object.keys(nodes).join(", ")}`,
-        ),
-      );
-      return [];
-    }
-    if (all.slice(0, i).some((other) => other.startsWith(`${a}-${b}=`)))
-      problems.push(`--wan-delay: ${a}-${b} has several values (expected one)`);
-    return [
-      { between: [a, b], ms: parseValue("--wan-delay", ms, duration({ min: 0, max: 60_000 }, "ms"), problems) ?? 0 },
-    ];
-  });
+  const roundTrips = [...new Set(wanDelay)].flatMap(
+    (part, i, all): DatacenterConfig["roundTrips"] => {
+      const [, a = "", b = "", ms] = /^([^-=]+)-([^-=]+)=(.+)$/.exec(part) ?? [];
+      if (nodes[a] === undefined || nodes[b] === undefined || a === b) {
+        problems.push(
+          invalidValue(
+            "--wan-delay",
+            part,
+            `expected two data centres and ms, such as eu-us=80, among ${Object.keys(nodes).join(", ")}`,
+          ),
+        );
+        return [];
+      }
+      if (all.slice(0, i).some((other) => other.startsWith(`${a}-${b}=`))) {
+        problems.push(`--wan-delay: ${a}-${b} has several values (expected one)`);
+      }
+      return [
+        {
+          between: [a, b],
+          ms: parseValue("--wan-delay", ms, duration({ min: 0, max: 60_000 }, "ms"), problems) ?? 0,
+        },
+      ];
+    },
+  );
   return { nodes, roundTrips, jitter: wanJitter };
 }
 

@@ -1,10 +1,18 @@
-/** Validates a test, fills in its defaults and draws its faults. Starts nothing, and returns all problems at once. */
+/**
+ * Validates a test, fills in its defaults and draws its faults. Starts nothing, and returns all
+ * problems at once.
+ */
 
 import { randomInt } from "node:crypto";
 import { invalidValue, formatList } from "../../checker/base/text.js";
 import { CLAIM_NAMES } from "../../checker/judge.js";
 import type { ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
-import { isRegister, type ParseResult, type TestSpec, type ScheduledTest } from "../core/test-spec.js";
+import {
+  isRegister,
+  type ParseResult,
+  type TestSpec,
+  type ScheduledTest,
+} from "../core/test-spec.js";
 import { sumDurations, type Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
@@ -29,20 +37,29 @@ import { createStandardPlan } from "../plan/standard-plan.js";
 import { limitTime } from "../plan/written-plan.js";
 
 /** `freshSeed`: for a test without one. */
-export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): ParseResult<PlannedTest> {
+export function planTest(
+  loaded: LoadedTest,
+  freshSeed = randomInt(2 ** 32),
+): ParseResult<PlannedTest> {
   const problems: string[] = [];
   const cluster = configureCluster(loaded, freshSeed, problems);
   if (cluster === null) return { ok: false, problems };
   const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
     planOnCluster({ ...loaded, options }, cluster, [...earlier]);
   const { nemesis, faults, trials, random } = loaded.options;
-  const isWholePlan = nemesis === undefined && faults === undefined && (trials !== undefined || random === true);
+  const isWholePlan =
+    nemesis === undefined && faults === undefined && (trials !== undefined || random === true);
   if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
   // Weaker models than linearizability often stay undecided if values repeat.
-  const hasWorkload = [loaded.workload, cluster.database.workloads, cluster.database.defaults["workload"]].some(
-    Boolean,
-  );
-  const options = { ...(isWholePlan && !hasWorkload && { workload: "unique-register" }), ...loaded.options };
+  const hasWorkload = [
+    loaded.workload,
+    cluster.database.workloads,
+    cluster.database.defaults["workload"],
+  ].some(Boolean);
+  const options = {
+    ...(isWholePlan && !hasWorkload && { workload: "unique-register" }),
+    ...loaded.options,
+  };
   const calm = plan(withoutFaults(options), problems);
   if (!calm.ok) return calm;
   if (!isWholePlan) {
@@ -55,7 +72,11 @@ export function planTest(loaded: LoadedTest, freshSeed = randomInt(2 ** 32)): Pa
   const { test } = whole.value;
   return {
     ok: true,
-    value: { ...whole.value, loaded, test: { ...test, nemesis: { ...test.nemesis, optional, omitted: untested } } },
+    value: {
+      ...whole.value,
+      loaded,
+      test: { ...test, nemesis: { ...test.nemesis, optional, omitted: untested } },
+    },
   };
 }
 
@@ -66,12 +87,22 @@ export function requirePlan(loaded: LoadedTest, freshSeed?: number): PlannedTest
   throw new UsageError("invalid options:", planned.problems);
 }
 
-/** The same cluster with other options for its workload and faults. Cheaper than `planTest`, which configures the database. */
-export const replanTest = ({ loaded, database, test }: PlannedTest, options: GivenOptions): ParseResult<PlannedTest> =>
+/**
+ * The same cluster with other options for its workload and faults. Cheaper than `planTest`, which
+ * configures the database.
+ */
+export const replanTest = (
+  { loaded, database, test }: PlannedTest,
+  options: GivenOptions,
+): ParseResult<PlannedTest> =>
   planOnCluster({ ...loaded, options }, { database, placement: test, freshSeed: test.seed });
 
 /** The first half of planning. Null after adding problems. */
-export function configureCluster(loaded: LoadedTest, freshSeed: number, problems: string[]): PlanContext | null {
+export function configureCluster(
+  loaded: LoadedTest,
+  freshSeed: number,
+  problems: string[],
+): PlanContext | null {
   const placement = readPlacement(loaded.options, problems);
   const database = loaded.database.configure(
     readDatabaseSettings(loaded.database, loaded.options, problems),
@@ -117,7 +148,8 @@ export function planOnCluster(
   const own = loaded.faults.map(({ name }) => name);
   const drawn = readNemesis(options, { ...cluster, own, leaseMs: chosen?.leaseMs }, problems);
   const written = problems.length > 0 ? null : readWritten(loaded, drawn.script, cluster, problems);
-  // Trials that are written down or chosen by name decide which kinds of faults there are, and how long the run takes.
+  // Trials that are written down or chosen by name decide which kinds of faults there are, and how
+  // long the run takes.
   const given =
     written ??
     (drawn.trials === undefined || problems.length > 0
@@ -126,19 +158,25 @@ export function planOnCluster(
   const nemesis =
     given === null
       ? drawn
-      : { ...drawn, faults: listFaultNames(given), ...(written === null && { selectedFrom: drawn.faults }) };
+      : {
+          ...drawn,
+          faults: listFaultNames(given),
+          ...(written === null && { selectedFrom: drawn.faults }),
+        };
   if (chosen === null) return { ok: false, problems };
   const subject = { database, workload: chosen, faults: nemesis.faults };
   const { check, ...claimed } = chooseClaims(subject, load.expect, problems);
-  // After a delete, a read of nothing does not identify its write, which the checkers of weaker models need.
-  const canDelete = support.operations.includes("delete") && !claimed.claims.includes("consistency");
+  // After a delete, a read of nothing does not identify its write, which the checkers of weaker
+  // models need.
+  const canDelete =
+    support.operations.includes("delete") && !claimed.claims.includes("consistency");
   const workload =
     canDelete && loaded.workload === undefined && isRegister(chosen)
       ? WORKLOADS.get(chosen.name)!.create({ deleteRate: DELETE_RATE, ...chosen.options })
       : chosen;
   // It would take the place of kvtest's checker, and the claim would pass unchecked.
   const taken: readonly string[] = check === null ? claimed.claims : CLAIM_NAMES;
-  for (const checker of loaded.checkers.filter((one) => taken.includes(one.name)))
+  for (const checker of loaded.checkers.filter((one) => taken.includes(one.name))) {
     problems.push(
       invalidValue(
         "checkers",
@@ -146,6 +184,7 @@ export function planOnCluster(
         'a checker of kvtest has this name; expected another, as in { ...checker, name: "mine" }',
       ),
     );
+  }
   const { name, options: values = {}, description = [], operations } = workload;
   const test: TestSpec = {
     ...cluster,
@@ -162,7 +201,8 @@ export function planOnCluster(
     concurrency: load.concurrency,
     ...(load.operations !== undefined && { operations: load.operations }),
     rate: load.rate,
-    timeoutMs: options["timeout"] === undefined ? (workload.timeoutMs ?? load.timeout) : load.timeout,
+    timeoutMs:
+      options["timeout"] === undefined ? (workload.timeoutMs ?? load.timeout) : load.timeout,
     ...(load.recoveryTimeout !== undefined && { recoveryTimeoutMs: load.recoveryTimeout }),
     nemesis,
     ...claimed,
@@ -182,7 +222,11 @@ function readWritten(
 ): readonly Trial[] | null {
   if (script === undefined) return null;
   const read = readWrittenTrials(script, test, scheduleFolder);
-  if (read.ok) return options["timeLimit"] === undefined ? read.value : limitTime(read.value, test.timeLimitMs);
+  if (read.ok) {
+    return options["timeLimit"] === undefined
+      ? read.value
+      : limitTime(read.value, test.timeLimitMs);
+  }
   problems.push(...read.problems);
   return null;
 }
@@ -190,7 +234,9 @@ function readWritten(
 function checkPlan(parts: Omit<PlannedTest, "faults" | "checkers">): ParseResult<PlannedTest> {
   const { faults, checkers } = parts.loaded;
   const problems = findPlanProblems(parts);
-  return problems.length > 0 ? { ok: false, problems } : { ok: true, value: { ...parts, faults, checkers } };
+  return problems.length > 0
+    ? { ok: false, problems }
+    : { ok: true, value: { ...parts, faults, checkers } };
 }
 
 /** Null after adding a problem. */
@@ -201,12 +247,18 @@ function chooseWorkload(
   problems: string[],
 ): Workload | null {
   const settings = splitSettings(options).workload;
-  if (own !== undefined && (options["workload"] ?? own.name) !== own.name)
+  if (own !== undefined && (options["workload"] ?? own.name) !== own.name) {
     problems.push(invalidValue("--workload", name, `the test has its own, ${own.name}`));
-  if (own !== undefined && database.workloads !== undefined)
+  }
+  if (own !== undefined && database.workloads !== undefined) {
     problems.push(`${database.info.name} supports only its own workloads`);
-  if (own !== undefined)
-    readSettings({}, settings, problems, { owner: `the workload ${own.name}`, prefix: WORKLOAD_PREFIX });
+  }
+  if (own !== undefined) {
+    readSettings({}, settings, problems, {
+      owner: `the workload ${own.name}`,
+      prefix: WORKLOAD_PREFIX,
+    });
+  }
   const workload = own ?? createWorkload(database, name, settings, problems);
   const problem = workload && explainUnsupportedWorkload(workload, database);
   if (problem !== null) problems.push(problem);
@@ -234,10 +286,13 @@ function createWorkload(
   if (!("cas" in preset.options)) return preset.create(values);
   // Compare-and-set is left out where there is none, and by default where it is not atomic.
   const hasCas = support.operations.includes("cas");
-  if (values["cas"] === true && !hasCas)
+  if (values["cas"] === true && !hasCas) {
     problems.push(`--set workload.cas=on: ${support.lacks?.["cas"] ?? "the client has no cas"}`);
+  }
   const isWanted = values["cas"] === true || Number(Reflect.get(values["mix"] ?? {}, "cas")) > 0;
-  return preset.create(hasCas && (isWanted || support.hasWeakCas !== true) ? values : { ...values, cas: false });
+  return preset.create(
+    hasCas && (isWanted || support.hasWeakCas !== true) ? values : { ...values, cas: false },
+  );
 }
 
 /** The names of kvtest's workloads that the client of the database supports. */
@@ -245,28 +300,41 @@ export const listWorkloads = (
   support: Pick<DatabaseSupport, "operations" | "transactions" | "scans">,
 ): readonly string[] =>
   [...WORKLOADS]
-    .filter(([, preset]) => findMissingMethods(preset(preset.fitTo?.(support.operations)), support).length === 0)
+    .filter(
+      ([, preset]) =>
+        findMissingMethods(preset(preset.fitTo?.(support.operations)), support).length === 0,
+    )
     .map(([name]) => name);
 
 function findMissingMethods(
   workload: Workload,
-  { operations, transactions, scans = false }: Pick<DatabaseSupport, "operations" | "transactions" | "scans">,
+  {
+    operations,
+    transactions,
+    scans = false,
+  }: Pick<DatabaseSupport, "operations" | "transactions" | "scans">,
 ): readonly string[] {
-  const isListed = transactions?.some((name) => name === workload.name || name === workload.check?.name) !== false;
+  const isListed =
+    transactions?.some((name) => name === workload.name || name === workload.check?.name) !== false;
   const missing = listMethods(workload).filter(
     (method) => !operations.includes(method) || (method === "transact" && !isListed),
   );
   return missing.length === 0 && workload.scans === true && !scans ? ["scans"] : missing;
 }
 
-function explainUnsupportedWorkload(workload: Workload, database: ConfiguredDatabase): string | null {
+function explainUnsupportedWorkload(
+  workload: Workload,
+  database: ConfiguredDatabase,
+): string | null {
   const { support, info } = database;
   const missing = findMissingMethods(workload, support);
   if (missing.length === 0) return null;
   const others = listWorkloads(support);
   const hint =
     support.lacks?.[missing[0]!] ??
-    (others.length === 0 ? "it supports no workload of kvtest" : `expected one of ${others.join(", ")}`);
+    (others.length === 0
+      ? "it supports no workload of kvtest"
+      : `expected one of ${others.join(", ")}`);
   return `--workload ${workload.name} requires a client with ${formatList(missing)}, which ${info.title ?? info.name} does not have (${hint})`;
 }
 
@@ -274,21 +342,39 @@ function explainUnsupportedWorkload(workload: Workload, database: ConfiguredData
 export const hasOwnCode = ({ workload, nemesis, checkers }: TestSpec): boolean =>
   !workload.isBuiltIn || nemesis.own !== undefined || checkers !== undefined;
 
-/** Gives a test that was planned before its code again. The settings of the database are those of `loaded`. */
-export function restoreTest(loaded: LoadedTest, { test, written }: ScheduledTest): ParseResult<PlannedTest> {
+/**
+ * Gives a test that was planned before its code again. The settings of the database are those of
+ * `loaded`.
+ */
+export function restoreTest(
+  loaded: LoadedTest,
+  { test, written }: ScheduledTest,
+): ParseResult<PlannedTest> {
   const problems: string[] = [];
   const { nodes, datacenters, network, simulated } = test;
-  const placement = { ...readPlacement(loaded.options, problems), nodes, datacenters, network, simulated };
+  const placement = {
+    ...readPlacement(loaded.options, problems),
+    nodes,
+    datacenters,
+    network,
+    simulated,
+  };
   const database = loaded.database.configure(
     readDatabaseSettings(loaded.database, loaded.options, problems),
     placement,
     problems,
   );
   const workload =
-    database && (loaded.workload ?? createWorkload(database, test.workload.name, test.workload.options, problems));
+    database &&
+    (loaded.workload ??
+      createWorkload(database, test.workload.name, test.workload.options, problems));
   if (database === null || workload === null) return { ok: false, problems };
   if (problems.length > 0) return { ok: false, problems };
   const { options = {}, description = [] } = workload;
-  const restored = { ...test, database: database.info, workload: { ...test.workload, options, description } };
+  const restored = {
+    ...test,
+    database: database.info,
+    workload: { ...test.workload, options, description },
+  };
   return checkPlan({ test: restored, written, database, workload, loaded });
 }

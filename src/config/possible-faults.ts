@@ -1,4 +1,7 @@
-/** The faults that a cluster supports and under which its database keeps its promises: for `--nemesis all` and campaigns. */
+/**
+ * The faults that a cluster supports and under which its database keeps its promises: for
+ * `--nemesis all` and campaigns.
+ */
 
 import type { Remark } from "../../checker/run/run-record.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
@@ -8,10 +11,18 @@ import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { type Hazard, HAZARDS } from "../core/database.js";
 import type { ParseResult, TestSpec } from "../core/test-spec.js";
 import type { PlannedTest } from "./loaded-test.js";
-import { NEMESIS_OPTIONS, type GivenOptions, omit, splitSettings, mergeOptions } from "./options.js";
+import {
+  NEMESIS_OPTIONS,
+  type GivenOptions,
+  omit,
+  splitSettings,
+  mergeOptions,
+} from "./options.js";
 import { PLANNED_KINDS } from "../plan/situations.js";
 
-/** A hazard is a whole kind, or those of its faults in which a parameter has one of these values. */
+/**
+ * A hazard is a whole kind, or those of its faults in which a parameter has one of these values.
+ */
 const HAZARDOUS: {
   readonly [hazard in Hazard]: {
     readonly kind: FaultKind;
@@ -58,23 +69,38 @@ export const listUnpromised = (planned: PlannedTest): readonly Hazard[] =>
     const { kind, param = "", values } = HAZARDOUS[hazard];
     const { faults, params, script } = planned.test.nemesis;
     const words: readonly unknown[] | undefined = params?.[param];
-    const isDrawn = faults.includes(kind) && (words === undefined || values?.some((value) => words.includes(value)));
+    const isDrawn =
+      faults.includes(kind) &&
+      (words === undefined || values?.some((value) => words.includes(value)));
     // A database that can replace a member promises that too.
-    const isReplaced = hazard === "wipe" && planned.database.promises.unpromised?.includes(hazard) === false;
+    const isReplaced =
+      hazard === "wipe" && planned.database.promises.unpromised?.includes(hazard) === false;
     return script === undefined && isDrawn === true && !isTolerated(planned, hazard) && !isReplaced;
   });
 
 /** The kind of a hazard with only its own words; null: the cluster does not support it. */
-export function findHazard(planned: PlannedTest, hazard: Hazard, replan: Replan): PossibleFault | null {
+export function findHazard(
+  planned: PlannedTest,
+  hazard: Hazard,
+  replan: Replan,
+): PossibleFault | null {
   const { kind, param = "", values } = HAZARDOUS[hazard];
-  const found = listPossibleFaults(planned, replan, hazard).find((one) => one.kind === kind) ?? null;
+  const found =
+    listPossibleFaults(planned, replan, hazard).find((one) => one.kind === kind) ?? null;
   if (found === null || values === undefined) return found;
   const words = values.filter((value) => found.params[param]?.includes(value));
   return words.length === 0 ? null : { ...found, params: { ...found.params, [param]: words } };
 }
 
-/** `planned`: a test without faults. `allowed`: possible although the database does not promise to survive it. */
-export function listPossibleFaults(planned: PlannedTest, replan: Replan, allowed?: Hazard): readonly PossibleFault[] {
+/**
+ * `planned`: a test without faults. `allowed`: possible although the database does not promise to
+ * survive it.
+ */
+export function listPossibleFaults(
+  planned: PlannedTest,
+  replan: Replan,
+  allowed?: Hazard,
+): readonly PossibleFault[] {
   const { database, loaded } = planned;
   const { withoutFaults: excluded = [] } = database.campaign;
   const avoided = HAZARDS.flatMap((hazard) =>
@@ -83,7 +109,8 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan, allowed
   const support = database.support.faults;
   const supported: ReturnType<typeof listSupportedParams> = {
     ...listSupportedParams(support),
-    // Listed separately, because the supported parameters are also the defaults, and the default mode is drop.
+    // Listed separately, because the supported parameters are also the defaults, and the default
+    // mode is drop.
     "partition.modes": support.cutModes ?? ["drop"],
   };
   const kinds = support.kinds.filter(
@@ -94,16 +121,23 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan, allowed
   );
   return [...kinds, ...loaded.faults.map(({ name }) => name)].flatMap((kind) => {
     const params = [...FAULT_PARAMS].flatMap(([param, { kinds: owners, among }]) => {
-      const unsafe = avoided.flatMap((hazard) => (hazard.param === param ? (hazard.values ?? []) : []));
+      const unsafe = avoided.flatMap((hazard) =>
+        hazard.param === param ? (hazard.values ?? []) : [],
+      );
       if (among === undefined || !owners.some((owner) => owner === kind)) return [];
-      const isSupported = (word: string): boolean => (supported[param] ?? among).some((one) => one === word);
-      return [[param, among.filter((word) => isSupported(word) && !unsafe.includes(word))] as const];
+      const isSupported = (word: string): boolean =>
+        (supported[param] ?? among).some((one) => one === word);
+      return [
+        [param, among.filter((word) => isSupported(word) && !unsafe.includes(word))] as const,
+      ];
     });
     const usable = Object.fromEntries(params);
     if (params.some(([, words]) => words.length === 0)) return [];
     const one = { nemesis: kind, random: true, set: usable, timeLimit: 1, seed: 0 };
     const tried = replan(planned, mergeOptions(loaded.options, one));
-    return tried.ok ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) } : [];
+    return tried.ok
+      ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) }
+      : [];
   });
 }
 
@@ -111,25 +145,34 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan, allowed
 const TURN_S = 3;
 
 /** Replaces `--nemesis all` by the kinds. */
-export function expandAllFaults(calm: PlannedTest, options: GivenOptions, replan: Replan): ParseResult<GivenOptions> {
+export function expandAllFaults(
+  calm: PlannedTest,
+  options: GivenOptions,
+  replan: Replan,
+): ParseResult<GivenOptions> {
   const possible = listPossibleFaults(calm, replan);
   const promised = possible.filter(({ keepsClaims }) => keepsClaims);
   const faults = promised.length > 0 ? promised : possible;
-  if (faults.length === 0) return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
+  if (faults.length === 0) {
+    return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
+  }
   const isDrawn = options["nemesisInterval"] !== undefined;
   const defaults = {
     timeLimit: Math.max(calm.test.timeLimitMs / 1000, TURN_S * faults.length),
     set: mergeParams(faults.filter(({ kind }) => isDrawn || !PLANNED_KINDS.includes(kind))),
   };
-  return { ok: true, value: mergeOptions(defaults, { ...options, nemesis: faults.map(({ kind }) => kind) }) };
+  return {
+    ok: true,
+    value: mergeOptions(defaults, { ...options, nemesis: faults.map(({ kind }) => kind) }),
+  };
 }
 
 const mergeParams = (faults: readonly PossibleFault[]): PossibleFault["params"] =>
   Object.assign({}, ...faults.map(({ params }) => params));
 
 /**
- * The kinds of the whole plan: those that every database must survive, the hazards that this one promises to survive, and the
- * user's own. `calm`: the test without faults.
+ * The kinds of the whole plan: those that every database must survive, the hazards that this one
+ * promises to survive, and the user's own. `calm`: the test without faults.
  */
 export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
   const { withFaults = [], withoutFaults: excluded = [] } = calm.database.campaign;
@@ -138,15 +181,22 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
   const hazardous: readonly string[] = withFaults.map((hazard) => HAZARDOUS[hazard].kind);
   const wanted = [...PLANNED_KINDS, ...hazardous, ...calm.faults.map(({ name }) => name)];
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
-  // A database that promises nothing under faults gets them all the same, so that it does not pass without any.
+  // A database that promises nothing under faults gets them all the same, so that it does not pass
+  // without any.
   const chosen = usable.some(({ keepsClaims }) => keepsClaims)
     ? usable.filter(({ keepsClaims }) => keepsClaims)
     : usable;
-  const explain = (kind: string, { param = "", values = [] }: Partial<(typeof HAZARDOUS)[Hazard]> = {}) => {
+  const explain = (
+    kind: string,
+    { param = "", values = [] }: Partial<(typeof HAZARDOUS)[Hazard]> = {},
+  ) => {
     const found = possible.find((one) => one.kind === kind);
-    const fits = values.length === 0 || values.some((value) => found?.params[param]?.includes(value));
+    const fits =
+      values.length === 0 || values.some((value) => found?.params[param]?.includes(value));
     if (found !== undefined && chosen.includes(found) && fits) return null;
-    if (found?.keepsClaims === false) return "the database promises nothing under it; to test it, add --expect";
+    if (found?.keepsClaims === false) {
+      return "the database promises nothing under it; to test it, add --expect";
+    }
     if (excluded.includes(kind)) return "the definition lists it under campaign.withoutFaults";
     const missing = DRAWN_KINDS.find((one) => one === kind && !supported.includes(one));
     if (missing !== undefined) return reasons?.[missing] ?? explainMissingKind(missing, supported);

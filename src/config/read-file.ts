@@ -33,7 +33,10 @@ export function findSuiteFile(given: string): string | null {
 
 export interface ReadSuccess {
   readonly data: unknown;
-  /** The line of a value, given its path in the data, or of the closest enclosing value; null: unknown. */
+  /**
+   * The line of a value, given its path in the data, or of the closest enclosing value; null:
+   * unknown.
+   */
   readonly lineOf: (path: readonly (string | number)[]) => number | null;
 }
 
@@ -54,8 +57,11 @@ function readYaml(file: string): ReadSuccess | ReadFailure {
   try {
     document = parseYaml(readInput(file), lines);
     const wrong = [...document.errors, ...document.warnings];
-    if (wrong.length > 0)
-      return { problems: wrong.map(({ pos, message }) => `line ${lines.linePos(pos[0]).line}: ${message}`) };
+    if (wrong.length > 0) {
+      return {
+        problems: wrong.map(({ pos, message }) => `line ${lines.linePos(pos[0]).line}: ${message}`),
+      };
+    }
     data = document.toJS();
   } catch (error) {
     return { problems: [errorMessage(error)] };
@@ -65,7 +71,9 @@ function readYaml(file: string): ReadSuccess | ReadFailure {
     lineOf: (path) => {
       for (let length = path.length; length > 0; length--) {
         const node = document.getIn(path.slice(0, length), true);
-        if (isNode(node) && node.range !== null && node.range !== undefined) return lines.linePos(node.range[0]).line;
+        if (isNode(node) && node.range !== null && node.range !== undefined) {
+          return lines.linePos(node.range[0]).line;
+        }
       }
       return 1;
     },

@@ -1,10 +1,19 @@
-/** Plans the test of an earlier run again. A run directory is untrusted: it can only choose among the built-in databases. */
+/**
+ * Plans the test of an earlier run again. A run directory is untrusted: it can only choose among
+ * the built-in databases.
+ */
 
 import { resolve } from "node:path";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
-import type { ParseResult, ScheduledTest, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";
+import type {
+  ParseResult,
+  ScheduledTest,
+  RunConfig,
+  TestSpec,
+  SuiteTestReference,
+} from "../core/test-spec.js";
 import { formatValue } from "../option.js";
 import { readConfig, readTrials } from "../directory/run-directory.js";
 import { isBuiltIn, loadDatabase } from "./load.js";
@@ -15,21 +24,40 @@ import { loadSuite } from "./suite.js";
 
 const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
 
-/** The test and the trials of the run in `dir`, with its seed. A run that began no trial is planned again. */
-export function readRecordedTest(dir: string): ParseResult<ScheduledTest & Pick<RunConfig, "suite">> {
+/**
+ * The test and the trials of the run in `dir`, with its seed. A run that began no trial is planned
+ * again.
+ */
+export function readRecordedTest(
+  dir: string,
+): ParseResult<ScheduledTest & Pick<RunConfig, "suite">> {
   const config = readConfig(dir);
   if (!config.ok) return config;
   const trials = readTrials(dir, config.value);
   if (!trials.ok) return trials;
-  const { format: _f, id: _i, version: _v, startedAt: _s, command: _c, suite, ...test } = config.value;
-  return { ok: true, value: { test, written: trials.value.length === 0 ? null : trials.value, suite } };
+  const {
+    format: _f,
+    id: _i,
+    version: _v,
+    startedAt: _s,
+    command: _c,
+    suite,
+    ...test
+  } = config.value;
+  return {
+    ok: true,
+    value: { test, written: trials.value.length === 0 ? null : trials.value, suite },
+  };
 }
 
 /** Whether a test can be repeated only with a file that the user names. */
 export const needsUserCode = (test: TestSpec): boolean =>
   hasOwnCode(test) || !test.database.isBuiltIn || !isBuiltIn(test.database.name);
 
-/** `db`: the file that the user named for anything that is not built in. `options`: such as the programs that the user names. */
+/**
+ * `db`: the file that the user named for anything that is not built in. `options`: such as the
+ * programs that the user names.
+ */
 export async function loadRecordedTest(
   recorded: ScheduledTest & Pick<RunConfig, "suite">,
   db: string | undefined,
@@ -37,12 +65,22 @@ export async function loadRecordedTest(
 ): Promise<ParseResult<PlannedTest>> {
   const { test, suite } = recorded;
   const { name, isAttached, image, messages } = test.database;
-  if (isAttached === true) return refuse(`${name} was running already: test it again with --endpoints`);
+  if (isAttached === true) {
+    return refuse(`${name} was running already: test it again with --endpoints`);
+  }
   if (db === undefined && needsUserCode(test)) {
-    if (suite !== undefined)
-      return refuse(`the test has code from a suite: allow it to run with --db ${quoteArgument(suite.file)}`);
-    if (hasOwnCode(test)) return refuse("the test has code of its own: name the file that exports it with --db FILE");
-    const what = messages === "maelstrom" ? "its program with --db maelstrom:PROGRAM" : "its definition with --db FILE";
+    if (suite !== undefined) {
+      return refuse(
+        `the test has code from a suite: allow it to run with --db ${quoteArgument(suite.file)}`,
+      );
+    }
+    if (hasOwnCode(test)) {
+      return refuse("the test has code of its own: name the file that exports it with --db FILE");
+    }
+    const what =
+      messages === "maelstrom"
+        ? "its program with --db maelstrom:PROGRAM"
+        : "its definition with --db FILE";
     return refuse(`${name} is not built in: name ${what}`);
   }
   const found =
@@ -53,14 +91,28 @@ export async function loadRecordedTest(
   const mismatch = findMismatch(test, found.value);
   if (mismatch !== null) return refuse(`--db ${quoteArgument(db ?? name)} ${mismatch}`);
   const loaded = withOptions(found.value, options);
-  if (image !== undefined && loaded.options["dbBin"] === undefined && loaded.options["dbImage"] === undefined)
+  if (
+    image !== undefined &&
+    loaded.options["dbBin"] === undefined &&
+    loaded.options["dbImage"] === undefined
+  ) {
     return refuse(`its programs were those of an image: add --db-image ${quoteArgument(image)}`);
+  }
   return repeatTest(loaded, recorded);
 }
 
-/** The code of a test in the suite that the user names. Of the suite that the run names, only the name of the test is used. */
-async function loadFromSuite(file: string, test: TestSpec, was: SuiteTestReference): Promise<ParseResult<LoadedTest>> {
-  const tests = (await loadSuite(file, 0)).tests.filter(({ planned }) => findMismatch(test, planned.loaded) === null);
+/**
+ * The code of a test in the suite that the user names. Of the suite that the run names, only the
+ * name of the test is used.
+ */
+async function loadFromSuite(
+  file: string,
+  test: TestSpec,
+  was: SuiteTestReference,
+): Promise<ParseResult<LoadedTest>> {
+  const tests = (await loadSuite(file, 0)).tests.filter(
+    ({ planned }) => findMismatch(test, planned.loaded) === null,
+  );
   const found = tests.find(({ name }) => name === was.test) ?? tests[0];
   return found === undefined
     ? refuse(`${resolve(file)}: no test uses the database ${test.database.name}`)
@@ -69,31 +121,46 @@ async function loadFromSuite(file: string, test: TestSpec, was: SuiteTestReferen
 
 /** The recorded test, with its settings, on this code. */
 export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseResult<PlannedTest> {
-  // Secrets were not recorded. Other values may end up in a command, so they must not be code, unless the user gave the same.
-  const settings = Object.entries(recorded.test.database.settings).filter(([, value]) => value !== HIDDEN);
+  // Secrets were not recorded. Other values may end up in a command, so they must not be code,
+  // unless the user gave the same.
+  const settings = Object.entries(recorded.test.database.settings).filter(
+    ([, value]) => value !== HIDDEN,
+  );
   const isKnown = (name: string, value: string): boolean =>
     PLAIN_VALUE.test(value) || formatValue(loaded.options.set?.[name]) === value;
   const [unsafe] =
-    settings.find(([name, value]) => loaded.database.takesAnySetting === true && !isKnown(name, value)) ?? [];
-  if (unsafe !== undefined)
-    return refuse(`its setting ${quoteArgument(unsafe)} is not a plain word or number: use the command in its report`);
+    settings.find(
+      ([name, value]) => loaded.database.takesAnySetting === true && !isKnown(name, value),
+    ) ?? [];
+  if (unsafe !== undefined) {
+    return refuse(
+      `its setting ${quoteArgument(unsafe)} is not a plain word or number: use the command in its report`,
+    );
+  }
   // A variable such as BASH_ENV makes code of a plain word.
   const given = { ...loaded.options.set, ...Object.fromEntries(settings) };
   const foreign = loaded.database
     .listUndeclared?.(given)
     .find((name) => formatValue(loaded.options.set?.[name]) !== formatValue(given[name]));
-  if (foreign !== undefined)
+  if (foreign !== undefined) {
     return refuse(
       `its variable ${foreign} is not in the definition: add it to "settings" there, or use the command in its report`,
     );
+  }
   return restoreTest(withOptions(loaded, { set: Object.fromEntries(settings) }), recorded);
 }
 
 /** Why this is not the code of the recorded test; null if it is. */
-function findMismatch(test: TestSpec, { database, workload, faults, checkers }: LoadedTest): string | null {
-  if (database.name !== test.database.name) return `defines ${database.name}, but the run tests ${test.database.name}`;
-  if (workload?.name !== (test.workload.isBuiltIn ? undefined : test.workload.name))
+function findMismatch(
+  test: TestSpec,
+  { database, workload, faults, checkers }: LoadedTest,
+): string | null {
+  if (database.name !== test.database.name) {
+    return `defines ${database.name}, but the run tests ${test.database.name}`;
+  }
+  if (workload?.name !== (test.workload.isBuiltIn ? undefined : test.workload.name)) {
     return `has ${workload === undefined ? "no workload" : `the workload ${workload.name}`}, but the run has ${test.workload.name}`;
+  }
   const lacking = [
     ...(test.nemesis.own ?? []).filter((name) => !faults.some((fault) => fault.name === name)),
     ...(test.checkers ?? []).filter((name) => !checkers.some((checker) => checker.name === name)),

@@ -27,10 +27,13 @@ export async function requireResources(
 ): Promise<PreparedPrograms | undefined> {
   if (test.simulated === true) return undefined;
   const { nodes, concurrency, network } = test;
-  // Without enough file descriptors connections fail, which would look like a fault of the database. The number is an upper
-  // estimate: a hundred for kvtest itself, two connections for each client, and four for each pair of nodes that have links.
+  // Without enough file descriptors connections fail, which would look like a fault of the
+  // database. The number is an upper estimate: a hundred for kvtest itself, two connections for
+  // each client, and four for each pair of nodes that have links.
   const needed =
-    100 + 2 * concurrency + 4 * (test.database.messages === "maelstrom" ? nodes.length : nodes.length ** 2);
+    100 +
+    2 * concurrency +
+    4 * (test.database.messages === "maelstrom" ? nodes.length : nodes.length ** 2);
   const limit = readFileLimit();
   const problems = [
     ...(needed <= limit
@@ -38,7 +41,8 @@ export async function requireResources(
       : [
           `${concurrency} clients and ${nodes.length} nodes need about ${needed} open files, but the limit is ${limit} (raise it with ulimit -n, or use fewer clients)`,
         ]),
-    ...(network === "hosts" && readOptions(HOST_OPTIONS, loaded.options, []).hosts?.length !== nodes.length
+    ...(network === "hosts" &&
+    readOptions(HOST_OPTIONS, loaded.options, []).hosts?.length !== nodes.length
       ? [`its nodes run on remote hosts: add --hosts with ${nodes.length} names to kvtest run`]
       : []),
   ];
@@ -47,7 +51,10 @@ export async function requireResources(
 }
 
 /** For many tests, so that none starts unless all can. @throws UsageError */
-export async function requireResourcesOfAll(tests: readonly PlannedTest[], say: (text: string) => void): Promise<void> {
+export async function requireResourcesOfAll(
+  tests: readonly PlannedTest[],
+  say: (text: string) => void,
+): Promise<void> {
   for (const planned of tests) {
     await requireResources(planned, say);
     await chooseNetwork(planned.test, null, say);
@@ -56,18 +63,23 @@ export async function requireResourcesOfAll(tests: readonly PlannedTest[], say: 
 
 const CANNOT_RUN = "this machine cannot run the test:";
 
-/** The limit of open files of this process. Node raises the soft limit to the hard one when it starts. */
+/**
+ * The limit of open files of this process. Node raises the soft limit to the hard one when it
+ * starts.
+ */
 function readFileLimit(): number {
   const file = "/proc/self/limits";
-  const limit = existsSync(file) ? /^Max open files\s+(\d+)/m.exec(readFileSync(file, "utf8"))?.[1] : undefined;
+  const limit = existsSync(file)
+    ? /^Max open files\s+(\d+)/m.exec(readFileSync(file, "utf8"))?.[1]
+    : undefined;
   return limit === undefined ? Number.POSITIVE_INFINITY : Number(limit);
 }
 
 let machineObstacle: Promise<Obstacle | null> | undefined;
 
 /**
- * The network of a test that runs in this process, or "outside": it must move into a private network first. Warns if it must do
- * without one. `cannotMove`: why it cannot leave this process.
+ * The network of a test that runs in this process, or "outside": it must move into a private
+ * network first. Warns if it must do without one. `cannotMove`: why it cannot leave this process.
  *
  * @throws UsageError if it requires namespaces and they are unavailable
  */
@@ -82,7 +94,10 @@ export async function chooseNetwork(
   const obstacle = ofMachine ?? cannotMove;
   if (obstacle === null) return "outside";
   if (network === undefined) {
-    const files = ofMachine === null || (await explainNoSandbox()) === null ? "" : ` and ${announceNoBoundary()}`;
+    const files =
+      ofMachine === null || (await explainNoSandbox()) === null
+        ? ""
+        : ` and ${announceNoBoundary()}`;
     warn(
       `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}${files}; to fix it: ${describeFix(obstacle)}`,
     );

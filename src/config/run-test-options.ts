@@ -5,15 +5,21 @@ import type { PickTrial } from "../core/trial.js";
 import type { RunOptions } from "../run/run-options.js";
 
 /** How `runTest` runs a test. None of this changes what is tested. */
-export interface RunTestOptions extends Pick<RunOptions, "failFast" | "messages" | "suite" | "keeper"> {
+export interface RunTestOptions
+  extends Pick<RunOptions, "failFast" | "messages" | "suite" | "keeper"> {
   /** The directory that gets the run directory. Default: "runs". */
   readonly out?: string;
-  /** When aborted, the run reverts its faults and checks what was recorded. It is then never valid. */
+  /**
+   * When aborted, the run reverts its faults and checks what was recorded. It is then never valid.
+   */
   readonly signal?: AbortSignal;
   /** Receives the progress. Default: nothing is printed. */
   readonly observer?: Partial<RunObserver>;
   /** The command line that repeats the run, for its report. Default: one with `--like`. */
   readonly command?: string;
-  /** For a test with `trials` that runs on several clusters: chooses the next trial of this one. Default: it runs all, in turn. */
+  /**
+   * For a test with `trials` that runs on several clusters: chooses the next trial of this one.
+   * Default: it runs all, in turn.
+   */
   readonly pickTrial?: PickTrial;
 }

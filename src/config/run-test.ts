@@ -41,11 +41,12 @@ const OPTION_NAMES = [
 ];
 
 /**
- * Starts the database, runs the workload while faults are injected, checks the history, and writes the run directory with its
- * report. Resolves for every verdict; afterwards no process is left.
+ * Starts the database, runs the workload while faults are injected, checks the history, and writes
+ * the run directory with its report. Resolves for every verdict; afterwards no process is left.
  *
- * The nodes of a definition get private networks, without root. For that the test runs in a child process, which cannot receive
- * functions: export such a test from a file, and pass `{ database: "./file.ts" }`. Otherwise `warnings` says what was lost.
+ * The nodes of a definition get private networks, without root. For that the test runs in a child
+ * process, which cannot receive functions: export such a test from a file, and pass
+ * `{ database: "./file.ts" }`. Otherwise `warnings` says what was lost.
  *
  * @example
  * const result = await runTest({ database: reference({ mode: "raft" }), faults: [faults.partition()], timeLimit: "5s" });
@@ -65,10 +66,16 @@ export async function runTest(
   options: RunTestOptions | InMemoryOptions = {},
 ): Promise<RunResult | JudgedHistory> {
   const unknown = Object.keys(options).filter((name) => !OPTION_NAMES.includes(name));
-  if (unknown.length > 0)
-    throw new UsageError("invalid options:", [`${unknown.join(", ")}: expected some of ${OPTION_NAMES.join(", ")}`]);
-  if (typeof test !== "object" || test === null)
-    throw new UsageError("invalid test:", [`${String(test)}: expected an object, such as { database: "etcd" }`]);
+  if (unknown.length > 0) {
+    throw new UsageError("invalid options:", [
+      `${unknown.join(", ")}: expected some of ${OPTION_NAMES.join(", ")}`,
+    ]);
+  }
+  if (typeof test !== "object" || test === null) {
+    throw new UsageError("invalid test:", [
+      `${String(test)}: expected an object, such as { database: "etcd" }`,
+    ]);
+  }
   const planned = "loaded" in test ? test : await loadAndPlan(test);
   const allowVacuous = planned.loaded.options["allowVacuous"] === true;
   if (options.out === null) {
@@ -96,7 +103,10 @@ export async function runTest(
     },
   };
   // The parent process has already printed these notes.
-  const programs = await requireResources(planned, HAS_PRIVATE_NETWORK ? () => undefined : observer.note);
+  const programs = await requireResources(
+    planned,
+    HAS_PRIVATE_NETWORK ? () => undefined : observer.note,
+  );
   const place = await chooseNetwork(
     planned.test,
     planned.loaded.origin === null ? CANNOT_MOVE : null,
@@ -113,12 +123,17 @@ export async function runTest(
   const { hosts: names, via } = readOptions(HOST_OPTIONS, planned.loaded.options, []);
   const hosts = place === "hosts" ? await openHosts(names ?? [], via) : undefined;
   try {
-    for (const [i, host] of (hosts ?? []).entries())
+    for (const [i, host] of (hosts ?? []).entries()) {
       observer.phase(
         "start",
         `${planned.test.nodes[i]} runs on ${host.name} (${host.address}), ${describeClock(host)}`,
       );
-    const spec = { ...planned.test, network: place, database: { ...planned.test.database, ...programs?.info } };
+    }
+    const spec = {
+      ...planned.test,
+      network: place,
+      database: { ...planned.test.database, ...programs?.info },
+    };
     const plan = createPlan(planned);
     const result = await run(
       { ...planned, test: spec, plan: pickTrial === undefined ? plan : sharePlan(plan, pickTrial) },
@@ -156,9 +171,14 @@ async function loadAndPlan(test: Test): Promise<PlannedTest> {
 /** Replaces the seed of every test that a program runs. */
 const SEED_VARIABLE = "KVTEST_SEED";
 
-/** The command line cannot load a test that no file exports, so only the program that has it can repeat it. */
+/**
+ * The command line cannot load a test that no file exports, so only the program that has it can
+ * repeat it.
+ */
 function formatRerun(planned: PlannedTest): string | undefined {
-  if (!needsUserCode(planned.test) || typeof planned.loaded.origin?.database === "string") return undefined;
+  if (!needsUserCode(planned.test) || typeof planned.loaded.origin?.database === "string") {
+    return undefined;
+  }
   const words =
     process.env["VITEST"] === undefined
       ? ["node", ...process.execArgv, ...process.argv.slice(1)]
@@ -170,7 +190,13 @@ function formatRerun(planned: PlannedTest): string | undefined {
 export function formatLikeCommand({ test, loaded: { origin, options } }: PlannedTest): string {
   const file = typeof origin?.database === "string" ? origin.database : undefined;
   const { dbBin, dbImage, hosts, via } = options;
-  const words = formatOptions({ db: needsUserCode(test) ? file : undefined, dbBin, dbImage, hosts, via });
+  const words = formatOptions({
+    db: needsUserCode(test) ? file : undefined,
+    dbBin,
+    dbImage,
+    hosts,
+    via,
+  });
   return ["npx kvtest run", ...words.map(quoteArgument), "--like"].join(" ");
 }
 

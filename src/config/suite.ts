@@ -1,4 +1,6 @@
-/** A suite is a list of tests with shared defaults. All its problems are reported with their lines. */
+/**
+ * A suite is a list of tests with shared defaults. All its problems are reported with their lines.
+ */
 
 import { basename, extname, resolve, dirname } from "node:path";
 import * as z from "zod";
@@ -26,7 +28,10 @@ export interface TestDefinition {
   readonly name: string;
   /** Override the options of the suite. */
   readonly run?: SuiteOptions;
-  /** Claims (linearizable, fresh, converges, ...) and limits ("p99 < 50ms during partition"). Default: what the database promises. */
+  /**
+   * Claims (linearizable, fresh, converges, ...) and limits ("p99 < 50ms during partition").
+   * Default: what the database promises.
+   */
   readonly expect?: readonly Expect[] | Expect;
   /** "invalid": the test passes when a claim is refuted or a limit is missed. Default: valid. */
   readonly expected?: "valid" | "invalid";
@@ -38,11 +43,17 @@ export interface TestDefinition {
 
 /** The default export of a `kvtest.config.ts`, or the content of a `kvtest.config.yaml`. */
 export interface SuiteDefinition {
-  /** What `database` of a test takes, or a whole test, whose options those of the suite override. Default: the reference store. */
+  /**
+   * What `database` of a test takes, or a whole test, whose options those of the suite override.
+   * Default: the reference store.
+   */
   readonly database?: Test<never>["database"] | Test<never>;
   /** How to treat an unknown verdict. Default: fail. */
   readonly unknown?: UnknownPolicy;
-  /** How often a test is repeated after an unknown verdict (with `unknown: retry`) or a missed limit. Default: 2. */
+  /**
+   * How often a test is repeated after an unknown verdict (with `unknown: retry`) or a missed
+   * limit. Default: 2.
+   */
   readonly retries?: number;
   /** Options of all tests. */
   readonly run?: SuiteOptions;
@@ -94,7 +105,9 @@ const suiteSchema = z.strictObject({
       z.strictObject({
         name: z.string().min(1),
         ...shared,
-        expect: z.union([z.string(), z.array(z.string())], "expected one expectation or a list of them").optional(),
+        expect: z
+          .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
+          .optional(),
         expected: z.enum(["valid", "invalid"]).optional(),
       }),
     )
@@ -102,18 +115,24 @@ const suiteSchema = z.strictObject({
     .optional(),
 });
 
-/** Distance between the seeds of two tests, so that retries of one test do not reuse seeds of the next. */
+/**
+ * Distance between the seeds of two tests, so that retries of one test do not reuse seeds of the
+ * next.
+ */
 const SEEDS_APART = 1009;
 
 /**
- * `given`: a file, or a directory to search. Default: the current directory. `seed`: for tests without one. Code in the file is
- * executed. @throws UsageError with all problems
+ * `given`: a file, or a directory to search. Default: the current directory. `seed`: for tests
+ * without one. Code in the file is executed.
+ * @throws UsageError with all problems
  */
 export async function loadSuite(given: string | undefined, seed: number): Promise<Suite> {
   const { file, tests, problems, report } = await readSuite(given);
   const planned = tests.flatMap(({ loaded, ...test }, i): SuiteTest | [] => {
     const plan = loaded && planTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
-    for (const problem of plan?.ok === false ? plan.problems : []) report(["tests", i, "run"], problem);
+    for (const problem of plan?.ok === false ? plan.problems : []) {
+      report(["tests", i, "run"], problem);
+    }
     if (plan?.ok !== true) return [];
     return {
       ...test,
@@ -135,16 +154,19 @@ export async function loadOrigin({ database, cwd, test }: Origin): Promise<Loade
   }
   const { file, tests, problems } = await readSuite(String(database));
   const loaded = tests[test]?.loaded;
-  if (loaded === undefined || loaded === null) throw new UsageError(`invalid suite ${file}:`, problems);
+  if (loaded === undefined || loaded === null) {
+    throw new UsageError(`invalid suite ${file}:`, problems);
+  }
   return loaded;
 }
 
 async function readSuite(given = ".") {
   const file = findSuiteFile(given);
-  if (file === null)
+  if (file === null) {
     throw new UsageError("no suite found:", [
       `${given === "." ? "this folder" : given}: expected a suite file, or a directory with one of ${SUITE_FILES.join(", ")}`,
     ]);
+  }
   const read = await readConfigFile(file);
   if ("problems" in read) throw new UsageError(`invalid suite ${file}:`, read.problems);
   const problems: string[] = [];
@@ -153,19 +175,30 @@ async function readSuite(given = ".") {
   const report: Report = (written, message) => {
     // The test that a suite without tests implies has no place in the file.
     const path =
-      written[0] === "tests" && !isOneTest && !Object.hasOwn(Object(read.data), "tests") ? written.slice(2) : written;
+      written[0] === "tests" && !isOneTest && !Object.hasOwn(Object(read.data), "tests")
+        ? written.slice(2)
+        : written;
     const line = read.lineOf(path.filter((part) => typeof part !== "symbol"));
     const place = path
-      .map((part, i) => (typeof part === "number" ? `[${part}]` : `${i === 0 ? "" : "."}${String(part)}`))
+      .map((part, i) =>
+        typeof part === "number" ? `[${part}]` : `${i === 0 ? "" : "."}${String(part)}`,
+      )
       .join("");
-    problems.push(`${line === null ? "" : `line ${line}: `}${place === "" ? "" : `${place}: `}${message}`);
+    problems.push(
+      `${line === null ? "" : `line ${line}: `}${place === "" ? "" : `${place}: `}${message}`,
+    );
   };
   const parsed = suiteSchema.safeParse(
-    isOneTest ? { tests: [{ name: basename(file, extname(file)), database: read.data }] } : read.data,
+    isOneTest
+      ? { tests: [{ name: basename(file, extname(file)), database: read.data }] }
+      : read.data,
   );
   for (const { path, message } of parsed.error?.issues ?? []) report(path, message);
   const cwd = resolve(dirname(file));
-  const load = async (database: unknown, path: readonly (string | number)[]): Promise<LoadedTest | null> => {
+  const load = async (
+    database: unknown,
+    path: readonly (string | number)[],
+  ): Promise<LoadedTest | null> => {
     const loaded = await loadDatabase(database, cwd, { locate: locateIn(file, read, path) });
     for (const problem of loaded.ok ? [] : loaded.problems) {
       // Those of a definition begin with their field.
@@ -186,21 +219,38 @@ async function readSuite(given = ".") {
     parts: readRun(suite.run, ["run"], report),
   };
   const hasFaults = PLAN_OPTIONS.some((name) => common.parts.options[name] !== undefined);
-  const listed = suite.tests ?? [hasFaults ? { name: "the test" } : { name: "all trials", run: { trials: "all" } }];
+  const listed = suite.tests ?? [
+    hasFaults ? { name: "the test" } : { name: "all trials", run: { trials: "all" } },
+  ];
   const tests = [];
   for (const [i, test] of listed.entries()) {
-    const { name, expected = "valid", unknown = suite.unknown ?? "fail", retries = suite.retries ?? 2 } = test;
+    const {
+      name,
+      expected = "valid",
+      unknown = suite.unknown ?? "fail",
+      retries = suite.retries ?? 2,
+    } = test;
     const first = listed.findIndex((other) => other.name === name);
-    if (first < i)
-      report(["tests", i, "name"], `duplicate name ${JSON.stringify(name)} (already used by tests[${first}])`);
-    const base = test.database === undefined ? common.loaded : await load(test.database, ["tests", i, "database"]);
+    if (first < i) {
+      report(
+        ["tests", i, "name"],
+        `duplicate name ${JSON.stringify(name)} (already used by tests[${first}])`,
+      );
+    }
+    const base =
+      test.database === undefined
+        ? common.loaded
+        : await load(test.database, ["tests", i, "database"]);
     const own = readRun(test.run, ["tests", i, "run"], report);
     const expect = readExpectations(test.expect, ["tests", i, "expect"], report);
     const whole = base && addParts(base, { ...common.parts, options: {} });
     const loaded = whole && {
       ...addParts(whole, {
         ...own,
-        options: { ...mergeOptions(common.parts.options, own.options), ...(expect?.length && { expect }) },
+        options: {
+          ...mergeOptions(common.parts.options, own.options),
+          ...(expect?.length && { expect }),
+        },
       }),
       origin: { database: file, cwd: ".", test: i },
       scheduleFolder: cwd,
@@ -225,7 +275,9 @@ const MISPLACED: ReadonlyMap<string, string> = new Map([
   ...["json", "out", "quiet", "verbose", "like"].map(
     (name) => [name, `not supported in a suite (use kvtest ci --${name})`] as const,
   ),
-  ...["messages", "fail-fast", "open"].map((name) => [name, "not supported in a suite (use kvtest run)"] as const),
+  ...["messages", "fail-fast", "open"].map(
+    (name) => [name, "not supported in a suite (use kvtest run)"] as const,
+  ),
 ]);
 
 function readRun(run: Given = {}, path: Path, report: Report): TestParts {
@@ -249,8 +301,11 @@ function readExpectations(
   if (expect.length === 0) report(path, "expected at least one claim or limit");
   const found = [expect].flat().flatMap((written, i) => {
     const one = parseExpectation(written);
-    if (one.kind !== "problem")
-      return one.kind === "limit" && one.metric === "converges within" ? ["converges", one.text] : one.text;
+    if (one.kind !== "problem") {
+      return one.kind === "limit" && one.metric === "converges within"
+        ? ["converges", one.text]
+        : one.text;
+    }
     report(typeof expect === "string" ? path : [...path, i], one.problem);
     return [];
   });

@@ -14,7 +14,13 @@ import { findPresetCall, formatValue } from "../option.js";
 import { workloads } from "../workload/presets.js";
 import type { Workload } from "../workload/workload.js";
 import type { FaultSource } from "./faults.js";
-import { type TestOptions, type GivenOptions, WORKLOAD_PREFIX, normalizeOptions, mergeOptions } from "./options.js";
+import {
+  type TestOptions,
+  type GivenOptions,
+  WORKLOAD_PREFIX,
+  normalizeOptions,
+  mergeOptions,
+} from "./options.js";
 
 type Kebab<Name> = Name extends `${infer First}${infer Rest}`
   ? `${First extends Lowercase<First> ? First : `-${Lowercase<First>}`}${Kebab<Rest>}`
@@ -22,38 +28,59 @@ type Kebab<Name> = Name extends `${infer First}${infer Rest}`
 
 /** Of kvtest, or of Maelstrom for nodes that were written for it. */
 type WorkloadName = Kebab<keyof typeof workloads> | MaelstromWorkloadName;
-/** A database that kvtest knows, a program that was written for Maelstrom, or a file with a definition or a test. */
+/**
+ * A database that kvtest knows, a program that was written for Maelstrom, or a file with a
+ * definition or a test.
+ */
 type DatabaseName =
-  "reference" | KnownDatabaseName | `maelstrom:${string}` | `${string}.${"yaml" | "yml" | "ts" | "mts" | "js" | "mjs"}`;
+  | "reference"
+  | KnownDatabaseName
+  | `maelstrom:${string}`
+  | `${string}.${"yaml" | "yml" | "ts" | "mts" | "js" | "mjs"}`;
 
-/** Everything about one test. Pass it to `runTest`, or export it from a file and name that with `--db`. */
-export interface Test<F extends string = string> extends Omit<TestOptions, "workload" | "nemesis" | "faults"> {
+/**
+ * Everything about one test. Pass it to `runTest`, or export it from a file and name that with
+ * `--db`.
+ */
+export interface Test<F extends string = string>
+  extends Omit<TestOptions, "workload" | "nemesis" | "faults"> {
   /** A name, a file, what a preset such as `etcd()` returns, or your own definition. */
   readonly database:
     | DatabaseName
     | DatabaseDefinition<NoInfer<string extends F ? never : F>>
     | Database
     | ((settings?: never) => DatabaseDefinition);
-  /** A name, what one of `workloads` returns, or your own. Default: that of the database, usually "register". */
+  /**
+   * A name, what one of `workloads` returns, or your own. Default: that of the database, usually
+   * "register".
+   */
   readonly workload?: WorkloadName | Workload<F>;
-  /** The kinds of faults that are drawn: names, what one of `faults` returns, and your own. Default: none. */
+  /**
+   * The kinds of faults that are drawn: names, what one of `faults` returns, and your own. Default:
+   * none.
+   */
   readonly nemesis?: DrawnKind | "all" | "none" | readonly (DrawnKind | FaultSource)[];
-  /** A list like `nemesis`. Or a schedule, such as "at 2s kill leader for 1s", or its file; `nemesis` then brings your own faults. */
+  /**
+   * A list like `nemesis`. Or a schedule, such as "at 2s kill leader for 1s", or its file;
+   * `nemesis` then brings your own faults.
+   */
   readonly faults?: string | readonly (DrawnKind | FaultSource)[];
   /** Must find the history valid, in addition to what is expected. */
   readonly checkers?: readonly Checker[];
 }
 
 /**
- * Returns its argument. The compiler then checks names and values, and that the database has a method for each operation of the
- * workload.
+ * Returns its argument. The compiler then checks names and values, and that the database has a
+ * method for each operation of the workload.
  *
  * @example
  * export default defineTest({ database: "etcd", nemesis: ["partition", "kill"], timeLimit: "20s" });
  */
 export const defineTest = <F extends string = never>(test: Test<F>): Test<F> => test;
 
-/** A test has a database, and a definition has none. A suite has tests, or what they would share. */
+/**
+ * A test has a database, and a definition has none. A suite has tests, or what they would share.
+ */
 export const isTest = (data: unknown): data is Test =>
   typeof data === "object" &&
   data !== null &&
@@ -105,7 +132,10 @@ const ownParts = z.object({
     .optional(),
   nemesis: z.array(
     z.object({
-      name: name.refine((one) => !FAULT_KINDS.some((kind) => kind === one), "name of a built-in fault"),
+      name: name.refine(
+        (one) => !FAULT_KINDS.some((kind) => kind === one),
+        "name of a built-in fault",
+      ),
       inject: code,
     }),
   ),
@@ -121,33 +151,45 @@ export interface TestParts {
   readonly options: GivenOptions;
 }
 
-/** Validates a test, which may come from JavaScript. What presets returned becomes names and settings. Adds to `problems`. */
+/**
+ * Validates a test, which may come from JavaScript. What presets returned becomes names and
+ * settings. Adds to `problems`.
+ */
 export function splitTest(test: Omit<Test, "database">, problems: string[]): TestParts {
   const { workload, nemesis, faults: given, checkers: added, ...rest } = test;
-  for (const preset of [workload, nemesis, given].flat())
+  for (const preset of [workload, nemesis, given].flat()) {
     if (typeof preset === "function") {
       problems.push(
         "a workload or a fault is a function (expected its result, as in workloads.register() or faults.kill())",
       );
       return { faults: [], checkers: [], options: {} };
     }
+  }
   const script = typeof given === "string" ? given : undefined;
   const kinds = [nemesis ?? [], typeof given === "string" ? [] : (given ?? [])].flat();
   const faults = kinds.filter((kind) => typeof kind === "object" && "inject" in kind);
   const call = findPresetCall(workload);
   const own = typeof workload === "object" && call === undefined ? workload : undefined;
-  const issues = ownParts.safeParse({ workload: own, nemesis: faults, checkers: added }).error?.issues ?? [];
+  const issues =
+    ownParts.safeParse({ workload: own, nemesis: faults, checkers: added }).error?.issues ?? [];
   problems.push(...issues.map(({ path, message }) => `${path.join(".")}: ${message}`));
   const all = issues.length > 0 ? [] : [...(own?.checkers ?? []), ...(added ?? [])];
-  for (const [what, parts] of Object.entries({ checkers: all, nemesis: faults }))
-    if (new Set(parts.map((part) => part.name)).size < parts.length) problems.push(`${what}: two have the same name`);
+  for (const [what, parts] of Object.entries({ checkers: all, nemesis: faults })) {
+    if (new Set(parts.map((part) => part.name)).size < parts.length) {
+      problems.push(`${what}: two have the same name`);
+    }
+  }
   const settings = new Map<string, unknown>();
-  for (const kind of kinds)
-    for (const [key, value] of Object.entries((typeof kind === "object" && "set" in kind && kind.set) || {})) {
-      if (settings.has(key) && formatValue(settings.get(key)) !== formatValue(value))
+  for (const kind of kinds) {
+    for (const [key, value] of Object.entries(
+      (typeof kind === "object" && "set" in kind && kind.set) || {},
+    )) {
+      if (settings.has(key) && formatValue(settings.get(key)) !== formatValue(value)) {
         problems.push(`nemesis: ${key} has different values (expected one)`);
+      }
       settings.set(key, value);
     }
+  }
   const fromValues = {
     workload: call?.name ?? (own === undefined ? workload : undefined),
     faults: script,
@@ -157,7 +199,10 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
     }),
     set: Object.assign(
       Object.fromEntries(
-        Object.entries(call?.given ?? {}).map(([key, value]) => [WORKLOAD_PREFIX + toKebabCase(key), value]),
+        Object.entries(call?.given ?? {}).map(([key, value]) => [
+          WORKLOAD_PREFIX + toKebabCase(key),
+          value,
+        ]),
       ),
       Object.fromEntries(settings),
     ),
@@ -167,6 +212,10 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
     workload: own,
     faults,
     checkers: all,
-    options: { ...fromValues, ...options, set: mergeOptions({ set: fromValues.set }, { set: options.set }).set },
+    options: {
+      ...fromValues,
+      ...options,
+      set: mergeOptions({ set: fromValues.set }, { set: options.set }).set,
+    },
   };
 }

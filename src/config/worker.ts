@@ -1,4 +1,7 @@
-/** Runs tests in another process, whose program is `src/worker.ts`. A run needs one for a private network, or to run beside others. */
+/**
+ * Runs tests in another process, whose program is `src/worker.ts`. A run needs one for a private
+ * network, or to run beside others.
+ */
 
 import { type ChildProcess, fork, type IOType } from "node:child_process";
 import { packageFile } from "../../nemesis/host/package-file.js";
@@ -24,7 +27,10 @@ export interface WorkerJob {
   readonly options: Omit<RunTestOptions, keyof Controls> | null;
   /** What is computed from the run and returned. Absent: the result of `runTest` is returned. */
   readonly evaluation?: string;
-  /** Whether the run takes over the cluster of the job before, and leaves it running unless it finds something. Default: no. */
+  /**
+   * Whether the run takes over the cluster of the job before, and leaves it running unless it finds
+   * something. Default: no.
+   */
   readonly keepsCluster?: boolean;
 }
 
@@ -34,7 +40,11 @@ export type MessageToWorker =
   | { readonly kind: "abort" | "close" };
 
 export type MessageFromWorker =
-  | { readonly kind: "event"; readonly name: Exclude<keyof RunObserver, "cluster">; readonly args: readonly unknown[] }
+  | {
+      readonly kind: "event";
+      readonly name: Exclude<keyof RunObserver, "cluster">;
+      readonly args: readonly unknown[];
+    }
   | { readonly kind: "pick"; readonly trials: readonly Trial[] }
   | LastMessage;
 
@@ -48,7 +58,10 @@ type LastMessage =
     };
 
 interface WorkerOptions {
-  /** With the environment that finds the programs of the database there. Null: it stays in the network of this process. */
+  /**
+   * With the environment that finds the programs of the database there. Null: it stays in the
+   * network of this process.
+   */
   readonly privateNetwork: PreparedPrograms["env"] | null;
   /** What becomes of the output of the user's code. */
   readonly output: IOType;
@@ -56,7 +69,10 @@ interface WorkerOptions {
   readonly label?: string;
 }
 
-/** It takes another job after a simulation, or if it keeps a cluster. Otherwise it ends, and with it whatever a client has left open. */
+/**
+ * It takes another job after a simulation, or if it keeps a cluster. Otherwise it ends, and with it
+ * whatever a client has left open.
+ */
 export class TestWorker {
   readonly child: ChildProcess;
   /** Resolves with why it has ended. */
@@ -86,7 +102,8 @@ export class TestWorker {
   async run(job: WorkerJob, { signal, observer: given, pickTrial }: Controls): Promise<unknown> {
     const observer = completeObserver(given);
     // A run in memory has nothing to revert, and does not read its messages.
-    const abort = (): void => (job.options === null ? void this.child.kill("SIGKILL") : this.#send({ kind: "abort" }));
+    const abort = (): void =>
+      job.options === null ? void this.child.kill("SIGKILL") : this.#send({ kind: "abort" });
     this.#send({ kind: "job", job, picksTrials: pickTrial !== undefined });
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
@@ -94,13 +111,17 @@ export class TestWorker {
       this.child.on("message", (message: MessageFromWorker) => {
         if (message.kind === "event") Reflect.apply(observer[message.name], observer, message.args);
         else if (message.kind !== "pick") resolve(message);
-        else void pickTrial?.(message.trials).then((index) => this.#send({ kind: "picked", index }));
+        else {
+          void pickTrial?.(message.trials).then((index) => this.#send({ kind: "picked", index }));
+        }
       });
       void this.ended.then(resolve);
     });
     signal?.removeEventListener("abort", abort);
     this.child.removeAllListeners("message");
-    if (typeof last === "string") throw new Error(`the process of the run ended without a result (${last})`);
+    if (typeof last === "string") {
+      throw new Error(`the process of the run ended without a result (${last})`);
+    }
     if (last.kind === "failed" || !last.takesMore) await this.ended;
     if (last.kind === "done") return last.result;
     const { type, message, stack } = last;
@@ -128,13 +149,21 @@ interface PortableTest extends ScheduledTest {
 
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";
 
-export function packTest({ test, written, loaded: { origin, options } }: PlannedTest): PortableTest {
+export function packTest({
+  test,
+  written,
+  loaded: { origin, options },
+}: PlannedTest): PortableTest {
   if (origin === null) throw new Error(HAS_FUNCTIONS);
   return { test, written, origin, options };
 }
 
 /** @throws UsageError if its file has changed */
-export async function unpackTest({ origin, options, ...scheduled }: PortableTest): Promise<PlannedTest> {
+export async function unpackTest({
+  origin,
+  options,
+  ...scheduled
+}: PortableTest): Promise<PlannedTest> {
   const restored = restoreTest({ ...(await loadOrigin(origin)), options }, scheduled);
   if (restored.ok) return restored.value;
   throw new UsageError("invalid test:", restored.problems);

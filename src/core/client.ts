@@ -14,13 +14,19 @@ export interface Completion {
   readonly hasNoResult?: true;
 }
 
-/** Used by one process at a time. `invoke` resolves for every failure of the database, and rejects only for bugs in kvtest or in a user's client. */
+/**
+ * Used by one process at a time. `invoke` resolves for every failure of the database, and rejects
+ * only for bugs in kvtest or in a user's client.
+ */
 export interface Client {
   /** Connects before the first operation, for clients whose connections take long. */
   connect?(): Promise<unknown>;
   /** The node that the operation will be sent to. It is recorded in the invocation event. */
   nodeFor(op: Invocation): string;
-  /** `operation`: index of its invocation in the history, which requests to the reference store carry. */
+  /**
+   * `operation`: index of its invocation in the history, which requests to the reference store
+   * carry.
+   */
   invoke(op: Invocation, operation?: number): Promise<Completion>;
   close(): void;
 }
@@ -28,7 +34,10 @@ export interface Client {
 /** Opens the client of a thread. Connections are made by the first operation that needs them. */
 export type OpenClient = (thread: number) => Client;
 
-/** A request to a node, and its reply. Other protocols than HTTP leave the parts that they do not have empty. */
+/**
+ * A request to a node, and its reply. Other protocols than HTTP leave the parts that they do not
+ * have empty.
+ */
 export interface Exchange {
   readonly node: string;
   readonly request: {
@@ -49,7 +58,10 @@ export const OWN_PREFIX = "kvtest";
 export interface Reply {
   /** In other protocols than HTTP: the HTTP status with the same meaning. */
   readonly status: number;
-  /** Only in those protocols: their own name for it, such as NOT_FOUND or "exit 1"; "" for a success. */
+  /**
+   * Only in those protocols: their own name for it, such as NOT_FOUND or "exit 1"; "" for a
+   * success.
+   */
   readonly code?: string;
   /** Whether the text is always JSON, and never a bare value. */
   readonly isJson?: boolean;

@@ -1,4 +1,7 @@
-/** What kvtest needs from a database. The reference store, definitions and Maelstrom nodes all implement this. */
+/**
+ * What kvtest needs from a database. The reference store, definitions and Maelstrom nodes all
+ * implement this.
+ */
 
 import type { Checker, ClaimName } from "../../checker/judge.js";
 import type { DataCoverage, NodeExit } from "../../checker/run/run-record.js";
@@ -14,16 +17,29 @@ import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
 import type { FaultNeeds } from "./trial.js";
 
-/** A database that kvtest can test, before its settings are applied. Presets such as `etcd()` and definitions become one. */
+/**
+ * A database that kvtest can test, before its settings are applied. Presets such as `etcd()` and
+ * definitions become one.
+ */
 export interface Database {
   readonly name: string;
-  /** Validates its settings for this placement, and starts nothing. Adds to `problems`; null: they leave nothing to go on with. */
+  /**
+   * Validates its settings for this placement, and starts nothing. Adds to `problems`; null: they
+   * leave nothing to go on with.
+   */
   configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase | null;
-  /** The clusters that a campaign draws from, given these settings. Absent: only the default one. */
+  /**
+   * The clusters that a campaign draws from, given these settings. Absent: only the default one.
+   */
   listChoices?(settings: Given): readonly Choices[];
-  /** Whether it passes any text in a setting on to its programs. Default: it accepts only the values that it declares. */
+  /**
+   * Whether it passes any text in a setting on to its programs. Default: it accepts only the values
+   * that it declares.
+   */
   readonly takesAnySetting?: boolean;
-  /** The settings that it would pass on as variables although it does not know them. Default: none. */
+  /**
+   * The settings that it would pass on as variables although it does not know them. Default: none.
+   */
   listUndeclared?(settings: Given): readonly string[];
 }
 
@@ -59,17 +75,29 @@ export interface ConfiguredDatabase {
   guarantees(faults: readonly string[]): Guarantees;
   /** What only this database has against the test. */
   findProblems?(test: TestSpec): readonly string[];
-  /** The settings to change if only these of its nodes remain; null: they do not suffice. Absent: none. */
+  /**
+   * The settings to change if only these of its nodes remain; null: they do not suffice. Absent:
+   * none.
+   */
   restrict?(remaining: readonly string[]): Given | null;
-  /** Finds its programs. `say` is called before anything that can take long. @throws UsageError with what is missing */
+  /**
+   * Finds its programs. `say` is called before anything that can take long.
+   * @throws UsageError with what is missing
+   */
   prepare?(say: (text: string) => void): Promise<PreparedPrograms>;
-  /** The files of its programs, so that results can be tied to them. Absent: they are part of kvtest. */
+  /**
+   * The files of its programs, so that results can be tied to them. Absent: they are part of
+   * kvtest.
+   */
   listFiles?(): readonly string[];
-  /** Resolves when all nodes are ready. If that fails, nothing is left running. @throws NodeStartError */
+  /**
+   * Resolves when all nodes are ready. If that fails, nothing is left running.
+   * @throws NodeStartError
+   */
   start(context: StartContext): Promise<StartedDatabase>;
   /**
-   * For a database whose clients put `StartContext.keyPrefix` before every key. Called after a valid run. Resolves with a warning if
-   * the keys stay, or null.
+   * For a database whose clients put `StartContext.keyPrefix` before every key. Called after a
+   * valid run. Resolves with a warning if the keys stay, or null.
    */
   removeKeys?(prefix: string): Promise<string | null>;
 }
@@ -90,12 +118,18 @@ export interface DatabaseSupport {
   readonly lacks?: { readonly [operation: string]: string };
   /** The workloads that `transact` supports. Absent: all. */
   readonly transactions?: readonly string[];
-  /** Whether two compare-and-set operations can succeed from the same value. They are then left out by default. */
+  /**
+   * Whether two compare-and-set operations can succeed from the same value. They are then left out
+   * by default.
+   */
   readonly hasWeakCas?: boolean;
   readonly faults: FaultSupport;
   /** The node that always leads. Absent: it has no leader, or elects one. */
   readonly fixedLeader?: string;
-  /** Whether another node takes over from a leader that is lost. Default: unless there is a `fixedLeader`. */
+  /**
+   * Whether another node takes over from a leader that is lost. Default: unless there is a
+   * `fixedLeader`.
+   */
   readonly hasFailover?: boolean;
   /** The node that all requests of clients go to at first. Absent: clients use any node. */
   readonly hub?: string;
@@ -120,11 +154,17 @@ export interface Promised {
   readonly convergesUnder?: readonly string[];
   /** The promises do not hold after these faults. */
   readonly unpromised?: TestSpec["unpromised"];
-  /** Claimed in every run, together with the check of its workload. Only limits can be expected in addition. */
+  /**
+   * Claimed in every run, together with the check of its workload. Only limits can be expected in
+   * addition.
+   */
   readonly always?: readonly ClaimName[];
 }
 
-/** Faults that a correct database need not survive. A campaign and `--nemesis all` use only those that it names. */
+/**
+ * Faults that a correct database need not survive. A campaign and `--nemesis all` use only those
+ * that it names.
+ */
 export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock"] as const;
 export type Hazard = (typeof HAZARDS)[number];
 
@@ -132,23 +172,35 @@ export const FAILOVER_MS = 2000;
 
 /** Which faults a cluster must survive, and how quickly it reacts. */
 export interface Tolerance {
-  /** How long the cluster takes to replace a lost node, ms. Planned trials hold a fault for longer; random ones measure it. Default: 2000. */
+  /**
+   * How long the cluster takes to replace a lost node, ms. Planned trials hold a fault for longer;
+   * random ones measure it. Default: 2000.
+   */
   readonly failoverMs?: number;
   /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
   readonly writesUntilSnapshot?: number;
-  /** The promises hold under these too. "power-failure" loses what was not synced, on any number of nodes. */
+  /**
+   * The promises hold under these too. "power-failure" loses what was not synced, on any number of
+   * nodes.
+   */
   readonly withFaults?: readonly Hazard[];
-  /** Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once. */
+  /**
+   * Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once.
+   */
   readonly withoutFaults?: readonly string[];
 }
 
 /**
- * The values that a campaign draws from, by the name of an option or a setting in camel case, or `set NAME` for a setting of a
- * definition. Null: it is left out. A value that is repeated is more frequent. The checklist runs with the first of each list.
+ * The values that a campaign draws from, by the name of an option or a setting in camel case, or
+ * `set NAME` for a setting of a definition. Null: it is left out. A value that is repeated is more
+ * frequent. The checklist runs with the first of each list.
  */
 export type Choices = { readonly [name: string]: readonly (string | null)[] };
 
-/** A test with its code: what a run executes. `config.json` has only names, because a run directory never loads code. */
+/**
+ * A test with its code: what a run executes. `config.json` has only names, because a run directory
+ * never loads code.
+ */
 export interface RunnableTest extends ScheduledTest {
   readonly database: ConfiguredDatabase;
   readonly workload: Workload;
@@ -165,7 +217,10 @@ export interface StartContext {
   readonly test: TestSpec;
   /** The run directory. */
   readonly dir: string;
-  /** Different for every run, so that runs on a database that outlives them do not see each other's keys. */
+  /**
+   * Different for every run, so that runs on a database that outlives them do not see each other's
+   * keys.
+   */
   readonly keyPrefix: string;
   readonly journal: UndoJournal;
   /** Only what the faults of the plan need is set up. */
@@ -187,9 +242,14 @@ export interface StartedDatabase {
   readonly clients: ClusterClients;
   /** Nodes that have exited since they were ready. They belong into the history. */
   readonly exits?: readonly NodeExit[];
-  /** It belongs into the history too. Absent: the database gets the keys and values of the history. */
+  /**
+   * It belongs into the history too. Absent: the database gets the keys and values of the history.
+   */
   readonly data?: DataCoverage;
-  /** Makes the clients of another run on this cluster. They see none of the earlier keys. Only with `canReconnect`. */
+  /**
+   * Makes the clients of another run on this cluster. They see none of the earlier keys. Only with
+   * `canReconnect`.
+   */
   readonly reconnect?: (context: StartContext) => Promise<StartedDatabase>;
 }
 
@@ -197,11 +257,14 @@ export interface StartedDatabase {
 export interface ClusterClients {
   /** The nodes that client threads are assigned to, in turn. */
   readonly homes: readonly string[];
-  /** each: every home must serve its clients. leader: only one does at a time. routed: clients find the right node. */
+  /**
+   * each: every home must serve its clients. leader: only one does at a time. routed: clients find
+   * the right node.
+   */
   readonly serving: "each" | "leader" | "routed";
   /**
-   * `mapping`: maps operations to transactions; null: the client executes them as they are. `name`: of a client that faults can
-   * hit by itself, such as client:0.
+   * `mapping`: maps operations to transactions; null: the client executes them as they are. `name`:
+   * of a client that faults can hit by itself, such as client:0.
    */
   readonly open: (home: string, mapping: TxnMapping | null, name?: string) => Client;
   /** The processes of such clients. Absent: they run inside kvtest. */
@@ -214,7 +277,10 @@ export interface ClusterClients {
   readonly writing?: readonly string[];
   /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */
   readonly unreadable?: readonly string[];
-  /** Reads the whole state of one node, as lists of concurrent values by key. Absent: its keys can only be read one by one. */
+  /**
+   * Reads the whole state of one node, as lists of concurrent values by key. Absent: its keys can
+   * only be read one by one.
+   */
   readonly dump?: (node: string) => Promise<Completion>;
   /** The number of nodes that hold each key; null: all. */
   readonly replicas: number | null;

@@ -3,8 +3,14 @@
 export interface DatacenterConfig {
   /** The nodes of each data centre. */
   readonly nodes: { readonly [name: string]: readonly string[] };
-  /** Round trips between data centres, ms. Pairs that are not listed are as close as nodes of one data centre. */
-  readonly roundTrips: readonly { readonly between: readonly [string, string]; readonly ms: number }[];
+  /**
+   * Round trips between data centres, ms. Pairs that are not listed are as close as nodes of one
+   * data centre.
+   */
+  readonly roundTrips: readonly {
+    readonly between: readonly [string, string];
+    readonly ms: number;
+  }[];
   /** Maximum deviation of each delay, as a share of it. */
   readonly jitter: number;
 }
@@ -12,14 +18,21 @@ export interface DatacenterConfig {
 export const datacenterOf = ({ nodes }: DatacenterConfig, node: string): string | null =>
   Object.keys(nodes).find((name) => nodes[name]?.includes(node)) ?? null;
 
-/** The node next to a client. Clients are distributed evenly, and stay in the data centre of this node. */
-export const homeOfThread = (nodes: readonly string[], thread: number): string => nodes[thread % nodes.length] ?? "n1";
+/**
+ * The node next to a client. Clients are distributed evenly, and stay in the data centre of this
+ * node.
+ */
+export const homeOfThread = (nodes: readonly string[], thread: number): string =>
+  nodes[thread % nodes.length] ?? "n1";
 
 /** Whether the nodes are in different data centres. */
 export const isRemote = (config: DatacenterConfig | undefined, a: string, b: string): boolean =>
   config !== undefined && datacenterOf(config, a) !== datacenterOf(config, b);
 
-/** The delay of a message from one node to another, in addition to that of the local network; null: none. */
+/**
+ * The delay of a message from one node to another, in addition to that of the local network; null:
+ * none.
+ */
 export function distanceBetween(
   config: DatacenterConfig,
   from: string,

@@ -14,7 +14,15 @@ export const formatReply = ({ status, code, text }: Reply, length?: number): str
   `${code === undefined ? status : code && `(${code})`} ${shorten(text, length)}`.trim();
 
 /** Two lines, the request and the reply, shortened and without headers, which may have secrets. */
-export function formatExchange({ node, request, reply, error }: Exchange): readonly [string, string] {
+export function formatExchange({
+  node,
+  request,
+  reply,
+  error,
+}: Exchange): readonly [string, string] {
   const answer = reply === null ? `no reply: ${error}` : formatReply(reply);
-  return [`${node} < ${shorten(`${request.method} ${request.path} ${request.body}`)}`, `${node} > ${answer}`.trimEnd()];
+  return [
+    `${node} < ${shorten(`${request.method} ${request.path} ${request.body}`)}`,
+    `${node} > ${answer}`.trimEnd(),
+  ];
 }

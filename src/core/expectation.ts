@@ -1,4 +1,7 @@
-/** Parses `--expect`, and `expect` in a suite: claims ("converges"), models ("serializable") and limits ("p99 < 50ms during partition"). */
+/**
+ * Parses `--expect`, and `expect` in a suite: claims ("converges"), models ("serializable") and
+ * limits ("p99 < 50ms during partition").
+ */
 
 import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelNamed } from "../../checker/isolation/levels.js";
@@ -42,11 +45,17 @@ export interface Limit {
   readonly kind: "limit";
   readonly text: string;
   readonly metric: Metric;
-  /** "read", "write" (all that can change something) or the name of another operation; null: reads and writes each. */
+  /**
+   * "read", "write" (all that can change something) or the name of another operation; null: reads
+   * and writes each.
+   */
   readonly f: string | null;
   readonly comparison: (typeof COMPARISONS)[number];
   readonly bound: number;
-  /** Restricts the limit to the time of a fault kind, of any fault ("faults") or of none ("calm"); null: the whole run. */
+  /**
+   * Restricts the limit to the time of a fault kind, of any fault ("faults") or of none ("calm");
+   * null: the whole run.
+   */
   readonly during: string | null;
 }
 
@@ -54,13 +63,17 @@ interface ClaimExpectation {
   readonly kind: "claim";
   readonly text: string;
   readonly claim: ClaimName;
-  /** With the claim "consistency": the model or isolation level that is required, such as "causal". */
+  /**
+   * With the claim "consistency": the model or isolation level that is required, such as "causal".
+   */
   readonly model?: string;
 }
 
 export type Expectation = ClaimExpectation | Limit;
 
-/** Metrics that have one value for the whole run, with the kind of operation that they are about. */
+/**
+ * Metrics that have one value for the whole run, with the kind of operation that they are about.
+ */
 const METRICS_OF_RUN: { readonly [metric in Metric]?: OperationKind } = {
   "stale reads": "read",
   inversions: "read",
@@ -73,14 +86,19 @@ const LIMIT_EXAMPLES =
   'such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "outage < 2s", "lost writes = 0"';
 
 /** Returns the expectation, or what is wrong with the text. */
-export function parseExpectation(text: string): Expectation | { readonly kind: "problem"; readonly problem: string } {
+export function parseExpectation(
+  text: string,
+): Expectation | { readonly kind: "problem"; readonly problem: string } {
   const words = text.trim().replace(/\s+/g, " ");
   const claim = CLAIM_NAMES.find((one) => one === words);
   if (claim !== undefined) return { kind: "claim", text: words, claim };
   if (parseConsistencyName(words).kind !== "problem" || levelNamed(words).kind !== "unknown") {
     return { kind: "claim", text: words, claim: "consistency", model: words };
   }
-  const problem = (why: string) => ({ kind: "problem" as const, problem: `${JSON.stringify(text)}: ${why}` });
+  const problem = (why: string) => ({
+    kind: "problem" as const,
+    problem: `${JSON.stringify(text)}: ${why}`,
+  });
   const within = /^converges within (.+)$/.exec(words);
   const normalized = within === null ? words : `converges within <= ${within[1]}`;
   const match =
@@ -92,35 +110,46 @@ export function parseExpectation(text: string): Expectation | { readonly kind: "
       `expected a claim (${[...new Set([...CLAIM_NAMES, ...CONSISTENCY_NAMES])].join(", ")}), an isolation level such as serializable or snapshot-isolation, or a limit, ${LIMIT_EXAMPLES}`,
     );
   }
-  const [, name = "", operation, comparison = "<", amount = "", unit = "", when, whichFault] = match;
+  const [, name = "", operation, comparison = "<", amount = "", unit = "", when, whichFault] =
+    match;
   const metric = findMetric(name);
-  if (metric === null) return problem(`unknown metric "${name}" (expected one of ${Object.keys(METRICS).join(", ")})`);
+  if (metric === null) {
+    return problem(`unknown metric "${name}" (expected one of ${Object.keys(METRICS).join(", ")})`);
+  }
   const bound = parseAmount(Number(amount), unit, METRICS[metric]);
-  if (bound === null) return problem(`invalid limit "${amount}${unit}" (expected ${UNITS[METRICS[metric]]})`);
+  if (bound === null) {
+    return problem(`invalid limit "${amount}${unit}" (expected ${UNITS[METRICS[metric]]})`);
+  }
   let during: string | null;
   if (when === undefined) during = null;
   else if (when === "outside") during = "calm";
   else during = parseFaultKind(whichFault ?? "");
 
-  if (when === "outside" && whichFault !== "faults")
+  if (when === "outside" && whichFault !== "faults") {
     return problem(`invalid period "outside ${whichFault}" (expected "outside faults")`);
+  }
   if (when !== undefined && during === null) {
     return problem(
       `invalid period "during ${whichFault}" (expected during faults, outside faults, or during ${FAULT_KINDS.join(", ")})`,
     );
   }
-  if (during !== null && metric in METRICS_OF_RUN)
+  if (during !== null && metric in METRICS_OF_RUN) {
     return problem(`"${name}" is measured over the whole run and cannot be limited to a period`);
-  if (metric === "recovery" && during === "calm")
+  }
+  if (metric === "recovery" && during === "calm") {
     return problem('"recovery" is measured after faults, not outside them');
+  }
   let f: string | null;
   if (operation === undefined) f = null;
   else if (operation === "cas") f = operation;
   else f = operation.replace(/s$/, "");
 
   const only = METRICS_OF_RUN[metric];
-  if (f !== null && only !== undefined && f !== only)
-    return problem(`invalid operations "of ${operation}" (expected "of ${only}s" or nothing: "${name}" is about them)`);
+  if (f !== null && only !== undefined && f !== only) {
+    return problem(
+      `invalid operations "of ${operation}" (expected "of ${only}s" or nothing: "${name}" is about them)`,
+    );
+  }
   return {
     kind: "limit",
     text: words,
@@ -135,7 +164,9 @@ export function parseExpectation(text: string): Expectation | { readonly kind: "
 export interface Expected {
   /** The checks that decide the verdict, besides the limits. */
   readonly claims: readonly ClaimName[];
-  /** Models of registers, or isolation levels. Whether the workload has them is not checked here. */
+  /**
+   * Models of registers, or isolation levels. Whether the workload has them is not checked here.
+   */
   readonly models: readonly string[];
   readonly limits: readonly string[];
 }
@@ -162,7 +193,9 @@ export function readExpected(text: string, hasLevels: boolean, problems: string[
 /** "p99 latency" means the same as "p99". */
 const findMetric = (name: string): Metric | null =>
   // The keys of a constant table.
-  (Object.keys(METRICS) as Metric[]).find((metric) => metric === name || `${metric} latency` === name) ?? null;
+  (Object.keys(METRICS) as Metric[]).find(
+    (metric) => metric === name || `${metric} latency` === name,
+  ) ?? null;
 
 const UNITS = {
   ms: "a time, such as 50ms, 1.5s or 2m",
@@ -171,7 +204,11 @@ const UNITS = {
   count: "an integer",
 } as const;
 
-function parseAmount(amount: number, unit: string, wanted: (typeof METRICS)[Metric]): number | null {
+function parseAmount(
+  amount: number,
+  unit: string,
+  wanted: (typeof METRICS)[Metric],
+): number | null {
   const compact = unit.replaceAll(" ", "");
   if (!Number.isFinite(amount)) return null;
   if (wanted === "ms") {
@@ -188,7 +225,9 @@ const parseFaultKind = (name: string): string | null =>
     ? "faults"
     : (FAULT_KINDS.find((kind) => kind === name || `${kind}s` === name) ?? null);
 
-/** The longest time that these limits allow for convergence, ms; null: they say nothing about it. */
+/**
+ * The longest time that these limits allow for convergence, ms; null: they say nothing about it.
+ */
 export function findConvergenceLimit(limits: readonly string[]): number | null {
   const bounds = limits
     .map(parseExpectation)

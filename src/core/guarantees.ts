@@ -1,6 +1,9 @@
 /** What a setting of a database rules out, whatever a test happens to see. */
 
-/** Each property has its reason, such as "the leader answers all reads". Absent: nothing is known to guarantee it. */
+/**
+ * Each property has its reason, such as "the leader answers all reads". Absent: nothing is known to
+ * guarantee it.
+ */
 export interface Guarantees {
   /** Every read returns the writes that were acknowledged before it began. */
   readonly fresh?: string;
@@ -9,9 +12,18 @@ export interface Guarantees {
   readonly linearizable?: string;
   /** A sentence that says what these rest on, if a test can break that. */
   readonly assumes?: string;
-  /** What options count, by their names in camel case, or by `set NAME`: in general, and with their values. */
-  readonly meanings?: { readonly [option: string]: { readonly unit: string; readonly value?: string } };
+  /**
+   * What options count, by their names in camel case, or by `set NAME`: in general, and with their
+   * values.
+   */
+  readonly meanings?: {
+    readonly [option: string]: { readonly unit: string; readonly value?: string };
+  };
 }
 
 /** All three properties, for the same reason. */
-export const guaranteeAll = (reason: string): Guarantees => ({ fresh: reason, durable: reason, linearizable: reason });
+export const guaranteeAll = (reason: string): Guarantees => ({
+  fresh: reason,
+  durable: reason,
+  linearizable: reason,
+});

@@ -1,7 +1,8 @@
 /**
  * The files that the current command reads, so that no output replaces one of them.
  *
- * Files are compared by device and inode. That recognises symbolic links, hard links and every other spelling of a path.
+ * Files are compared by device and inode. That recognises symbolic links, hard links and every
+ * other spelling of a path.
  */
 
 import { readFileSync, statSync } from "node:fs";
@@ -17,7 +18,10 @@ export function forgetInputs(): void {
   inputs = new Set();
 }
 
-/** The file need not exist. A function is for paths that take time to find: it is called only if an output exists already. */
+/**
+ * The file need not exist. A function is for paths that take time to find: it is called only if an
+ * output exists already.
+ */
 export function recordInput(input: string | ListPaths): void {
   inputs?.add(input);
 }
@@ -29,14 +33,17 @@ export function readInput(file: string): string {
 }
 
 /**
- * `writeOutput` calls it. A command that works or prints first also calls it as soon as it has read its inputs.
+ * `writeOutput` calls it. A command that works or prints first also calls it as soon as it has read
+ * its inputs.
  *
  * @throws UsageError if the output is one of the inputs
  */
 export function requireNoInput(output: string | undefined): void {
   const identity = output === undefined ? null : identify(output);
   if (identity === null) return;
-  const paths = [...(inputs ?? [])].flatMap((input) => (typeof input === "string" ? input : input()));
+  const paths = [...(inputs ?? [])].flatMap((input) =>
+    typeof input === "string" ? input : input(),
+  );
   const same = paths.find((path) => identify(path) === identity);
   if (same === undefined) return;
   throw new UsageError(`cannot write ${output}:`, [

@@ -21,32 +21,46 @@ export function createLoad(
   if (test.rate === 0) return emptyGenerator;
   const names = Object.keys(workload.operations ?? {});
   const main =
-    (test.workload.isBuiltIn ? workload.generator?.(parameters) : createOwnGenerator(workload, parameters)) ??
-    generateOps(parameters.seed, (_, random) => ({ f: names[uniformIndex(random("f"), names.length)]! }));
-  // A workload that was created without knowing the database may have cas, which then becomes a write of the new value.
+    (test.workload.isBuiltIn
+      ? workload.generator?.(parameters)
+      : createOwnGenerator(workload, parameters)) ??
+    generateOps(parameters.seed, (_, random) => ({
+      f: names[uniformIndex(random("f"), names.length)]!,
+    }));
+  // A workload that was created without knowing the database may have cas, which then becomes a
+  // write of the new value.
   if (support.operations.includes("cas") || !isRegister(workload)) return main;
   return replaceOps(main, ({ f, value }) =>
     f === "cas" && Array.isArray(value) ? { f: "write", value: value[1] } : null,
   );
 }
 
-/** Ends the run at an operation that no client or checker understands, which would otherwise be held against the database. */
-function createOwnGenerator(workload: Workload, parameters: WorkloadParameters): Generator | undefined {
+/**
+ * Ends the run at an operation that no client or checker understands, which would otherwise be held
+ * against the database.
+ */
+function createOwnGenerator(
+  workload: Workload,
+  parameters: WorkloadParameters,
+): Generator | undefined {
   if (workload.generator === undefined) return undefined;
   const refuse = (problem: string): never => {
     throw new UsageError("invalid test:", [`workload.generator ${problem}`]);
   };
   const generator = workload.generator(parameters);
-  if (typeof generator?.next !== "function")
+  if (typeof generator?.next !== "function") {
     refuse("returned no generator (expected one from gen, such as gen.generateOps)");
+  }
   const names = isRegister(workload)
     ? ["read", "write", "cas"]
     : workload.operations && Object.keys(workload.operations);
   return replaceOps(generator, ({ f, key }) => {
-    if (names?.includes(f) === false)
+    if (names?.includes(f) === false) {
       refuse(`returned the operation ${JSON.stringify(f)} (expected ${names.join(", ")})`);
-    if (isRegister(workload) && typeof key !== "string")
+    }
+    if (isRegister(workload) && typeof key !== "string") {
       refuse(`returned a ${f} with the key ${key} (expected a string)`);
+    }
     return null;
   });
 }

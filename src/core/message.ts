@@ -8,9 +8,15 @@ export interface RecordedMessage {
   readonly sent: number;
   /** When the link delivered it; null: it was not delivered before the end of the run. */
   readonly arrived: number | null;
-  /** Identifies the connection. Both directions have the same number. In Maelstrom tests: 1 + the client's latest invocation. */
+  /**
+   * Identifies the connection. Both directions have the same number. In Maelstrom tests: 1 + the
+   * client's latest invocation.
+   */
   readonly connection: number;
-  /** Index of the invocation to which a request or reply belongs; null: nodes among themselves, or unknown. */
+  /**
+   * Index of the invocation to which a request or reply belongs; null: nodes among themselves, or
+   * unknown.
+   */
   readonly operation: number | null;
   /** Length of the whole message. */
   readonly bytes: number;

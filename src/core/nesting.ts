@@ -1,4 +1,7 @@
-/** Limits how deeply the values that nodes send are nested, because writing and checking them is recursive. */
+/**
+ * Limits how deeply the values that nodes send are nested, because writing and checking them is
+ * recursive.
+ */
 
 import type { Json } from "../../checker/history/event.js";
 
@@ -6,5 +9,7 @@ export const NESTING_MAX = 100;
 
 export function isNestedTooDeeply(value: Json, depth = 0): boolean {
   if (typeof value !== "object" || value === null) return false;
-  return depth === NESTING_MAX || Object.values(value).some((item) => isNestedTooDeeply(item, depth + 1));
+  return (
+    depth === NESTING_MAX || Object.values(value).some((item) => isNestedTooDeeply(item, depth + 1))
+  );
 }

@@ -5,19 +5,33 @@ import type { TestCluster } from "./test-cluster.js";
 
 /** Called while a run is in progress, to show it to the user. */
 export interface RunObserver {
-  phase(name: "start" | "run" | "recover" | "read" | "final" | "check" | "done", detail: string): void;
+  phase(
+    name: "start" | "run" | "recover" | "read" | "final" | "check" | "done",
+    detail: string,
+  ): void;
   fault(event: ScheduleEvent): void;
-  /** The first violation of each kind that is proven during the run, in one sentence. Only of what the test requires. */
+  /**
+   * The first violation of each kind that is proven during the run, in one sentence. Only of what
+   * the test requires.
+   */
   violation(text: string): void;
-  /** An exception that the client library of an external database threw in a callback. Once per node and message. */
+  /**
+   * An exception that the client library of an external database threw in a callback. Once per node
+   * and message.
+   */
   clientError(node: string, message: string): void;
-  /** Something went wrong that does not change the verdict, such as a report that could not be written. */
+  /**
+   * Something went wrong that does not change the verdict, such as a report that could not be
+   * written.
+   */
   warning(this: void, text: string): void;
   /** Something that the user should know before the start, such as where programs come from. */
   note(this: void, text: string): void;
   /** The completed operations so far, several times a second. */
   progress(counts: { readonly ok: number; readonly fail: number; readonly info: number }): void;
-  /** The cluster has started in this process, so that it can be killed at once when kvtest crashes. */
+  /**
+   * The cluster has started in this process, so that it can be killed at once when kvtest crashes.
+   */
   cluster(cluster: TestCluster): void;
 }
 

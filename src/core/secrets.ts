@@ -1,8 +1,9 @@
 /**
  * Keeps secrets out of results, because people share those.
  *
- * A value is secret by its origin: whoever reads a variable, a header or a request template passes it to `addSecrets`. Data is
- * hidden before it is written (`hideInJson`), and pages are made from hidden data.
+ * A value is secret by its origin: whoever reads a variable, a header or a request template passes
+ * it to `addSecrets`. Data is hidden before it is written (`hideInJson`), and pages are made from
+ * hidden data.
  */
 
 import { quoteArgument } from "./quote-argument.js";
@@ -14,12 +15,16 @@ type Named = { readonly [name: string]: string | undefined };
 const SECRET_NAME = String.raw`(?:passw(?:or)?d|pass(?:phrase)?|_pwd|secret|token|auth|credentials?|(?:api|access|secret|private|signing|encryption|master|jwt)[-_]?key)`;
 const SECRET_VARIABLE = new RegExp(`(?:${SECRET_NAME}|authorization|cookie)$`, "i");
 /** user:password@host, but not image:tag@digest. The first group of each pattern stays. */
-const CREDENTIALS = /((?:\/\/|^|[\s='",])[\w.%~+-]{0,100}:)(?!\/\/)([^\s@'"]{1,200})(?=@(?!sha256:))/g;
+const CREDENTIALS =
+  /((?:\/\/|^|[\s='",])[\w.%~+-]{0,100}:)(?!\/\/)([^\s@'"]{1,200})(?=@(?!sha256:))/g;
 const PATTERNS = [
   CREDENTIALS,
   new RegExp(String.raw`(${SECRET_NAME}=)(?!\*{3},)(?:"[^"\n]*"|'[^'\s]+'|[^\s&;'"]+)`, "gi"),
   new RegExp(String.raw`(${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)+`, "gi"),
-  new RegExp(String.raw`(--[\w-]{0,30}${SECRET_NAME} +|sshpass +-p *)(?:'[^'\n]*'|[^\s'"-][^\s'"]*)`, "gi"),
+  new RegExp(
+    String.raw`(--[\w-]{0,30}${SECRET_NAME} +|sshpass +-p *)(?:'[^'\n]*'|[^\s'"-][^\s'"]*)`,
+    "gi",
+  ),
 ];
 /** Shorter values would match ordinary text. */
 const LENGTH_MIN = 6;
@@ -38,14 +43,18 @@ const shown = new Set([
 ]);
 let compiled: { readonly all: RegExp; readonly named: RegExp } | null = null;
 
-export const isSecretName = (name: string): boolean => SECRET_VARIABLE.test(name) || declared.has(name);
+export const isSecretName = (name: string): boolean =>
+  SECRET_VARIABLE.test(name) || declared.has(name);
 
 /** From now on, settings and variables with these names are secret. */
 export function declareSecrets(names: readonly string[]): void {
   for (const name of names) declared.add(name);
 }
 
-/** These values are no secrets, unless their name says so: what the user has set, and the names of nodes. */
+/**
+ * These values are no secrets, unless their name says so: what the user has set, and the names of
+ * nodes.
+ */
 export function showValues(values: readonly string[]): void {
   for (const value of values) shown.add(value);
   compiled = null;
@@ -54,22 +63,43 @@ export function showValues(values: readonly string[]): void {
 /**
  * From now on, hides the values of these variables, headers or fields.
  *
- * @param which any: also ordinary words and numbers, as in a file for secrets. named: only those with names such as TOKEN.
+ * @param which any: also ordinary words and numbers, as in a file for secrets. named: only those
+ * with names such as TOKEN.
  */
 export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "unusual"): void {
   const add = (value: string, isNamed: boolean): void => {
     // Programs print it as JSON, in a URL, or line by line.
-    const forms = [value, JSON.stringify(value).slice(1, -1), escapeForUrl(value), ...value.split("\n")];
-    for (const form of forms.map((one) => one.trim()))
-      if (form.length >= LENGTH_MIN && !form.includes(HIDDEN)) secrets.set(form, isNamed || secrets.get(form) === true);
+    const forms = [
+      value,
+      JSON.stringify(value).slice(1, -1),
+      escapeForUrl(value),
+      ...value.split("\n"),
+    ];
+    for (const form of forms.map((one) => one.trim())) {
+      if (form.length >= LENGTH_MIN && !form.includes(HIDDEN)) {
+        secrets.set(form, isNamed || secrets.get(form) === true);
+      }
+    }
   };
   for (const [name, text = ""] of Object.entries(values)) {
     const value = text.replace(/^(?:Bearer|Basic|Token) /, "");
-    for (const [, , password] of value.matchAll(CREDENTIALS)) if (!PLACE.test(value)) add(password!, true);
-    if (text.startsWith("Basic ")) add(Buffer.from(value, "base64").toString().replace(/^.*?:/, ""), true);
-    if (/^cookie$/i.test(name)) for (const part of value.split(";")) add(part.replace(/^.*?=/, ""), true);
+    for (const [, , password] of value.matchAll(CREDENTIALS)) {
+      if (!PLACE.test(value)) add(password!, true);
+    }
+    if (text.startsWith("Basic ")) {
+      add(Buffer.from(value, "base64").toString().replace(/^.*?:/, ""), true);
+    }
+    if (/^cookie$/i.test(name)) {
+      for (const part of value.split(";")) add(part.replace(/^.*?=/, ""), true);
+    }
     if (isSecretName(name)) add(value, true);
-    else if (which !== "named" && !PLACE.test(value) && (which === "any" || !ORDINARY.test(value))) add(value, false);
+    else if (
+      which !== "named" &&
+      !PLACE.test(value) &&
+      (which === "any" || !ORDINARY.test(value))
+    ) {
+      add(value, false);
+    }
   }
   compiled = null;
 }
@@ -81,30 +111,43 @@ showValues(process.argv);
 
 function compile(): NonNullable<typeof compiled> {
   const toPattern = (isWanted: (value: string, isNamed: boolean) => boolean): RegExp => {
-    const values = [...secrets].flatMap(([value, isNamed]) => (isWanted(value, isNamed) ? [value] : []));
+    const values = [...secrets].flatMap(([value, isNamed]) =>
+      isWanted(value, isNamed) ? [value] : [],
+    );
     // A long value is known by its start, because patterns are limited in size.
     const escaped = values
       .toSorted((a, b) => b.length - a.length)
-      .map((value) => value.slice(0, 2000).replaceAll(/[^\w]/g, "\\$&") + (value.length > 2000 ? "[^\\s\"']*" : ""));
+      .map(
+        (value) =>
+          value.slice(0, 2000).replaceAll(/[^\w]/g, "\\$&") +
+          (value.length > 2000 ? "[^\\s\"']*" : ""),
+      );
     return new RegExp(["(?!)", ...escaped].join("|"), "g");
   };
   const isShown = (value: string): boolean => [...shown].some((one) => one.includes(value));
-  return { all: toPattern((value, isNamed) => isNamed || !isShown(value)), named: toPattern((_, isNamed) => isNamed) };
+  return {
+    all: toPattern((value, isNamed) => isNamed || !isShown(value)),
+    named: toPattern((_, isNamed) => isNamed),
+  };
 }
 
 /** Hides the values that were added. */
-export const hideValues = (text: string): string => text.replace((compiled ??= compile()).all, HIDDEN);
+export const hideValues = (text: string): string =>
+  text.replace((compiled ??= compile()).all, HIDDEN);
 
 const hideByPattern = (text: string): string =>
-  [...PATTERNS, ...[...declared].map((name) => new RegExp(String.raw`(\b${name}=)[^\s&;,'"]+`, "g"))].reduce(
-    (rest, pattern) => rest.replace(pattern, `$1${HIDDEN}`),
-    text,
-  );
+  [
+    ...PATTERNS,
+    ...[...declared].map((name) => new RegExp(String.raw`(\b${name}=)[^\s&;,'"]+`, "g")),
+  ].reduce((rest, pattern) => rest.replace(pattern, `$1${HIDDEN}`), text);
 
 /** Also hides the passwords of URLs, and what follows names such as PASSWORD= and --token. */
 export const hideSecrets = (text: string): string => hideByPattern(hideValues(text));
 
-/** For a command line that the user has typed, and that is shown unless a name says otherwise. It stays correctly quoted. */
+/**
+ * For a command line that the user has typed, and that is shown unless a name says otherwise. It
+ * stays correctly quoted.
+ */
 export function hideInCommand(command: string): string {
   let previous = "";
   return command.replace(/(?:[^\s'\\]|'[^']*'|\\.)+/g, (quoted) => {
@@ -113,12 +156,19 @@ export function hideInCommand(command: string): string {
     previous = word;
     // A database may be its own password.
     const known =
-      flag === "--db" || flag === "--database" ? word : word.replace((compiled ??= compile()).named, HIDDEN);
-    const hideSetting = (setting: string, name: string): string => (isSecretName(name) ? `${name}=${HIDDEN}` : setting);
+      flag === "--db" || flag === "--database"
+        ? word
+        : word.replace((compiled ??= compile()).named, HIDDEN);
+    const hideSetting = (setting: string, name: string): string =>
+      isSecretName(name) ? `${name}=${HIDDEN}` : setting;
     const hidden =
       flag.startsWith("--") && isSecretName(flag) && !word.startsWith("-")
         ? HIDDEN
-        : hideByPattern(flag === "--set" ? known.replace(/([\w.-]+)=(?:(?!,[\w.-]+=).)*/gs, hideSetting) : known);
+        : hideByPattern(
+            flag === "--set"
+              ? known.replace(/([\w.-]+)=(?:(?!,[\w.-]+=).)*/gs, hideSetting)
+              : known,
+          );
     return hidden === word ? quoted : quoteArgument(hidden);
   });
 }
@@ -131,7 +181,9 @@ const NAMES = new Set(
   ].flatMap((line) => line.split(" ")),
 );
 
-/** A copy of plain data without secrets in its texts. It has the same form, so it can be read again. */
+/**
+ * A copy of plain data without secrets in its texts. It has the same form, so it can be read again.
+ */
 export function hideInJson<T>(data: T): T {
   const hide = (value: unknown, field: string): unknown => {
     if (typeof value === "string") {
@@ -140,7 +192,13 @@ export function hideInJson<T>(data: T): T {
       return NAMES.has(field) ? value : hideSecrets(value);
     }
     if (Array.isArray(value)) return value.map((one) => hide(one, field));
-    if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
+    if (
+      typeof value !== "object" ||
+      value === null ||
+      Object.getPrototypeOf(value) !== Object.prototype
+    ) {
+      return value;
+    }
     return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, hide(one, name)]));
   };
   // Only texts have changed.

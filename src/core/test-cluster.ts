@@ -13,17 +13,32 @@ export interface TestCluster {
   directAddressOf?(node: string): Address;
   /** Aborted when a node has broken its protocol, so that the run cannot go on. Absent: never. */
   readonly failed?: AbortSignal;
-  /** Whether faults may have no effect, because the nodes need not talk to each other. Default: false. */
+  /**
+   * Whether faults may have no effect, because the nodes need not talk to each other. Default:
+   * false.
+   */
   readonly allowsIdleFaults?: boolean;
-  /** For nodes whose reads change what later reads return: waits until they are idle, and resolves with true. */
+  /**
+   * For nodes whose reads change what later reads return: waits until they are idle, and resolves
+   * with true.
+   */
   awaitIdle?(signal: AbortSignal): Promise<boolean>;
   /** Whether the node answers requests now. Never rejects. */
   isResponding(node: string, timeoutMs: number): Promise<boolean>;
-  /** Whether the nodes have formed a cluster, for example found a leader. Never rejects. Default: always. */
+  /**
+   * Whether the nodes have formed a cluster, for example found a leader. Never rejects. Default:
+   * always.
+   */
   isFormed?(): Promise<boolean>;
-  /** Reports nodes that end by themselves or do not start again, until the result is called. Absent: that cannot be seen. */
+  /**
+   * Reports nodes that end by themselves or do not start again, until the result is called. Absent:
+   * that cannot be seen.
+   */
   watchExits?(onExit: (exit: NodeExit) => void): () => void;
-  /** Starts the nodes that are down, and allows them at least this long. Resolves with those that stay down. */
+  /**
+   * Starts the nodes that are down, and allows them at least this long. Resolves with those that
+   * stay down.
+   */
   restartNodes?(signal: AbortSignal, timeoutMs: number): Promise<readonly string[]>;
   /** What the nodes did with files besides their own. Absent: they have none. */
   inspectFiles?(): FileFindings | undefined;

@@ -1,4 +1,7 @@
-/** A test as plain data, with every default filled in. `config.json` contains it, and suffices to repeat the run. */
+/**
+ * A test as plain data, with every default filled in. `config.json` contains it, and suffices to
+ * repeat the run.
+ */
 
 import type { JsonObject } from "../../checker/base/json.js";
 import type { ClaimName } from "../../checker/judge.js";
@@ -13,13 +16,15 @@ import type { NetworkKind } from "./network.js";
 import type { Trial } from "./trial.js";
 
 export type ParseResult<T> =
-  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problems: readonly string[] };
+  | { readonly ok: true; readonly value: T }
+  | { readonly ok: false; readonly problems: readonly string[] };
 
 export const NODES_MAX = 50;
 /** Of nodes that are given by name, as for Maelstrom. */
 export const NAMED_NODES_MAX = 200;
 
-export const nameNodes = (count: number): readonly string[] => Array.from({ length: count }, (_, i) => `n${i + 1}`);
+export const nameNodes = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, i) => `n${i + 1}`);
 
 export interface TestSpec {
   readonly seed: number;
@@ -28,7 +33,10 @@ export interface TestSpec {
   readonly datacenters?: DatacenterConfig;
   /** Absent: namespaces where they are possible, otherwise links. The run records which. */
   readonly network?: NetworkKind;
-  /** Whether the cluster is simulated on one thread, in virtual time. Absent: it consists of processes. */
+  /**
+   * Whether the cluster is simulated on one thread, in virtual time. Absent: it consists of
+   * processes.
+   */
   readonly simulated?: true;
   readonly database: DatabaseInfo;
   readonly workload: WorkloadInfo;
@@ -36,17 +44,26 @@ export interface TestSpec {
   readonly timeLimitMs: number;
   /** The clients stop early when this many operations have succeeded. Absent: at the time limit. */
   readonly operations?: number;
-  /** Operations per second of all clients together; null: each client sends its next operation after the previous reply. 0: none. */
+  /**
+   * Operations per second of all clients together; null: each client sends its next operation after
+   * the previous reply. 0: none.
+   */
   readonly rate: number | null;
   /** How long a client waits for a reply. */
   readonly timeoutMs: number;
-  /** How long the database may take to serve again after a trial. Absent: it follows from the failover time and the faults. */
+  /**
+   * How long the database may take to serve again after a trial. Absent: it follows from the
+   * failover time and the faults.
+   */
   readonly recoveryTimeoutMs?: number;
   readonly nemesis: NemesisConfig;
   readonly claims: readonly ClaimName[];
   /** `converges` is claimed too if a node that serves no clients turns out to answer reads. */
   readonly convergesIfReadable?: true;
-  /** The claims are the database's promises, and do not hold after these faults. Absent: they do, or the user chose them. */
+  /**
+   * The claims are the database's promises, and do not hold after these faults. Absent: they do, or
+   * the user chose them.
+   */
   readonly unpromised?: readonly ("damage" | "wipe")[];
   /** Such as "p99 < 50ms" or "converges within 5s". Absent: none. */
   readonly limits?: readonly string[];
@@ -54,7 +71,10 @@ export interface TestSpec {
   readonly checkers?: readonly string[];
 }
 
-/** What is recorded about the database of a run, so that reports and checks need not know any database. */
+/**
+ * What is recorded about the database of a run, so that reports and checks need not know any
+ * database.
+ */
 export interface DatabaseInfo {
   /** As `--db` names it, or as its definition does. */
   readonly name: string;
@@ -73,7 +93,10 @@ export interface DatabaseInfo {
   readonly imageId?: string;
   /** The cluster was running already. Absent: kvtest started it. */
   readonly isAttached?: true;
-  /** What the report shows of the logs of the nodes: lines that report a failure, the last lines, or nothing. */
+  /**
+   * What the report shows of the logs of the nodes: lines that report a failure, the last lines, or
+   * nothing.
+   */
   readonly logs: "failures" | "end" | "none";
   /** The format of its messages. Absent: that of the reference store. */
   readonly messages?: "maelstrom";
@@ -85,7 +108,10 @@ export interface DatabaseInfo {
   readonly weakSettings?: readonly { readonly option: string; readonly reason: string }[];
   /** Whether a node answers reads from its own state. Absent: not known. */
   readonly readsLocally?: boolean;
-  /** Whether a write replaces every value that was acknowledged before it began, whatever model is expected. Absent: not known. */
+  /**
+   * Whether a write replaces every value that was acknowledged before it began, whatever model is
+   * expected. Absent: not known.
+   */
   readonly latestWriteWins?: boolean;
   /** Whether a node answers only while it believes that it was elected. Absent: not known. */
   readonly onlyLeaderAnswers?: boolean;
@@ -99,7 +125,10 @@ export interface WorkloadInfo {
   readonly options: JsonObject;
   /** The options in words. */
   readonly description: readonly string[];
-  /** How kvtest's checkers judge its history, with the required models. Null: only the test's own checkers can. */
+  /**
+   * How kvtest's checkers judge its history, with the required models. Null: only the test's own
+   * checkers can.
+   */
   readonly check: (CheckableWorkload & { readonly consistency?: readonly string[] }) | null;
   /** Operations that are methods of the client. Absent: it has none of its own. */
   readonly operations?: OperationKinds;
@@ -138,11 +167,17 @@ export interface NemesisConfig {
   readonly own?: readonly string[];
   /** The shapes that `partition` draws from. */
   readonly partitions: readonly PartitionShape[];
-  /** Faults of each kind begin at this interval, in one trial. Absent: each trial has its own faults. */
+  /**
+   * Faults of each kind begin at this interval, in one trial. Absent: each trial has its own
+   * faults.
+   */
   readonly intervalMs?: number;
   /** The trials are drawn during the run. Absent: they are planned. */
   readonly random?: true;
-  /** The clients hold leases of this length, so faults hit single clients too, and trials outlast a lease. Absent: they hold none. */
+  /**
+   * The clients hold leases of this length, so faults hit single clients too, and trials outlast a
+   * lease. Absent: they hold none.
+   */
   readonly leaseMs?: number;
   /** Restricts partitions between data centres to these two. */
   readonly between?: readonly string[];
@@ -150,17 +185,29 @@ export interface NemesisConfig {
   readonly params?: FaultParams;
   /** As for `--trials`. Absent: those that fit into the time limit. */
   readonly trials?: readonly string[];
-  /** With `trials`: the kinds among whose trials it selects. `faults` then has only those that remain. */
+  /**
+   * With `trials`: the kinds among whose trials it selects. `faults` then has only those that
+   * remain.
+   */
   readonly selectedFrom?: readonly string[];
-  /** The kinds that kvtest chose by itself. If one has no effect, it is listed as not tested. Absent: the user asked for all. */
+  /**
+   * The kinds that kvtest chose by itself. If one has no effect, it is listed as not tested.
+   * Absent: the user asked for all.
+   */
   readonly optional?: readonly string[];
-  /** The kinds that kvtest left out when it chose them, with the reasons. Absent: the user chose the kinds. */
+  /**
+   * The kinds that kvtest left out when it chose them, with the reasons. Absent: the user chose the
+   * kinds.
+   */
   readonly omitted?: readonly Remark[];
   /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
   readonly script?: string;
 }
 
-/** The clients that planned and drawn faults hit. With leases, the first is mostly a holder, and the second asks for one. */
+/**
+ * The clients that planned and drawn faults hit. With leases, the first is mostly a holder, and the
+ * second asks for one.
+ */
 export const AIMED_CLIENTS = [nameClient(0), nameClient(1)] as const;
 
 /** Everything that decides what a run does, besides code. */

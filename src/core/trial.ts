@@ -1,4 +1,7 @@
-/** A run is a series of trials. Each arranges one situation, and is then judged by itself. A plan says which trials there are. */
+/**
+ * A run is a series of trials. Each arranges one situation, and is then judged by itself. A plan
+ * says which trials there are.
+ */
 
 import type { Baseline, Remark } from "../../checker/run/run-record.js";
 import { type FaultKind, listClients, type TimedFault } from "../../nemesis/fault.js";
@@ -8,22 +11,37 @@ import { CLIENTS } from "../../nemesis/system.js";
 export interface Trial {
   /** In the user's words, such as "leader isolated". */
   readonly name: string;
-  /** The name of all trials that differ from it only in the node that they hit, such as "one node isolated". Absent: its own. */
+  /**
+   * The name of all trials that differ from it only in the node that they hit, such as "one node
+   * isolated". Absent: its own.
+   */
   readonly family?: string;
-  /** Each step begins when the faults of the one before are reverted, without waiting for the database to recover. */
+  /**
+   * Each step begins when the faults of the one before are reverted, without waiting for the
+   * database to recover.
+   */
   readonly steps: readonly Step[];
-  /** Its faults name roles (see `listRoles`), which get their nodes when the trial starts. Absent: they name nodes. */
+  /**
+   * Its faults name roles (see `listRoles`), which get their nodes when the trial starts. Absent:
+   * they name nodes.
+   */
   readonly hasRoles?: true;
   /** The role or the node that it is about. Absent: it is not about a single one. */
   readonly subject?: string;
-  /** The first step begins when so many writes have been acknowledged. Absent: one, so that there is something to lose. */
+  /**
+   * The first step begins when so many writes have been acknowledged. Absent: one, so that there is
+   * something to lose.
+   */
   readonly warmUpWrites?: number;
   /**
-   * With "max", the clients do not wait between operations. With "fill", the warm-up writes new objects at full speed. Absent: the
-   * clients keep the rate of the test.
+   * With "max", the clients do not wait between operations. With "fill", the warm-up writes new
+   * objects at full speed. Absent: the clients keep the rate of the test.
    */
   readonly load?: "max" | "fill";
-  /** Where several clusters share the trials, each runs this one, before or after its other faults. Absent: one of them does. */
+  /**
+   * Where several clusters share the trials, each runs this one, before or after its other faults.
+   * Absent: one of them does.
+   */
   readonly onEveryCluster?: "first" | "last";
 }
 
@@ -32,22 +50,31 @@ export interface Step {
   readonly faults: readonly TimedFault[];
   readonly forMs: number;
   /**
-   * The step ends before its time when so many writes have been acknowledged during its faults, or when the cluster goes on in
-   * spite of them: with "service" when clients can write again, and with "failover" already when it names another leader.
-   * Absent: it lasts for its time.
+   * The step ends before its time when so many writes have been acknowledged during its faults, or
+   * when the cluster goes on in spite of them: with "service" when clients can write again, and
+   * with "failover" already when it names another leader. Absent: it lasts for its time.
    */
   readonly until?: number | "service" | "failover";
-  /** How long clients wait for a reply, from just before the first fault until the end of the step. Absent: as in the test. */
+  /**
+   * How long clients wait for a reply, from just before the first fault until the end of the step.
+   * Absent: as in the test.
+   */
   readonly timeoutMs?: number;
   /** From this time until the end of the step, the clients send nothing. Absent: they go on. */
   readonly quietFromMs?: number;
-  /** The client threads that wait for a reply until the step is over, and then as long as in the test. Absent: none. */
+  /**
+   * The client threads that wait for a reply until the step is over, and then as long as in the
+   * test. Absent: none.
+   */
   readonly waitingClients?: readonly number[];
 }
 
 export const NO_FAULT = "no fault";
 
-/** The roles in a cluster of this size, one for each node. A smaller cluster has some of the roles of a larger one. */
+/**
+ * The roles in a cluster of this size, one for each node. A smaller cluster has some of the roles
+ * of a larger one.
+ */
 export const listRoles = (count: number): readonly string[] =>
   Array.from({ length: count }, (_, i) => {
     if (i === 0) return "leader";
@@ -62,9 +89,15 @@ export const sumDurations = (trials: readonly Trial[]): number =>
   trials.flatMap(({ steps }) => steps).reduce((ms, { forMs }) => ms + forMs, 0);
 
 /** The same trial with other faults. `change` returns null to leave one out. */
-export const changeFaults = (trial: Trial, change: (fault: TimedFault) => TimedFault | null): Trial => ({
+export const changeFaults = (
+  trial: Trial,
+  change: (fault: TimedFault) => TimedFault | null,
+): Trial => ({
   ...trial,
-  steps: trial.steps.map((step) => ({ ...step, faults: step.faults.flatMap((fault) => change(fault) ?? []) })),
+  steps: trial.steps.map((step) => ({
+    ...step,
+    faults: step.faults.flatMap((fault) => change(fault) ?? []),
+  })),
 });
 
 /** What a plan learns from a trial. */
@@ -80,9 +113,14 @@ export interface TrialResult {
 export interface StepResult {
   /** The time that the step was given, or less if its `until` ended it. */
   readonly forMs: number;
-  /** If the step waited for that, the time from the fault until the cluster went on. Null: it did not. */
+  /**
+   * If the step waited for that, the time from the fault until the cluster went on. Null: it did
+   * not.
+   */
   readonly failoverMs: number | null;
-  /** If the step waited for writes, how many of them were not acknowledged in time. Default: none. */
+  /**
+   * If the step waited for writes, how many of them were not acknowledged in time. Default: none.
+   */
   readonly missingWrites?: number;
   /** The name of each fault that took effect. */
   readonly effective: readonly string[];
@@ -90,10 +128,15 @@ export interface StepResult {
 
 /** Standard, written and random plans all have this type. */
 export interface Plan {
-  /** The trials that can be named before the run. The baseline may still change them, and a random plan has none. */
+  /**
+   * The trials that can be named before the run. The baseline may still change them, and a random
+   * plan has none.
+   */
   readonly known: readonly Trial[];
   readonly needs: FaultNeeds;
-  /** Yields each trial when it has the result of the one before, and returns what it has left out. */
+  /**
+   * Yields each trial when it has the result of the one before, and returns what it has left out.
+   */
   trials(baseline: Pick<Baseline, "leader">): Generator<Trial, readonly Remark[], TrialResult>;
 }
 
@@ -108,7 +151,10 @@ export function listSharedTrials(trials: readonly Trial[]): readonly Trial[] {
   return shared.length > 0 ? shared : trials;
 }
 
-/** Gets the shared trials of a plan whenever a cluster is free for one. Resolves with the index of its next one; null: none is left. */
+/**
+ * Gets the shared trials of a plan whenever a cluster is free for one. Resolves with the index of
+ * its next one; null: none is left.
+ */
 export type PickTrial = (trials: readonly Trial[]) => Promise<number | null>;
 
 /** What the cluster must be set up for before it starts. */
@@ -118,7 +164,10 @@ export interface FaultNeeds {
   readonly clients: readonly string[];
   /** The distributions of delays. */
   readonly distributions: readonly string[];
-  /** Whether the links that all clients share are slowed down too. Default: only those between nodes, and of single clients. */
+  /**
+   * Whether the links that all clients share are slowed down too. Default: only those between
+   * nodes, and of single clients.
+   */
   readonly slowsClients?: boolean;
 }
 
@@ -127,7 +176,9 @@ export const NO_NEEDS: FaultNeeds = { kinds: [], clients: [], distributions: [] 
 /** What these trials need, in addition to `more`. */
 export function findNeeds(trials: readonly Trial[], more = NO_NEEDS): FaultNeeds {
   const faults = listFaults(trials).map(({ fault }) => fault);
-  const distributions = faults.flatMap((fault) => (fault.f === "delay" ? (fault.distribution ?? "uniform") : []));
+  const distributions = faults.flatMap((fault) =>
+    fault.f === "delay" ? (fault.distribution ?? "uniform") : [],
+  );
   const links = faults.flatMap((fault) => ("links" in fault ? fault.links : []));
   return mergeNeeds(more, {
     kinds: faults.map(({ f }) => f),

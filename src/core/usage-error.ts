@@ -2,7 +2,10 @@
 
 import { isModelError } from "../../checker/model/model.js";
 
-/** Invalid input, with all its problems. The command line prints them without a stack trace and exits with 254. */
+/**
+ * Invalid input, with all its problems. The command line prints them without a stack trace and
+ * exits with 254.
+ */
 export class UsageError extends Error {
   readonly problems: readonly string[];
 
@@ -13,13 +16,21 @@ export class UsageError extends Error {
   }
 }
 
-/** A host that cannot be used, or was lost. In a file of its own, because every command loads it. */
+/**
+ * A host that cannot be used, or was lost. In a file of its own, because every command loads it.
+ */
 export class HostError extends Error {}
 
 /** Whether the user or the environment is at fault, and not kvtest. */
 export const isUsageError = (error: unknown): error is Error =>
-  error instanceof UsageError || error instanceof HostError || isModelError(error) || isSystemError(error);
+  error instanceof UsageError ||
+  error instanceof HostError ||
+  isModelError(error) ||
+  isSystemError(error);
 
-/** Whether the operating system refused something, such as `EACCES: permission denied, mkdir 'runs'`. */
+/**
+ * Whether the operating system refused something, such as
+ * `EACCES: permission denied, mkdir 'runs'`.
+ */
 const isSystemError = (error: unknown): error is Error =>
   error instanceof Error && ("syscall" in error || isSystemError(error.cause));

@@ -10,18 +10,25 @@ import { recordInput } from "./inputs.js";
 export async function importUserModule(file: string): Promise<unknown> {
   recordInput(file);
   recordInput(listLoadedScripts);
-  // Imported here, because every command that accepts such a file would otherwise start 50 ms later.
+  // Imported here, because every command that accepts such a file would otherwise start 50 ms
+  // later.
   const { createJiti } = await import("jiti");
-  // Makes `import ... from "kvtest"` load the running kvtest, even if it is not installed next to the file.
+  // Makes `import ... from "kvtest"` load the running kvtest, even if it is not installed next to
+  // the file.
   const alias = {
     kvtest: packageFile("dist/src/index.js"),
     "kvtest/checker": packageFile("dist/checker/index.js"),
     "kvtest/nemesis": packageFile("dist/nemesis/index.js"),
   };
-  return createJiti(import.meta.url, { alias, moduleCache: false }).import(resolve(file), { default: true });
+  return createJiti(import.meta.url, { alias, moduleCache: false }).import(resolve(file), {
+    default: true,
+  });
 }
 
-/** The files of all code in this process, so also those that a user's file imports. Only the debugger knows them. */
+/**
+ * The files of all code in this process, so also those that a user's file imports. Only the
+ * debugger knows them.
+ */
 function listLoadedScripts(): readonly string[] {
   const paths: string[] = [];
   const session = new Session();

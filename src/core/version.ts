@@ -4,4 +4,10 @@ import { readFileSync } from "node:fs";
 import { packageFile } from "../../nemesis/host/package-file.js";
 
 export const readVersionOfKvtest = (): string =>
-  String((JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as { readonly version?: unknown }).version);
+  String(
+    (
+      JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as {
+        readonly version?: unknown;
+      }
+    ).version,
+  );

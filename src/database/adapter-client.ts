@@ -1,4 +1,7 @@
-/** Runs the operations of a test through the `DatabaseClient` of an external database, and maps its errors to completions. */
+/**
+ * Runs the operations of a test through the `DatabaseClient` of an external database, and maps its
+ * errors to completions.
+ */
 
 import { isObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
@@ -34,7 +37,10 @@ export interface AdapterClientOptions {
   readonly timeoutMs: number;
   /** Default: the real time. */
   readonly time?: Time;
-  /** Maps operations to transactions. Default: the operations are reads, writes and cas of single keys. */
+  /**
+   * Maps operations to transactions. Default: the operations are reads, writes and cas of single
+   * keys.
+   */
   readonly mapping?: TxnMapping | null;
   /** The operations of a custom workload. */
   readonly operations?: OperationKinds;
@@ -50,15 +56,21 @@ export interface AdapterClientOptions {
   readonly isOwn?: boolean;
   /** Whether to make sure that writes wait for their replies. Default: no. */
   readonly checksWaiting?: boolean;
-  /** Called for an exception that the client library threw in a callback of its own. The client is then replaced. */
+  /**
+   * Called for an exception that the client library threw in a callback of its own. The client is
+   * then replaced.
+   */
   readonly onUncaught: (message: string) => void;
-  /** Called after each request of a template. `operation`: the index of its invocation in the history, if it has one. */
+  /**
+   * Called after each request of a template. `operation`: the index of its invocation in the
+   * history, if it has one.
+   */
   readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
 }
 
 /**
- * Nodes that are down or refuse operations answer at once. Their clients would take most operations from the others.
- * checker/run/samples.ts allows for this pause.
+ * Nodes that are down or refuse operations answer at once. Their clients would take most operations
+ * from the others. checker/run/samples.ts allows for this pause.
  */
 const REFUSED_DELAY_MS = 200;
 const REFUSALS: ReadonlySet<ErrorName> = new Set(["not-leader", "unreachable", "reset", "error"]);
@@ -96,20 +108,29 @@ export class AdapterClient implements Client {
 
   async connect(): Promise<OpenedClient> {
     const opened = (this.#opened ??= this.#open());
-    if (opened.connected !== null)
+    if (opened.connected !== null) {
       await awaitConnected(opened.connected, this.#time).catch((error: unknown) => {
         // The next operation connects again.
         this.close();
         throw error;
       });
+    }
     return opened;
   }
 
   async invoke(op: Invocation, operation?: number): Promise<Completion> {
-    const { home, timeoutMs, mapping = null, operations, encoding = PLAIN, onExchange } = this.#options;
+    const {
+      home,
+      timeoutMs,
+      mapping = null,
+      operations,
+      encoding = PLAIN,
+      onExchange,
+    } = this.#options;
     const steps = mapping === null ? null : mapping.steps(op.f, op.value);
     // A read-only transaction has no effect, whatever its outcome.
-    const isRead = steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
+    const isRead =
+      steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
     const { abort, options } = this.#createOptions(onExchange?.bind(null, operation));
     let cancelTimeout = (): void => undefined;
     try {
@@ -127,26 +148,38 @@ export class AdapterClient implements Client {
           reject(new TimedOut("no answer in time"));
           abort.abort();
         });
-        this.#run(onError, isWatched ? () => requireWaiting(op.f, send) : send).then(resolve, reject);
+        this.#run(onError, isWatched ? () => requireWaiting(op.f, send) : send).then(
+          resolve,
+          reject,
+        );
       });
       const value = result ?? null;
-      if (isNestedTooDeeply(value)) throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
+      if (isNestedTooDeeply(value)) {
+        throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
+      }
       if (operations !== undefined) checkResult(op.f, result, isRead);
       return { type: "ok", value, node: home, ...(result === undefined && { hasNoResult: true }) };
     } catch (error) {
       // A probe is not part of the history, so it only fails.
       if (error instanceof ClientMistake && operation !== undefined) throw error;
       const name = toErrorName(error);
-      // A delete found nothing. A stale node may have ignored it, or may pass it on to nodes that have the key.
-      if (name === "mismatch" && steps === null && op.f === "write" && op.value === null)
+      // A delete found nothing. A stale node may have ignored it, or may pass it on to nodes that
+      // have the key.
+      if (name === "mismatch" && steps === null && op.f === "write" && op.value === null) {
         return this.#options.isFresh === true
           ? { type: "ok", value: null, node: home }
           : { type: "info", value: null, node: home, error: describeError(error) };
+      }
       // A late reply on this client could be taken for the reply to the next operation.
       if (!(error instanceof DefiniteError)) this.close();
       if (REFUSALS.has(name)) await sleep(REFUSED_DELAY_MS, this.#time);
       const f = isRead ? "read" : op.f;
-      return { type: completionTypeOf(name, f), value: op.value, node: home, error: describeError(error) };
+      return {
+        type: completionTypeOf(name, f),
+        value: op.value,
+        node: home,
+        error: describeError(error),
+      };
     } finally {
       cancelTimeout();
       this.#fail = null;
@@ -166,10 +199,13 @@ export class AdapterClient implements Client {
   }
 
   /**
-   * A new signal costs as much as a request to Redis. Our own clients remove their listeners, so they keep one until it is aborted.
-   * Any other client gets a new one if it asks for it.
+   * A new signal costs as much as a request to Redis. Our own clients remove their listeners, so
+   * they keep one until it is aborted. Any other client gets a new one if it asks for it.
    */
-  #createOptions(onExchange: OperationOptions["onExchange"]): { abort: AbortController; options: OperationOptions } {
+  #createOptions(onExchange: OperationOptions["onExchange"]): {
+    abort: AbortController;
+    options: OperationOptions;
+  } {
     if (this.#options.isOwn === true) {
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
       return { abort: this.#abort, options: { signal: this.#abort.signal, onExchange } };
@@ -185,8 +221,9 @@ export class AdapterClient implements Client {
   }
 
   /**
-   * Returns whether to watch this call, which is too slow for all of them. The first call may wait for a connection, so it is the
-   * second one. Libraries for locks and jobs work in the background by design.
+   * Returns whether to watch this call, which is too slow for all of them. The first call may wait
+   * for a connection, so it is the second one. Libraries for locks and jobs work in the background
+   * by design.
    */
   #countWrite(f: string): boolean {
     const { checksWaiting = false, locks, jobLeaseMs } = this.#options;
@@ -195,10 +232,18 @@ export class AdapterClient implements Client {
     return count === 2 && checksWaiting && locks === undefined && jobLeaseMs === undefined;
   }
 
-  #perform(client: DatabaseClient, op: Invocation, options: OperationOptions): Promise<Json | void> {
+  #perform(
+    client: DatabaseClient,
+    op: Invocation,
+    options: OperationOptions,
+  ): Promise<Json | void> {
     const { operations, encoding = PLAIN, locks, jobLeaseMs: leaseMs } = this.#options;
-    if (locks !== undefined) return holdLock(locks, client, op, { ...options, name: encoding.prefix + op.key });
-    if (leaseMs !== undefined) return performJob(client, op, `${encoding.prefix}jobs`, { ...options, leaseMs });
+    if (locks !== undefined) {
+      return holdLock(locks, client, op, { ...options, name: encoding.prefix + op.key });
+    }
+    if (leaseMs !== undefined) {
+      return performJob(client, op, `${encoding.prefix}jobs`, { ...options, leaseMs });
+    }
     return (operations === undefined ? performBuiltIn : perform)(client, op, encoding, options);
   }
 
@@ -208,11 +253,14 @@ export class AdapterClient implements Client {
       this.#options.onUncaught(message);
       // An earlier client may still throw after it was replaced.
       if (this.#opened?.onError !== onError) return;
-      this.#fail?.(new Error(`uncaught exception in the client library: ${message}`, { cause: error }));
+      this.#fail?.(
+        new Error(`uncaught exception in the client library: ${message}`, { cause: error }),
+      );
       this.close();
     };
     const client = this.#run(onError, this.#options.open);
-    const connected = client.connect === undefined ? null : this.#run(onError, () => client.connect?.() ?? null);
+    const connected =
+      client.connect === undefined ? null : this.#run(onError, () => client.connect?.() ?? null);
     connected?.catch(() => undefined);
     return { onError, client, connected };
   }
@@ -243,17 +291,24 @@ async function transact(
   keyPrefix: string,
   signal: AbortSignal,
 ): Promise<readonly Json[]> {
-  if (client.transact === undefined) throw new DefiniteError("unsupported", "the database client has no transact");
+  if (client.transact === undefined) {
+    throw new DefiniteError("unsupported", "the database client has no transact");
+  }
   const prefixed = steps.map((step): MicroOp => {
     if (step[0] === "scan") return ["scan", keyPrefix + step[1], keyPrefix + step[2]];
     // Only the key changes, so each step keeps its type.
     return step.with(1, keyPrefix + step[1]) as unknown as MicroOp;
   });
   const results = await client.transact(prefixed, { signal });
-  if (!Array.isArray(results) || results.length !== steps.length)
-    throw new Error(`invalid result of transact (expected ${steps.length} steps): ${JSON.stringify(results)}`);
+  if (!Array.isArray(results) || results.length !== steps.length) {
+    throw new Error(
+      `invalid result of transact (expected ${steps.length} steps): ${JSON.stringify(results)}`,
+    );
+  }
   return results.map((result: Json, i) => {
-    if (!Array.isArray(result)) throw new Error(`invalid result of a step: ${JSON.stringify(result)}`);
+    if (!Array.isArray(result)) {
+      throw new Error(`invalid result of a step: ${JSON.stringify(result)}`);
+    }
     const [f, , ...rest] = result as readonly Json[];
     if (f === "scan") return [f, steps[i]![1], removeKeyPrefix(rest[0], keyPrefix)];
     return [f ?? null, steps[i]?.[1] ?? null, ...rest.map(requireJson)];
@@ -262,20 +317,29 @@ async function transact(
 
 /** A row without the prefix is outside the range. It keeps its key, so that the checker sees it. */
 function removeKeyPrefix(rows: Json | undefined, prefix: string): Json {
-  if (rows === undefined || !isObject(rows))
+  if (rows === undefined || !isObject(rows)) {
     throw new Error(`invalid result of a scan (expected values by key): ${JSON.stringify(rows)}`);
+  }
   return Object.fromEntries(
-    Object.entries(rows).map(([key, value]) => [key.startsWith(prefix) ? key.slice(prefix.length) : key, value]),
+    Object.entries(rows).map(([key, value]) => [
+      key.startsWith(prefix) ? key.slice(prefix.length) : key,
+      value,
+    ]),
   );
 }
 
 /** Often a field that the response of the database lacks, for example because it is an error. */
 export function requireJson(value: Json | undefined): Json {
-  if (value === undefined) throw new Error("the client returned undefined (null means that the key does not exist)");
+  if (value === undefined) {
+    throw new Error("the client returned undefined (null means that the key does not exist)");
+  }
   return value;
 }
 
-/** A custom workload may use the same names for other operations. A test is refused if the client lacks a method. */
+/**
+ * A custom workload may use the same names for other operations. A test is refused if the client
+ * lacks a method.
+ */
 async function performBuiltIn(
   client: DatabaseClient,
   op: Invocation,
@@ -287,9 +351,15 @@ async function performBuiltIn(
   switch (op.f) {
     case "acquire": {
       const { owner, leaseMs } = op.value as LockRequest;
-      const token: Json | undefined = await client.acquireLock!(name, { ...options, owner: String(owner), leaseMs });
+      const token: Json | undefined = await client.acquireLock!(name, {
+        ...options,
+        owner: String(owner),
+        leaseMs,
+      });
       // A forgotten result must not turn off the check of the tokens.
-      if (token === undefined) throw new Error("acquireLock returned undefined (null means that there are no tokens)");
+      if (token === undefined) {
+        throw new Error("acquireLock returned undefined (null means that there are no tokens)");
+      }
       return token;
     }
     case "renew": {
@@ -298,7 +368,10 @@ async function performBuiltIn(
       return op.value;
     }
     case "release":
-      await client.releaseLock!(name, { ...options, owner: String((op.value as LockRequest).owner) });
+      await client.releaseLock!(name, {
+        ...options,
+        owner: String((op.value as LockRequest).owner),
+      });
       return op.value;
     case "send":
       return (await client.appendToLog!(name, op.value, options)) ?? null;
@@ -311,7 +384,9 @@ async function performBuiltIn(
         for (const entry of entries) messages.push(entry);
         const [last = -1] = entries.at(-1) ?? [];
         // A database that ignores the offset must not cause an endless loop.
-        if (op.f === "poll" || last < next || options.signal.aborted) return { [op.key!]: { from, messages } };
+        if (op.f === "poll" || last < next || options.signal.aborted) {
+          return { [op.key!]: { from, messages } };
+        }
         next = last + 1;
       }
     }
@@ -328,7 +403,9 @@ async function holdLock(
 ): Promise<Json> {
   // The workload has generated it.
   const { owner, leaseMs } = value as LockRequest;
-  if (f === "acquire") return locks.acquire(client, name, { ...options, owner: String(owner), leaseMs });
+  if (f === "acquire") {
+    return locks.acquire(client, name, { ...options, owner: String(owner), leaseMs });
+  }
   if (f === "release") await locks.release(name, String(owner));
   else locks.check(name, String(owner));
   return value;
@@ -344,17 +421,29 @@ async function performJob(
   if (f === "enqueue") return client.addJob!(queue, value as number, given).then(() => value);
   const { owner, job } = value as JobRequest;
   const options = { ...given, owner: String(owner) };
-  if (f !== "take") return client[f === "renew" ? "renewJob" : "completeJob"]!(queue, job, options).then(() => value);
+  if (f !== "take") {
+    return client[f === "renew" ? "renewJob" : "completeJob"]!(queue, job, options).then(
+      () => value,
+    );
+  }
   const taken: unknown = await client.takeJob!(queue, options);
   // As a text, it would look like a job that nobody has added.
   if (taken === null || typeof taken === "number") return taken;
-  throw new Error(`invalid result of takeJob (expected the number of a job, or null): ${JSON.stringify(taken)}`);
+  throw new Error(
+    `invalid result of takeJob (expected the number of a job, or null): ${JSON.stringify(taken)}`,
+  );
 }
 
 function requireEntries(entries: readonly LogEntry[]): readonly LogEntry[] {
-  if (Array.isArray(entries) && entries.every((entry: Json) => isPair(entry) && Number.isSafeInteger(entry[0])))
+  if (
+    Array.isArray(entries) &&
+    entries.every((entry: Json) => isPair(entry) && Number.isSafeInteger(entry[0]))
+  ) {
     return entries;
-  throw new Error(`invalid result of readLog (expected [[offset, message], ...]): ${JSON.stringify(entries)}`);
+  }
+  throw new Error(
+    `invalid result of readLog (expected [[offset, message], ...]): ${JSON.stringify(entries)}`,
+  );
 }
 
 async function perform(
@@ -367,44 +456,62 @@ async function perform(
   const encode = (value: Json): Json => encoding.encodeValue(op.key ?? "", value);
   switch (op.f) {
     case "read":
-      if (client.read === undefined) throw new DefiniteError("unsupported", "the database client has no read");
+      if (client.read === undefined) {
+        throw new DefiniteError("unsupported", "the database client has no read");
+      }
       return encoding.decodeValue(op.key ?? "", requireJson(await client.read(key, options)));
     case "write":
-      if (client.write === undefined) throw new DefiniteError("unsupported", "the database client has no write");
+      if (client.write === undefined) {
+        throw new DefiniteError("unsupported", "the database client has no write");
+      }
       if (op.value === null && client.delete !== undefined) await client.delete(key, options);
       else await client.write(key, encode(op.value), options);
       return op.value;
     case "delete":
-      if (client.delete === undefined) throw new DefiniteError("unsupported", "the database client has no delete");
+      if (client.delete === undefined) {
+        throw new DefiniteError("unsupported", "the database client has no delete");
+      }
       await client.delete(key, options);
       return op.value;
     case "cas": {
-      if (!isPair(op.value)) throw new DefiniteError("bad-request", "invalid value for cas (expected [from, to])");
-      if (client.cas === undefined) throw new DefiniteError("unsupported", "the database has no compare-and-set");
+      if (!isPair(op.value)) {
+        throw new DefiniteError("bad-request", "invalid value for cas (expected [from, to])");
+      }
+      if (client.cas === undefined) {
+        throw new DefiniteError("unsupported", "the database has no compare-and-set");
+      }
       const [from, to] = op.value;
       await client.cas(key, encode(from), encode(to), options);
       return op.value;
     }
     case "dump": {
-      if (client.dump === undefined) throw new DefiniteError("unsupported", "the database client has no dump");
+      if (client.dump === undefined) {
+        throw new DefiniteError("unsupported", "the database client has no dump");
+      }
       const state = await client.dump({ ...options, prefix: encoding.prefix });
       // The format allows several concurrent values per key; an external database has one.
       return Object.fromEntries(
         Object.entries(state)
           .filter(([name]) => name.startsWith(encoding.prefix))
-          .map(([name, value]) => [encoding.decodeKey(name), [encoding.decodeValue(encoding.decodeKey(name), value)]]),
+          .map(([name, value]) => [
+            encoding.decodeKey(name),
+            [encoding.decodeValue(encoding.decodeKey(name), value)],
+          ]),
       );
     }
     default: {
       const method = (client as { readonly [f: string]: CustomOperation | undefined })[op.f];
-      if (typeof method !== "function") throw new DefiniteError("unsupported", `the database client has no ${op.f}`);
+      if (typeof method !== "function") {
+        throw new DefiniteError("unsupported", `the database client has no ${op.f}`);
+      }
       const context = { key: op.key === null ? null : key, process: op.process, ...options };
       return method.call(client, op.value, context);
     }
   }
 }
 
-const isPair = (value: Json): value is readonly [Json, Json] => Array.isArray(value) && value.length === 2;
+const isPair = (value: Json): value is readonly [Json, Json] =>
+  Array.isArray(value) && value.length === 2;
 
 /** As in the history: the name of the error, and its message. */
 export const describeError = (error: unknown): string =>
@@ -413,7 +520,8 @@ export const describeError = (error: unknown): string =>
 function toErrorName(error: unknown): ErrorName {
   if (error instanceof DefiniteError) return error.error;
   if (error instanceof TimedOut) return "timeout";
-  // Not definite, even for a refused connection: the client may have sent part of the operation over another one.
+  // Not definite, even for a refused connection: the client may have sent part of the operation
+  // over another one.
   const code = error instanceof Error && "code" in error ? error.code : null;
   return code === "ECONNRESET" || code === "EPIPE" || code === "ECONNREFUSED" ? "reset" : "error";
 }

@@ -7,14 +7,26 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
-import type { AfterStart, ClusterDefinition, LaunchCommand, NodeSpec, LaunchTemplate } from "../cluster/launch.js";
+import type {
+  AfterStart,
+  ClusterDefinition,
+  LaunchCommand,
+  NodeSpec,
+  LaunchTemplate,
+} from "../cluster/launch.js";
 import { fillLaunchTemplate, resolveNode } from "../cluster/node-definition.js";
 import { shorten } from "../core/exchange-text.js";
 
 const PAUSE_MS = { first: 100, longest: 2000 };
 
-/** Its texts in the form whose placeholders can be filled. Of a request: `args` are path and body, and `env` the headers. */
-export function toLaunchTemplate(step: AfterStart, start: ClusterDefinition["start"]): LaunchTemplate {
+/**
+ * Its texts in the form whose placeholders can be filled. Of a request: `args` are path and body,
+ * and `env` the headers.
+ */
+export function toLaunchTemplate(
+  step: AfterStart,
+  start: ClusterDefinition["start"],
+): LaunchTemplate {
   const common = typeof start === "object" ? start : {};
   const { peer = common.peer, separator = common.separator } = step;
   if ("command" in step) return { ...step, peer, separator };
@@ -28,11 +40,16 @@ export interface AfterStartOptions {
   /** Aborted when the process of the node ends. */
   readonly signal: AbortSignal;
   readonly withinMs: number;
-  /** Called once, with the problem, if it has not succeeded within that time. The attempts go on unless it throws. */
+  /**
+   * Called once, with the problem, if it has not succeeded within that time. The attempts go on
+   * unless it throws.
+   */
   readonly onLate: (problem: string) => void;
 }
 
-/** Repeats it until it succeeds, because a store may refuse it during an election or a partition. */
+/**
+ * Repeats it until it succeeds, because a store may refuse it during an election or a partition.
+ */
 export async function runAfterStart(
   definition: ClusterDefinition,
   node: NodeSpec,
@@ -42,7 +59,11 @@ export async function runAfterStart(
   if (step === undefined) return;
   const filled = fillLaunchTemplate(definition, toLaunchTemplate(step, start), node);
   let lateMs = performance.now() + withinMs;
-  for (let pauseMs = PAUSE_MS.first; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)) {
+  for (
+    let pauseMs = PAUSE_MS.first;
+    !signal.aborted;
+    pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)
+  ) {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(Math.ceil(withinMs))]);
     const attempt =
       "command" in step
@@ -52,14 +73,20 @@ export async function runAfterStart(
     if (problem === null || signal.aborted) return;
     if (performance.now() >= lateMs) {
       lateMs = Number.POSITIVE_INFINITY;
-      onLate(`afterStart of ${node.name} did not succeed within ${withinMs / 1000} s: ${shorten(problem)}`);
+      onLate(
+        `afterStart of ${node.name} did not succeed within ${withinMs / 1000} s: ${shorten(problem)}`,
+      );
     }
     await sleep(pauseMs, null, { signal }).catch(() => null);
   }
 }
 
 /** Resolves with the problem; null: there was none. */
-async function runCommand(launch: LaunchCommand, boundary: SharedBoundary | undefined, signal: AbortSignal) {
+async function runCommand(
+  launch: LaunchCommand,
+  boundary: SharedBoundary | undefined,
+  signal: AbortSignal,
+) {
   const { execa } = await import("execa");
   signal.throwIfAborted();
   const { file, words, options } = wrapCommand(launch, boundary);
@@ -86,7 +113,8 @@ async function runCommand(launch: LaunchCommand, boundary: SharedBoundary | unde
   process.off("exit", end);
   end();
   if (!failed) return null;
-  const status = exitCode === undefined ? (originalMessage ?? "did not end") : `exit code ${exitCode}`;
+  const status =
+    exitCode === undefined ? (originalMessage ?? "did not end") : `exit code ${exitCode}`;
   return `${launch.command}: ${status} ${all.trim().split("\n").slice(-3).join(" ")}`;
 }
 
@@ -97,10 +125,13 @@ async function send(
   signal: AbortSignal,
 ): Promise<string | null> {
   const { host, port } = node.peers.find(({ name }) => name === to) ?? node;
-  const type = parseJson(body) === undefined ? "application/x-www-form-urlencoded" : "application/json";
+  const type =
+    parseJson(body) === undefined ? "application/x-www-form-urlencoded" : "application/json";
   const headers = { "content-type": type, "content-length": Buffer.byteLength(body), ...env };
   const reply = await new Promise<IncomingMessage>((onReply, onError) => {
-    request({ host, port, method, path, headers, signal, agent: false }, onReply).on("error", onError).end(body);
+    request({ host, port, method, path, headers, signal, agent: false }, onReply)
+      .on("error", onError)
+      .end(body);
   });
   const { statusCode = 0 } = reply;
   const said = await text(reply);

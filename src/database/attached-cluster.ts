@@ -1,6 +1,7 @@
 /**
- * A cluster that runs already. kvtest connects to its nodes, and can kill, start, pause and resume them only with commands
- * of the user. There are no network faults. kvtest uses only keys with the prefix of the run.
+ * A cluster that runs already. kvtest connects to its nodes, and can kill, start, pause and resume
+ * them only with commands of the user. There are no network faults. kvtest uses only keys with the
+ * prefix of the run.
  */
 
 import { execFile } from "node:child_process";
@@ -24,7 +25,10 @@ const STATE_TIMEOUT_MS = 500;
 const COMMAND_TIMEOUT_MS = 60_000;
 
 /** The action that reverts another one. */
-const REVERTING: { readonly [action in NodeAction]?: NodeAction } = { kill: "start", pause: "resume" };
+const REVERTING: { readonly [action in NodeAction]?: NodeAction } = {
+  kill: "start",
+  pause: "resume",
+};
 
 export class AttachedCluster implements TestCluster {
   readonly nodes: readonly NamedAddress[];
@@ -45,7 +49,9 @@ export class AttachedCluster implements TestCluster {
         ? {}
         : {
             leader: () =>
-              runForeignCode(ignoreLaterErrors, async () => (typeof leader === "string" ? leader : leader(nodes))),
+              runForeignCode(ignoreLaterErrors, async () =>
+                typeof leader === "string" ? leader : leader(nodes),
+              ),
           }),
     };
   }
@@ -61,16 +67,24 @@ export class AttachedCluster implements TestCluster {
     openFiles?: () => Promise<NodeFiles | undefined>,
   ): Promise<AttachedCluster> {
     const { endpoints = [] } = database.attach ?? {};
-    const nodes = names.map((name, i): NamedAddress => ({ name, ...parseEndpoint(endpoints[i] ?? "") }));
+    const nodes = names.map(
+      (name, i): NamedAddress => ({ name, ...parseEndpoint(endpoints[i] ?? "") }),
+    );
     const cluster = new AttachedCluster(nodes, database);
     const problems = await Promise.all(
       nodes.map(async ({ host, port }) => {
-        const problem = await explainNotReady(database.ready ?? "tcp", { host, port }, READY_TIMEOUT_MS);
+        const problem = await explainNotReady(
+          database.ready ?? "tcp",
+          { host, port },
+          READY_TIMEOUT_MS,
+        );
         return problem === null ? [] : [`${host}:${port}: ${problem}`];
       }),
     );
     if (problems.flat().length > 0) throw new NodeStartError(problems.flat().join("; "));
-    if (!(await cluster.isFormed())) throw new NodeStartError("the nodes have not formed a cluster");
+    if (!(await cluster.isFormed())) {
+      throw new NodeStartError("the nodes have not formed a cluster");
+    }
     await runForeignCode(ignoreLaterErrors, () => database.prepare?.(nodes));
     cluster.#files = await openFiles?.();
     return cluster;
@@ -95,13 +109,17 @@ export class AttachedCluster implements TestCluster {
 
   isFormed(): Promise<boolean> {
     const { formed } = this.#database;
-    return formed === undefined ? Promise.resolve(true) : answersTrue(() => formed(this.nodes), READY_TIMEOUT_MS);
+    return formed === undefined
+      ? Promise.resolve(true)
+      : answersTrue(() => formed(this.nodes), READY_TIMEOUT_MS);
   }
 
   #createTarget({ name, host, port }: NamedAddress): Target {
     const { attach: { commands = {} } = {}, ready = "tcp" } = this.#database;
     const commandFor = (action: NodeAction): string | null =>
-      commands[action] === undefined ? null : fillTemplate(commands[action], { name, host, port: String(port) });
+      commands[action] === undefined
+        ? null
+        : fillTemplate(commands[action], { name, host, port: String(port) });
     let last: NodeAction = "start";
     const actions = (["kill", "start", "pause", "resume"] as const).flatMap((action) => {
       const command = commandFor(action);
@@ -110,7 +128,9 @@ export class AttachedCluster implements TestCluster {
       const reverting = revertingAction === undefined ? null : commandFor(revertingAction);
       const act = async (): Promise<void> => {
         const key = `${revertingAction} ${name}`;
-        if (reverting !== null && !this.#reverting.has(key)) this.#reverting.set(key, runAtEnd(reverting));
+        if (reverting !== null && !this.#reverting.has(key)) {
+          this.#reverting.set(key, runAtEnd(reverting));
+        }
         await runCommand(`the command to ${action} ${name}`, command);
         last = action;
         if (revertingAction !== undefined) return;
@@ -126,8 +146,9 @@ export class AttachedCluster implements TestCluster {
     return {
       name,
       ...Object.fromEntries(actions),
-      // The processes cannot be seen, but a node that is down or paused does not answer. Neither may a node without a leader:
-      // while no fault is injected into it, it is running as long as it accepts connections.
+      // The processes cannot be seen, but a node that is down or paused does not answer. Neither
+      // may a node without a leader: while no fault is injected into it, it is running as long as
+      // it accepts connections.
       state: async () => {
         const check = last === "kill" || last === "pause" ? ready : "tcp";
         if (await isReady(check, { host, port }, STATE_TIMEOUT_MS)) return "running";
@@ -139,8 +160,9 @@ export class AttachedCluster implements TestCluster {
   async #awaitReady(name: string): Promise<void> {
     const withinMs = this.#database.readyWithinMs ?? COMMAND_TIMEOUT_MS;
     const ready = async () => ((await this.isResponding(name, READY_TIMEOUT_MS)) ? true : null);
-    if ((await poll(withinMs, ready, REAL_TIME, 100)) === null)
+    if ((await poll(withinMs, ready, REAL_TIME, 100)) === null) {
       throw new Error(`${name} does not answer after its start command`);
+    }
   }
 
   #nodeNamed(node: string): NamedAddress {
@@ -162,8 +184,14 @@ export class AttachedCluster implements TestCluster {
   }
 }
 
-/** Removes the keys of a run from a running cluster. Returns a warning if they stay; null: they are gone, or it is not attached. */
-export async function removeOwnKeys({ attach, cleanUp }: DatabaseDefinition, prefix: string): Promise<string | null> {
+/**
+ * Removes the keys of a run from a running cluster. Returns a warning if they stay; null: they are
+ * gone, or it is not attached.
+ */
+export async function removeOwnKeys(
+  { attach, cleanUp }: DatabaseDefinition,
+  prefix: string,
+): Promise<string | null> {
   if (attach === undefined) return null;
   let why = "its definition has no cleanUp";
   for (const [i, endpoint] of cleanUp === undefined ? [] : attach.endpoints.entries()) {
@@ -194,6 +222,10 @@ const runCommand = (what: string, command: string): Promise<void> =>
     execFile("sh", ["-c", command], { timeout: COMMAND_TIMEOUT_MS }, (error, _, stderr) =>
       error === null
         ? resolve()
-        : reject(new Error(`${what} failed (${error.code ?? error.signal}): ${hideSecrets(stderr.trim())}`)),
+        : reject(
+            new Error(
+              `${what} failed (${error.code ?? error.signal}): ${hideSecrets(stderr.trim())}`,
+            ),
+          ),
     );
   });

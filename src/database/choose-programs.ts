@@ -1,4 +1,7 @@
-/** Which programs a test uses: those on PATH, in another directory (`--db-bin`), or of a container image (`--db-image`). */
+/**
+ * Which programs a test uses: those on PATH, in another directory (`--db-bin`), or of a container
+ * image (`--db-image`).
+ */
 
 import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,7 +19,12 @@ import {
 import { prepareContainers } from "../cluster/container/container.js";
 import { locateDockerfile } from "../cluster/container/dockerfile.js";
 import type { DatabaseDefinition } from "./definition.js";
-import { chooseImageUser, findProgram, findProgramsWith, ProgramError } from "../cluster/installed-program.js";
+import {
+  chooseImageUser,
+  findProgram,
+  findProgramsWith,
+  ProgramError,
+} from "../cluster/installed-program.js";
 import { hasContainers, resolveLaunchCommand } from "../cluster/node-definition.js";
 
 export interface ChosenPrograms {
@@ -28,11 +36,15 @@ export interface ChosenPrograms {
 }
 
 /** Distributions install some servers where ordinary users do not look. */
-const PATH = [...new Set([...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"])].join(delimiter);
+const PATH = [
+  ...new Set([...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"]),
+].join(delimiter);
 
 /**
- * Changes PATH, which nodes and client programs inherit, until the next call. `say` is called before anything that can take
- * long. `context`: the folder whose Dockerfile is built if the image cannot be pulled. @throws ProgramError
+ * Changes PATH, which nodes and client programs inherit, until the next call. `say` is called
+ * before anything that can take long. `context`: the folder whose Dockerfile is built if the image
+ * cannot be pulled.
+ * @throws ProgramError
  */
 export async function choosePrograms(
   definition: DatabaseDefinition,
@@ -43,61 +55,107 @@ export async function choosePrograms(
   process.env["PATH"] = PATH;
   findProgramsWith(null);
   if (bin !== undefined) {
-    if (statSync(bin, { throwIfNoEntry: false })?.isDirectory() !== true)
+    if (statSync(bin, { throwIfNoEntry: false })?.isDirectory() !== true) {
       throw new ProgramError(`${bin} is not a directory with programs`);
+    }
     process.env["PATH"] = `${resolve(bin)}${delimiter}${PATH}`;
     requireProgramsIn(bin, definition);
   }
   if (hasContainers(definition) && attach === undefined) {
-    if (name !== undefined)
+    if (name !== undefined) {
       throw new ProgramError(`${name}: the containers of ${definition.name} have their own images`);
+    }
     return { ...(await prepareContainers(definition, say)), image: null };
   }
-  if (bin !== undefined || name === undefined || attach !== undefined) return { definition, image: null };
+  if (bin !== undefined || name === undefined || attach !== undefined) {
+    return { definition, image: null };
+  }
   const image = await openImage(name, say).catch((error: unknown) => {
-    if (!(error instanceof ProgramError) || context === undefined || !existsSync(locateDockerfile({ context })))
+    if (
+      !(error instanceof ProgramError) ||
+      context === undefined ||
+      !existsSync(locateDockerfile({ context }))
+    ) {
       throw error;
-    say(`${name} was not pulled (${error.message}), so the Dockerfile beside the definition is built instead`);
+    }
+    say(
+      `${name} was not pulled (${error.message}), so the Dockerfile beside the definition is built instead`,
+    );
     return buildImage({ context }, say);
   });
   return { definition: startFromImage(definition, image), image };
 }
 
-/** The environment in which another process of kvtest makes the same choices, without a container engine. */
-export const exportChoices = (): { readonly [name: string]: string } => ({ PATH, ...exportImages() });
+/**
+ * The environment in which another process of kvtest makes the same choices, without a container
+ * engine.
+ */
+export const exportChoices = (): { readonly [name: string]: string } => ({
+  PATH,
+  ...exportImages(),
+});
 
 /** Otherwise the version on PATH would be tested in place of the one that the user means. */
 function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinition): void {
-  const commands = programs.map(({ command }) => command).filter((command) => !command.includes("/"));
+  const commands = programs
+    .map(({ command }) => command)
+    .filter((command) => !command.includes("/"));
   const present = commands.filter((command) => existsSync(join(dir, command)));
-  if (commands.length > 0 && present.length === 0)
+  if (commands.length > 0 && present.length === 0) {
     throw new ProgramError(`--db-bin ${dir}: expected a directory with ${commands.join(" or ")}`);
-  if (commands.length === 0 && !readdirSync(dir).some((file) => findExecutable(file) === resolve(dir, file)))
-    throw new ProgramError(`--db-bin ${dir}: expected a directory with the programs of ${name}, but it has none`);
+  }
+  if (
+    commands.length === 0 &&
+    !readdirSync(dir).some((file) => findExecutable(file) === resolve(dir, file))
+  ) {
+    throw new ProgramError(
+      `--db-bin ${dir}: expected a directory with the programs of ${name}, but it has none`,
+    );
+  }
   const skipped = present.find((command) => findExecutable(command) !== resolve(dir, command));
-  if (skipped !== undefined)
-    throw new ProgramError(`--db-bin ${dir}: ${skipped} is not executable (chmod +x ${join(dir, skipped)})`);
+  if (skipped !== undefined) {
+    throw new ProgramError(
+      `--db-bin ${dir}: ${skipped} is not executable (chmod +x ${join(dir, skipped)})`,
+    );
+  }
 }
 
 function startFromImage(definition: DatabaseDefinition, image: ContainerImage): DatabaseDefinition {
   const { name, start, programs } = definition;
   const commands =
-    programs?.map(({ command }) => command) ?? (typeof start === "object" ? [start.command ?? []].flat() : []);
-  if (commands.length === 0)
-    throw new ProgramError(`${image.name}: the definition of ${name} does not list its programs (expected programs)`);
+    programs?.map(({ command }) => command) ??
+    (typeof start === "object" ? [start.command ?? []].flat() : []);
+  if (commands.length === 0) {
+    throw new ProgramError(
+      `${image.name}: the definition of ${name} does not list its programs (expected programs)`,
+    );
+  }
   const missing = commands.filter((command) => findInImage(image, command) === null);
-  if (missing.length > 0) throw new ProgramError(`${image.name} does not contain ${missing.join(", ")}`);
+  if (missing.length > 0) {
+    throw new ProgramError(`${image.name} does not contain ${missing.join(", ")}`);
+  }
   findProgramsWith((command) => findInImage(image, command));
   return {
     ...definition,
     // `start` below has their commands.
     nodes:
       definition.nodes &&
-      Object.fromEntries(Object.entries(definition.nodes).map(([key, node]) => [key, { ...node, start: undefined }])),
+      Object.fromEntries(
+        Object.entries(definition.nodes).map(([key, node]) => [key, { ...node, start: undefined }]),
+      ),
     start: (node) => {
       const launch = resolveLaunchCommand(definition, node);
-      const env = { LC_ALL: "C", ...image.env, PATH: listImageFolders(image).join(":"), ...launch.env };
-      return { ...launch, env, root: { layers: [image.root], mounts: [], user: chooseImageUser() } };
+      const env = {
+        LC_ALL: "C",
+        ...image.env,
+        PATH: listImageFolders(image).join(":"),
+        ...launch.env,
+      };
+      return {
+        ...launch,
+        env,
+        root: { layers: [image.root], mounts: [], user: chooseImageUser() },
+      };
     },
   };
 }
@@ -108,10 +166,14 @@ export function listProgramFiles(
   cwd: string,
 ): readonly string[] {
   const launch = typeof start === "function" ? askForCommand(start) : start;
-  const commands = [launch, typeof client === "object" ? client : null, ...programs].flatMap((one) => one ?? []);
+  const commands = [launch, typeof client === "object" ? client : null, ...programs].flatMap(
+    (one) => one ?? [],
+  );
   const from = resolve(cwd, launch?.cwd ?? ".");
   const named = commands.flatMap((one) => [
-    ...[one.command ?? "", ...(("args" in one && one.args) || [])].map((word) => resolve(from, word)),
+    ...[one.command ?? "", ...(("args" in one && one.args) || [])].map((word) =>
+      resolve(from, word),
+    ),
     (bin === undefined ? findProgram(one.command ?? "") : resolve(bin, one.command ?? "")) ?? "",
   ]);
   return [...named, ...files.map((file) => resolve(from, file))];

@@ -1,4 +1,7 @@
-/** Finds mistakes in the code of a user's client that would otherwise look like violations of the database. */
+/**
+ * Finds mistakes in the code of a user's client that would otherwise look like violations of the
+ * database.
+ */
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { promiseHooks } from "node:v8";
@@ -11,17 +14,27 @@ export class ClientMistake extends UsageError {
   }
 }
 
-/** Checks the result of an operation of a custom workload. A write need not have one. @throws ClientMistake */
+/**
+ * Checks the result of an operation of a custom workload. A write need not have one.
+ * @throws ClientMistake
+ */
 export function checkResult(f: string, result: unknown, isRead: boolean): void {
-  if (result === undefined && isRead)
-    throw new ClientMistake(`${f} returned nothing (expected what it has read, or null if it found nothing)`);
+  if (result === undefined && isRead) {
+    throw new ClientMistake(
+      `${f} returned nothing (expected what it has read, or null if it found nothing)`,
+    );
+  }
   const found = findNonJson(result);
   if (found === null) return;
-  const hint = found === "a Promise" ? "an await is missing" : "expected a value that JSON can hold";
+  const hint =
+    found === "a Promise" ? "an await is missing" : "expected a value that JSON can hold";
   throw new ClientMistake(`${f} returned ${found} in its result (${hint})`);
 }
 
-/** Names the first part of a value that the history would record as something else, as it would a Map as {}. */
+/**
+ * Names the first part of a value that the history would record as something else, as it would a
+ * Map as {}.
+ */
 function findNonJson(value: unknown): string | null {
   if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
   if (typeof value === "bigint" || typeof value === "function") return `a ${typeof value}`;
@@ -36,12 +49,16 @@ function findNonJson(value: unknown): string | null {
 }
 
 /**
- * Calls a write. No reply can arrive before the event loop goes on. So a write that succeeds sooner, while a promise that it has
- * created is still pending, did not wait for its request. A client with blocking calls leaves no such promise.
+ * Calls a write. No reply can arrive before the event loop goes on. So a write that succeeds
+ * sooner, while a promise that it has created is still pending, did not wait for its request. A
+ * client with blocking calls leaves no such promise.
  *
  * @throws ClientMistake
  */
-export async function requireWaiting<Result>(f: string, write: () => Promise<Result>): Promise<Result> {
+export async function requireWaiting<Result>(
+  f: string,
+  write: () => Promise<Result>,
+): Promise<Result> {
   const pending = new Set<Promise<unknown>>();
   const isInWrite = new AsyncLocalStorage<true>();
   const stopWatching = promiseHooks.createHook({

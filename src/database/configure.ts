@@ -1,4 +1,7 @@
-/** Applies settings to a definition, and finds where its nodes run and what it supports and promises. */
+/**
+ * Applies settings to a definition, and finds where its nodes run and what it supports and
+ * promises.
+ */
 
 import { invalidValue } from "../../checker/base/text.js";
 import type { FaultKind } from "../../nemesis/fault.js";
@@ -12,7 +15,12 @@ import { NODE_ACTIONS } from "../cluster/launch.js";
 import type { Placement, ConfiguredDatabase, DatabaseSupport, Promised } from "../core/database.js";
 import { addSecrets, HIDDEN, hideSecrets, isSecretName, showValues } from "../core/secrets.js";
 import { nameNodes, NODES_MAX, type TestSpec } from "../core/test-spec.js";
-import { type DatabaseDefinition, type DatabasePreset, isLeaderFoundByWrites, listOperations } from "./definition.js";
+import {
+  type DatabaseDefinition,
+  type DatabasePreset,
+  isLeaderFoundByWrites,
+  listOperations,
+} from "./definition.js";
 import { listNodes, resolveNode, hasContainers } from "../cluster/node-definition.js";
 import { type Given, readSettings, formatValue, parseValue, integer, choice } from "../option.js";
 import { parseDefinition } from "./definition-schema.js";
@@ -24,7 +32,9 @@ export interface DefinitionSource {
   readonly isBuiltIn: boolean;
   /** Where its nodes and client programs start, unless it says otherwise. */
   readonly cwd: string;
-  /** The file and line of a field of the definition, such as "db.yaml:4". Absent: it has no file. */
+  /**
+   * The file and line of a field of the definition, such as "db.yaml:4". Absent: it has no file.
+   */
   readonly locate?: (field: readonly string[]) => string;
 }
 
@@ -51,21 +61,33 @@ export function applySettings(
 ): ChosenDatabase | null {
   const before = problems.length;
   const isPreset = typeof written === "function";
-  const values = isPreset ? readSettings(written.options, given, problems, { owner: "this database" }) : given;
+  const values = isPreset
+    ? readSettings(written.options, given, problems, { owner: "this database" })
+    : given;
   const texts = Object.fromEntries(
-    Object.entries(values).flatMap(([name, value]) => (value === undefined ? [] : [[name, formatValue(value)]])),
+    Object.entries(values).flatMap(([name, value]) =>
+      value === undefined ? [] : [[name, formatValue(value)]],
+    ),
   );
-  for (const [name, value] of isPreset ? [] : Object.entries(texts))
-    if (/^\d+\.\.\d+$/.test(value))
-      problems.push(invalidValue("--set", `${name}=${value}`, "expected one value; kvtest sweep takes ranges"));
+  for (const [name, value] of isPreset ? [] : Object.entries(texts)) {
+    if (/^\d+\.\.\d+$/.test(value)) {
+      problems.push(
+        invalidValue("--set", `${name}=${value}`, "expected one value; kvtest sweep takes ranges"),
+      );
+    }
+  }
   if (problems.length > before) return null;
   showValues(Object.values(texts));
   const parsed = parseDefinition({
     ...(isPreset ? written.create(values) : written),
-    ...((endpoints ?? commands) && { attach: { endpoints: endpoints ?? [], ...(commands && { commands }) } }),
+    ...((endpoints ?? commands) && {
+      attach: { endpoints: endpoints ?? [], ...(commands && { commands }) },
+    }),
     ...(image !== undefined && { image }),
   });
-  const expanded = parsed.ok ? expandDefinition(parsed.value, isPreset ? {} : texts, source.cwd) : parsed;
+  const expanded = parsed.ok
+    ? expandDefinition(parsed.value, isPreset ? {} : texts, source.cwd)
+    : parsed;
   if (!expanded.ok) {
     problems.push(...expanded.problems);
     return null;
@@ -80,8 +102,13 @@ export function applySettings(
   }
   addSecrets(texts, "named");
   const recorded = Object.entries(isPreset ? texts : expanded.value.settings)
-    .filter(([name, value]) => Object.hasOwn(texts, name) || (value !== "" && PLAIN_VALUE.test(value)))
-    .map(([name, value]) => [name, isSecretName(name) ? HIDDEN : hideSecrets(value).slice(0, 100)] as const);
+    .filter(
+      ([name, value]) => Object.hasOwn(texts, name) || (value !== "" && PLAIN_VALUE.test(value)),
+    )
+    .map(
+      ([name, value]) =>
+        [name, isSecretName(name) ? HIDDEN : hideSecrets(value).slice(0, 100)] as const,
+    );
   return {
     ...source,
     definition: bin === undefined ? definition : { ...definition, bin },
@@ -100,19 +127,31 @@ export function placeNodes(
 ): Pick<ConfiguredDatabase, "nodes" | "network"> {
   const { name, attach, bin, image, run = {} } = definition;
   const isOnHosts = placement.network === "hosts";
-  const refuse = (isWrong: boolean, problem: string): void => void (isWrong && problems.push(problem));
+  const refuse = (isWrong: boolean, problem: string): void =>
+    void (isWrong && problems.push(problem));
   refuse(
     placement.simulated === true,
     `--simulate applies to the reference store only, not to ${name} (--db reference selects it)`,
   );
-  const unattachable = { "--hosts": isOnHosts || undefined, "--db-bin": placement.bin, "--db-image": placement.image };
-  for (const [flag, value] of Object.entries(unattachable))
-    refuse(attach !== undefined && value !== undefined, `${flag} cannot be combined with --endpoints`);
+  const unattachable = {
+    "--hosts": isOnHosts || undefined,
+    "--db-bin": placement.bin,
+    "--db-image": placement.image,
+  };
+  for (const [flag, value] of Object.entries(unattachable)) {
+    refuse(
+      attach !== undefined && value !== undefined,
+      `${flag} cannot be combined with --endpoints`,
+    );
+  }
   refuse(
     isOnHosts && (bin ?? image) !== undefined,
     `--hosts cannot use the programs of ${bin ?? image}: they must be installed on the hosts`,
   );
-  refuse(placement.bin !== undefined && placement.image !== undefined, "--db-bin cannot be combined with --db-image");
+  refuse(
+    placement.bin !== undefined && placement.image !== undefined,
+    "--db-bin cannot be combined with --db-image",
+  );
   const named = attach
     ? nameNodes(attach.endpoints.length)
     : definition.nodes && listNodes(definition, "replica", "router");
@@ -128,7 +167,12 @@ export function placeNodes(
       "--datacenters cannot be combined with named nodes",
     );
   }
-  const usual = parseValue(`run.nodes of ${name}`, run["nodes"], integer({ min: 1, max: NODES_MAX }), problems);
+  const usual = parseValue(
+    `run.nodes of ${name}`,
+    run["nodes"],
+    integer({ min: 1, max: NODES_MAX }),
+    problems,
+  );
   const nodes = named ?? placement.nodes ?? nameNodes(usual ?? DEFAULT_NODES);
   problems.push(...findNodeProblems(definition, nodes));
   const needsThisMachine =
@@ -143,7 +187,10 @@ export function placeNodes(
   for (const field of ["clientNodes", "writeNodes"] as const) {
     const some = definition[field] ?? [];
     const unknown = some === "leader" ? [] : some.filter((node) => !nodes.includes(node));
-    refuse(unknown.length > 0, invalidValue(field, unknown.join(","), `expected some of ${nodes.join(", ")}`));
+    refuse(
+      unknown.length > 0,
+      invalidValue(field, unknown.join(","), `expected some of ${nodes.join(", ")}`),
+    );
   }
   let required: "links" | "namespaces" | "direct" | "hosts" | undefined;
   if (attach) required = "direct";
@@ -212,11 +259,26 @@ function describeHardware(definition: DatabaseDefinition): ExternalHardware {
   return hasOwnFiles(definition) ? {} : { clock };
 }
 
-export function describePromises(definition: DatabaseDefinition, nodes: readonly string[]): Promised {
+export function describePromises(
+  definition: DatabaseDefinition,
+  nodes: readonly string[],
+): Promised {
   const { promises = {} } = definition;
-  const { registers = "linearizable", transactions = "strict-serializable", underFaults = true } = promises;
-  const except = (["watch", "lock", "jobs", "log"] as const).filter((name) => promises[name] === false);
-  return { registers, transactions, except, underFaults, unpromised: listUnpromised(definition, nodes) };
+  const {
+    registers = "linearizable",
+    transactions = "strict-serializable",
+    underFaults = true,
+  } = promises;
+  const except = (["watch", "lock", "jobs", "log"] as const).filter(
+    (name) => promises[name] === false,
+  );
+  return {
+    registers,
+    transactions,
+    except,
+    underFaults,
+    unpromised: listUnpromised(definition, nodes),
+  };
 }
 
 /** Data that was synced and is then destroyed can only come back from a majority of other nodes. */
@@ -225,6 +287,9 @@ function listUnpromised(
   nodes: readonly string[],
 ): NonNullable<TestSpec["unpromised"]> {
   // A wiped member is replaced through the database's own interface.
-  const survived = nodes.length > 2 ? [...(campaign?.withFaults ?? []), ...(membership ? ["wipe"] : [])] : [];
-  return (["damage", "wipe"] as const).filter((kind) => !survived.includes(kind === "damage" ? "file-damage" : kind));
+  const survived =
+    nodes.length > 2 ? [...(campaign?.withFaults ?? []), ...(membership ? ["wipe"] : [])] : [];
+  return (["damage", "wipe"] as const).filter(
+    (kind) => !survived.includes(kind === "damage" ? "file-damage" : kind),
+  );
 }

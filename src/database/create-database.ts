@@ -1,4 +1,7 @@
-/** The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches to a running cluster. */
+/**
+ * The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches
+ * to a running cluster.
+ */
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -21,14 +24,29 @@ import { isRegister, type TestSpec } from "../core/test-spec.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { UsageError } from "../core/usage-error.js";
 import { recordInput } from "../core/inputs.js";
-import { createDatabaseClient, type DatabaseDefinition, hasOwnClient, listOperations } from "./definition.js";
+import {
+  createDatabaseClient,
+  type DatabaseDefinition,
+  hasOwnClient,
+  listOperations,
+} from "./definition.js";
 import { readVersion, ProgramError } from "../cluster/installed-program.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { Encoding } from "./encoding.js";
-import { checkDefinition, findEndpoint, listEndpoints, type ReachableCluster } from "./preflight/check-definition.js";
+import {
+  checkDefinition,
+  findEndpoint,
+  listEndpoints,
+  type ReachableCluster,
+} from "./preflight/check-definition.js";
 import type { TriedShapes } from "./preflight/try-shapes.js";
-import { type ChosenPrograms, choosePrograms, exportChoices, listProgramFiles } from "./choose-programs.js";
+import {
+  type ChosenPrograms,
+  choosePrograms,
+  exportChoices,
+  listProgramFiles,
+} from "./choose-programs.js";
 import { openFiles, startExternalCluster } from "./start-cluster.js";
 import {
   type ChosenDatabase,
@@ -48,16 +66,23 @@ import { addSubscribers } from "./subscribers.js";
 export function createDatabase(source: DefinitionSource, name: string): Database {
   const options = typeof source.definition === "function" ? source.definition.options : {};
   const meanings = Object.fromEntries(
-    Object.entries(options).map(([setting, { description = "" }]) => [`set ${setting}`, { unit: description }]),
+    Object.entries(options).map(([setting, { description = "" }]) => [
+      `set ${setting}`,
+      { unit: description },
+    ]),
   );
   return {
     name,
     takesAnySetting: typeof source.definition !== "function",
     listUndeclared: (settings) =>
-      typeof source.definition === "function" ? [] : (applySettings(source, settings, {}, [])?.undeclared ?? []),
+      typeof source.definition === "function"
+        ? []
+        : (applySettings(source, settings, {}, [])?.undeclared ?? []),
     configure(settings, placement, problems) {
       const chosen = applySettings(source, settings, placement, problems);
-      return chosen && configure(chosen, placeNodes(chosen.definition, placement, problems), meanings);
+      return (
+        chosen && configure(chosen, placeNodes(chosen.definition, placement, problems), meanings)
+      );
     },
     listChoices(settings) {
       const chosen = applySettings(source, settings, {}, []);
@@ -100,7 +125,8 @@ function configure(
     campaign: written.campaign ?? {},
     guarantees: () => ({ meanings, ...listPromises(chosen) }),
     async prepare(say) {
-      const refuse = (problems: readonly string[]) => new UsageError("this machine cannot run the test:", problems);
+      const refuse = (problems: readonly string[]) =>
+        new UsageError("this machine cannot run the test:", problems);
       for (const note of written.notes ?? []) say(note);
       // Another test may have changed PATH since the last call.
       programs = null;
@@ -110,12 +136,19 @@ function configure(
       for (const note of found.notes ?? []) say(note);
       const missing = listMissing({
         programs: placed.network === "hosts" ? [] : written.programs,
-        packages: [...(written.packages ?? []), ...(findTemplates(written)?.protocol.packages ?? [])],
+        packages: [
+          ...(written.packages ?? []),
+          ...(findTemplates(written)?.protocol.packages ?? []),
+        ],
       });
       if (missing.length > 0) throw refuse(missing);
       const { version: command } = found.definition;
-      const version = command === undefined ? null : await readVersion(command, found.image ?? undefined);
-      return { info: { version, ...(found.image && { imageId: found.image.id }) }, env: exportChoices() };
+      const version =
+        command === undefined ? null : await readVersion(command, found.image ?? undefined);
+      return {
+        info: { version, ...(found.image && { imageId: found.image.id }) },
+        env: exportChoices(),
+      };
     },
     listFiles,
     removeKeys: (prefix) => removeOwnKeys(written, prefix),
@@ -127,17 +160,26 @@ function configure(
   };
 }
 
-function openCluster({ definition, cwd }: ChosenDatabase, context: StartContext): Promise<ReachableCluster> {
+function openCluster(
+  { definition, cwd }: ChosenDatabase,
+  context: StartContext,
+): Promise<ReachableCluster> {
   const { test, dir, keyPrefix, observer } = context;
   const warn = observer.warning;
-  if (definition.shell !== undefined && lacksAddress(definition.shell) && test.network !== "namespaces")
+  if (
+    definition.shell !== undefined &&
+    lacksAddress(definition.shell) &&
+    test.network !== "namespaces"
+  ) {
     throw new UsageError("invalid database:", [
       "shell: expected {host}, {port} or {nodes} in each command; without a private network, it could reach your own servers",
     ]);
-  if (definition.attach !== undefined)
+  }
+  if (definition.attach !== undefined) {
     return AttachedCluster.open(test.nodes, definition, () =>
       openFiles({ dir, project: cwd, warn }, definition, false),
     );
+  }
   return startExternalCluster({
     ...describePlacement(context),
     seed: test.seed,
@@ -158,8 +200,9 @@ interface EarlierHarm {
 }
 
 /**
- * Starts the cluster and connects its clients. If a key or value of the preflight harms it, a new cluster tries the shapes one by one
- * to find out which. The run then gets a fresh cluster, and goes on without that shape. `running`: the cluster of an earlier run.
+ * Starts the cluster and connects its clients. If a key or value of the preflight harms it, a new
+ * cluster tries the shapes one by one to find out which. The run then gets a fresh cluster, and
+ * goes on without that shape. `running`: the cluster of an earlier run.
  */
 async function startUnharmed(
   chosen: ChosenDatabase,
@@ -168,7 +211,8 @@ async function startUnharmed(
 ): Promise<StartedDatabase> {
   const canRestart = chosen.definition.attach === undefined && context.hosts === undefined;
   for (let earlier: EarlierHarm = { harmful: [], exits: null }; ; ) {
-    const cluster = (earlier.exits === null ? running : undefined) ?? (await openCluster(chosen, context));
+    const cluster =
+      (earlier.exits === null ? running : undefined) ?? (await openCluster(chosen, context));
     const reconnect = (next: StartContext) => startUnharmed(chosen, next, cluster);
     const { harm, ...started } = await connectClients(cluster, chosen, context, earlier).catch(
       async (error: unknown) => {
@@ -178,10 +222,18 @@ async function startUnharmed(
     );
     const exits = [...(earlier.exits ?? []), ...(started.exits ?? [])];
     if (harm === null) return { ...started, exits, reconnect };
-    // Harm that no shape explains, or that follows ever more of them, has another cause. The run judges what is left of the cluster.
-    const hasOtherCause = (harm.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
-    if (!canRestart || hasOtherCause || isDiskFull(context.dir, [harm.why]) || READ_ONLY.test(harm.why))
+    // Harm that no shape explains, or that follows ever more of them, has another cause. The run
+    // judges what is left of the cluster.
+    const hasOtherCause =
+      (harm.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
+    if (
+      !canRestart ||
+      hasOtherCause ||
+      isDiskFull(context.dir, [harm.why]) ||
+      READ_ONLY.test(harm.why)
+    ) {
       return { ...started, exits, reconnect };
+    }
     await cluster.stop();
     rmSync(join(context.dir, "data"), { recursive: true, force: true });
     const found = harm.shape === null ? [] : [{ what: harm.shape, why: harm.why }];
@@ -189,7 +241,10 @@ async function startUnharmed(
   }
 }
 
-/** Runs the preflight on a cluster that is ready, and makes its clients. They wait in its time. @throws DefinitionError */
+/**
+ * Runs the preflight on a cluster that is ready, and makes its clients. They wait in its time.
+ * @throws DefinitionError
+ */
 export async function connectClients(
   cluster: ReachableCluster,
   chosen: ChosenDatabase,
@@ -212,9 +267,14 @@ export async function connectClients(
   } = await checkDefinition(cluster, chosen, context, wanted, earlierExits !== null);
   const data = hasShapes ? describeData(definition, test, tried, harmful) : {};
   const harm = tried?.harm ?? null;
-  if (harm !== null) context.observer.warning(`unusual keys and values (\`shapes: []\` sends none): ${harm.why}`);
+  if (harm !== null) {
+    context.observer.warning(`unusual keys and values (\`shapes: []\` sends none): ${harm.why}`);
+  }
   const encoding = new Encoding(keyPrefix, data.shapes);
-  const direct = { ...describeClients(context, cluster, { definition, cwd, encoding }), unreadable };
+  const direct = {
+    ...describeClients(context, cluster, { definition, cwd, encoding }),
+    unreadable,
+  };
   const clients = routeClients(direct, {
     definition,
     test,
@@ -222,12 +282,18 @@ export async function connectClients(
     time,
     openAt: describeClients(context, cluster, { definition, cwd, encoding }, false).open,
     findLeader: async () =>
-      typeof definition.leader === "string" ? definition.leader : ((await cluster.system.leader?.()) ?? null),
+      typeof definition.leader === "string"
+        ? definition.leader
+        : ((await cluster.system.leader?.()) ?? null),
     warn: context.observer.warning,
   });
   if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients, harm };
   const open = (node: string) =>
-    createDatabaseClient(definition, node, { endpoints: listEndpoints(cluster), cwd, boundary: cluster.boundary });
+    createDatabaseClient(definition, node, {
+      endpoints: listEndpoints(cluster),
+      cwd,
+      boundary: cluster.boundary,
+    });
   return {
     cluster,
     exits,
@@ -236,12 +302,17 @@ export async function connectClients(
   };
 }
 
-/** What a `client` can carry is not known, so it gets only the shapes that its definition asks for. */
-const triesShapes = ({ client, preflight = true }: DatabaseDefinition): boolean => client === undefined && preflight;
+/**
+ * What a `client` can carry is not known, so it gets only the shapes that its definition asks for.
+ */
+const triesShapes = ({ client, preflight = true }: DatabaseDefinition): boolean =>
+  client === undefined && preflight;
 
 function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] {
   const { shapes = triesShapes(definition) ? SHAPE_NAMES : [] } = definition;
-  return SHAPE_NAMES.filter((name) => ("except" in shapes ? !shapes.except.includes(name) : shapes.includes(name)));
+  return SHAPE_NAMES.filter((name) =>
+    "except" in shapes ? !shapes.except.includes(name) : shapes.includes(name),
+  );
 }
 
 /** What a register workload sends, and what it leaves out. `tried`: what the preflight found. */
@@ -264,11 +335,18 @@ function describeData(
     operations.includes(f) ? otherwise : "the definition has no request for them";
   const isWeak = deleteRate === undefined;
   const excluded =
-    wanted.length === 0 ? ["unusual keys and values"] : SHAPE_NAMES.filter((one) => !wanted.includes(one));
+    wanted.length === 0
+      ? ["unusual keys and values"]
+      : SHAPE_NAMES.filter((one) => !wanted.includes(one));
   const untested: readonly Remark[] = [
-    ...(deleteRate ? [] : [{ what: "deletes", why: explain("delete", isWeak ? UNDECIDED_WITH_DELETES : undefined) }]),
+    ...(deleteRate
+      ? []
+      : [{ what: "deletes", why: explain("delete", isWeak ? UNDECIDED_WITH_DELETES : undefined) }]),
     ...(cas === false ? [{ what: "compare-and-set operations", why: explain("cas") }] : []),
-    ...excluded.map((what) => ({ what, why: "the field shapes of the definition leaves them out" })),
+    ...excluded.map((what) => ({
+      what,
+      why: "the field shapes of the definition leaves them out",
+    })),
     ...refused,
   ];
   // One that came back changed would only repeat that, and hide other defects.
@@ -281,18 +359,30 @@ function describeData(
   };
 }
 
-const UNDECIDED_WITH_DELETES = "with them, kvtest could not decide a model that is weaker than linearizable";
+const UNDECIDED_WITH_DELETES =
+  "with them, kvtest could not decide a model that is weaker than linearizable";
 
-const listOffered = ({ campaign: { nodes, set = {} } = {}, attach }: DatabaseDefinition): Choices =>
+const listOffered = ({
+  campaign: { nodes, set = {} } = {},
+  attach,
+}: DatabaseDefinition): Choices =>
   attach !== undefined
     ? {}
     : {
         ...(nodes && { nodes: nodes.map(String) }),
-        ...Object.fromEntries(Object.entries(set).map(([name, values]) => [`set ${name}`, values.map(String)])),
+        ...Object.fromEntries(
+          Object.entries(set).map(([name, values]) => [`set ${name}`, values.map(String)]),
+        ),
       };
 
-/** A run expects everything of a user's database that promises nothing. That is no promise, so only what it states counts. */
-function listPromises({ definition: { name, promises = {} }, isBuiltIn }: ChosenDatabase): Guarantees {
+/**
+ * A run expects everything of a user's database that promises nothing. That is no promise, so only
+ * what it states counts.
+ */
+function listPromises({
+  definition: { name, promises = {} },
+  isBuiltIn,
+}: ChosenDatabase): Guarantees {
   const { registers = isBuiltIn ? "linearizable" : null } = promises;
   const { underFaults = isBuiltIn || registers === "linearizable" } = promises;
   const reason = `${name} promises it`;
@@ -303,15 +393,25 @@ function listPromises({ definition: { name, promises = {} }, isBuiltIn }: Chosen
 function describeClients(
   { test, needs, observer, onExchange }: StartContext,
   cluster: ReachableCluster,
-  { definition, cwd, encoding }: Pick<ChosenDatabase, "definition" | "cwd"> & { readonly encoding: Encoding },
+  {
+    definition,
+    cwd,
+    encoding,
+  }: Pick<ChosenDatabase, "definition" | "cwd"> & { readonly encoding: Encoding },
   followsRedirects = true,
 ): ClusterClients {
   const { clientNodes = test.nodes } = definition;
   const reported = new Set<string>();
   const isOwn = hasOwnClient(definition);
   const { check, options } = test.workload;
-  const locks = check?.name === "lock" && options["renewal"] === "automatic" ? new HeldLocks(cluster.time) : undefined;
-  const programs = typeof definition.client === "object" ? needs.clients.map((name) => new ClientProcesses(name)) : [];
+  const locks =
+    check?.name === "lock" && options["renewal"] === "automatic"
+      ? new HeldLocks(cluster.time)
+      : undefined;
+  const programs =
+    typeof definition.client === "object"
+      ? needs.clients.map((name) => new ClientProcesses(name))
+      : [];
   const clients: ClusterClients = {
     homes: clientNodes === "leader" ? test.nodes : clientNodes,
     serving: clientNodes === "leader" ? "leader" : "each",
@@ -324,7 +424,8 @@ function describeClients(
             endpoints: listEndpoints(cluster, name),
             cwd,
             boundary: cluster.boundary,
-            findEndpoint: (url) => (followsRedirects ? findEndpoint(cluster, definition, url, name) : null),
+            findEndpoint: (url) =>
+              followsRedirects ? findEndpoint(cluster, definition, url, name) : null,
             processes: programs.find(({ target }) => target.name === name),
           }),
         timeoutMs: test.timeoutMs,
@@ -348,7 +449,9 @@ function describeClients(
   };
   const dump = (node: string) => {
     const client = clients.open(node, null);
-    return client.invoke({ f: DUMP, key: null, value: null, process: -1, time: 0 }).finally(() => client.close());
+    return client
+      .invoke({ f: DUMP, key: null, value: null, process: -1, time: 0 })
+      .finally(() => client.close());
   };
   return listOperations(definition).includes(DUMP) ? { ...clients, dump } : clients;
 }

@@ -16,14 +16,14 @@ export interface OperationOptions {
 /**
  * Executes operations on one node. It is used by one process, one operation at a time.
  *
- * Leave out the methods that the database does not support. Throw `DefiniteError` when an operation had no effect and
- * never will. Any other error makes a write indefinite (it may have taken effect): reporting such a write as failed
- * could make kvtest accuse a correct database.
+ * Leave out the methods that the database does not support. Throw `DefiniteError` when an operation
+ * had no effect and never will. Any other error makes a write indefinite (it may have taken
+ * effect): reporting such a write as failed could make kvtest accuse a correct database.
  */
 export interface DatabaseClient {
   /**
-   * Called once, before the first operation, which is not sent if this fails. It may take up to 10 s, for example to start a
-   * program, and does not count towards the timeout of the operation.
+   * Called once, before the first operation, which is not sent if this fails. It may take up to 10
+   * s, for example to start a program, and does not count towards the timeout of the operation.
    */
   connect?(): Promise<void>;
   /** Resolves with null when the key does not exist. */
@@ -31,42 +31,55 @@ export interface DatabaseClient {
   /** Resolves when the database has acknowledged the write. */
   write?(key: string, value: Json, options: OperationOptions): Promise<void>;
   /**
-   * Removes the key. The history has a write of null. Throw DefiniteError("mismatch") if the node did not have the key, and may
-   * have done nothing. Without this method the test has no deletes.
+   * Removes the key. The history has a write of null. Throw DefiniteError("mismatch") if the node
+   * did not have the key, and may have done nothing. Without this method the test has no deletes.
    */
   delete?(key: string, options: OperationOptions): Promise<void>;
-  /** Throws DefiniteError("mismatch") when the current value is not `from`. Without this method the test sends writes instead. */
+  /**
+   * Throws DefiniteError("mismatch") when the current value is not `from`. Without this method the
+   * test sends writes instead.
+   */
   cas?(key: string, from: Json, to: Json, options: OperationOptions): Promise<void>;
   /**
-   * Executes the steps as one transaction and resolves with their results: `["r", key, value]`, `["pop", key, element]` and
-   * `["scan", from, rows]` with what was found, the other steps as they were given. `runSteps` does this on top of reads and writes.
-   * Throw DefiniteError("conflict") when the transaction was aborted. Required for all workloads but registers.
+   * Executes the steps as one transaction and resolves with their results: `["r", key, value]`,
+   * `["pop", key, element]` and `["scan", from, rows]` with what was found, the other steps as they
+   * were given. `runSteps` does this on top of reads and writes. Throw DefiniteError("conflict")
+   * when the transaction was aborted. Required for all workloads but registers.
    */
   transact?(steps: readonly MicroOp[], options: OperationOptions): Promise<readonly Json[]>;
   /**
-   * The local state of the node, key -> value, read without asking other nodes. Required for the convergence check. All keys of
-   * the run begin with `prefix`; others are ignored, and should not be read.
+   * The local state of the node, key -> value, read without asking other nodes. Required for the
+   * convergence check. All keys of the run begin with `prefix`; others are ignored, and should not
+   * be read.
    */
-  dump?(options: OperationOptions & { readonly prefix: string }): Promise<{ readonly [key: string]: Json }>;
+  dump?(
+    options: OperationOptions & { readonly prefix: string },
+  ): Promise<{ readonly [key: string]: Json }>;
   /**
-   * For the workload `watch`: the stream of changes to keys that begin with `prefix`. Yield a batch, which may be empty, as soon as
-   * the stream is established. Throw when it breaks, and DefiniteError("compacted") if the changes after the token are gone. Do
-   * not reconnect, sort or remove duplicates: that would hide what is tested. Each stream has a client of its own.
+   * For the workload `watch`: the stream of changes to keys that begin with `prefix`. Yield a
+   * batch, which may be empty, as soon as the stream is established. Throw when it breaks, and
+   * DefiniteError("compacted") if the changes after the token are gone. Do not reconnect, sort or
+   * remove duplicates: that would hide what is tested. Each stream has a client of its own.
    */
   watch?(prefix: string, options: WatchOptions): AsyncIterable<ChangeBatch>;
   /**
-   * For the workload `lock`: takes the lock for at least `leaseMs`, without waiting for it or renewing it. Resolves with the
-   * fencing token, an integer that grows with each holder; null: there is none. Throws DefiniteError("mismatch") if it is held.
+   * For the workload `lock`: takes the lock for at least `leaseMs`, without waiting for it or
+   * renewing it. Resolves with the fencing token, an integer that grows with each holder; null:
+   * there is none. Throws DefiniteError("mismatch") if it is held.
    */
   acquireLock?(name: string, options: LeaseOptions): Promise<number | null>;
-  /** Lets the lease last for at least `leaseMs` from now on. Throws DefiniteError("mismatch") if this owner has lost the lock. */
+  /**
+   * Lets the lease last for at least `leaseMs` from now on. Throws DefiniteError("mismatch") if
+   * this owner has lost the lock.
+   */
   renewLock?(name: string, options: LeaseOptions): Promise<void>;
   /** Frees the lock if this owner holds it. Throws DefiniteError("mismatch") if not. */
   releaseLock?(name: string, options: LockOptions): Promise<void>;
   /**
-   * For the workload `lock`, instead of those three, if a library renews the lock by itself: takes the lock, calls `work(lost, token)`
-   * with the signal that it is lost and the fencing token if there is one, and releases it when `work` resolves. If it does not
-   * get the lock soon, it returns or throws without calling `work`.
+   * For the workload `lock`, instead of those three, if a library renews the lock by itself: takes
+   * the lock, calls `work(lost, token)` with the signal that it is lost and the fencing token if
+   * there is one, and releases it when `work` resolves. If it does not get the lock soon, it
+   * returns or throws without calling `work`.
    *
    * @example
    * withLock: (name, work, { leaseMs }) => redlock.using([name], leaseMs, work)
@@ -76,17 +89,36 @@ export interface DatabaseClient {
     work: (lost: LossSignal, token?: number | null) => Promise<void>,
     options: LeaseOptions,
   ): Promise<unknown>;
-  /** For the workload `jobs`: adds a job with this number to the queue. It must be offered until it is completed. */
-  addJob?(queue: string, job: number, options: OperationOptions & { readonly leaseMs: number }): Promise<unknown>;
-  /** Takes a job for at least `leaseMs`, without waiting for one. Resolves with its number; null: none is free. */
+  /**
+   * For the workload `jobs`: adds a job with this number to the queue. It must be offered until it
+   * is completed.
+   */
+  addJob?(
+    queue: string,
+    job: number,
+    options: OperationOptions & { readonly leaseMs: number },
+  ): Promise<unknown>;
+  /**
+   * Takes a job for at least `leaseMs`, without waiting for one. Resolves with its number; null:
+   * none is free.
+   */
   takeJob?(queue: string, options: LeaseOptions): Promise<number | null>;
-  /** Lets the lease last for at least `leaseMs` from now on. Throws DefiniteError("mismatch") if this owner has lost the job. */
+  /**
+   * Lets the lease last for at least `leaseMs` from now on. Throws DefiniteError("mismatch") if
+   * this owner has lost the job.
+   */
   renewJob?(queue: string, job: number, options: LeaseOptions): Promise<void>;
   /** Removes the job for good. Throws DefiniteError("mismatch") if that is refused. */
   completeJob?(queue: string, job: number, options: LockOptions): Promise<void>;
-  /** For the workload `log`: appends to the log, which may be new, and resolves with the offset. Offsets may have gaps. */
+  /**
+   * For the workload `log`: appends to the log, which may be new, and resolves with the offset.
+   * Offsets may have gaps.
+   */
   appendToLog?(name: string, message: Json, options: OperationOptions): Promise<number>;
-  /** The next messages at offset `from` or later: as many as is convenient, but none only at the end of the log. */
+  /**
+   * The next messages at offset `from` or later: as many as is convenient, but none only at the end
+   * of the log.
+   */
   readLog?(name: string, from: number, options: OperationOptions): Promise<readonly LogEntry[]>;
   close?(): void;
 }
@@ -102,14 +134,20 @@ export interface LockOptions extends OperationOptions {
 
 export type LeaseOptions = LockOptions & { readonly leaseMs: number };
 
-/** An AbortSignal, or anything else whose `aborted` becomes true when the holder must stop relying on its lock. */
+/**
+ * An AbortSignal, or anything else whose `aborted` becomes true when the holder must stop relying
+ * on its lock.
+ */
 export interface LossSignal {
   readonly aborted: boolean;
 }
 
 /** Passed to `watch`. */
 export interface WatchOptions {
-  /** The token of a batch, possibly from another node: continue with the change after it. Null: begin now. */
+  /**
+   * The token of a batch, possibly from another node: continue with the change after it. Null:
+   * begin now.
+   */
   readonly after: Json;
   /** Aborted when the stream must be closed. */
   readonly signal: AbortSignal;
@@ -143,13 +181,19 @@ export class DefiniteError extends Error {
 }
 
 /** Replaces each {name} that is in `values`. Other text in braces is left unchanged. */
-export const fillTemplate = (template: string, values: { readonly [name: string]: string }): string =>
-  template.replace(/\{(\w+)\}/g, (whole, name: string) => (Object.hasOwn(values, name) ? (values[name] ?? "") : whole));
+export const fillTemplate = (
+  template: string,
+  values: { readonly [name: string]: string },
+): string =>
+  template.replace(/\{(\w+)\}/g, (whole, name: string) =>
+    Object.hasOwn(values, name) ? (values[name] ?? "") : whole,
+  );
 
 /**
- * A method of a client for an operation of a custom workload. It gets the operation's value, and resolves with its result.
- * Only a write may have none. `process`: the logical client, which changes after an unknown outcome. Throw a `DefiniteError` only if
- * the operation certainly had no effect.
+ * A method of a client for an operation of a custom workload. It gets the operation's value, and
+ * resolves with its result. Only a write may have none. `process`: the logical client, which
+ * changes after an unknown outcome. Throw a `DefiniteError` only if the operation certainly had no
+ * effect.
  */
 export type CustomOperation = (
   value: Json,

@@ -52,7 +52,10 @@ interface ExternalProgramOptions {
   readonly keyPrefix?: string;
   /** The kinds of faults in the schedule. */
   readonly faultKinds: ReadonlySet<FaultKind>;
-  /** Addresses of all nodes, for the function that finds the leader. Called only after the cluster has started. */
+  /**
+   * Addresses of all nodes, for the function that finds the leader. Called only after the cluster
+   * has started.
+   */
   readonly addresses: () => readonly (Address & { readonly name: string })[];
 }
 
@@ -73,16 +76,24 @@ export function createExternalProgram({
   const boundary = clientFiles?.boundary;
   const config = compileProbes(database.hardware);
   // Images are untrusted.
-  const withoutRoot = database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
+  const withoutRoot =
+    database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
   /** By node that has joined again: the members at that time. */
   const joined = new Map<string, readonly string[]>();
   const join = (spec: NodeSpec): NodeSpec => {
     const members = joined.get(spec.name);
     if (members === undefined) return spec;
-    return { ...spec, isJoining: true, peers: spec.peers.filter(({ name }) => members.includes(name)) };
+    return {
+      ...spec,
+      isJoining: true,
+      peers: spec.peers.filter(({ name }) => members.includes(name)),
+    };
   };
   const namedPorts = new Map<string, NodeSpec["ports"]>();
-  const addPorts = <T extends NamedAddress>(node: T): T => ({ ...node, ports: namedPorts.get(node.name) });
+  const addPorts = <T extends NamedAddress>(node: T): T => ({
+    ...node,
+    ports: namedPorts.get(node.name),
+  });
   const complete = (spec: NodeSpec): NodeSpec =>
     join({
       ...addPorts(spec),
@@ -94,11 +105,16 @@ export function createExternalProgram({
     throw new NodeStartError(problem + ALLOW_MORE_TIME);
   };
   let findLeader: ((nodes: readonly RunningNode[]) => Promise<string | null>) | null;
-  if (leader === undefined)
-    findLeader = isLeaderFoundByWrites(database) ? findWriter.bind(null, { database, cwd, boundary }) : null;
-  else
+  if (leader === undefined) {
+    findLeader = isLeaderFoundByWrites(database)
+      ? findWriter.bind(null, { database, cwd, boundary })
+      : null;
+  } else {
     findLeader = async () =>
-      typeof leader === "string" ? leader : runForeignCode(ignoreLaterErrors, () => leader(addresses()));
+      typeof leader === "string"
+        ? leader
+        : runForeignCode(ignoreLaterErrors, () => leader(addresses()));
+  }
 
   return {
     launch: (spec, earlier) => {
@@ -107,7 +123,9 @@ export function createExternalProgram({
       const { env = {}, args = [] } = command;
       // The node may log them without their names.
       addSecrets(env);
-      for (const [i, flag] of args.entries()) if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] }, "named");
+      for (const [i, flag] of args.entries()) {
+        if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] }, "named");
+      }
       return { cwd, ...command, withoutRoot, dataDir: node.dataDir };
     },
     afterStart: (spec, signal) =>
@@ -134,13 +152,17 @@ export function createExternalProgram({
     isJoinable: async (at) => {
       const { role = "replica", container } = resolveNode(database, at.name);
       // Compose does not wait for that either.
-      if (database.client !== undefined || role !== "replica" || container !== undefined) return true;
+      if (database.client !== undefined || role !== "replica" || container !== undefined) {
+        return true;
+      }
       return acceptsWrite({ database, cwd, boundary }, at);
     },
     ports: async (count) => {
       const { ports: names = [] } = database;
       const free = [...(await findFreePorts(count * (1 + names.length)))];
-      for (const node of nodes) namedPorts.set(node, Object.fromEntries(names.map((name) => [name, free.pop()!])));
+      for (const node of nodes) {
+        namedPorts.set(node, Object.fromEntries(names.map((name) => [name, free.pop()!])));
+      }
       return nodes.map((node, i) => resolveNode(database, node).port ?? free[i]!);
     },
     framing: null,
@@ -155,8 +177,10 @@ export function createExternalProgram({
       : {
           membership: {
             members: () => retry("no list of members", () => membership.list(addresses())),
-            remove: async (node) => void (await changeMembers(membership, addresses(), node, false)),
-            add: async (node) => void joined.set(node, await changeMembers(membership, addresses(), node, true)),
+            remove: async (node) =>
+              void (await changeMembers(membership, addresses(), node, false)),
+            add: async (node) =>
+              void joined.set(node, await changeMembers(membership, addresses(), node, true)),
           },
         }),
     ...(maintain === undefined
@@ -164,15 +188,23 @@ export function createExternalProgram({
       : {
           maintain: async (name) => {
             const node = addresses().find((one) => one.name === name);
-            return node === undefined ? null : runForeignCode(ignoreLaterErrors, () => maintain(node));
+            return node === undefined
+              ? null
+              : runForeignCode(ignoreLaterErrors, () => maintain(node));
           },
         }),
-    ...(prepare === undefined ? {} : { prepare: () => runForeignCode(ignoreLaterErrors, () => prepare(addresses())) }),
+    ...(prepare === undefined
+      ? {}
+      : { prepare: () => runForeignCode(ignoreLaterErrors, () => prepare(addresses())) }),
   };
 }
 
 /** A definition with request templates, and its folder. */
-type Store = { readonly database: DatabaseDefinition; readonly cwd: string; readonly boundary?: SharedBoundary };
+type Store = {
+  readonly database: DatabaseDefinition;
+  readonly cwd: string;
+  readonly boundary?: SharedBoundary;
+};
 
 /** Without following a redirect. Never rejects. */
 function acceptsWrite({ database, cwd, boundary }: Store, at: Endpoint): Promise<boolean> {
@@ -186,13 +218,18 @@ function acceptsWrite({ database, cwd, boundary }: Store, at: Endpoint): Promise
 /** The node that is the first to accept a write; null: none does. */
 function findWriter(store: Store, nodes: readonly RunningNode[]): Promise<string | null> {
   const ask = async (node: RunningNode): Promise<string> => {
-    if (await acceptsWrite(store, { ...node, connect: () => connect(node.port, node.host) })) return node.name;
+    if (await acceptsWrite(store, { ...node, connect: () => connect(node.port, node.host) })) {
+      return node.name;
+    }
     throw new Error("no leader");
   };
   return Promise.any(nodes.map(ask)).catch(() => null);
 }
 
-/** Databases refuse changes while they elect a leader, or shortly after another change. Resolves with the members. */
+/**
+ * Databases refuse changes while they elect a leader, or shortly after another change. Resolves
+ * with the members.
+ */
 function changeMembers(
   membership: Membership,
   nodes: readonly NamedAddress[],
@@ -223,15 +260,27 @@ async function retry<T>(what: string, request: () => Promise<T | null>): Promise
   return answer;
 }
 
-/** What such a function throws in a callback only means that it does not answer; its callers have timeouts. */
+/**
+ * What such a function throws in a callback only means that it does not answer; its callers have
+ * timeouts.
+ */
 export const ignoreLaterErrors = (): void => undefined;
 
-export const isReady = async (ready: ReadyCheck, address: Address, timeoutMs: number): Promise<boolean> =>
-  (await explainNotReady(ready, address, timeoutMs)) === null;
+export const isReady = async (
+  ready: ReadyCheck,
+  address: Address,
+  timeoutMs: number,
+): Promise<boolean> => (await explainNotReady(ready, address, timeoutMs)) === null;
 
 /** Null if the node is ready. */
-export async function explainNotReady(ready: ReadyCheck, address: Address, timeoutMs: number): Promise<string | null> {
-  if (ready === "tcp") return (await acceptsConnections(address, timeoutMs)) ? null : "no connection";
+export async function explainNotReady(
+  ready: ReadyCheck,
+  address: Address,
+  timeoutMs: number,
+): Promise<string | null> {
+  if (ready === "tcp") {
+    return (await acceptsConnections(address, timeoutMs)) ? null : "no connection";
+  }
   if (typeof ready === "function") {
     let problem = "no answer";
     const ask = () =>
@@ -242,18 +291,25 @@ export async function explainNotReady(ready: ReadyCheck, address: Address, timeo
     return (await answersTrue(ask, timeoutMs)) ? null : problem;
   }
   return new Promise((resolve) => {
-    const request = get({ ...address, path: ready.http, timeout: timeoutMs, agent: false }, (response) => {
-      response.resume();
-      const { statusCode = 500 } = response;
-      resolve(statusCode < 400 ? null : `HTTP ${statusCode} for ${ready.http}`);
-    });
+    const request = get(
+      { ...address, path: ready.http, timeout: timeoutMs, agent: false },
+      (response) => {
+        response.resume();
+        const { statusCode = 500 } = response;
+        resolve(statusCode < 400 ? null : `HTTP ${statusCode} for ${ready.http}`);
+      },
+    );
     request.on("timeout", () => request.destroy(new Error("no answer")));
     request.on("error", (error) => resolve(error.message));
   });
 }
 
 /** False when the function fails or takes too long. */
-export function answersTrue(ask: () => Promise<boolean>, timeoutMs: number, run = runForeignCode): Promise<boolean> {
+export function answersTrue(
+  ask: () => Promise<boolean>,
+  timeoutMs: number,
+  run = runForeignCode,
+): Promise<boolean> {
   const timeout = new Promise<boolean>((resolve) => setTimeout(resolve, timeoutMs, false).unref());
   const answer = run(ignoreLaterErrors, async () => {
     try {

@@ -1,4 +1,7 @@
-/** Validates definitions of databases that come from a file. The compiler checks that the schema matches `DatabaseDefinition`. */
+/**
+ * Validates definitions of databases that come from a file. The compiler checks that the schema
+ * matches `DatabaseDefinition`.
+ */
 
 import { split } from "shlex";
 import * as z from "zod";
@@ -31,7 +34,10 @@ import { PROTOCOL_NAMES } from "./templates/protocols.js";
 import { isJsonTemplate } from "./templates/template.js";
 import { RESERVED } from "./node-definitions.js";
 
-/** The signature of a function cannot be checked when it is loaded, so this schema fits a function of any type. */
+/**
+ * The signature of a function cannot be checked when it is loaded, so this schema fits a function
+ * of any type.
+ */
 const code = z.custom<never>((value) => typeof value === "function", "expected a function");
 const status = z.int().min(100).max(599);
 const replies = z
@@ -57,12 +63,18 @@ const replies = z
   )
   .exactOptional();
 const headers = z
-  .record(z.string().regex(/^[\w-]+$/), z.union([z.string().regex(/^[ -~]*$/), z.number()]).transform(String))
+  .record(
+    z.string().regex(/^[\w-]+$/),
+    z.union([z.string().regex(/^[ -~]*$/), z.number()]).transform(String),
+  )
   .exactOptional();
 const replyRules = {
   value: z
     .string()
-    .regex(/^\/|\{value\}/, 'expected a JSON pointer such as "/value", or a text such as "OK {value}"')
+    .regex(
+      /^\/|\{value\}/,
+      'expected a JSON pointer such as "/value", or a text such as "OK {value}"',
+    )
     .exactOptional(),
   ok: replies,
   absent: replies,
@@ -71,7 +83,10 @@ const replyRules = {
   notDone: replies,
   redirect: z
     .string()
-    .regex(/^\/|\{leader\}/, 'expected a JSON pointer such as "/leader", or a text such as "NOT_LEADER {leader}"')
+    .regex(
+      /^\/|\{leader\}/,
+      'expected a JSON pointer such as "/leader", or a text such as "NOT_LEADER {leader}"',
+    )
     .exactOptional(),
 };
 const requestsOf = <Request extends z.ZodType>(one: Request) => ({
@@ -91,7 +106,10 @@ const hasWords = (text: string): boolean => {
 };
 const grpcRequest = z.strictObject({
   method: z.string().regex(/^[\w.]+\/\w+$/, "expected a method such as kv.Store/Get"),
-  body: z.string().refine(isJsonTemplate, `expected JSON, such as '{"key":"{key}"}'`).exactOptional(),
+  body: z
+    .string()
+    .refine(isJsonTemplate, `expected JSON, such as '{"key":"{key}"}'`)
+    .exactOptional(),
   headers,
   ...replyRules,
 });
@@ -100,7 +118,12 @@ const request = z.strictObject({
     .string()
     .regex(/^[a-z]+$/i, "expected a method such as PUT")
     .exactOptional(),
-  path: z.string().regex(/^\/[!-~]*$/, 'expected a path that begins with "/" and has no spaces, such as "/kv/{key}"'),
+  path: z
+    .string()
+    .regex(
+      /^\/[!-~]*$/,
+      'expected a path that begins with "/" and has no spaces, such as "/kv/{key}"',
+    ),
   headers,
   body: z.string(`expected a text in quotes, such as '{"value":"{value}"}'`).exactOptional(),
   ...replyRules,
@@ -123,7 +146,10 @@ const hardware = z.strictObject({
   readClock: reading.exactOptional(),
 } satisfies FieldsOf<HardwareFaultConfig>);
 const word = z
-  .union([z.string(), z.number(), z.boolean()], 'expected text (a placeholder needs quotes: "{port}")')
+  .union(
+    [z.string(), z.number(), z.boolean()],
+    'expected text (a placeholder needs quotes: "{port}")',
+  )
   .transform(String)
   .refine((text) => !text.includes("\0"), "expected text without a null byte");
 const variables = z.record(z.string().regex(/^[^=\0]+$/), word);
@@ -137,7 +163,9 @@ const launchTemplate = z
     env: variables.exactOptional(),
     firstArgs: z.array(word).exactOptional(),
     firstEnv: variables.exactOptional(),
-    files: z.record(z.string().regex(/^\w[\w.-]*$/, "expected the name of a file"), z.string()).exactOptional(),
+    files: z
+      .record(z.string().regex(/^\w[\w.-]*$/, "expected the name of a file"), z.string())
+      .exactOptional(),
     cwd: word.exactOptional(),
     peer: z.union([z.string(), z.array(word)]).exactOptional(),
     separator: z.string().exactOptional(),
@@ -183,8 +211,12 @@ const commonToNodes = {
   start: z
     .unknown()
     .transform((start, context) => {
-      const { data, error } = (typeof start === "function" ? code : launchTemplate).safeParse(start);
-      for (const { path, message } of error?.issues ?? []) context.addIssue({ code: "custom", path, message });
+      const { data, error } = (typeof start === "function" ? code : launchTemplate).safeParse(
+        start,
+      );
+      for (const { path, message } of error?.issues ?? []) {
+        context.addIssue({ code: "custom", path, message });
+      }
       return data ?? z.NEVER;
     })
     .exactOptional(),
@@ -268,12 +300,16 @@ export const databaseDefinition = z
       } satisfies FieldsOf<NonNullable<DatabaseDefinition["closed"]>>)
       .exactOptional(),
     client: z
-      .union([clientProgram, code], "expected { command, args, env, cwd, operations } or a function")
+      .union(
+        [clientProgram, code],
+        "expected { command, args, env, cwd, operations } or a function",
+      )
       .exactOptional(),
     http: z
-      .strictObject({ ...requestsOf(request), greet: z.string().startsWith("/").exactOptional() } satisfies FieldsOf<
-        NonNullable<DatabaseDefinition["http"]>
-      >)
+      .strictObject({
+        ...requestsOf(request),
+        greet: z.string().startsWith("/").exactOptional(),
+      } satisfies FieldsOf<NonNullable<DatabaseDefinition["http"]>>)
       .exactOptional(),
     grpc: z
       .strictObject({
@@ -285,7 +321,10 @@ export const databaseDefinition = z
     redis: z
       .strictObject(
         requestsOf(
-          z.strictObject({ send: line.refine(hasWords, "expected a command whose quotes are closed"), ...replyRules }),
+          z.strictObject({
+            send: line.refine(hasWords, "expected a command whose quotes are closed"),
+            ...replyRules,
+          }),
         ),
       )
       .exactOptional(),
@@ -305,8 +344,12 @@ export const databaseDefinition = z
         ),
       )
       .exactOptional(),
-    leader: z.union([z.string(), code], "expected the name of a node, or a function").exactOptional(),
-    membership: z.strictObject({ list: code, remove: code, add: code } satisfies FieldsOf<Membership>).exactOptional(),
+    leader: z
+      .union([z.string(), code], "expected the name of a node, or a function")
+      .exactOptional(),
+    membership: z
+      .strictObject({ list: code, remove: code, add: code } satisfies FieldsOf<Membership>)
+      .exactOptional(),
     clientNodes: someNodes,
     writeNodes: someNodes,
     shapes: z
@@ -364,9 +407,18 @@ export const databaseDefinition = z
       .exactOptional(),
     image: z.string().min(1).exactOptional(),
     files: z
-      .array(z.string().regex(/^(?!\/|.*(?:^|\/)\.\.(?:\/|$))/, "expected a path inside of the working directory"))
+      .array(
+        z
+          .string()
+          .regex(
+            /^(?!\/|.*(?:^|\/)\.\.(?:\/|$))/,
+            "expected a path inside of the working directory",
+          ),
+      )
       .exactOptional(),
-    secrets: z.array(z.string().regex(/^[\w-]+$/, "expected the name of a setting or variable")).exactOptional(),
+    secrets: z
+      .array(z.string().regex(/^[\w-]+$/, "expected the name of a setting or variable"))
+      .exactOptional(),
     writable: z.array(z.string().min(1)).exactOptional(),
     shared: z.array(z.string().min(1)).exactOptional(),
     hide: z.array(z.string().min(1)).exactOptional(),
@@ -375,21 +427,31 @@ export const databaseDefinition = z
     run: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).exactOptional(),
     hardware: hardware.exactOptional(),
   } satisfies FieldsOf<Omit<DatabaseDefinition, "notes" | "bin">>)
-  .refine(({ start, attach, compose, nodes }) => (start ?? attach ?? compose ?? nodes) !== undefined, {
-    path: ["start"],
-    error: "expected a command or a function, compose for a Compose file, or attach for a cluster that runs already",
-  })
   .refine(
-    (given) => (["client", ...PROTOCOL_NAMES] as const).filter((name) => given[name] !== undefined).length === 1,
+    ({ start, attach, compose, nodes }) => (start ?? attach ?? compose ?? nodes) !== undefined,
+    {
+      path: ["start"],
+      error:
+        "expected a command or a function, compose for a Compose file, or attach for a cluster that runs already",
+    },
+  )
+  .refine(
+    (given) =>
+      (["client", ...PROTOCOL_NAMES] as const).filter((name) => given[name] !== undefined)
+        .length === 1,
     {
       error: `expected either client (a function or a program) or requests as data: one of ${PROTOCOL_NAMES.join(", ")}`,
     },
   );
 
-/** `input`: the default export of a module, the content of a YAML file, or what `define` returned. */
+/**
+ * `input`: the default export of a module, the content of a YAML file, or what `define` returned.
+ */
 export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition> {
   const parsed = databaseDefinition.safeParse(input);
   if (parsed.success) return { ok: true, value: parsed.data };
-  const problems = parsed.error.issues.map(({ path, message }) => `${path.join(".") || "default export"}: ${message}`);
+  const problems = parsed.error.issues.map(
+    ({ path, message }) => `${path.join(".") || "default export"}: ${message}`,
+  );
   return { ok: false, problems };
 }

@@ -1,6 +1,7 @@
 /**
- * Describes an external database: how to start a node, how to detect that it is ready, and how clients read and write.
- * Each part is a function or a template in plain data, so that a YAML file can describe a database too.
+ * Describes an external database: how to start a node, how to detect that it is ready, and how
+ * clients read and write. Each part is a function or a template in plain data, so that a YAML file
+ * can describe a database too.
  */
 
 import type { ShapeName } from "../../checker/shapes.js";
@@ -38,11 +39,15 @@ export { applySteps, runSteps, type TransactionAccess } from "./run-steps.js";
 export type HardwareFaultConfig = HardwareAccess<Probe>;
 
 /**
- * What the documentation of a database promises. A run claims this by default. null: nothing. Default: registers
- * are linearizable, transactions strictly serializable, and no acknowledged write is lost.
+ * What the documentation of a database promises. A run claims this by default. null: nothing.
+ * Default: registers are linearizable, transactions strictly serializable, and no acknowledged
+ * write is lost.
  */
 export interface Promises {
-  /** Consistency model of reads, writes and compare-and-set of single keys, such as "linearizable" or "sequential". */
+  /**
+   * Consistency model of reads, writes and compare-and-set of single keys, such as "linearizable"
+   * or "sequential".
+   */
   readonly registers?: string | null;
   /** Isolation level of transactions, such as "strict-serializable" or "snapshot-isolation". */
   readonly transactions?: string | null;
@@ -59,13 +64,19 @@ export interface Promises {
 }
 
 /**
- * What `kvtest campaign` may vary. Its checklist runs with the first value of each list, and a random run with any. Repeat a value to
- * make it more frequent.
+ * What `kvtest campaign` may vary. Its checklist runs with the first value of each list, and a
+ * random run with any. Repeat a value to make it more frequent.
  */
 interface CampaignOffer extends Tolerance {
-  /** Numbers of nodes with which the promises hold, such as [3, 1, 3, 5]. Default: only that of `kvtest run`. */
+  /**
+   * Numbers of nodes with which the promises hold, such as [3, 1, 3, 5]. Default: only that of
+   * `kvtest run`.
+   */
   readonly nodes?: readonly number[];
-  /** Values of settings that make rare paths common, such as fast timers or { "snapshot-count": [10, 100000] }. */
+  /**
+   * Values of settings that make rare paths common, such as fast timers or { "snapshot-count": [10,
+   * 100000] }.
+   */
   readonly set?: { readonly [setting: string]: readonly (string | number | boolean)[] };
 }
 
@@ -76,14 +87,17 @@ export interface AttachConfig {
   /** `host:port` of each node: n1, n2, ... */
   readonly endpoints: readonly string[];
   /**
-   * Shell commands for faults, such as { kill: "ssh {host} systemctl kill -s KILL etcd", start: "ssh {host} systemctl start
-   * etcd" }. They may contain {name}, {host} and {port}. Pauses need a `ready` that sends a request, because a paused node
-   * still accepts connections.
+   * Shell commands for faults, such as { kill: "ssh {host} systemctl kill -s KILL etcd", start:
+   * "ssh {host} systemctl start etcd" }. They may contain {name}, {host} and {port}. Pauses need a
+   * `ready` that sends a request, because a paused node still accepts connections.
    */
   readonly commands?: { readonly [action in NodeAction]?: string };
 }
 
-/** Changes the members of the cluster through the database's own interface. `members`: the current ones. */
+/**
+ * Changes the members of the cluster through the database's own interface. `members`: the current
+ * ones.
+ */
 export interface Membership {
   /** The names of the members, as any of the nodes reports them. */
   readonly list: (nodes: readonly NamedAddress[]) => Promise<readonly string[]>;
@@ -93,91 +107,133 @@ export interface Membership {
   readonly add: (node: NamedAddress, members: readonly NamedAddress[]) => Promise<void>;
 }
 
-/** How to start a database and talk to it. `F`: the operations that its client has for a custom workload. */
-export interface DatabaseDefinition<F extends string = never> extends ClusterDefinition, TemplateFields {
-  /** A Compose file, relative to the definition. Its services become `nodes`. `programs`: see `Container`. */
+/**
+ * How to start a database and talk to it. `F`: the operations that its client has for a custom
+ * workload.
+ */
+export interface DatabaseDefinition<F extends string = never>
+  extends ClusterDefinition,
+    TemplateFields {
+  /**
+   * A Compose file, relative to the definition. Its services become `nodes`. `programs`: see
+   * `Container`.
+   */
   readonly compose?: string | { readonly file: string; readonly programs?: "image" | "machine" };
   /** How long a node may take to become ready, ms. Default 15000. */
   readonly readyWithinMs?: number;
-  /** Set either `client` (code, or a program in any language) or request templates: `http`, `grpc`, `redis`, `tcp` or `shell`. `at` is the client's own node, and `nodes` are all. */
+  /**
+   * Set either `client` (code, or a program in any language) or request templates: `http`, `grpc`,
+   * `redis`, `tcp` or `shell`. `at` is the client's own node, and `nodes` are all.
+   */
   readonly client?: ((at: Endpoint, nodes: readonly Endpoint[]) => ClientWith<F>) | ClientProgram;
-  /** Gives each endpoint of a `client` its `url`, so that a definition which replaces the client can log in. */
+  /**
+   * Gives each endpoint of a `client` its `url`, so that a definition which replaces the client can
+   * log in.
+   */
   readonly url?: (at: Address) => string;
   /**
-   * namespaces: the nodes need their own addresses, for example because all use the same ports; requires Linux. links: they
-   * run in the network of this machine, for example because they need a service there. direct: the same without network
-   * faults. Default: namespaces where they are possible, otherwise links.
+   * namespaces: the nodes need their own addresses, for example because all use the same ports;
+   * requires Linux. links: they run in the network of this machine, for example because they need a
+   * service there. direct: the same without network faults. Default: namespaces where they are
+   * possible, otherwise links.
    */
   readonly network?: NetworkKind;
   /** Default: no clock faults. */
   readonly hardware?: HardwareFaultConfig;
-  /** Returns the name of the current leader, so that faults can target it. A name: the leader is fixed. */
+  /**
+   * Returns the name of the current leader, so that faults can target it. A name: the leader is
+   * fixed.
+   */
   readonly leader?: string | ((nodes: readonly NamedAddress[]) => Promise<string | null>);
   /** For the fault `remove`. It is retried until `list` shows the change. */
   readonly membership?: Membership;
   /** Test this running cluster instead of starting one. */
   readonly attach?: AttachConfig;
   /**
-   * The nodes that clients connect to, for example a fixed primary. Each of them must serve clients at the end of a run.
-   * "leader": clients read and write only at the current leader, also if followers answer reads. Default: all.
+   * The nodes that clients connect to, for example a fixed primary. Each of them must serve clients
+   * at the end of a run. "leader": clients read and write only at the current leader, also if
+   * followers answer reads. Default: all.
    */
   readonly clientNodes?: readonly string[] | "leader";
   /**
-   * The nodes that get the writes of all clients. "leader": those that accept writes at the time. Default: "leader" if
-   * `clientNodes` is, else as the preflight finds, or else each client's own node.
+   * The nodes that get the writes of all clients. "leader": those that accept writes at the time.
+   * Default: "leader" if `clientNodes` is, else as the preflight finds, or else each client's own
+   * node.
    */
   readonly writeNodes?: readonly string[] | "leader";
   /**
-   * The shapes of keys and values that register workloads send, such as ["large values"] or { except: ["very long keys"] }.
-   * Default: all that the store accepts in the preflight; none for a `client`, or without a preflight.
+   * The shapes of keys and values that register workloads send, such as ["large values"] or {
+   * except: ["very long keys"] }. Default: all that the store accepts in the preflight; none for a
+   * `client`, or without a preflight.
    */
   readonly shapes?: readonly ShapeName[] | { readonly except: readonly ShapeName[] };
   /** false: the requests or the client are not tried out before a run. */
   readonly preflight?: boolean;
   /**
-   * Whether the nodes have formed a cluster, for example whether all replicas follow a primary. Clients and faults begin when
-   * it returns true; after the faults kvtest waits for it again. Default: as soon as every node is ready.
+   * Whether the nodes have formed a cluster, for example whether all replicas follow a primary.
+   * Clients and faults begin when it returns true; after the faults kvtest waits for it again.
+   * Default: as soon as every node is ready.
    */
   readonly formed?: (nodes: readonly NamedAddress[]) => Promise<boolean>;
-  /** Called once, when the cluster has formed and before the first client, for example to create a table. */
+  /**
+   * Called once, when the cluster has formed and before the first client, for example to create a
+   * table.
+   */
   readonly prepare?: (nodes: readonly NamedAddress[]) => Promise<void>;
   /**
-   * Removes the keys that begin with `prefix` from a running cluster, after a valid run, and what `prepare` created if no other
-   * run uses it. Called for one node after the other until it does not throw. Default: the keys stay.
+   * Removes the keys that begin with `prefix` from a running cluster, after a valid run, and what
+   * `prepare` created if no other run uses it. Called for one node after the other until it does
+   * not throw. Default: the keys stay.
    */
   readonly cleanUp?: (node: NamedAddress, prefix: string) => Promise<void>;
   /**
-   * Runs the database's own maintenance on a node, for the fault `maintenance`. Resolves to what the node reports; null: it had
-   * nothing to do.
+   * Runs the database's own maintenance on a node, for the fault `maintenance`. Resolves to what
+   * the node reports; null: it had nothing to do.
    */
   readonly maintain?: (node: NamedAddress) => Promise<string | null>;
   /** The workloads that `transact` supports, such as ["total-queue"]. Default: all. */
   readonly workloads?: readonly string[];
-  /** Whether `transact` has the steps `scan` and `delete`, for the workload `scan`. Default: false. */
+  /**
+   * Whether `transact` has the steps `scan` and `delete`, for the workload `scan`. Default: false.
+   */
   readonly scans?: boolean;
   readonly promises?: Promises;
   readonly campaign?: CampaignOffer;
   /** Take the programs from this container image, such as "postgres:17". */
   readonly image?: string;
-  /** For the user: what kvtest guessed in the Compose file, and what it does not honour. Set by kvtest. */
+  /**
+   * For the user: what kvtest guessed in the Compose file, and what it does not honour. Set by
+   * kvtest.
+   */
   readonly notes?: readonly string[];
   /**
-   * Files and folders that the start command needs, relative to its working directory. They are copied to remote hosts.
+   * Files and folders that the start command needs, relative to its working directory. They are
+   * copied to remote hosts.
    */
   readonly files?: readonly string[];
-  /** Names of settings and variables whose values are hidden in results, besides those such as PASSWORD and TOKEN. */
+  /**
+   * Names of settings and variables whose values are hidden in results, besides those such as
+   * PASSWORD and TOKEN.
+   */
   readonly secrets?: readonly string[];
   /** Command that prints the version for the report. */
   readonly version?: readonly string[];
-  /** Options of a test that suit this database, such as { nodes: 3 }. Those of the test have precedence. */
+  /**
+   * Options of a test that suit this database, such as { nodes: 3 }. Those of the test have
+   * precedence.
+   */
   readonly run?: { readonly [option: string]: string | number | boolean };
 }
 
-/** A definition that depends on settings, which `--set name=value` changes. Call it with settings to get the definition. */
+/**
+ * A definition that depends on settings, which `--set name=value` changes. Call it with settings to
+ * get the definition.
+ */
 export type DatabasePreset<Shape extends Options = Options> = Preset<Shape, DatabaseDefinition>;
 
 /**
- * Checks the types of a definition, and returns it. With `settings` (see `setting`) and `define`, it returns a preset.
+ * Checks the types of a definition, and returns it. With `settings` (see `setting`) and `define`,
+ * it returns a preset.
  *
  * @example
  * const database = defineDatabase({
@@ -186,13 +242,17 @@ export type DatabasePreset<Shape extends Options = Options> = Preset<Shape, Data
  *   http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } },
  * });
  */
-export function defineDatabase<F extends string = never>(definition: DatabaseDefinition<F>): DatabaseDefinition<F>;
+export function defineDatabase<F extends string = never>(
+  definition: DatabaseDefinition<F>,
+): DatabaseDefinition<F>;
 export function defineDatabase<Shape extends Options>(preset: {
   readonly settings: Shape;
   readonly define: (settings: Values<Shape>) => DatabaseDefinition;
 }): DatabasePreset<Shape>;
 export function defineDatabase(
-  given: DatabaseDefinition | { readonly settings: Options; readonly define: DatabasePreset["create"] },
+  given:
+    | DatabaseDefinition
+    | { readonly settings: Options; readonly define: DatabasePreset["create"] },
 ): object {
   return "define" in given ? createPreset(null, given.settings, given.define) : given;
 }
@@ -215,8 +275,12 @@ export function createDatabaseClient(
   const nodes = url === undefined ? endpoints : endpoints.map((one) => ({ ...one, url: url(one) }));
   const at = nodes.find((one) => one.name === node)!;
   const templates = findTemplates(definition);
-  if (templates !== null) return createTemplateClient(templates, at, { cwd, boundary, nodes, findEndpoint });
-  if (client === undefined) throw new Error(`invalid database ${name}: expected a client or request templates`);
+  if (templates !== null) {
+    return createTemplateClient(templates, at, { cwd, boundary, nodes, findEndpoint });
+  }
+  if (client === undefined) {
+    throw new Error(`invalid database ${name}: expected a client or request templates`);
+  }
   const created =
     typeof client === "function"
       ? client(at, nodes)
@@ -224,7 +288,9 @@ export function createDatabaseClient(
   return decodeValues(WrittenValues.of(client), created);
 }
 
-/** Whether the client is ours alone, without a function of the definition, a program or a library. */
+/**
+ * Whether the client is ours alone, without a function of the definition, a program or a library.
+ */
 export const hasOwnClient = (definition: DatabaseDefinition): boolean =>
   findTemplates(definition)?.protocol.packages.length === 0;
 
@@ -235,27 +301,41 @@ function refuseToConnect(): never {
 /** Creates a client in code to see which methods it has. */
 export function listOperations(definition: DatabaseDefinition): readonly string[] {
   const { client } = definition;
-  if (client === undefined) return OPERATIONS.filter((f) => findTemplates(definition)?.requests[f] !== undefined);
+  if (client === undefined) {
+    return OPERATIONS.filter((f) => findTemplates(definition)?.requests[f] !== undefined);
+  }
   if (typeof client !== "function") return client.operations ?? ["read", "write"];
   const address = { name: "n1", host: "127.0.0.1", port: 0, connect: refuseToConnect };
   const at = { ...address, url: definition.url?.(address) };
   const created = client(at, [at]);
-  if (created instanceof Promise)
+  if (created instanceof Promise) {
     throw new ClientMistake(
       "client returned a promise (expected an object with methods; it may have an async connect)",
     );
-  if (typeof created !== "object" || created === null)
+  }
+  if (typeof created !== "object" || created === null) {
     throw new ClientMistake(
       `client returned ${String(created)} (expected an object with methods, as in (at) => ({ ... }))`,
     );
+  }
   const names: string[] = [];
-  for (let part: object = created; part !== null && part !== Object.prototype; part = Object.getPrototypeOf(part))
+  for (
+    let part: object = created;
+    part !== null && part !== Object.prototype;
+    part = Object.getPrototypeOf(part)
+  ) {
     names.push(...Object.getOwnPropertyNames(part));
+  }
   const methods = names.filter((name) => typeof Reflect.get(created, name) === "function");
   created.close?.();
   return methods;
 }
 
 /** Whether the leader is the node that accepts a write, for lack of a `leader` that names it. */
-export const isLeaderFoundByWrites = ({ client, attach, clientNodes, writeNodes }: DatabaseDefinition): boolean =>
+export const isLeaderFoundByWrites = ({
+  client,
+  attach,
+  clientNodes,
+  writeNodes,
+}: DatabaseDefinition): boolean =>
   client === undefined && attach === undefined && (writeNodes ?? clientNodes) === "leader";

@@ -6,7 +6,8 @@ import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import { PROBE_PREFIX } from "../run/prober.js";
 
 /** A store of texts returns 5 as "5". */
-export const formatText = (value: Json): string => (typeof value === "string" ? value : JSON.stringify(value));
+export const formatText = (value: Json): string =>
+  typeof value === "string" ? value : JSON.stringify(value);
 
 const SHOWN_LENGTH = 40;
 
@@ -25,11 +26,16 @@ const INSTEAD_OF_ZERO = 1_000_000_000;
 
 interface ShapedKey {
   readonly shape: Shape;
-  /** The number that each value stands for, by its text, in the order in which they were first sent. */
+  /**
+   * The number that each value stands for, by its text, in the order in which they were first sent.
+   */
   readonly sent: Map<string, number>;
 }
 
-/** Shared by all clients of a run. Different keys stay different, and so do different values of one key. */
+/**
+ * Shared by all clients of a run. Different keys stay different, and so do different values of one
+ * key.
+ */
 export class Encoding {
   /** Put before every key, so that runs on the same database do not see each other's data. */
   readonly prefix: string;
@@ -43,7 +49,10 @@ export class Encoding {
     this.#shapes = shapes;
   }
 
-  /** Keys that are cut collide, because they differ only at the end. There they look like any other, for searches in logs. */
+  /**
+   * Keys that are cut collide, because they differ only at the end. There they look like any other,
+   * for searches in logs.
+   */
   encodeKey(key: string): string {
     const { pads: [pad] = [], isPaddedAtEnd = false } = this.#find(key)?.shape ?? {};
     if (pad === undefined) return this.prefix + key;
@@ -58,10 +67,13 @@ export class Encoding {
 
   encodeValue(key: string, n: Json): Json {
     const shaped = this.#find(key);
-    if (shaped === null || shaped.shape.pads !== undefined || typeof n !== "number") return this.#avoidZero(n);
+    if (shaped === null || shaped.shape.pads !== undefined || typeof n !== "number") {
+      return this.#avoidZero(n);
+    }
     const { shape, sent } = shaped;
     const [first = n] = sent.values();
-    // Some values stay small, so that a long one is also replaced by a short one. If 0 is taken, the first number is free.
+    // Some values stay small, so that a long one is also replaced by a short one. If 0 is taken,
+    // the first number is free.
     const isSmall = shape.value === undefined || n % 4 === 3 || n > first + SHAPED_MAX;
     let other: Json;
     if (isSmall) other = n === shape.first ? first : n;
@@ -75,7 +87,9 @@ export class Encoding {
   /** A value that was not sent becomes a text, which no write of the history explains. */
   decodeValue(key: string, value: Json): Json {
     const shaped = this.#find(key);
-    if (shaped === null || shaped.shape.pads !== undefined || value === null) return this.#avoidZero(value);
+    if (shaped === null || shaped.shape.pads !== undefined || value === null) {
+      return this.#avoidZero(value);
+    }
     return shaped.sent.get(formatText(value)) ?? `changed to ${previewValue(value)}`;
   }
 

@@ -1,10 +1,12 @@
 /**
  * Keeps exceptions in other people's code from ending kvtest.
  *
- * A client library may throw in a callback of its own, for example of a socket, where no caller can catch it. Node.js then
- * reports an uncaught exception for the whole process. The asynchronous context tells which client it came from.
+ * A client library may throw in a callback of its own, for example of a socket, where no caller can
+ * catch it. Node.js then reports an uncaught exception for the whole process. The asynchronous
+ * context tells which client it came from.
  *
- * Before Node.js 24, that context slows down every promise of the process from its first use on. So our own code runs without it.
+ * Before Node.js 24, that context slows down every promise of the process from its first use on. So
+ * our own code runs without it.
  */
 
 import { AsyncLocalStorage } from "node:async_hooks";
@@ -12,7 +14,10 @@ import { AsyncLocalStorage } from "node:async_hooks";
 const errorHandlers = new AsyncLocalStorage<(error: unknown) => void>();
 let isListening = false;
 
-/** `onError` receives what is thrown or rejected later, in callbacks that `work` caused and nobody awaits. */
+/**
+ * `onError` receives what is thrown or rejected later, in callbacks that `work` caused and nobody
+ * awaits.
+ */
 export function runForeignCode<T>(onError: (error: unknown) => void, work: () => T): T {
   if (!isListening) {
     isListening = true;
@@ -25,7 +30,10 @@ export function runForeignCode<T>(onError: (error: unknown) => void, work: () =>
 /** Takes the place of `runForeignCode` where no foreign code is involved. */
 export const runOwnCode: typeof runForeignCode = (_, work) => work();
 
-/** For other listeners for uncaught exceptions: whether the current one came from foreign code and is handled. */
+/**
+ * For other listeners for uncaught exceptions: whether the current one came from foreign code and
+ * is handled.
+ */
 export const isForeignError = (): boolean => errorHandlers.getStore() !== undefined;
 
 function handle(error: unknown, event: "uncaughtException" | "unhandledRejection"): void {

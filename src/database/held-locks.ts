@@ -1,14 +1,25 @@
-/** Holds locks through `withLock`, whose library renews them, and answers whether a holder has been notified of a loss. */
+/**
+ * Holds locks through `withLock`, whose library renews them, and answers whether a holder has been
+ * notified of a loss.
+ */
 
 import { errorMessage } from "../../checker/base/text.js";
 import { LEASE_MARGIN } from "../../checker/workload/lock.js";
 import type { Time } from "../../nemesis/time.js";
-import { type DatabaseClient, DefiniteError, type LeaseOptions, type LossSignal } from "./database-client.js";
+import {
+  type DatabaseClient,
+  DefiniteError,
+  type LeaseOptions,
+  type LossSignal,
+} from "./database-client.js";
 
 /** Looks for stalls this often per lease. */
 const TICKS = 50;
 
-/** The locks of all clients of a run, because the operations of one holder may be routed to different nodes. */
+/**
+ * The locks of all clients of a run, because the operations of one holder may be routed to
+ * different nodes.
+ */
 export class HeldLocks {
   readonly #time: Time;
   readonly #holds = new Map<string, Hold>();
@@ -17,7 +28,10 @@ export class HeldLocks {
     this.#time = time;
   }
 
-  /** Resolves with the fencing token when the library begins the work. @throws DefiniteError if it ends without doing so */
+  /**
+   * Resolves with the fencing token when the library begins the work.
+   * @throws DefiniteError if it ends without doing so
+   */
   async acquire(client: DatabaseClient, name: string, options: LeaseOptions) {
     const id = `${name} ${options.owner}`;
     const hold = new Hold(client, options.leaseMs, this.#time);
@@ -87,13 +101,22 @@ class Hold {
       const work = (lost: LossSignal, second: unknown = null): Promise<void> => {
         this.#checkedMs = this.#time.nowMs();
         // Without a signal, a correct library would be accused.
-        if (typeof lost?.aborted !== "boolean") reject(new Error("withLock passed no signal to its work"));
-        else if (lost.aborted) reject(new DefiniteError("mismatch", "the lock was lost before the work began"));
+        if (typeof lost?.aborted !== "boolean") {
+          reject(new Error("withLock passed no signal to its work"));
+        } else if (lost.aborted) {
+          reject(new DefiniteError("mismatch", "the lock was lost before the work began"));
+        }
         this.#lost = lost;
         // A library that calls `work` directly may pass an object of its own.
         if (typeof second === "object") resolve(null);
         else if (typeof second === "number") resolve(second);
-        else reject(new Error(`invalid fencing token from withLock: a ${typeof second} (expected a number)`));
+        else {
+          reject(
+            new Error(
+              `invalid fencing token from withLock: a ${typeof second} (expected a number)`,
+            ),
+          );
+        }
         return workEnded;
       };
       const refuse = (why: string): void => {
@@ -136,10 +159,15 @@ class Hold {
     else this.#cancelTick = this.#time.after(this.#leaseMs / TICKS, () => this.#tick());
   }
 
-  /** The library shares the event loop of kvtest. While that stands still, it can neither renew the lock nor tell its holder. */
+  /**
+   * The library shares the event loop of kvtest. While that stands still, it can neither renew the
+   * lock nor tell its holder.
+   */
   #measureStall(): void {
     const gapMs = this.#time.nowMs() - this.#tickMs;
     this.#tickMs += gapMs;
-    if (gapMs > LEASE_MARGIN * this.#leaseMs) this.#doubt ??= "kvtest itself stalled, so the holder gives the lock up";
+    if (gapMs > LEASE_MARGIN * this.#leaseMs) {
+      this.#doubt ??= "kvtest itself stalled, so the holder gives the lock up";
+    }
   }
 }

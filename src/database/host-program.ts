@@ -26,7 +26,8 @@ export const createHostProgram = (
   launch: (spec, ready) => {
     const { result, files } = collectFiles(spec.dataDir, () => program.launch(spec, ready));
     // A directory that the definition chose is one on the host.
-    const directory = result.cwd === cwd ? join(hosts[spec.index]!.dir, WORKING_DIRECTORY) : result.cwd;
+    const directory =
+      result.cwd === cwd ? join(hosts[spec.index]!.dir, WORKING_DIRECTORY) : result.cwd;
     return { ...result, cwd: directory, files };
   },
   ports: (count) => Promise.resolve(Array.from({ length: count }, () => OWN_PORT_BASE)),
@@ -42,22 +43,31 @@ export const createHostProgram = (
 async function upload(host: RemoteHost, cwd: string, path: string): Promise<void> {
   const from = join(cwd, path);
   const { mode } = statSync(from);
-  if (statSync(from).isDirectory()) for (const name of readdirSync(from)) await upload(host, cwd, join(path, name));
-  else await host.agent.writeFile(join(WORKING_DIRECTORY, path), readFileSync(from, "base64"), mode);
+  if (statSync(from).isDirectory()) {
+    for (const name of readdirSync(from)) await upload(host, cwd, join(path, name));
+  } else {
+    await host.agent.writeFile(join(WORKING_DIRECTORY, path), readFileSync(from, "base64"), mode);
+  }
 }
 
 /**
- * Calls a function that may write configuration files to the node's data directory. The directory is on another machine, so
- * it exists here during the call only.
+ * Calls a function that may write configuration files to the node's data directory. The directory
+ * is on another machine, so it exists here during the call only.
  */
-function collectFiles<T>(dataDir: string, act: () => T): { result: T; files: { [path: string]: string } } {
+function collectFiles<T>(
+  dataDir: string,
+  act: () => T,
+): { result: T; files: { [path: string]: string } } {
   // A container may share its files with this machine.
   if (existsSync(dataDir)) return { result: act(), files: {} };
   const topmost = mkdirSync(dataDir, { recursive: true }) ?? dataDir;
   try {
     const result = act();
     const paths = listOwnFiles(dataDir);
-    return { result, files: Object.fromEntries(paths.map((path) => [path, readFileSync(path, "utf8")])) };
+    return {
+      result,
+      files: Object.fromEntries(paths.map((path) => [path, readFileSync(path, "utf8")])),
+    };
   } finally {
     rmSync(topmost, { recursive: true });
   }

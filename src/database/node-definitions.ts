@@ -1,4 +1,7 @@
-/** Makes the definitions of nodes final: translates the Compose file, applies settings, and finds mistakes. */
+/**
+ * Makes the definitions of nodes final: translates the Compose file, applies settings, and finds
+ * mistakes.
+ */
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
@@ -11,7 +14,13 @@ import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 import { readInput } from "../core/inputs.js";
 import type { DatabaseDefinition } from "./definition.js";
-import { fillLaunchTemplate, hasContainers, listNodes, mergeNodes, resolveNode } from "../cluster/node-definition.js";
+import {
+  fillLaunchTemplate,
+  hasContainers,
+  listNodes,
+  mergeNodes,
+  resolveNode,
+} from "../cluster/node-definition.js";
 import { toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
 import type { HttpRequest } from "./templates/http.js";
@@ -23,15 +32,19 @@ type Variables = { readonly [name: string]: string };
 export interface ExpandedDefinition {
   /** Has `nodes` instead of `compose`, and no `settings`. */
   readonly definition: DatabaseDefinition;
-  /** The settings that were given, the declared ones, and the variables of the Compose file that are numbers. */
+  /**
+   * The settings that were given, the declared ones, and the variables of the Compose file that are
+   * numbers.
+   */
   readonly settings: Variables;
   /** The variables among them that the definition does not mention. */
   readonly undeclared: readonly string[];
 }
 
 /**
- * A setting fills {NAME} and the ${NAME} of a Compose file. Otherwise it is an environment variable: of the nodes that have it,
- * or of all nodes if it is declared, set by a Dockerfile, or written in capitals.
+ * A setting fills {NAME} and the ${NAME} of a Compose file. Otherwise it is an environment
+ * variable: of the nodes that have it, or of all nodes if it is declared, set by a Dockerfile, or
+ * written in capitals.
  *
  * @param cwd the directory of the definition
  */
@@ -60,22 +73,39 @@ export function expandDefinition(
   );
   const translated = compose === undefined ? null : addServices(filled, compose, settings, cwd);
   if (translated?.ok === false) return translated;
-  const { definition = filled, variables = {}, imageVariables = [], notes = [] } = translated?.value ?? {};
+  const {
+    definition = filled,
+    variables = {},
+    imageVariables = [],
+    notes = [],
+  } = translated?.value ?? {};
   const parts = [definition, ...Object.values(definition.nodes ?? {})];
   const envs = parts.map(({ start }) => (typeof start === "object" ? start.env : undefined));
-  const hostNames = Object.entries(definition.nodes ?? {}).flatMap(([name, node]) => [name, ...(node.hostNames ?? [])]);
+  const hostNames = Object.entries(definition.nodes ?? {}).flatMap(([name, node]) => [
+    name,
+    ...(node.hostNames ?? []),
+  ]);
   showValues([definition.name, ...hostNames, ...Object.values(settings)]);
   const client = typeof definition.client === "object" ? definition.client.env : undefined;
-  const builds = Object.values(definition.nodes ?? {}).map(({ container }) => container?.build?.args);
+  const builds = Object.values(definition.nodes ?? {}).map(
+    ({ container }) => container?.build?.args,
+  );
   const isLiteral = ([, value]: readonly [string, string]): boolean => !/\{[\w.]+\}/.test(value);
-  for (const texts of [variables, ...envs, ...builds, client])
+  for (const texts of [variables, ...envs, ...builds, client]) {
     addSecrets(Object.fromEntries(Object.entries(texts ?? {}).filter(isLiteral)));
-  for (const [name, value] of listFields(definition).filter(isLiteral))
+  }
+  for (const [name, value] of listFields(definition).filter(isLiteral)) {
     addSecrets({ [name]: value }, /^\d+$/.test(value) ? "unusual" : "any");
+  }
   const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
-  const open = Object.entries(settings).filter(([name]) => !used.has(name) && !Object.hasOwn(variables, name));
-  const known = [...new Set([...Object.keys({ ...declared, ...variables }), ...inEnv, ...imageVariables])];
-  const expected = known.length === 0 ? "this database has no settings" : `expected one of ${known.join(", ")}`;
+  const open = Object.entries(settings).filter(
+    ([name]) => !used.has(name) && !Object.hasOwn(variables, name),
+  );
+  const known = [
+    ...new Set([...Object.keys({ ...declared, ...variables }), ...inEnv, ...imageVariables]),
+  ];
+  const expected =
+    known.length === 0 ? "this database has no settings" : `expected one of ${known.join(", ")}`;
   const undeclared = open.flatMap(([name]) => (known.includes(name) ? [] : name));
   const problems = undeclared
     .filter((name) => definition.attach !== undefined || !/^[A-Z][A-Z\d_]*$/.test(name))
@@ -91,16 +121,21 @@ export function expandDefinition(
   const allNotes = [
     ...notes,
     ...undeclared.map(
-      (name) => `${name} is not in the definition${others}: all nodes get this variable, but may not read it`,
+      (name) =>
+        `${name} is not in the definition${others}: all nodes get this variable, but may not read it`,
     ),
   ];
 
   const setVariables = <T extends NodeDefinition>(part: T, isCommon: boolean): T => {
     const { start } = part;
     const own = typeof start === "object" ? (start.env ?? {}) : {};
-    const env = Object.fromEntries(open.filter(([name]) => (inEnv.includes(name) ? name in own : isCommon)));
+    const env = Object.fromEntries(
+      open.filter(([name]) => (inEnv.includes(name) ? name in own : isCommon)),
+    );
     if (Object.keys(env).length === 0) return part;
-    if (typeof start !== "function") return { ...part, start: { ...start, env: { ...own, ...env } } };
+    if (typeof start !== "function") {
+      return { ...part, start: { ...start, env: { ...own, ...env } } };
+    }
     const launch = (node: NodeSpec) => {
       const command = start(node);
       return { ...command, env: { ...command.env, ...env } };
@@ -108,10 +143,13 @@ export function expandDefinition(
     return { ...part, start: launch };
   };
   const nodes = Object.entries(definition.nodes ?? {}).map(
-    ([name, node]) => [name, locateFiles(setVariables(node, typeof node.start === "function"), cwd)] as const,
+    ([name, node]) =>
+      [name, locateFiles(setVariables(node, typeof node.start === "function"), cwd)] as const,
   );
   // Other variables may be secrets with unusual names.
-  const numbers = Object.entries(variables).filter(([, text]) => /^(?:-?[\d.]{1,5}|true|false)$/.test(text));
+  const numbers = Object.entries(variables).filter(([, text]) =>
+    /^(?:-?[\d.]{1,5}|true|false)$/.test(text),
+  );
   const routers = listNodes(definition, "router");
   const replicas = listNodes(definition, "replica");
   const value: DatabaseDefinition = {
@@ -124,18 +162,26 @@ export function expandDefinition(
   };
   return {
     ok: true,
-    value: { definition: value, settings: { ...Object.fromEntries(numbers), ...settings }, undeclared },
+    value: {
+      definition: value,
+      settings: { ...Object.fromEntries(numbers), ...settings },
+      undeclared,
+    },
   };
 }
 
 /** The headers of request templates, and the fields of their queries and bodies. */
-function listFields(definition: DatabaseDefinition): readonly (readonly [name: string, value: string])[] {
+function listFields(
+  definition: DatabaseDefinition,
+): readonly (readonly [name: string, value: string])[] {
   const { http, ready } = definition;
   const requests = findTemplates(definition)?.requests;
   const all = OPERATIONS.flatMap((f): readonly Partial<HttpRequest>[] =>
     requests?.[f] === undefined ? [] : [requests[f]],
   );
-  const sent = all.flatMap((request) => Object.values(request).filter((part) => typeof part === "string"));
+  const sent = all.flatMap((request) =>
+    Object.values(request).filter((part) => typeof part === "string"),
+  );
   const texts = [http?.greet, typeof ready === "object" ? ready.http : "", ...sent];
   const fields = [...texts.join("\n").matchAll(FIELD)].map(
     ([, inJson, text, inForm, encoded]) => [inJson ?? inForm!, text ?? encoded!] as const,
@@ -185,11 +231,18 @@ function addServices(
   settings: Variables,
   cwd: string,
 ) {
-  const { file, programs } = typeof compose === "string" ? { file: compose, programs: undefined } : compose;
+  const { file, programs } =
+    typeof compose === "string" ? { file: compose, programs: undefined } : compose;
   const refuse = (problems: readonly string[]) => ({ ok: false, problems }) as const;
-  if (!existsSync(resolve(cwd, file))) return refuse([invalidValue("compose", file, `no such file in ${cwd}`)]);
+  if (!existsSync(resolve(cwd, file))) {
+    return refuse([invalidValue("compose", file, `no such file in ${cwd}`)]);
+  }
   try {
-    const common = { ...(port && { port }), ...(ready && { ready }), ...(restart !== undefined && { restart }) };
+    const common = {
+      ...(port && { port }),
+      ...(ready && { ready }),
+      ...(restart !== undefined && { restart }),
+    };
     const {
       nodes: services,
       sharesLoopback,
@@ -199,8 +252,11 @@ function addServices(
     const isService = (name: string): boolean =>
       names.some((one) => one === name || services[one]!.hostNames?.[0] === name);
     const unknown = Object.keys(corrections).filter((name) => !isService(name));
-    if (unknown.length > 0)
-      return refuse(unknown.map((name) => invalidValue("nodes", name, `expected one of ${names.join(", ")}`)));
+    if (unknown.length > 0) {
+      return refuse(
+        unknown.map((name) => invalidValue("nodes", name, `expected one of ${names.join(", ")}`)),
+      );
+    }
     const nodes = Object.entries(services).map(([name, node]) => {
       const isTested = node.role === "replica" || node.role === "router";
       const correction = corrections[name] ?? corrections[node.hostNames?.[0] ?? name];
@@ -230,15 +286,21 @@ export function needsNamespaces(definition: DatabaseDefinition, names: readonly 
 }
 
 /** `tested`: the nodes of the test, which has no helpers. */
-export function findNodeProblems(definition: DatabaseDefinition, tested: readonly string[]): readonly string[] {
-  if (definition.attach !== undefined)
+export function findNodeProblems(
+  definition: DatabaseDefinition,
+  tested: readonly string[],
+): readonly string[] {
+  if (definition.attach !== undefined) {
     return definition.afterStart === undefined
       ? []
       : ["afterStart cannot be combined with a cluster that runs already"];
+  }
   const names = [...tested, ...listNodes(definition, "helper", "task")];
   const problems = new Set<string>();
   const requireNode = (field: string, name: string): void => {
-    if (!names.includes(name)) problems.add(invalidValue(field, name, `expected one of ${names.join(", ")}`));
+    if (!names.includes(name)) {
+      problems.add(invalidValue(field, name, `expected one of ${names.join(", ")}`));
+    }
   };
   if (typeof definition.leader === "string") requireNode("leader", definition.leader);
   const ports = Object.fromEntries((definition.ports ?? []).map((name) => [name, 1]));
@@ -252,8 +314,11 @@ export function findNodeProblems(definition: DatabaseDefinition, tested: readonl
     for (const other of listEarlier(node.name)) requireNode(`nodes.${node.name}.after`, other);
     const earlier = new Set(listEarlier(node.name));
     for (const other of earlier) for (const next of listEarlier(other)) earlier.add(next);
-    if (earlier.has(node.name))
-      problems.add(`nodes.${node.name}.after: it waits for itself, through ${[...earlier].join(", ")}`);
+    if (earlier.has(node.name)) {
+      problems.add(
+        `nodes.${node.name}.after: it waits for itself, through ${[...earlier].join(", ")}`,
+      );
+    }
     const spec = { ...node, index, dataDir: "", peers: all.filter((other) => other !== node) };
     const checkPlaceholders = (field: string, template: LaunchTemplate): void =>
       void fillLaunchTemplate(definition, template, spec, (placeholder, known) => {
@@ -265,13 +330,23 @@ export function findNodeProblems(definition: DatabaseDefinition, tested: readonl
           `${field}: unknown placeholder ${placeholder} (expected ${examples.join(" ")}, a name in "settings", or \\{ for a brace)`,
         );
       });
-    if (afterStart !== undefined) checkPlaceholders("afterStart", toLaunchTemplate(afterStart, start));
-    if (afterStart !== undefined && "to" in afterStart) requireNode("afterStart.to", afterStart.to ?? node.name);
+    if (afterStart !== undefined) {
+      checkPlaceholders("afterStart", toLaunchTemplate(afterStart, start));
+    }
+    if (afterStart !== undefined && "to" in afterStart) {
+      requireNode("afterStart.to", afterStart.to ?? node.name);
+    }
     if (typeof start === "function") continue;
-    if (start?.command === undefined && container === undefined)
-      problems.add(`${node.name} has no start command (expected start.command, for all nodes or for this one)`);
-    if (container !== undefined && Object.keys(start?.files ?? {}).length > 0)
-      problems.add(`${node.name} has a container, which cannot see start.files (expected a volume)`);
+    if (start?.command === undefined && container === undefined) {
+      problems.add(
+        `${node.name} has no start command (expected start.command, for all nodes or for this one)`,
+      );
+    }
+    if (container !== undefined && Object.keys(start?.files ?? {}).length > 0) {
+      problems.add(
+        `${node.name} has a container, which cannot see start.files (expected a volume)`,
+      );
+    }
     checkPlaceholders("start", start ?? {});
   }
   return [...problems];

@@ -1,6 +1,6 @@
 /**
- * A database client that is a program in any language. It reads one operation per line from stdin and writes one result per
- * line to stdout, both in JSON:
+ * A database client that is a program in any language. It reads one operation per line from stdin
+ * and writes one result per line to stdout, both in JSON:
  *
  *     {"f":"connect"}                            {"type":"ok"}
  *     {"f":"read","key":"k1"}                    {"type":"ok","value":3}
@@ -9,8 +9,8 @@
  *     {"f":"transact","steps":[["r","k1",null]]} {"type":"ok","value":[["r","k1",4]]}
  *     {"f":"dump"}                               {"type":"info","error":"connection lost"}
  *
- * `fail` means that the operation had no effect and never will, `info` that this is unknown. `connect` is always the first
- * operation. A program that does not connect in advance answers `ok`.
+ * `fail` means that the operation had no effect and never will, `info` that this is unknown.
+ * `connect` is always the first operation. A program that does not connect in advance answers `ok`.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -53,10 +53,16 @@ export const CLIENT_OPERATIONS = [
 ] as const;
 type ClientOperation = (typeof CLIENT_OPERATIONS)[number];
 
-/** A client in any language: a program that reads requests and writes replies, one JSON object per line. */
+/**
+ * A client in any language: a program that reads requests and writes replies, one JSON object per
+ * line.
+ */
 export interface ClientProgram {
   readonly command: string;
-  /** May contain {host} and {port}, the address of the client's node, and {nodes}: host:port of all, with commas between. */
+  /**
+   * May contain {host} and {port}, the address of the client's node, and {nodes}: host:port of all,
+   * with commas between.
+   */
   readonly args?: readonly string[];
   readonly env?: { readonly [name: string]: string };
   /** Default: the directory of the definition. */
@@ -65,7 +71,10 @@ export interface ClientProgram {
   readonly operations?: readonly ClientOperation[];
 }
 
-/** The programs of one client, which a fault can pause. One that replaces a paused program starts when the pause ends. */
+/**
+ * The programs of one client, which a fault can pause. One that replaces a paused program starts
+ * when the pause ends.
+ */
 export class ClientProcesses {
   readonly target: Target;
   readonly running = new Set<ChildProcess>();
@@ -110,11 +119,20 @@ interface ProgramContext {
 }
 
 /** The program is started by `connect` and killed by `close`. */
-export function createProgramClient(program: ClientProgram, at: Address, context: ProgramContext = {}): DatabaseClient {
+export function createProgramClient(
+  program: ClientProgram,
+  at: Address,
+  context: ProgramContext = {},
+): DatabaseClient {
   let isClosed = false;
   let running: RunningProgram | null = null;
-  const send = async (request: { readonly f: string; readonly [field: string]: unknown }): Promise<Json> => {
-    if (running === null) throw new DefiniteError("unreachable", "the client program was not started");
+  const send = async (request: {
+    readonly f: string;
+    readonly [field: string]: unknown;
+  }): Promise<Json> => {
+    if (running === null) {
+      throw new DefiniteError("unreachable", "the client program was not started");
+    }
     return parseResult(await running.ask(JSON.stringify(request)));
   };
   const { operations = ["read", "write"] } = program;
@@ -134,15 +152,19 @@ export function createProgramClient(program: ClientProgram, at: Address, context
     acquireLock: async (name, { owner, leaseMs }) =>
       (await send({ f: "acquireLock", name, owner, leaseMs })) as number | null,
     releaseLock: async (name, { owner }) => void (await send({ f: "releaseLock", name, owner })),
-    renewLock: async (name, { owner, leaseMs }) => void (await send({ f: "renewLock", name, owner, leaseMs })),
+    renewLock: async (name, { owner, leaseMs }) =>
+      void (await send({ f: "renewLock", name, owner, leaseMs })),
     addJob: (queue, job, { leaseMs }) => send({ f: "addJob", queue, job, leaseMs }),
     takeJob: async (queue, { owner, leaseMs }) =>
       (await send({ f: "takeJob", queue, owner, leaseMs })) as number | null,
     renewJob: async (queue, job, { owner, leaseMs }) =>
       void (await send({ f: "renewJob", queue, job, owner, leaseMs })),
-    completeJob: async (queue, job, { owner }) => void (await send({ f: "completeJob", queue, job, owner })),
-    appendToLog: async (name, message) => (await send({ f: "appendToLog", name, message })) as number,
-    readLog: async (name, from) => (await send({ f: "readLog", name, from })) as unknown as readonly LogEntry[],
+    completeJob: async (queue, job, { owner }) =>
+      void (await send({ f: "completeJob", queue, job, owner })),
+    appendToLog: async (name, message) =>
+      (await send({ f: "appendToLog", name, message })) as number,
+    readLog: async (name, from) =>
+      (await send({ f: "readLog", name, from })) as unknown as readonly LogEntry[],
     // The program is asked again and again, each time with the token of its last answer.
     async *watch(prefix, { after }) {
       for (let token = after; ; ) {
@@ -158,14 +180,18 @@ export function createProgramClient(program: ClientProgram, at: Address, context
   };
   return Object.fromEntries(
     Object.entries(client).filter(
-      ([name]) => ["connect", "close"].includes(name) || operations.some((operation) => operation === name),
+      ([name]) =>
+        ["connect", "close"].includes(name) || operations.some((operation) => operation === name),
     ),
   );
 }
 
 class RunningProgram {
   readonly #child: ChildProcess;
-  #pending: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void } | null = null;
+  #pending: {
+    readonly resolve: (line: string) => void;
+    readonly reject: (error: Error) => void;
+  } | null = null;
   #errorOutput = "";
   /** Why it ended; null while it runs. */
   #ended: Error | null = null;
@@ -176,23 +202,30 @@ class RunningProgram {
     { nodes = [at], processes, boundary }: ProgramContext,
   ) {
     const all = nodes.map(({ host, port }) => `${host}:${port}`).join();
-    const fill = (word: string): string => fillTemplate(word, { host: at.host, port: String(at.port), nodes: all });
-    const { file, words, options } = wrapCommand({ command: fill(command), args: args.map(fill), env, cwd }, boundary);
+    const fill = (word: string): string =>
+      fillTemplate(word, { host: at.host, port: String(at.port), nodes: all });
+    const { file, words, options } = wrapCommand(
+      { command: fill(command), args: args.map(fill), env, cwd },
+      boundary,
+    );
     this.#child = spawn(file, words, options);
     processes?.running.add(this.#child);
     this.#child.on("exit", () => processes?.running.delete(this.#child));
     this.#child.on("error", (error) => this.#end(error.message));
     // Not "exit": the error output may still be on its way.
-    this.#child.on("close", (code, signal) => this.#end(`the client program ended (${signal ?? `exit code ${code}`})`));
+    this.#child.on("close", (code, signal) =>
+      this.#end(`the client program ended (${signal ?? `exit code ${code}`})`),
+    );
     this.#child.stdin?.on("error", () => undefined);
     this.#child.stderr?.on("data", (chunk: Buffer) => {
       this.#errorOutput = (this.#errorOutput + chunk.toString()).slice(-ERROR_OUTPUT_MAX);
     });
-    if (this.#child.stdout !== null)
+    if (this.#child.stdout !== null) {
       createInterface({ input: this.#child.stdout }).on("line", (line) => {
         this.#pending?.resolve(line);
         this.#pending = null;
       });
+    }
   }
 
   ask(line: string): Promise<string> {

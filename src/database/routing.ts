@@ -31,7 +31,8 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   const { definition, test, writers, time } = options;
   const { homes, open } = clients;
   const hasFollowers = writers !== null && writers.length > 0 && writers.length < homes.length;
-  const { clientNodes, writeNodes = hasFollowers || clientNodes === "leader" ? "leader" : null } = definition;
+  const { clientNodes, writeNodes = hasFollowers || clientNodes === "leader" ? "leader" : null } =
+    definition;
   if (writeNodes === null) return clients;
   const operations = listOperations(definition);
   const probe = (f: "read" | "write", node: string, openClient = open): Promise<Completion> => {
@@ -42,17 +43,22 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
     const client = openClient(node, isTxn ? microOpMapping : null);
     return client.invoke({ ...op, process: -1, time: 0 }).finally(() => client.close());
   };
-  const succeeds = async (f: "read" | "write", node: string) => (await probe(f, node)).type === "ok";
+  const succeeds = async (f: "read" | "write", node: string) =>
+    (await probe(f, node)).type === "ok";
   const follow = (accepts: (node: string) => Promise<boolean>): Route =>
     routeByProbes(homes, { first: writers ?? [], time }, accepts);
   const routeWrite =
-    writeNodes === "leader" ? follow((node) => succeeds("write", node)) : routeAmong(writeNodes, test.nodes);
+    writeNodes === "leader"
+      ? follow((node) => succeeds("write", node))
+      : routeAmong(writeNodes, test.nodes);
   const leads =
     clientNodes === "leader" && (operations.includes("write") || operations.includes("transact"))
       ? createLeaderCheck(homes, options, (node) => probe("write", node, options.openAt))
       : null;
   const routeRead: Route =
-    leads === null ? (home) => home : follow(async (node) => (await succeeds("read", node)) && leads(node));
+    leads === null
+      ? (home) => home
+      : follow(async (node) => (await succeeds("read", node)) && leads(node));
   const isRead = ({ f, value }: Invocation, mapping: TxnMapping | null): boolean => {
     if (test.workload.operations !== undefined) return test.workload.operations[f] === "read";
     return mapping === null ? !effectsOf(f, value).writes : isReadOnlyTxn(mapping.steps(f, value));
@@ -74,13 +80,21 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   };
 }
 
-/** These errors of a write do not tell a leader from a follower. A leader that is cut off has them. */
-const UNDECIDED: readonly string[] = ["timeout", "no-quorum", "partial", "conflict"] satisfies ErrorName[];
+/**
+ * These errors of a write do not tell a leader from a follower. A leader that is cut off has them.
+ */
+const UNDECIDED: readonly string[] = [
+  "timeout",
+  "no-quorum",
+  "partial",
+  "conflict",
+] satisfies ErrorName[];
 const DISCONNECTED: readonly string[] = ["unreachable", "reset"] satisfies ErrorName[];
 
 /**
- * Whether a node that has just answered a read did so as a leader. Where followers refuse reads, the answer itself says that,
- * and a deposed leader that goes on answering must be caught. Once a follower has answered one, only a write can tell.
+ * Whether a node that has just answered a read did so as a leader. Where followers refuse reads,
+ * the answer itself says that, and a deposed leader that goes on answering must be caught. Once a
+ * follower has answered one, only a write can tell.
  */
 function createLeaderCheck(
   nodes: readonly string[],
@@ -89,11 +103,15 @@ function createLeaderCheck(
 ): (node: string) => Promise<boolean> {
   // Followers that pass writes on accept them too.
   const allAccept = nodes.length > 1 && writers?.length === nodes.length;
-  if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept))
+  if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept)) {
     return async (node) => (await findLeader().catch(() => null)) === node;
+  }
   const warnIfAllLead = async (): Promise<void> => {
-    if ((await Promise.all(nodes.map(write))).every(({ type }) => type === "ok"))
-      warn("every node accepts writes, so all get the reads of the leader; `leader` in the definition names it");
+    if ((await Promise.all(nodes.map(write))).every(({ type }) => type === "ok")) {
+      warn(
+        "every node accepts writes, so all get the reads of the leader; `leader` in the definition names it",
+      );
+    }
   };
   if (allAccept) void warnIfAllLead();
   const leading = new Set<string>();
@@ -123,7 +141,12 @@ const keepReadsOfLeader = (
   async invoke(op, index) {
     const done = await client.invoke(op, index);
     if (done.type !== "ok" || !isRead(op) || (await leads(done.node))) return done;
-    return { type: "fail", value: op.value, node: done.node, error: "not-leader: it answered, but accepts no write" };
+    return {
+      type: "fail",
+      value: op.value,
+      node: done.node,
+      error: "not-leader: it answered, but accepts no write",
+    };
   },
   close: () => client.close(),
 });
@@ -140,8 +163,9 @@ const routeAmong =
 const PROBE_INTERVAL_MS = 500;
 
 /**
- * Follows the nodes that accept the probe, an operation outside of the history. Failed writes of the workload would be
- * indefinite and weaken the check. Every node is asked, so that two leaders both get clients.
+ * Follows the nodes that accept the probe, an operation outside of the history. Failed writes of
+ * the workload would be indefinite and weaken the check. Every node is asked, so that two leaders
+ * both get clients.
  *
  * `first`: the nodes that accept it at the start
  */
@@ -168,9 +192,14 @@ function routeByProbes(
 }
 
 /** A client with a connection to each node that `choose` has named. */
-function createRoutedClient(home: string, choose: (op: Invocation) => string, open: (node: string) => Client): Client {
+function createRoutedClient(
+  home: string,
+  choose: (op: Invocation) => string,
+  open: (node: string) => Client,
+): Client {
   const clients = new Map<string, Client>();
-  const clientOf = (node: string): Client => clients.get(node) ?? clients.set(node, open(node)).get(node)!;
+  const clientOf = (node: string): Client =>
+    clients.get(node) ?? clients.set(node, open(node)).get(node)!;
   /** The history has recorded this node for the next operation. */
   let announced: string | null = null;
   return {

@@ -27,13 +27,25 @@ interface ExternalClusterOptions extends ClusterOptions {
 }
 
 /** Resolves when all nodes are ready. If one fails, stops all of them and throws. */
-export async function startExternalCluster(given: ExternalClusterOptions): Promise<Cluster & ReachableCluster> {
-  const options = { ...given, nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")] };
+export async function startExternalCluster(
+  given: ExternalClusterOptions,
+): Promise<Cluster & ReachableCluster> {
+  const options = {
+    ...given,
+    nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")],
+  };
   let cluster: Cluster | null = null;
   const addresses = () =>
-    cluster?.nodes.map(({ name }) => ({ name, ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS) }));
+    cluster?.nodes.map(({ name }) => ({
+      name,
+      ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS),
+    }));
   const { database, cwd, dir, seed, keyPrefix, needs, warn = () => undefined } = options;
-  const clientFiles = await openFiles({ dir, project: cwd, keyPrefix, warn }, database, options.hosts === undefined);
+  const clientFiles = await openFiles(
+    { dir, project: cwd, keyPrefix, warn },
+    database,
+    options.hosts === undefined,
+  );
   const hosts = listHosts(options);
   const program = createExternalProgram({
     files: options.hosts === undefined ? clientFiles : undefined,
@@ -53,19 +65,29 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
       ? program
       : createHostProgram(program, { hosts: options.hosts, cwd, files: database.files });
   const explainFiles = (message: string): string | null => {
-    const output = [message, ...listLogs(dir).map(({ file }) => readEnd(file, EXPLAINED_BYTES).text)];
+    const output = [
+      message,
+      ...listLogs(dir).map(({ file }) => readEnd(file, EXPLAINED_BYTES).text),
+    ];
     if (isDiskFull(dir, output)) return `the disk of ${dir} is full; free some space`;
     return clientFiles?.explainFailure(output.join("\n")) ?? null;
   };
   try {
-    const started = await Cluster.start(options, hosts, adapted, (created) => void (cluster = created));
+    const started = await Cluster.start(
+      options,
+      hosts,
+      adapted,
+      (created) => void (cluster = created),
+    );
     return Object.assign(started, { explainFiles });
   } catch (error) {
     if (error instanceof NodeStartError) {
       // A node that has ended says why. One that hangs may be waiting for anything.
       const mayLackServer =
-        error instanceof SlowStart || /connect|unreachable|resolve|EAI_|ENOTFOUND/i.test(error.message);
-      const mayNeedNetwork = mayLackServer && options.network === "namespaces" && database.network === undefined;
+        error instanceof SlowStart ||
+        /connect|unreachable|resolve|EAI_|ENOTFOUND/i.test(error.message);
+      const mayNeedNetwork =
+        mayLackServer && options.network === "namespaces" && database.network === undefined;
       const hint = explainFiles(error.message) ?? (mayNeedNetwork ? NETWORK_HINT : null);
       if (hint !== null) error.message += `\n  ${hint}`;
     }
@@ -74,11 +96,15 @@ export async function startExternalCluster(given: ExternalClusterOptions): Promi
   }
 }
 
-const NETWORK_HINT = "every node has a private network; --network links is for nodes that need that of this machine";
+const NETWORK_HINT =
+  "every node has a private network; --network links is for nodes that need that of this machine";
 /** So much of the end of each log is searched for the cause of a failure. */
 const EXPLAINED_BYTES = 16_384;
 
-/** The files of the programs that kvtest starts for a definition on this machine. Undefined: it starts none. */
+/**
+ * The files of the programs that kvtest starts for a definition on this machine. Undefined: it
+ * starts none.
+ */
 export async function openFiles(
   options: NodeFilesOptions,
   database: DatabaseDefinition,

@@ -1,4 +1,7 @@
-/** Turns the values that a client returns into those that were written: a store of texts returns 5 as "5". */
+/**
+ * Turns the values that a client returns into those that were written: a store of texts returns 5
+ * as "5".
+ */
 
 import { isArray, isObject, type Json, parseJson } from "../../checker/base/json.js";
 import type { DatabaseClient } from "./database-client.js";
@@ -25,8 +28,9 @@ export class WrittenValues {
   }
 
   add(key: string, value: Json = null): void {
-    if (typeof value === "string") this.#texts.set(key, (this.#texts.get(key) ?? new Set<string>()).add(value));
-    else if (value !== null) this.#others.add(key);
+    if (typeof value === "string") {
+      this.#texts.set(key, (this.#texts.get(key) ?? new Set<string>()).add(value));
+    } else if (value !== null) this.#others.add(key);
     this.lengthMax = Math.max(this.lengthMax, JSON.stringify(value).length);
   }
 
@@ -38,15 +42,25 @@ export class WrittenValues {
   restore(key: string, found: Json): Json {
     if (typeof found !== "string" || this.hasText(key, found)) return found;
     const decoded = decodeText(found);
-    return (typeof decoded === "string" ? this.hasText(key, decoded) : this.#others.has(key)) ? decoded : found;
+    return (typeof decoded === "string" ? this.hasText(key, decoded) : this.#others.has(key))
+      ? decoded
+      : found;
   }
 }
 
-/** The same client, whose results are restored. One that is malformed stays as it is, for the caller to report. */
-export function decodeValues<Client extends DatabaseClient>(values: WrittenValues, client: Client): Client {
+/**
+ * The same client, whose results are restored. One that is malformed stays as it is, for the caller
+ * to report.
+ */
+export function decodeValues<Client extends DatabaseClient>(
+  values: WrittenValues,
+  client: Client,
+): Client {
   const restoreAll = (state: Json): Json =>
     isObject(state)
-      ? Object.fromEntries(Object.entries(state).map(([key, one]) => [key, values.restore(key, one)]))
+      ? Object.fromEntries(
+          Object.entries(state).map(([key, one]) => [key, values.restore(key, one)]),
+        )
       : state;
   const mapList = <Item>(list: readonly Item[], change: (item: Item, i: number) => Item) =>
     Array.isArray(list) ? list.map(change) : list;
@@ -60,7 +74,8 @@ export function decodeValues<Client extends DatabaseClient>(values: WrittenValue
       values.add(key, to);
       return client.cas!(key, from, to, options);
     },
-    dump: async (options) => restoreAll(await client.dump!(options)) as { readonly [key: string]: Json },
+    dump: async (options) =>
+      restoreAll(await client.dump!(options)) as { readonly [key: string]: Json },
     async transact(steps, options) {
       for (const [f, key, value] of steps) if (f !== "scan") values.add(key, value);
       return mapList(await client.transact!(steps, options), (result, i) => {
@@ -84,18 +99,24 @@ export function decodeValues<Client extends DatabaseClient>(values: WrittenValue
         typeof entry?.[1] === "string" ? [entry[0], values.restore(name, entry[1])] : entry,
       ),
     async *watch(prefix, options) {
-      for await (const batch of client.watch!(prefix, options))
+      for await (const batch of client.watch!(prefix, options)) {
         yield {
           ...batch,
-          changes: mapList(batch?.changes, (one) => ({ ...one, value: values.restore(one.key, one.value) })),
+          changes: mapList(batch?.changes, (one) => ({
+            ...one,
+            value: values.restore(one.key, one.value),
+          })),
         };
+      }
     },
   };
   // A client may be an instance of a class, and have methods for a custom workload.
   return new Proxy({} as Client, {
     get(_, name) {
       const own: unknown = Reflect.get(client, name);
-      return typeof own === "function" ? ((Reflect.get(methods, name) as unknown) ?? own.bind(client)) : own;
+      return typeof own === "function"
+        ? ((Reflect.get(methods, name) as unknown) ?? own.bind(client))
+        : own;
     },
   });
 }

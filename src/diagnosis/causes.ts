@@ -1,4 +1,7 @@
-/** The evidence that ties a violation to a fault: when and where the fault acted, and the messages that it held. */
+/**
+ * The evidence that ties a violation to a fault: when and where the fault acted, and the messages
+ * that it held.
+ */
 
 import { isArray, isObject, sameJson } from "../../checker/base/json.js";
 import { countEach } from "../../checker/base/lists.js";
@@ -34,13 +37,19 @@ export interface Scene {
   /** The first and the last event of the proof. */
   readonly from: number;
   readonly to: number;
-  /** The events at which the data was last known to be right, and first seen wrong. Default: those of the proof. */
+  /**
+   * The events at which the data was last known to be right, and first seen wrong. Default: those
+   * of the proof.
+   */
   readonly gap?: { readonly from: number; readonly to: number };
   /** The nodes of its operations. Empty: they are not known, so no fault is named. */
   readonly nodes: readonly string[];
   /** The clients of its operations. Default: not known. */
   readonly clients?: readonly number[];
-  /** The write that is gone, and the nodes that are known to have returned it. Absent: that is not known. */
+  /**
+   * The write that is gone, and the nodes that are known to have returned it. Absent: that is not
+   * known.
+   */
   readonly lost?: Operation;
   readonly seenAt?: readonly (string | null)[];
 }
@@ -54,7 +63,9 @@ export interface Cause {
 
 const endIndex = ({ end }: RecordedFault): number => end?.index ?? Infinity;
 
-/** The faults between `from` and `to` that touched a node of the scene, or the leader of that time. */
+/**
+ * The faults between `from` and `to` that touched a node of the scene, or the leader of that time.
+ */
 export function findCauses(scene: Scene, { history, faults }: Recording): readonly Cause[] {
   const { from, to, nodes, clients = [], lost, seenAt } = scene;
   // What a node returns while it is cut off does not show that the cluster has it.
@@ -66,14 +77,21 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
       endIndex(fault) > endOf(lost) &&
       [lost.node, ...seenAt].every((node) => listCutOff(fault).includes(node ?? "")),
   );
-  if (isolating !== undefined)
+  if (isolating !== undefined) {
     return [
       {
         fault: isolating,
-        effect: [faultPhrase(isolating), " had cut off ", nodePhrase(lost!.node!), " when it acknowledged that write"],
+        effect: [
+          faultPhrase(isolating),
+          " had cut off ",
+          nodePhrase(lost!.node!),
+          " when it acknowledged that write",
+        ],
       },
     ];
-  const leaders = nodes.length === 0 ? [] : findLeaders(history, lost?.invoked ?? from, lost?.completed ?? from);
+  }
+  const leaders =
+    nodes.length === 0 ? [] : findLeaders(history, lost?.invoked ?? from, lost?.completed ?? from);
   return faults.flatMap((fault) => {
     const effect =
       fault.begin.index < to && endIndex(fault) > from
@@ -83,8 +101,15 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
   });
 }
 
-/** A fault that was already active is only a circumstance. One that began later is named if the data was right until then. */
-function describeTiming(fault: RecordedFault, effect: Sentence, { from, to, gap = { from, to } }: Scene): Sentence {
+/**
+ * A fault that was already active is only a circumstance. One that began later is named if the data
+ * was right until then.
+ */
+function describeTiming(
+  fault: RecordedFault,
+  effect: Sentence,
+  { from, to, gap = { from, to } }: Scene,
+): Sentence {
   if (endIndex(fault) < gap.from || fault.begin.index > gap.to) return [];
   if (fault.begin.index > gap.from) return [faultPhrase(fault), ...effect, " in between"];
   return [
@@ -114,13 +139,22 @@ export const isUntouched = ({ from, to, nodes }: Scene, { history, faults }: Rec
 function describeClientEffect(fault: RecordedFault, clients: readonly number[]): Sentence | null {
   const hit = isObject(fault.done) ? (fault.done["clients"] ?? null) : null;
   const client = clients.find((one) => isArray(hit) && hit.includes(one));
-  return client === undefined ? null : [cutLinks(fault).length > 0 ? " cut off " : " hit ", clientPhrase(client)];
+  return client === undefined
+    ? null
+    : [cutLinks(fault).length > 0 ? " cut off " : " hit ", clientPhrase(client)];
 }
 
 /** Null if the fault touched none of the nodes. */
-function describeEffect(fault: RecordedFault, nodes: readonly string[], leaders: readonly string[]): Sentence | null {
+function describeEffect(
+  fault: RecordedFault,
+  nodes: readonly string[],
+  leaders: readonly string[],
+): Sentence | null {
   const all = [...nodes, ...leaders];
-  const name = (node: string): Sentence => [...(leaders.includes(node) ? ["the leader "] : []), nodePhrase(node)];
+  const name = (node: string): Sentence => [
+    ...(leaders.includes(node) ? ["the leader "] : []),
+    nodePhrase(node),
+  ];
   const [isolated, hit] = [listCutOff(fault), listNodes(fault)].map((those) =>
     all.find((node) => those.includes(node)),
   );
@@ -129,8 +163,14 @@ function describeEffect(fault: RecordedFault, nodes: readonly string[], leaders:
     links.find(({ from, to }) => all.includes(from) && all.includes(to)),
   );
   const link = cut ?? slowed;
-  if (link !== undefined)
-    return [` ${cut ? "cut" : "disturbed"} the link from `, ...name(link.from), " to ", ...name(link.to)];
+  if (link !== undefined) {
+    return [
+      ` ${cut ? "cut" : "disturbed"} the link from `,
+      ...name(link.from),
+      " to ",
+      ...name(link.to),
+    ];
+  }
   if (hit === undefined) return null;
   const others = listNodes(fault).length - 1;
   const rest = others === 0 ? [] : [` and ${formatCount(others, "other node")}`];
@@ -142,7 +182,9 @@ const NAMED_MAX = 2;
 
 export function describeCauses(causes: readonly Cause[]): Sentence {
   const named = causes.filter(({ effect }) => effect.length > 0);
-  return named.length > NAMED_MAX ? [] : joinSentences(...named.map(({ effect }) => finishSentence(effect)));
+  return named.length > NAMED_MAX
+    ? []
+    : joinSentences(...named.map(({ effect }) => finishSentence(effect)));
 }
 
 /** The nodes that lost the most links in a partition: its smaller side. */
@@ -181,11 +223,15 @@ export function listNodes({ done }: RecordedFault): readonly string[] {
 }
 
 /** Directed links that a partition cut, as recorded. */
-export function cutLinks({ done }: RecordedFault): readonly { readonly from: string; readonly to: string }[] {
+export function cutLinks({
+  done,
+}: RecordedFault): readonly { readonly from: string; readonly to: string }[] {
   const grudge = isObject(done) ? (done["grudge"] ?? null) : null;
   if (!isObject(grudge)) return [];
   return Object.entries(grudge).flatMap(([to, senders]) =>
-    Array.isArray(senders) ? senders.filter((from) => typeof from === "string").map((from) => ({ from, to })) : [],
+    Array.isArray(senders)
+      ? senders.filter((from) => typeof from === "string").map((from) => ({ from, to }))
+      : [],
   );
 }
 
@@ -209,14 +255,16 @@ export interface Delivery {
 }
 
 /**
- * Finds the message that brought the write to the node that was read. Returns null if it is ambiguous, or arrived in
- * time.
+ * Finds the message that brought the write to the node that was read. Returns null if it is
+ * ambiguous, or arrived in time.
  */
 export const findMessage = (
   { read, write }: Pick<Miss, "read" | "write">,
   { history, messages, faults }: Recording,
 ): Delivery | null => {
-  if (read.node === null || write.node === null || read.key === null || messages.length === 0) return null;
+  if (read.node === null || write.node === null || read.key === null || messages.length === 0) {
+    return null;
+  }
   const value = valueWritten(write);
   const message = findDelivery(messages, {
     operation: write.invoked,
@@ -234,7 +282,8 @@ export const findMessage = (
           op.type !== "fail" &&
           op.f !== "read" &&
           op.invokedTime <= until &&
-          (op.type === "info" || (op.completedTime ?? Number.POSITIVE_INFINITY) >= write.invokedTime) &&
+          (op.type === "info" ||
+            (op.completedTime ?? Number.POSITIVE_INFINITY) >= write.invokedTime) &&
           sameJson(valueWritten(op), value),
       ),
   });
@@ -246,10 +295,19 @@ export const findMessage = (
       (each.end?.time ?? Number.POSITIVE_INFINITY) >= Math.max(sent, read.invokedTime) &&
       cutLinks(each).some((link) => link.from === from && link.to === to),
   );
-  return { from, to, sent, arrived, fault: fault === undefined ? null : { id: fault.id, kind: fault.kind } };
+  return {
+    from,
+    to,
+    sent,
+    arrived,
+    fault: fault === undefined ? null : { id: fault.id, kind: fault.kind },
+  };
 };
 
-export const describeDelivery = ({ from, to, sent, arrived, fault }: Delivery, write: Operation): Sentence => {
+export const describeDelivery = (
+  { from, to, sent, arrived, fault }: Delivery,
+  write: Operation,
+): Sentence => {
   const subject: Sentence = [nodePhrase(to), " had not received that write: "];
   const late = arrived === null ? null : formatDuration((arrived - sent) / 1e6);
   if (fault !== null) {
@@ -259,10 +317,13 @@ export const describeDelivery = ({ from, to, sent, arrived, fault }: Delivery, w
         : ` held its replication message for ${late}.`;
     return [...subject, faultPhrase(fault), effect];
   }
-  if (write.completedTime !== null && sent > write.completedTime)
+  if (write.completedTime !== null && sent > write.completedTime) {
     return [...subject, nodePhrase(from), " confirmed it before passing it on."];
+  }
   return [
     ...subject,
-    late === null ? "its replication message never arrived." : `its replication message took ${late}.`,
+    late === null
+      ? "its replication message never arrived."
+      : `its replication message took ${late}.`,
   ];
 };

@@ -1,6 +1,7 @@
 /**
- * Reads the checkers' details from a verdict by name and validates them. A verdict.json can come from another version
- * or be edited by hand. Missing or invalid details are null, and their section says so.
+ * Reads the checkers' details from a verdict by name and validates them. A verdict.json can come
+ * from another version or be edited by hand. Missing or invalid details are null, and their section
+ * says so.
  */
 
 // Imported as a namespace, so that bundles leave out unused parts.
@@ -25,19 +26,21 @@ export interface CheckerDetails {
   readonly lostWrites: RunVerdict["lostWrites"];
 }
 
-export const readCheckerDetails = memoize((verdict: Pick<RunVerdict, "verdicts" | "lostWrites">): CheckerDetails => {
-  const details = (checker: string): unknown => detailsOf(verdict, checker);
-  return {
-    isolation: readIsolationDetails(verdict),
-    linearizable: linearizability.safeParse(details("linearizable")).data ?? null,
-    fresh: staleness.safeParse(details("fresh")).data ?? null,
-    converges: convergence.safeParse(details("converges")).data ?? null,
-    survived: survival.safeParse(details("survived")).data ?? null,
-    consistency: consistency.safeParse(details("consistency")).data ?? null,
-    intact: z.object({ shapes: z.array(z.string()) }).safeParse(details("intact")).data ?? null,
-    lostWrites: verdict.lostWrites,
-  };
-});
+export const readCheckerDetails = memoize(
+  (verdict: Pick<RunVerdict, "verdicts" | "lostWrites">): CheckerDetails => {
+    const details = (checker: string): unknown => detailsOf(verdict, checker);
+    return {
+      isolation: readIsolationDetails(verdict),
+      linearizable: linearizability.safeParse(details("linearizable")).data ?? null,
+      fresh: staleness.safeParse(details("fresh")).data ?? null,
+      converges: convergence.safeParse(details("converges")).data ?? null,
+      survived: survival.safeParse(details("survived")).data ?? null,
+      consistency: consistency.safeParse(details("consistency")).data ?? null,
+      intact: z.object({ shapes: z.array(z.string()) }).safeParse(details("intact")).data ?? null,
+      lostWrites: verdict.lostWrites,
+    };
+  },
+);
 
 /** Also used for the output in the terminal. */
 const readIsolationDetails = (verdict: Pick<RunVerdict, "verdicts">): IsolationDetails | null =>
@@ -116,7 +119,9 @@ const staleness = z.object({
   share: z.number().nullable(),
   interval: z.tuple([z.number(), z.number()]).nullable(),
   ambiguous: z.number(),
-  staleForMs: z.object({ p50: z.number(), p95: z.number(), p99: z.number(), max: z.number() }).nullable(),
+  staleForMs: z
+    .object({ p50: z.number(), p95: z.number(), p99: z.number(), max: z.number() })
+    .nullable(),
   versionsBehindMax: z.number(),
   worst: z.array(
     z.object({
@@ -133,11 +138,19 @@ const staleness = z.object({
 
 const consistency = z.object({
   models: z.array(
-    z.object({ status: z.string(), because: z.string(), witness: z.array(index), by: z.string().nullable() }),
+    z.object({
+      status: z.string(),
+      because: z.string(),
+      witness: z.array(index),
+      by: z.string().nullable(),
+    }),
   ),
 });
 
-const disagreement = z.object({ key: z.string(), values: z.record(z.string(), z.array(json).nullable()) });
+const disagreement = z.object({
+  key: z.string(),
+  values: z.record(z.string(), z.array(json).nullable()),
+});
 
 const convergence = z.object({
   comparisons: z
@@ -213,7 +226,18 @@ const isolation = z.object({
         z.object({
           from: z.string(),
           to: z.string(),
-          kind: z.enum(["ww", "wr", "rw", "wwp", "wrp", "rwp", "process", "realtime", "own", "differs"]),
+          kind: z.enum([
+            "ww",
+            "wr",
+            "rw",
+            "wwp",
+            "wrp",
+            "rwp",
+            "process",
+            "realtime",
+            "own",
+            "differs",
+          ]),
           because: z.string(),
           key: json,
           value: json,

@@ -6,12 +6,18 @@ import type { RunConfig } from "../core/test-spec.js";
 import { formatDuration, formatList } from "./format.js";
 
 /** `etcd 3.4.23; reads=linearizable`. */
-export const describeStore = ({ database: { name, title = name, version, description } }: RunConfig): string =>
+export const describeStore = ({
+  database: { name, title = name, version, description },
+}: RunConfig): string =>
   [version === null ? title : `${title} ${version}`, ...description].join("; ");
 
 /** `register, 5 keys, values 0 to 4`. */
-export const describeWorkload = ({ workload: { name, operations, description } }: RunConfig): string =>
-  operations === undefined ? [name, ...description].join(", ") : `${name}: ${Object.keys(operations).join(", ")}`;
+export const describeWorkload = ({
+  workload: { name, operations, description },
+}: RunConfig): string =>
+  operations === undefined
+    ? [name, ...description].join(", ")
+    : `${name}: ${Object.keys(operations).join(", ")}`;
 
 export const describeNemesis = (config: RunConfig): string => {
   const { faults, partitions, intervalMs } = config.nemesis;
@@ -20,7 +26,8 @@ export const describeNemesis = (config: RunConfig): string => {
     f === "partition" && partitions.length > 0 ? `partition (${partitions.join(", ")})` : f,
   );
   return (
-    formatList(names) + (intervalMs === undefined ? "" : `, one of a kind about every ${formatDuration(intervalMs)}`)
+    formatList(names) +
+    (intervalMs === undefined ? "" : `, one of a kind about every ${formatDuration(intervalMs)}`)
   );
 };
 

@@ -1,4 +1,6 @@
-/** A diagnosis as plain text, for the terminal, CI, test frameworks, campaigns and the list of runs. */
+/**
+ * A diagnosis as plain text, for the terminal, CI, test frameworks, campaigns and the list of runs.
+ */
 
 import { formatTable } from "../../checker/base/text.js";
 import { drawOperations } from "../../checker/counterexample/picture.js";
@@ -16,7 +18,8 @@ const TEXT_LINES_MAX = 6;
 const LOG_LINES_MAX = 3;
 
 /** The counterexample in words. */
-export const describeExample = ({ what, why }: Violation): string => sentenceText(joinSentences(what, why));
+export const describeExample = ({ what, why }: Violation): string =>
+  sentenceText(joinSentences(what, why));
 
 /** The sentences after the counterexample. */
 export const describeRest = ({ meaning, circumstances, holds }: Violation): string =>
@@ -29,18 +32,31 @@ export const listUndecided = ({ verdicts, claims }: RunVerdict): readonly string
     .map((one) => `${capitalize(describeVerdict(one))}. ${capitalize(one.because)}`);
 
 /** The verdict, with the defects as its reason. */
-export function addFindings(verdict: RunVerdict, violations: readonly IllustratedViolation[]): RunVerdict {
+export function addFindings(
+  verdict: RunVerdict,
+  violations: readonly IllustratedViolation[],
+): RunVerdict {
   if (violations.length === 0) return verdict;
   const texts = violations.map(({ violation, picture }) => {
     const log = picture.kind === "log" ? picture.lines.slice(-LOG_LINES_MAX) : [];
     const quoted = log.length === 0 ? "" : `It ends with: ${log.join(" | ")}.`;
-    return [`${capitalize(violation.title)}.`, describeExample(violation), quoted, describeRest(violation)];
+    return [
+      `${capitalize(violation.title)}.`,
+      describeExample(violation),
+      quoted,
+      describeRest(violation),
+    ];
   });
-  const because = [...texts.flat(), ...listUndecided(verdict)].filter((text) => text !== "").join(" ");
+  const because = [...texts.flat(), ...listUndecided(verdict)]
+    .filter((text) => text !== "")
+    .join(" ");
   return { ...verdict, because };
 }
 
-/** Each defect with its picture. Lines are at most `columns` long. `hasTitles`: by default only if there are several. */
+/**
+ * Each defect with its picture. Lines are at most `columns` long. `hasTitles`: by default only if
+ * there are several.
+ */
 export function formatFindings(
   violations: readonly IllustratedViolation[],
   columns: number,
@@ -51,7 +67,9 @@ export function formatFindings(
   // Keys and values come from the database, and may contain control characters.
   const fill = (text: string): readonly string[] => {
     const lines = text === "" ? [] : wrap(escapeInvisible(text), width);
-    return lines.length > TEXT_LINES_MAX ? [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the report"] : lines;
+    return lines.length > TEXT_LINES_MAX
+      ? [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the report"]
+      : lines;
   };
   return violations.flatMap(({ violation, picture }, i) => {
     const drawn = drawPicture(picture, width);
@@ -61,7 +79,11 @@ export function formatFindings(
       ...fill(describeRest(violation)),
     ];
     const heading = hasTitles ? [`${i + 1}. ${escapeInvisible(capitalize(violation.title))}`] : [];
-    return [...heading, ...lines.map((line) => line && indent + line), ...(lines.at(-1) === "" ? [] : [""])];
+    return [
+      ...heading,
+      ...lines.map((line) => line && indent + line),
+      ...(lines.at(-1) === "" ? [] : [""]),
+    ];
   });
 }
 
@@ -100,13 +122,18 @@ function formatTransaction(
   const relevant = value.filter(([f, key]) => isPredicateStep(f) || keys.has(JSON.stringify(key)));
   const shown = relevant.length === 0 ? value : relevant;
   const who = `  ${name}  client ${process}: `;
-  return escapeInvisible(who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart());
+  return escapeInvisible(
+    who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart(),
+  );
 }
 
 export function drawPicture(picture: Picture, columns: number): readonly string[] {
   if (picture.kind === "replicas") return [];
-  if (picture.kind === "log")
-    return picture.lines.slice(-PICTURE_LINES_MAX).map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
+  if (picture.kind === "log") {
+    return picture.lines
+      .slice(-PICTURE_LINES_MAX)
+      .map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
+  }
   if (picture.kind === "transactions") {
     const lines = picture.transactions.map((txn) => formatTransaction(txn, picture.edges, columns));
     const hidden = lines.length - PICTURE_LINES_MAX + 1;
@@ -114,8 +141,9 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
       ? lines
       : [...lines.slice(0, PICTURE_LINES_MAX - 1), `  ${hidden} more transactions: see the report`];
   }
-  if (picture.kind === "intervals" && picture.order !== undefined)
+  if (picture.kind === "intervals" && picture.order !== undefined) {
     return listOrderLines(picture.order, columns - 2).map((line) => `  ${escapeInvisible(line)}`);
+  }
   const operations =
     picture.kind === "intervals"
       ? picture.operations

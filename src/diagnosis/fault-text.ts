@@ -1,4 +1,6 @@
-/** Describes faults as text: as planned, as recorded, and with the evidence that they took effect. */
+/**
+ * Describes faults as text: as planned, as recorded, and with the evidence that they took effect.
+ */
 
 import { type Json, type JsonObject, isObject } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
@@ -6,23 +8,33 @@ import { definitionOf, type Fault, FAULT_KINDS, listClients } from "../../nemesi
 import { FAULT } from "../../nemesis/schedule/validate-schedule.js";
 import { formatNumber, truncate, formatList, formatJson } from "./format.js";
 
-/** A planned fault: `majority: n4 and n5 cut off from n1, n2 and n3, both ways`, `SIGSTOP the leader`. */
+/**
+ * A planned fault: `majority: n4 and n5 cut off from n1, n2 and n3, both ways`, `SIGSTOP the
+ * leader`.
+ */
 export function describeFault(fault: Fault): string {
   const flap = "flap" in fault ? fault.flap : undefined;
-  const flapping = flap && `, flapping: ${formatNumber(flap.onMs)} ms on, ${formatNumber(flap.offMs)} ms off`;
+  const flapping =
+    flap && `, flapping: ${formatNumber(flap.onMs)} ms on, ${formatNumber(flap.offMs)} ms off`;
   return definitionOf(fault.f).describe(fault, describeTargets(fault)) + (flapping ?? "");
 }
 
 function describeTargets(fault: Fault): string {
   if ("links" in fault) {
     const clients = listClients(fault);
-    return formatCount(fault.links.length, "link") + (clients.length === 0 ? "" : ` of ${formatList(clients)}`);
+    return (
+      formatCount(fault.links.length, "link") +
+      (clients.length === 0 ? "" : ` of ${formatList(clients)}`)
+    );
   }
   if (!("who" in fault)) return "";
   return fault.who === "leader" ? "the leader" : formatList(fault.who);
 }
 
-/** What the nemesis recorded when the fault began; the same text as `describeFault` if the record has the same fields. */
+/**
+ * What the nemesis recorded when the fault began; the same text as `describeFault` if the record
+ * has the same fields.
+ */
 export function describeRecordedFault(kind: string, record: Json): string {
   if (!isObject(record)) return describeRecord(record);
   const { nothing, leader, skipped, after, ...rest } = record;
@@ -41,24 +53,37 @@ export function describeRecordedFault(kind: string, record: Json): string {
   return truncate(parts.filter((part) => part !== "").join("; "), 600);
 }
 
-/** Null for unknown kinds or fields, which may come from another version of kvtest or from another nemesis. */
+/**
+ * Null for unknown kinds or fields, which may come from another version of kvtest or from another
+ * nemesis.
+ */
 function readRecordedFault(kind: string, record: JsonObject): Fault | null {
   const f = FAULT_KINDS.find((one) => one === kind);
   if (f === undefined) return null;
-  const fields = Object.keys(definitionOf(f).fields).map((name) => [name, record[name === "who" ? "nodes" : name]]);
-  return FAULT.safeParse({ f, ...Object.fromEntries(fields.filter(([, value]) => value !== undefined)) }).data ?? null;
+  const fields = Object.keys(definitionOf(f).fields).map((name) => [
+    name,
+    record[name === "who" ? "nodes" : name],
+  ]);
+  return (
+    FAULT.safeParse({ f, ...Object.fromEntries(fields.filter(([, value]) => value !== undefined)) })
+      .data ?? null
+  );
 }
 
 /** A record of any shape, without `effective`: `nodes: n1, n2; heldBytes: 4,120`. */
 export const describeRecord = (record: Json): string => {
   if (record === null) return "";
   if (typeof record === "string") return truncate(record, 400);
-  if (Array.isArray(record)) return truncate(record.map((each) => describeRecord(each)).join(", "), 400);
+  if (Array.isArray(record)) {
+    return truncate(record.map((each) => describeRecord(each)).join(", "), 400);
+  }
   if (!isObject(record)) return formatJson(record);
   const parts = Object.entries(record)
     .filter(([name]) => name !== "effective")
     .map(([name, each]) =>
-      name === "evidence" && typeof each === "string" ? truncate(each, 400) : `${name}: ${formatField(each)}`,
+      name === "evidence" && typeof each === "string"
+        ? truncate(each, 400)
+        : `${name}: ${formatField(each)}`,
     );
   return truncate(parts.join("; "), 600);
 };

@@ -1,7 +1,13 @@
 /** Formats numbers, times, values and operations consistently for the report. */
 
 import { labelByActor } from "../../checker/counterexample/picture.js";
-import { formatDuration, formatList, formatNumber, formatPercent, formatRate } from "../../checker/base/text.js";
+import {
+  formatDuration,
+  formatList,
+  formatNumber,
+  formatPercent,
+  formatRate,
+} from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
@@ -13,25 +19,37 @@ export { formatDuration, formatList, formatNumber, formatPercent, formatRate };
 const SPACE = "\u00a0";
 
 /** A time in the run, ns since its start: `4.512 s`. */
-export const formatTime = (ns: number, digits = 3): string => `${(ns / 1e9).toFixed(digits)}${SPACE}s`;
+export const formatTime = (ns: number, digits = 3): string =>
+  `${(ns / 1e9).toFixed(digits)}${SPACE}s`;
 
 /** JSON on one line, truncated after `max` characters. */
 export const formatJson = (json: Json, max = 60): string =>
   // Each element takes at least two characters, so further elements would be truncated anyway.
-  truncate(JSON.stringify(Array.isArray(json) && json.length > max ? json.slice(0, max) : json) ?? "null", max);
+  truncate(
+    JSON.stringify(Array.isArray(json) && json.length > max ? json.slice(0, max) : json) ?? "null",
+    max,
+  );
 
 export const truncate = (text: string, max: number): string => {
   if (text.length <= max) return text;
-  // By code points, so that surrogate pairs are not split. The slice limits the work for long texts.
+  // By code points, so that surrogate pairs are not split. The slice limits the work for long
+  // texts.
   const characters = Array.from(text.slice(0, max * 2 + 2));
   return characters.length <= max ? text : `${characters.slice(0, max - 1).join("")}…`;
 };
 
 /** The key of a micro-operation, which may be any JSON. */
-export const formatKey = (key: Json): string => (typeof key === "string" ? truncate(key, 40) : formatJson(key, 40));
+export const formatKey = (key: Json): string =>
+  typeof key === "string" ? truncate(key, 40) : formatJson(key, 40);
 
-/** `write 7`, `read → 3`, `read → nil` (never written), `read → ?` (no reply), `cas 1 → 2`, `txn r x 1, append y 3`. */
-export const formatOperation = (op: Pick<ShownOperation, "f" | "type" | "value">, max = 24): string => {
+/**
+ * `write 7`, `read → 3`, `read → nil` (never written), `read → ?` (no reply), `cas 1 → 2`,
+ * `txn r x 1, append y 3`.
+ */
+export const formatOperation = (
+  op: Pick<ShownOperation, "f" | "type" | "value">,
+  max = 24,
+): string => {
   const mops = microOperations(op.value);
   if (mops !== null) return transaction(truncate(op.f, max), mops, max);
   if (showsAnswer(op.f)) {
@@ -75,7 +93,10 @@ const transaction = (f: string, mops: readonly MicroOperation[], max: number): s
   return f.length + 1 + all.length <= max ? `${f} ${all}` : truncate(all, max);
 };
 
-/** `r x` (empty or unknown result), `r x [1,2]`, `append y 3`. Long lists are shortened to their end. */
+/**
+ * `r x` (empty or unknown result), `r x [1,2]`, `append y 3`. Long lists are shortened to their
+ * end.
+ */
 const microOperation = ([f, name, found]: MicroOperation): string => {
   const what = `${f} ${formatKey(name)}`;
   if (found === null) return f === "w" ? `${what} nil` : what;
@@ -90,7 +111,10 @@ const LIST_MAX = 6;
 /** Null, the value of a register that was never written, is shown as nil. */
 const held = (json: Json, max: number): string => (json === null ? "nil" : formatJson(json, max));
 
-/** Prepares an operation for drawing: with the result for reads and transactions, otherwise with the argument. */
+/**
+ * Prepares an operation for drawing: with the result for reads and transactions, otherwise with the
+ * argument.
+ */
 export const toShownOperation = (op: Operation): ShownOperation => ({
   invoked: op.invoked,
   completed: op.completed,
@@ -101,7 +125,10 @@ export const toShownOperation = (op: Operation): ShownOperation => ({
   type: op.type,
   f: op.f,
   key: op.key,
-  value: op.type === "ok" && (showsAnswer(op.f) || microOperations(op.result) !== null) ? op.result : op.value,
+  value:
+    op.type === "ok" && (showsAnswer(op.f) || microOperations(op.result) !== null)
+      ? op.result
+      : op.value,
 });
 
 /** Capitalizes the first word of a sentence, unless it is a name such as n2. */
@@ -109,8 +136,8 @@ export const capitalize = (text: string): string =>
   /^[\w-]+\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
 /**
- * Splits a recorded error into its name and message: `timeout: no answer in 1000 ms` -> ["timeout", "no answer in 1000
- * ms"].
+ * Splits a recorded error into its name and message: `timeout: no answer in 1000 ms` -> ["timeout",
+ * "no answer in 1000 ms"].
  */
 export const splitError = (error: string): readonly [name: string, words: string] => {
   const [, name = error, words = ""] = /^([\w.-]{1,40})[:\s]\s*(.*)$/s.exec(error) ?? [];
@@ -124,14 +151,18 @@ export const formatPredicate = (f: string, argument: Json): string =>
     : formatKey(argument);
 
 /** `2026-11-21 12:00:00 UTC`, from a time in ISO 8601. */
-export const formatStart = (startedAt: string): string => startedAt.replace(/^(\S{10})T(\S{8}).*$/, "$1 $2 UTC");
+export const formatStart = (startedAt: string): string =>
+  startedAt.replace(/^(\S{10})T(\S{8}).*$/, "$1 $2 UTC");
 
-// Control characters, zero-width characters, line separators, direction overrides and lone surrogates. They could make
-// a report look different from what was stored, so they are escaped.
+// Control characters, zero-width characters, line separators, direction overrides and lone
+// surrogates. They could make a report look different from what was stored, so they are escaped.
 const UNSEEN =
   // oxlint-disable-next-line no-control-regex
   /[\u0000-\u0008\u000b-\u001f\u007f-\u009f\u00ad\u061c\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff]|\p{Cs}/gu;
 
 /** Escapes invisible characters as \uXXXX. */
 export const escapeInvisible = (text: string): string =>
-  text.replace(UNSEEN, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  text.replace(
+    UNSEEN,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );

@@ -8,19 +8,32 @@ import type { MessageFormat, Proof } from "./messages.js";
 
 const CLIENTS = "clients";
 
-/** All messages that the client sent and received during the operation. If it timed out, until the end of the run. */
-const findDialogue = (op: ShownOperation, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
+/**
+ * All messages that the client sent and received during the operation. If it timed out, until the
+ * end of the run.
+ */
+const findDialogue = (
+  op: ShownOperation,
+  messages: readonly RecordedMessage[],
+): readonly RecordedMessage[] => {
   const end = op.end ?? Number.POSITIVE_INFINITY;
-  return messages.filter(({ connection, sent }) => connection === op.invoked + 1 && sent >= op.start && sent <= end);
+  return messages.filter(
+    ({ connection, sent }) => connection === op.invoked + 1 && sent >= op.start && sent <= end,
+  );
 };
 
 /**
- * The messages that contain a value written by the operations, in the order in which they were sent. They show how the
- * value spread. If there are none: all messages, the latest first.
+ * The messages that contain a value written by the operations, in the order in which they were
+ * sent. They show how the value spread. If there are none: all messages, the latest first.
  */
-const rankBetweenNodes = (proof: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
+const rankBetweenNodes = (
+  proof: Proof,
+  messages: readonly RecordedMessage[],
+): readonly RecordedMessage[] => {
   const between = messages.filter(({ from, to }) => from !== CLIENTS && to !== CLIENTS);
-  const values = new Set(proof.operations.filter(({ f }) => f !== "read").flatMap(({ value }) => findWritten(value)));
+  const values = new Set(
+    proof.operations.filter(({ f }) => f !== "read").flatMap(({ value }) => findWritten(value)),
+  );
   const related = between.filter(({ text }) =>
     textWithoutIds(text)
       .match(INTEGER)
@@ -33,15 +46,22 @@ const rankBetweenNodes = (proof: Proof, messages: readonly RecordedMessage[]): r
 const INTEGER = /(?<![\w.])-?\d+(?![\w.])/g;
 
 /** Removes message ids. Truncated texts cannot be parsed as JSON. */
-const textWithoutIds = (text: string): string => text.replace(/"(?:msg_id|in_reply_to|id)"\s*:\s*\d+/g, "");
+const textWithoutIds = (text: string): string =>
+  text.replace(/"(?:msg_id|in_reply_to|id)"\s*:\s*\d+/g, "");
 
-/** The integers that an operation wrote: its value, or those of the writes `["append", 3, 7]` in a transaction. */
+/**
+ * The integers that an operation wrote: its value, or those of the writes `["append", 3, 7]` in a
+ * transaction.
+ */
 const findWritten = (value: Json): readonly string[] => {
   if (typeof value === "number") return [String(value)];
   if (!Array.isArray(value)) return [];
   const parts = value as readonly Json[];
-  if (parts.some(Array.isArray))
-    return parts.flatMap((part) => (Array.isArray(part) && part[0] !== "r" ? findWritten(part.at(-1) ?? null) : []));
+  if (parts.some(Array.isArray)) {
+    return parts.flatMap((part) =>
+      Array.isArray(part) && part[0] !== "r" ? findWritten(part.at(-1) ?? null) : [],
+    );
+  }
   return findWritten(parts.at(-1) ?? null);
 };
 
@@ -68,7 +88,9 @@ const label = ({ text, bytes }: Pick<RecordedMessage, "text" | "bytes">): string
 const formatField = (value: Json): string => {
   if (typeof value === "string") return value;
   const elements = Array.isArray(value) ? (value as readonly Json[]) : [];
-  return elements.length > 4 ? `[…,${formatJson(elements.at(-1) ?? null, 9)}]` : formatJson(value, LABEL_MAX);
+  return elements.length > 4
+    ? `[…,${formatJson(elements.at(-1) ?? null, 9)}]`
+    : formatJson(value, LABEL_MAX);
 };
 
 const parseBody = (text: string): { readonly [name: string]: Json } | null => {

@@ -4,10 +4,13 @@ import type { ConsistencyName } from "../../checker/consistency/models.js";
 import { LEVELS, REPEATABLE_READ, type Rule } from "../../checker/isolation/levels.js";
 
 export const MODEL_MEANINGS: { readonly [name in ConsistencyName]: string } = {
-  linearizable: "the data behaves like a single copy, so no read misses a write that has completed or been read",
+  linearizable:
+    "the data behaves like a single copy, so no read misses a write that has completed or been read",
   sequential: "all clients see one order of the operations, which may lag behind real time",
-  "causal-convergence": "a client that sees a write also sees those that led to it, and all agree on their order",
-  "causal-memory": "a client that sees a write also sees those that led to it, and keeps to one order of them",
+  "causal-convergence":
+    "a client that sees a write also sees those that led to it, and all agree on their order",
+  "causal-memory":
+    "a client that sees a write also sees those that led to it, and keeps to one order of them",
   causal: "a client that sees a write also sees those that led to it",
   pram: "everybody sees the writes of one client in their order",
   "read-your-writes": "a client sees its own earlier writes",
@@ -21,11 +24,13 @@ export const MODEL_MEANINGS: { readonly [name in ConsistencyName]: string } = {
 const RULES: { readonly [rule in Rule]: string } = {
   uncommitted: "transactions do not overwrite each other's writes in a circle",
   committed: "a transaction reads only what others have committed",
-  monotonic: "a transaction that has seen one write of another also sees its other writes from then on",
+  monotonic:
+    "a transaction that has seen one write of another also sees its other writes from then on",
   atomic: "a transaction sees all writes of another one, or none",
   causal: "a transaction that sees a write also sees the writes that led to it",
   prefix: "all transactions see the commits in the same order, each up to some point",
-  "parallel-snapshot": "a transaction sees the writes that led to what it reads, and no update erases another",
+  "parallel-snapshot":
+    "a transaction sees the writes that led to what it reads, and no update erases another",
   snapshot: "a transaction reads from one snapshot of the data, and no update erases another",
   serializable: "transactions behave as if they ran one after the other",
 };
@@ -36,7 +41,9 @@ const ORDERS = {
 };
 
 const ISOLATION = new Map([
-  ...LEVELS.map(({ name, rule, order }) => [name, RULES[rule] + (order === null ? "" : ORDERS[order])] as const),
+  ...LEVELS.map(
+    ({ name, rule, order }) => [name, RULES[rule] + (order === null ? "" : ORDERS[order])] as const,
+  ),
   [REPEATABLE_READ.name, `${RULES.serializable}, except that a scan may miss rows`],
 ]);
 
@@ -47,6 +54,9 @@ const OTHERS = new Map([
   ["durable", "no write that the database acknowledged is lost"],
 ]);
 
-/** `checker`: the one that decides the property. Null for limits, and for the checkers of workloads and users. */
+/**
+ * `checker`: the one that decides the property. Null for limits, and for the checkers of workloads
+ * and users.
+ */
 export const explainProperty = (checker: string, name: string): string | null =>
   (checker === "isolation" ? ISOLATION : OTHERS).get(name) ?? null;

@@ -1,6 +1,6 @@
 /**
- * Selects the messages that relate to a violation, for storage and for drawing, and labels them. Pure. The content of
- * messages is untrusted.
+ * Selects the messages that relate to a violation, for storage and for drawing, and labels them.
+ * Pure. The content of messages is untrusted.
  */
 
 import { isObject, type JsonObject } from "../../checker/base/json.js";
@@ -20,12 +20,25 @@ export interface Proof {
 /** Finds and labels messages in the format of a protocol. */
 export interface MessageFormat {
   /** The messages to store for a proof. */
-  readonly select: (proof: Proof, messages: readonly RecordedMessage[]) => readonly RecordedMessage[];
+  readonly select: (
+    proof: Proof,
+    messages: readonly RecordedMessage[],
+  ) => readonly RecordedMessage[];
   /** The requests and replies of an operation. */
-  readonly findDialogue: (op: ShownOperation, messages: readonly RecordedMessage[]) => readonly RecordedMessage[];
+  readonly findDialogue: (
+    op: ShownOperation,
+    messages: readonly RecordedMessage[],
+  ) => readonly RecordedMessage[];
   /** The messages between nodes that belong to a proof, the most relevant first. */
-  readonly rankBetweenNodes: (proof: Proof, messages: readonly RecordedMessage[]) => readonly RecordedMessage[];
-  readonly label: (message: RecordedMessage, key: string | null, of: ShownOperation | null) => string;
+  readonly rankBetweenNodes: (
+    proof: Proof,
+    messages: readonly RecordedMessage[],
+  ) => readonly RecordedMessage[];
+  readonly label: (
+    message: RecordedMessage,
+    key: string | null,
+    of: ShownOperation | null,
+  ) => string;
 }
 
 const PROOFS_MAX = 10;
@@ -49,12 +62,14 @@ export const selectMessages = (
   return messages.filter((message) => kept.has(message) || deliveries.has(idOf(message)));
 };
 
-const idOf = ({ from, to, sent }: Pick<RecordedMessage, "from" | "to" | "sent">): string => `${from} ${to} ${sent}`;
+const idOf = ({ from, to, sent }: Pick<RecordedMessage, "from" | "to" | "sent">): string =>
+  `${from} ${to} ${sent}`;
 
 const around = (proof: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
   const [from, to] = proofInterval(proof);
   const all = messages.filter(
-    ({ sent, arrived }) => sent <= to + MARGIN && (sent >= from - MARGIN || (arrived !== null && arrived >= from)),
+    ({ sent, arrived }) =>
+      sent <= to + MARGIN && (sent >= from - MARGIN || (arrived !== null && arrived >= from)),
   );
   if (all.length <= KEPT_MAX) return all;
   const { key } = proof;
@@ -85,8 +100,9 @@ interface ListedMessage {
 const DRAWN_MAX = 36;
 
 /**
- * Lists the requests and replies of the operations, and the messages between nodes about the same key meanwhile. If
- * there are too many, prefers messages that contain a value of the operations, and then the latest.
+ * Lists the requests and replies of the operations, and the messages between nodes about the same
+ * key meanwhile. If there are too many, prefers messages that contain a value of the operations,
+ * and then the latest.
  */
 export const listMessages = (
   proof: Proof,
@@ -95,10 +111,13 @@ export const listMessages = (
 ): MessageList | null => {
   const [from, to] = proofInterval(proof);
   const meanwhile = messages.filter(
-    ({ sent, arrived }) => sent <= to + MARGIN && (arrived ?? Number.POSITIVE_INFINITY) >= from - MARGIN,
+    ({ sent, arrived }) =>
+      sent <= to + MARGIN && (arrived ?? Number.POSITIVE_INFINITY) >= from - MARGIN,
   );
   const ofClients = new Map(
-    proof.operations.flatMap((op) => format.findDialogue(op, meanwhile).map((message) => [message, op] as const)),
+    proof.operations.flatMap((op) =>
+      format.findDialogue(op, meanwhile).map((message) => [message, op] as const),
+    ),
   );
   if (ofClients.size === 0) return null;
   const between = format.rankBetweenNodes(
@@ -117,10 +136,17 @@ export const listMessages = (
 };
 
 /** Messages that contain a value of the operations first, then the latest. */
-const rankBetweenNodes = (proof: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
+const rankBetweenNodes = (
+  proof: Proof,
+  messages: readonly RecordedMessage[],
+): readonly RecordedMessage[] => {
   const values = proof.operations.flatMap(valuesOf);
   return amongNodes(proof, messages)
-    .map((message, i) => ({ message, i, rank: values.some((each) => holds(message.text, each)) ? 1 : 0 }))
+    .map((message, i) => ({
+      message,
+      i,
+      rank: values.some((each) => holds(message.text, each)) ? 1 : 0,
+    }))
     .sort((a, b) => b.rank - a.rank || b.i - a.i)
     .map(({ message }) => message);
 };
@@ -132,39 +158,61 @@ export interface SoughtDelivery {
   readonly operation: number;
   readonly key: string;
   readonly value: Json;
-  /** The node that acknowledged the write, and the one that should have received it by `before` (ns). */
+  /**
+   * The node that acknowledged the write, and the one that should have received it by `before`
+   * (ns).
+   */
   readonly from: string;
   readonly to: string;
   readonly before: number;
-  /** Whether no other operation can have caused a message with the same content before this time (ns). */
+  /**
+   * Whether no other operation can have caused a message with the same content before this time
+   * (ns).
+   */
   readonly isUnique: (until: number) => boolean;
 }
 
 /**
- * Finds the message by which the node that accepted a write forwarded it to another node. Returns null if it is
- * ambiguous, or if any message brought the write in time.
+ * Finds the message by which the node that accepted a write forwarded it to another node. Returns
+ * null if it is ambiguous, or if any message brought the write in time.
  */
-export const findDelivery = (messages: readonly RecordedMessage[], sought: SoughtDelivery): RecordedMessage | null => {
+export const findDelivery = (
+  messages: readonly RecordedMessage[],
+  sought: SoughtDelivery,
+): RecordedMessage | null => {
   const request = messages.find(
-    ({ operation, from, to }) => operation === sought.operation && from === CLIENTS && to === sought.from,
+    ({ operation, from, to }) =>
+      operation === sought.operation && from === CLIENTS && to === sought.from,
   );
   if (request === undefined) return null;
   const carries = (text: string): boolean => {
     const message = objectIn(text);
     if (message === null) return false;
-    return anyWithin(message, (each) => each["key"] === sought.key && same(valueIn(each), sought.value));
+    return anyWithin(
+      message,
+      (each) => each["key"] === sought.key && same(valueIn(each), sought.value),
+    );
   };
   const all = messages.filter(
-    ({ from, to, sent, text }) => from !== CLIENTS && to === sought.to && sent >= request.sent && carries(text),
+    ({ from, to, sent, text }) =>
+      from !== CLIENTS && to === sought.to && sent >= request.sent && carries(text),
   );
   if (all.some(({ arrived }) => arrived !== null && arrived <= sought.before)) return null;
   const found = all.find(({ from }) => from === sought.from);
   return found !== undefined && sought.isUnique(found.sent) ? found : null;
 };
 
-/** Messages that contain the key, and replies to them, which have the same id and the opposite direction. */
-const amongNodes = ({ key }: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
-  const nodes = messages.filter(({ from, to, text }) => from !== CLIENTS && to !== CLIENTS && !isHello(text));
+/**
+ * Messages that contain the key, and replies to them, which have the same id and the opposite
+ * direction.
+ */
+const amongNodes = (
+  { key }: Proof,
+  messages: readonly RecordedMessage[],
+): readonly RecordedMessage[] => {
+  const nodes = messages.filter(
+    ({ from, to, text }) => from !== CLIENTS && to !== CLIENTS && !isHello(text),
+  );
   if (key === null) return nodes;
   const asked = new Set<string>();
   return nodes.filter((message) => {
@@ -211,39 +259,57 @@ const anyWithin = (json: Json, wanted: (each: JsonObject) => boolean, depth = 0)
   return wanted(json) || Object.values(json).some((each) => anyWithin(each, wanted, depth + 1));
 };
 
-const same = (a: Json | undefined, b: Json): boolean => a !== undefined && JSON.stringify(a) === JSON.stringify(b);
+const same = (a: Json | undefined, b: Json): boolean =>
+  a !== undefined && JSON.stringify(a) === JSON.stringify(b);
 
 const LABEL_MAX = 22;
 const LIST_MAX = 4;
 
-/** `write 7`, `ok 7`, `replicate 7`, `ack`: the type of the message, and the value that it carries for the key. */
+/**
+ * `write 7`, `ok 7`, `replicate 7`, `ack`: the type of the message, and the value that it carries
+ * for the key.
+ */
 export const labelMessage = (
   { text, bytes }: Pick<RecordedMessage, "text" | "bytes">,
   key: string | null,
   of: Pick<ShownOperation, "f"> | null = null,
 ): string => {
   const message = objectIn(text);
-  if (message === null)
-    return truncate(/^\{"(?:kind|op)":"([\w-]{1,20})"/.exec(text)?.[1] ?? `${bytes} bytes`, LABEL_MAX);
+  if (message === null) {
+    return truncate(
+      /^\{"(?:kind|op)":"([\w-]{1,20})"/.exec(text)?.[1] ?? `${bytes} bytes`,
+      LABEL_MAX,
+    );
+  }
   const { op, ok, error, kind } = message;
-  if (typeof op === "string" && "id" in message) return truncate(`${op}${formatCarriedValue(message, key)}`, LABEL_MAX);
+  if (typeof op === "string" && "id" in message) {
+    return truncate(`${op}${formatCarriedValue(message, key)}`, LABEL_MAX);
+  }
   // The reply to a write is null.
-  if (ok === true)
-    return truncate(of === null || of.f === "read" ? `ok${formatCarriedValue(message, null)}` : "ok", LABEL_MAX);
+  if (ok === true) {
+    return truncate(
+      of === null || of.f === "read" ? `ok${formatCarriedValue(message, null)}` : "ok",
+      LABEL_MAX,
+    );
+  }
   if (ok === false) return truncate(typeof error === "string" ? error : "refused", LABEL_MAX);
-  if (typeof kind === "string") return truncate(`${kind}${formatCarriedValue(message, key)}`, LABEL_MAX);
+  if (typeof kind === "string") {
+    return truncate(`${kind}${formatCarriedValue(message, key)}`, LABEL_MAX);
+  }
   return `${bytes} bytes`;
 };
 
 const formatCarriedValue = (message: JsonObject, key: string | null): string => {
-  if (message["op"] === "cas")
+  if (message["op"] === "cas") {
     return ` ${formatJson(message["from"] ?? null, 8)} → ${formatJson(message["to"] ?? null, 8)}`;
+  }
   if (message["op"] === "read" || message["op"] === "txn") return "";
   const part = key === null ? message : (partOf(message, key) ?? message);
   const found = valueIn(part);
   if (found === undefined) return "";
   // The last element distinguishes the versions of a long list.
-  const last = Array.isArray(found) && found.length > LIST_MAX ? (found as readonly Json[]).at(-1) : undefined;
+  const last =
+    Array.isArray(found) && found.length > LIST_MAX ? (found as readonly Json[]).at(-1) : undefined;
   let shownValue: string;
   if (found === null) shownValue = "nothing";
   else if (last === undefined) shownValue = formatJson(found, 14);
@@ -252,7 +318,10 @@ const formatCarriedValue = (message: JsonObject, key: string | null): string => 
   return ` ${shownValue}`;
 };
 
-/** The part of a message about several keys that concerns this key. If there are several: the last one. */
+/**
+ * The part of a message about several keys that concerns this key. If there are several: the last
+ * one.
+ */
 const partOf = (json: Json, key: string): JsonObject | null => {
   let found: JsonObject | null = null;
   anyWithin(json, (each) => {
@@ -271,10 +340,14 @@ const valueIn = (json: JsonObject): Json | undefined => {
   return found;
 };
 
-/** The messages of the reference store. Its clients send the index of the operation with each request. */
+/**
+ * The messages of the reference store. Its clients send the index of the operation with each
+ * request.
+ */
 export const STORE_MESSAGES: MessageFormat = {
   select: around,
-  findDialogue: ({ invoked }, messages) => messages.filter(({ operation }) => operation === invoked),
+  findDialogue: ({ invoked }, messages) =>
+    messages.filter(({ operation }) => operation === invoked),
   rankBetweenNodes,
   label: labelMessage,
 };

@@ -6,21 +6,25 @@ import { hasThrown, type Verdict } from "../../checker/verdict.js";
 
 /** By the section of src/docs/unknown.md that says more. */
 export const ADVICE = {
-  "nothing-was-expected": "Say what must hold, such as --expect linearizable or --expect converges,durable.",
+  "nothing-was-expected":
+    "Say what must hold, such as --expect linearizable or --expect converges,durable.",
   "the-run-tested-too-little":
     "If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other.",
-  "the-run-failed": "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
+  "the-run-failed":
+    "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
   "the-run-was-interrupted": "Run it again, and let it finish.",
   "the-run-did-not-finish":
     "Look for the cause in the errors and the logs of the report. If faults kept the database down, end them sooner. If it is slow, raise --time-limit, --timeout or --recovery-timeout.",
-  "the-machine-was-too-busy": "Run it again on a machine that is less busy and has free disk space.",
+  "the-machine-was-too-busy":
+    "Run it again on a machine that is less busy and has free disk space.",
   "the-replicas-could-not-be-compared":
     'Make sure that every node can be read at the end. If the replicas need more time, expect "converges within 2m".',
   "a-limit-could-not-be-measured":
     "Raise --time-limit or --rate, so that there are more operations to measure. If the expectation is about a fault, inject that too.",
   "a-check-could-not-decide":
     "Add the option that the reason names, if it names one. If a search was too long, use fewer clients or more keys, or raise --steps-max of kvtest check. If there was too little to check, raise --time-limit.",
-  "a-checker-failed": "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
+  "a-checker-failed":
+    "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
   "a-campaign-is-incomplete":
     "If results are missing, run the same command again. If runs proved nothing, repeat one of them with kvtest run, which says why.",
 } as const;
@@ -36,7 +40,10 @@ const OF_CHECKER = new Map<string, NextStep>([
   ["durable", "the-replicas-could-not-be-compared"],
 ]);
 
-/** Null unless the verdict is unknown. Missing evidence comes first, because it explains why other checks could not decide. */
+/**
+ * Null unless the verdict is unknown. Missing evidence comes first, because it explains why other
+ * checks could not decide.
+ */
 export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep | null {
   if (status !== "unknown") return null;
   const open = verdicts.filter((one) => one.status === "unknown" && claims.includes(one.checker));
@@ -47,6 +54,7 @@ export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep
 function chooseStep(verdict: Verdict<unknown>): NextStep | undefined {
   if (hasThrown(verdict)) return "a-checker-failed";
   if (verdict.role === "limit") return "a-limit-could-not-be-measured";
-  const isInterrupted = (verdict.details as Partial<CompletionDetails> | null)?.interrupted === true;
+  const isInterrupted =
+    (verdict.details as Partial<CompletionDetails> | null)?.interrupted === true;
   return isInterrupted ? "the-run-was-interrupted" : OF_CHECKER.get(verdict.checker);
 }

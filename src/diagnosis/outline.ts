@@ -1,7 +1,14 @@
-/** The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others. */
+/**
+ * The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others.
+ */
 
 import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
-import { describeVerdict, isEvidence, listProperties, type RunVerdict } from "../../checker/judge.js";
+import {
+  describeVerdict,
+  isEvidence,
+  listProperties,
+  type RunVerdict,
+} from "../../checker/judge.js";
 import type { CompletionDetails, Untested } from "../../checker/run/completion.js";
 import type { SurvivalDetails } from "../../checker/run/survival.js";
 import type { VacuityDetails } from "../../checker/run/vacuity.js";
@@ -28,8 +35,14 @@ export interface Outline {
   /** Why the verdict is unknown; otherwise empty. */
   readonly reason: string;
   readonly nextStep: NextStep | null;
-  /** `meaning` is null if the name is that of a limit or a checker. `found`: what its check says. */
-  readonly expected: readonly { readonly name: string; readonly meaning: string | null; readonly found: string }[];
+  /**
+   * `meaning` is null if the name is that of a limit or a checker. `found`: what its check says.
+   */
+  readonly expected: readonly {
+    readonly name: string;
+    readonly meaning: string | null;
+    readonly found: string;
+  }[];
   /** What went wrong in a pass, although the test does not forbid it, such as `stale reads`. */
   readonly allowed: readonly string[];
   /** What a pass does not cover. */
@@ -38,14 +51,26 @@ export interface Outline {
 
 export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
   const { status, verdicts, claims } = verdict;
-  // The checks of unusual keys and values are no expectations: they appear only if they have found a defect.
+  // The checks of unusual keys and values are no expectations: they appear only if they have found
+  // a defect.
   const expected = verdicts
-    .filter((one) => claims.includes(one.checker) && !isEvidence(one) && !["intact", "robust"].includes(one.checker))
+    .filter(
+      (one) =>
+        claims.includes(one.checker) &&
+        !isEvidence(one) &&
+        !["intact", "robust"].includes(one.checker),
+    )
     .flatMap((one) =>
-      listProperties(one).map((name) => ({ name, meaning: explainProperty(one.checker, name), found: one.because })),
+      listProperties(one).map((name) => ({
+        name,
+        meaning: explainProperty(one.checker, name),
+        found: one.because,
+      })),
     );
   const titles =
-    status === "valid" ? expected.map(({ name }) => name) : violations.map(({ violation }) => violation.title);
+    status === "valid"
+      ? expected.map(({ name }) => name)
+      : violations.map(({ violation }) => violation.title);
   return {
     subject: config && formatSubject(describeSubject(config)),
     ...(status === "unknown"
@@ -60,10 +85,16 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
 
 /** Missing evidence explains why other checks could not decide, unless those have failed. */
 function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title" | "reason"> {
-  const open = verdicts.filter(({ status, checker }) => status === "unknown" && claims.includes(checker));
+  const open = verdicts.filter(
+    ({ status, checker }) => status === "unknown" && claims.includes(checker),
+  );
   const missing = open.filter(isEvidence);
-  if (missing.length === 0)
-    return { title: open.map(describeVerdict).join(", "), reason: capitalize(open[0]?.because ?? "") };
+  if (missing.length === 0) {
+    return {
+      title: open.map(describeVerdict).join(", "),
+      reason: capitalize(open[0]?.because ?? ""),
+    };
+  }
   const reasons = [
     ...missing.map(({ because }) => capitalize(because)),
     ...open.filter(hasThrown).map(({ checker, because }) => `${checker}: ${because}`),
@@ -73,7 +104,9 @@ function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title"
 
 function listAllowed({ verdicts, lostWrites }: RunVerdict): readonly string[] {
   const describe = (one: Verdict<unknown>): string | [] => {
-    if (WORKLOAD_CHECKERS.some((name) => name === one.checker)) return `a violation of the check "${one.checker}"`;
+    if (WORKLOAD_CHECKERS.some((name) => name === one.checker)) {
+      return `a violation of the check "${one.checker}"`;
+    }
     // A model that is stronger than the expected one is no news.
     return ["fresh", "converges"].includes(one.checker) ? describeVerdict(one) : [];
   };
@@ -106,7 +139,11 @@ export const abbreviateList = (items: readonly string[]): string =>
 
 /** A line for each of the first reasons, and one for all the others. */
 export function abbreviateUntested(untested: readonly Untested[]): readonly string[] {
-  const others = { what: untested.slice(NAMED_MAX).flatMap(({ what }) => what), why: "--verbose says why" };
-  const shown = untested.length <= NAMED_MAX + 1 ? untested : [...untested.slice(0, NAMED_MAX), others];
+  const others = {
+    what: untested.slice(NAMED_MAX).flatMap(({ what }) => what),
+    why: "--verbose says why",
+  };
+  const shown =
+    untested.length <= NAMED_MAX + 1 ? untested : [...untested.slice(0, NAMED_MAX), others];
   return shown.map(({ what, why }) => `${abbreviateList(what)} (${why})`);
 }

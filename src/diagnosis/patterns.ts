@@ -1,4 +1,7 @@
-/** The kinds of defects, the most harmful first: each by its name in the field, in everyday words, and defined. */
+/**
+ * The kinds of defects, the most harmful first: each by its name in the field, in everyday words,
+ * and defined.
+ */
 
 import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
 import { MODEL_MEANINGS } from "./meanings.js";
@@ -7,29 +10,56 @@ type Words = readonly [title: string, definition: string];
 
 const PATTERNS = new Map<string, Words>(
   Object.entries<Words>({
-    "changed data": ["data came back changed", "the database accepts a key or value, and returns another"],
-    "harmful data": ["a key or value broke a node", "a client can end a node or stop all writes with one request"],
+    "changed data": [
+      "data came back changed",
+      "the database accepts a key or value, and returns another",
+    ],
+    "harmful data": [
+      "a key or value broke a node",
+      "a client can end a node or stop all writes with one request",
+    ],
     "lost write": ["acknowledged writes were lost", "a write that the database confirmed is gone"],
-    "missing initial value": ["initial data was missing", "a read finds nothing where a value was from the start"],
+    "missing initial value": [
+      "initial data was missing",
+      "a read finds nothing where a value was from the start",
+    ],
     "diverged replicas": [
       "the replicas never agreed again",
       "nodes keep different values, long after the last fault and write",
     ],
-    "value never written": ["values appeared that nobody wrote", "the database holds or returns what no client sent"],
-    "garbage read": ["values appeared that nobody wrote", "a transaction reads what no transaction wrote"],
+    "value never written": [
+      "values appeared that nobody wrote",
+      "the database holds or returns what no client sent",
+    ],
+    "garbage read": [
+      "values appeared that nobody wrote",
+      "a transaction reads what no transaction wrote",
+    ],
     crash: ["a node crashed", "its process ends although nobody stopped it"],
-    "no restart": ["a node did not start again", "it was stopped, and cannot resume from its own files"],
+    "no restart": [
+      "a node did not start again",
+      "it was stopped, and cannot resume from its own files",
+    ],
     "no service": [
       "the database did not recover",
       "all faults are over, and it no longer serves what it served before",
     ],
-    "split brain": ["two nodes acted as the leader", "each answers clients without knowing the other's writes"],
+    "split brain": [
+      "two nodes acted as the leader",
+      "each answers clients without knowing the other's writes",
+    ],
     "read of a failed write": [
       "a refused write took effect",
       "a read returns a value whose write was reported as failed",
     ],
-    "aborted read": ["a refused transaction was visible", "a transaction reads what an aborted one wrote (G1a)"],
-    "dirty update": ["a refused transaction took effect", "a committed write builds on an aborted one"],
+    "aborted read": [
+      "a refused transaction was visible",
+      "a transaction reads what an aborted one wrote (G1a)",
+    ],
+    "dirty update": [
+      "a refused transaction took effect",
+      "a committed write builds on an aborted one",
+    ],
     "dirty write": [
       "transactions overwrote each other's work",
       "two keys disagree on which transaction came first (G0)",
@@ -39,7 +69,10 @@ const PATTERNS = new Map<string, Words>(
       "a write took effect twice",
       "a list holds an element that was appended once more than once",
     ],
-    "incompatible order": ["clients saw different versions of a list", "neither of two reads begins with the other"],
+    "incompatible order": [
+      "clients saw different versions of a list",
+      "neither of two reads begins with the other",
+    ],
     "skipped append": [
       "only a part of a transaction took effect",
       "a list has its later append without the earlier one",
@@ -68,7 +101,10 @@ const PATTERNS = new Map<string, Words>(
       "a transaction saw only a part of another",
       "it misses a write of a transaction that came before it (G-single)",
     ],
-    phantom: ["a scan missed a row", "a read by predicate lacks a row that an earlier transaction inserted"],
+    phantom: [
+      "a scan missed a row",
+      "a read by predicate lacks a row that an earlier transaction inserted",
+    ],
     "wrong row": [
       "a scan returned the wrong rows",
       "a row does not match or is one too many, or one that always matched is missing",
@@ -85,9 +121,18 @@ const PATTERNS = new Map<string, Words>(
       "a value was read before it was written",
       "a read ends before the write of its value begins",
     ],
-    "future read": ["a value was read before it was written", "a transaction reads what it writes only later"],
-    "stale read": ["reads returned old values", "a read misses a write that had completed before it began"],
-    "new-old inversion": ["reads returned old values", "a read returns an older value than an earlier read did"],
+    "future read": [
+      "a value was read before it was written",
+      "a transaction reads what it writes only later",
+    ],
+    "stale read": [
+      "reads returned old values",
+      "a read misses a write that had completed before it began",
+    ],
+    "new-old inversion": [
+      "reads returned old values",
+      "a read returns an older value than an earlier read did",
+    ],
     "conflicting reads": [
       "reads disagreed on the latest write",
       "after two overlapping writes, reads return one and then the other",
@@ -96,20 +141,35 @@ const PATTERNS = new Map<string, Words>(
       "transactions took effect out of order",
       "one that had finished appears to come after a later one",
     ],
-    "dependency cycle": ["no order explains the transactions", "each would have to come before the next, in a circle"],
+    "dependency cycle": [
+      "no order explains the transactions",
+      "each would have to come before the next, in a circle",
+    ],
     "no order": [
       "no order explains the operations",
       "a single copy, doing one operation at a time, could not have given these answers",
     ],
-    "wrong total": ["money appeared or vanished", "the balances that one read returns do not add up, or are negative"],
+    "wrong total": [
+      "money appeared or vanished",
+      "the balances that one read returns do not add up, or are negative",
+    ],
     "wrong count": ["a counter was wrong", "a read is outside of what the additions so far allow"],
-    "wrong elements": ["elements were lost, repeated or invented", "what comes out is not what was put in"],
+    "wrong elements": [
+      "elements were lost, repeated or invented",
+      "what comes out is not what was put in",
+    ],
     "wrong messages": [
       "messages were lost, repeated or reordered",
       "consumers do not get the log that was acknowledged",
     ],
-    "wrong changes": ["subscribers missed or repeated changes", "they do not get every change once and in order"],
-    "queue out of order": ["a queue reordered its elements", "one that was added later comes out first"],
+    "wrong changes": [
+      "subscribers missed or repeated changes",
+      "they do not get every change once and in order",
+    ],
+    "queue out of order": [
+      "a queue reordered its elements",
+      "one that was added later comes out first",
+    ],
     "duplicate id": ["an id was given out twice", "two requests for a unique id get the same one"],
     "broken mutual exclusion": [
       "a lock did not protect its holder",
@@ -171,13 +231,17 @@ const OF_CHECKER = new Map(
 export const findPattern = (checker: string): string | null => OF_CHECKER.get(checker) ?? null;
 
 /** Without a definition, the name says it all. */
-export function explainPattern(pattern: string): { readonly title: string; readonly definition: string | null } {
+export function explainPattern(pattern: string): {
+  readonly title: string;
+  readonly definition: string | null;
+} {
   const model = CONSISTENCY_NAMES.find((name) => pattern === `not ${name}`);
-  if (model !== undefined)
+  if (model !== undefined) {
     return {
       title: "clients saw writes out of order",
       definition: `it requires that ${MODEL_MEANINGS[model]}`,
     };
+  }
   const [title = pattern, definition = null] = PATTERNS.get(pattern) ?? [];
   return { title, definition };
 }
@@ -185,4 +249,5 @@ export function explainPattern(pattern: string): { readonly title: string; reado
 const ORDER = [...PATTERNS.keys()];
 
 /** 0 is the most harmful. */
-export const rankHarm = (pattern: string): number => (PATTERNS.has(pattern) ? ORDER.indexOf(pattern) : ORDER.length);
+export const rankHarm = (pattern: string): number =>
+  PATTERNS.has(pattern) ? ORDER.indexOf(pattern) : ORDER.length;

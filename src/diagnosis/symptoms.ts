@@ -1,21 +1,42 @@
-/** Collects what the checkers found, by kind: every occurrence with its place in the history, and how to show it. */
+/**
+ * Collects what the checkers found, by kind: every occurrence with its place in the history, and
+ * how to show it.
+ */
 
 import { isArray, sameJson } from "../../checker/base/json.js";
 import { addTo, countEach, countWhile } from "../../checker/base/lists.js";
 import { parseMicroOps } from "../../checker/workload/written-once.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
-import { describeAnomaly, findStaleEdge, nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
+import {
+  describeAnomaly,
+  findStaleEdge,
+  nameAnomaly,
+} from "../../checker/counterexample/describe-anomaly.js";
 import { clientOf, endOf, type History, type Operation } from "../../checker/history/operation.js";
-import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
+import type {
+  ExplainedAnomaly,
+  ShownEdge,
+  ShownTransaction,
+} from "../../checker/isolation/details.js";
 import { isEvidence, nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
-import type { Counterexample, LongestOrder, ShownOperation } from "../../checker/linearizability/details.js";
+import type {
+  Counterexample,
+  LongestOrder,
+  ShownOperation,
+} from "../../checker/linearizability/details.js";
 import { isRefused } from "../../checker/model/answer.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { describeStall } from "../../checker/run/convergence.js";
 import { findLeaders } from "../../checker/run/leaders.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
-import { clientPhrase, finishSentence, keyPhrase, nodePhrase, type Sentence } from "../../checker/sentence.js";
+import {
+  clientPhrase,
+  finishSentence,
+  keyPhrase,
+  nodePhrase,
+  type Sentence,
+} from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { Verdict } from "../../checker/verdict.js";
 import { completionOf } from "../../checker/workload/evidence.js";
@@ -36,14 +57,20 @@ export interface Symptom {
   readonly occurrences: readonly Occurrence[];
   /** Whether these are all that the history shows. */
   readonly isComplete: boolean;
-  /** The number of all, if the checker counted more than it lists, and what is counted. Default: the occurrences. */
+  /**
+   * The number of all, if the checker counted more than it lists, and what is counted. Default: the
+   * occurrences.
+   */
   readonly total?: number;
   readonly unit?: string;
 }
 
 export interface Occurrence extends Scene {
   readonly key: string | null;
-  /** An event of the trial that it belongs to, unless a fault is to blame. Null: it concerns the whole run. */
+  /**
+   * An event of the trial that it belongs to, unless a fault is to blame. Null: it concerns the
+   * whole run.
+   */
   readonly at: number | null;
   readonly count: number;
   readonly miss?: Miss;
@@ -82,7 +109,11 @@ export type Picture =
   | { readonly kind: "log"; readonly node: string; readonly lines: readonly string[] }
   | {
       readonly kind: "replicas";
-      readonly replicas: readonly { readonly node: string; readonly value: string; readonly differs: boolean }[];
+      readonly replicas: readonly {
+        readonly node: string;
+        readonly value: string;
+        readonly differs: boolean;
+      }[];
     };
 
 export interface Evidence extends Recording {
@@ -90,15 +121,21 @@ export interface Evidence extends Recording {
   readonly details: CheckerDetails;
 }
 
-/** Every refuted claim has one. Stale reads, lost writes and diverged replicas are listed even if they are allowed. */
+/**
+ * Every refuted claim has one. Stale reads, lost writes and diverged replicas are listed even if
+ * they are allowed.
+ */
 export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const { verdict, details } = evidence;
   const refuted = verdict.verdicts.filter(({ status }) => status === "invalid");
   const isRefuted = (checker: string): boolean => refuted.some((one) => one.checker === checker);
-  const isRequired = (checker: string): boolean => isRefuted(checker) && verdict.claims.includes(checker);
+  const isRequired = (checker: string): boolean =>
+    isRefuted(checker) && verdict.claims.includes(checker);
   const model = details.linearizable?.model;
   const hasMisses =
-    model === undefined ? isRefuted("fresh") : isRefuted("linearizable") && /^(cas-)?register$/.test(model);
+    model === undefined
+      ? isRefuted("fresh")
+      : isRefuted("linearizable") && /^(cas-)?register$/.test(model);
   const misses = hasMisses ? findMisses(evidence.history) : [];
   const losses = listLosses(misses, evidence);
   const lostKeys = new Set(losses.map(({ key }) => key));
@@ -131,7 +168,9 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     ...(isRequired("linearizable") ? listCounterexamples(misses, evidence) : []),
     ...(isRequired("isolation") ? listAnomalies(evidence) : []),
     ...(isRequired("survived") ? listCrashes(evidence) : []),
-  ].flatMap((one) => (one.occurrences.length === 0 ? [] : { ...one, isRequired: isRequired(one.checker) }));
+  ].flatMap((one) =>
+    one.occurrences.length === 0 ? [] : { ...one, isRequired: isRequired(one.checker) },
+  );
   const isExplained = (checker: string): boolean =>
     found.some((one) => one.checker === checker || (one.checker === reader && checker === "fresh"));
   const others = refuted.filter(({ checker }) => isRequired(checker) && !isExplained(checker));
@@ -146,16 +185,24 @@ function groupByPattern(
 ): readonly Candidate[] {
   const groups = new Map<string, Occurrence[]>();
   for (const [pattern, occurrence] of found) addTo(groups, pattern, occurrence);
-  return [...groups].map(([pattern, occurrences]) => ({ checker, pattern, occurrences, isComplete: false }));
+  return [...groups].map(([pattern, occurrences]) => ({
+    checker,
+    pattern,
+    occurrences,
+    isComplete: false,
+  }));
 }
 
 function findOperation({ operations }: History, event: number | null): Operation | null {
-  const op = operations[countWhile(operations.length, (i) => operations[i]!.invoked < (event ?? -1))];
+  const op =
+    operations[countWhile(operations.length, (i) => operations[i]!.invoked < (event ?? -1))];
   return op?.invoked === event ? op : null;
 }
 
 /** From the first of the operations to the last. */
-function locate(operations: readonly Pick<Operation, "invoked" | "completed" | "node" | "process" | "client">[]) {
+function locate(
+  operations: readonly Pick<Operation, "invoked" | "completed" | "node" | "process" | "client">[],
+) {
   const at = Math.max(...operations.map(({ invoked }) => invoked));
   const completions = operations.map(({ invoked, completed }) => completed ?? invoked);
   return {
@@ -198,7 +245,10 @@ function locateMiss(miss: Miss): Occurrence {
 }
 
 /** One for each lost write. The first read that missed it shows it best. */
-function listLosses(misses: readonly Miss[], { history, verdict, details, faults }: Evidence): readonly Occurrence[] {
+function listLosses(
+  misses: readonly Miss[],
+  { history, verdict, details, faults }: Evidence,
+): readonly Occurrence[] {
   const byKey = new Map<string | null, Miss[]>();
   for (const miss of misses) addTo(byKey, miss.read.key, miss);
   const locateLoss = (miss: Miss, why: string): Occurrence => {
@@ -207,15 +257,27 @@ function listLosses(misses: readonly Miss[], { history, verdict, details, faults
     const seen = [...miss.lastRight].filter(([, invoked]) => invoked > endOf(miss.write));
     const from = Math.max(miss.write.invoked, ...seen.map(([, invoked]) => invoked));
     const gap = { from: Math.max(from, completionOf(miss.write)), to: found.to };
-    return { ...found, from, gap, lost: miss.write, seenAt: seen.map(([node]) => node), count: 1, show };
+    return {
+      ...found,
+      from,
+      gap,
+      lost: miss.write,
+      seenAt: seen.map(([node]) => node),
+      count: 1,
+      show,
+    };
   };
   const { converges } = details;
   const invocations = converges?.lostAt ?? converges?.lost.map(({ invoked }) => invoked) ?? [];
   const atEnd = invocations.flatMap((invoked): Occurrence | [] => {
     const write = findOperation(history, invoked);
     if (write === null) return [];
-    const miss = byKey.get(write.key)?.find(({ fate, read }) => fate === "missing" && read.invoked > endOf(write));
-    if (miss !== undefined) return locateLoss({ ...miss, write }, "No node returns that write at the end.");
+    const miss = byKey
+      .get(write.key)
+      ?.find(({ fate, read }) => fate === "missing" && read.invoked > endOf(write));
+    if (miss !== undefined) {
+      return locateLoss({ ...miss, write }, "No node returns that write at the end.");
+    }
     const what = finishSentence([
       clientPhrase(clientOf(write)),
       ` wrote ${formatShort(valueWritten(write))} to `,
@@ -229,13 +291,20 @@ function listLosses(misses: readonly Miss[], { history, verdict, details, faults
   if (atEnd.length > 0) return atEnd;
   // A run that was cut short has not given a node that lags the time to catch up.
   const isComplete = readRunRecord(history)?.hasFinalReads ?? true;
-  // Without the final state, several reads must agree. After a crash, a newer write may hide the loss.
+  // Without the final state, several reads must agree. After a crash, a newer write may hide the
+  // loss.
   const isLost = ({ fate, reads, read, write }: Miss, others: readonly Miss[]): boolean =>
-    (fate === "missing" && isComplete && verdict.lostWrites === null && reads + others.length > 2) ||
+    (fate === "missing" &&
+      isComplete &&
+      verdict.lostWrites === null &&
+      reads + others.length > 2) ||
     (others.every((other) => other.fate !== "kept") &&
       [write.node, ...findLeaders(history, read.invoked, read.invoked)].includes(read.node) &&
       faults.some(
-        (one) => hasStopped(one, write.node) && one.begin.index > write.invoked && one.begin.index < read.invoked,
+        (one) =>
+          hasStopped(one, write.node) &&
+          one.begin.index > write.invoked &&
+          one.begin.index < read.invoked,
       ));
   const byWrite = new Map<number, Miss[]>();
   for (const miss of misses) addTo(byWrite, miss.write.invoked, miss);
@@ -246,11 +315,15 @@ function listLosses(misses: readonly Miss[], { history, verdict, details, faults
 }
 
 /** Those that say more than that a read missed a write. */
-function listCounterexamples(misses: readonly Miss[], { history, details }: Evidence): readonly Candidate[] {
+function listCounterexamples(
+  misses: readonly Miss[],
+  { history, details }: Evidence,
+): readonly Candidate[] {
   const missed = new Set(misses.map(({ read }) => read.key));
   const examples = (details.linearizable?.counterexamples ?? [])
     .filter(
-      ({ key, pattern, operations }) => operations.length > 0 && !(missed.has(key) && pattern.startsWith("stale")),
+      ({ key, pattern, operations }) =>
+        operations.length > 0 && !(missed.has(key) && pattern.startsWith("stale")),
     )
     .map((example) => addKeeper(example, history, misses.length > 0));
   return groupByPattern(
@@ -267,11 +340,14 @@ function listCounterexamples(misses: readonly Miss[], { history, details }: Evid
 }
 
 /**
- * A cas from the value that was read to itself changes no correct register, so counterexamples leave it out. In a broken one it
- * may have undone the write, and then the read was not stale. `hasMisses`: other reads were, so this is no evidence of a second defect.
+ * A cas from the value that was read to itself changes no correct register, so counterexamples
+ * leave it out. In a broken one it may have undone the write, and then the read was not stale.
+ * `hasMisses`: other reads were, so this is no evidence of a second defect.
  */
 function addKeeper(example: Counterexample, history: History, hasMisses: boolean): Counterexample {
-  const [write, read] = example.operations.slice(-2).map(({ invoked }) => findOperation(history, invoked));
+  const [write, read] = example.operations
+    .slice(-2)
+    .map(({ invoked }) => findOperation(history, invoked));
   if (!example.pattern.startsWith("stale") || !write || !read) return example;
   const keeper = history.operations.find(
     (op) =>
@@ -290,7 +366,9 @@ function addKeeper(example: Counterexample, history: History, hasMisses: boolean
     key: example.key,
     pattern: hasMisses ? "no order" : "lost update",
     because: `${example.because}; client ${clientOf(keeper)}'s cas from ${value} to ${value} may have undone it`,
-    operations: [...example.operations, toShownOperation(keeper)].sort((a, b) => a.invoked - b.invoked),
+    operations: [...example.operations, toShownOperation(keeper)].sort(
+      (a, b) => a.invoked - b.invoked,
+    ),
   };
 }
 
@@ -298,24 +376,33 @@ function addKeeper(example: Counterexample, history: History, hasMisses: boolean
 
 function listAnomalies(evidence: Evidence): readonly Candidate[] {
   const { history, details, verdict } = evidence;
-  const found = (details.isolation?.anomalies ?? []).map((anomaly): readonly [string, Occurrence] => {
-    const { transactions } = anomaly;
-    const loss = findLostAppend(anomaly, evidence);
-    const show = (): Example => {
-      const { what, why, edges } = describeAnomaly(anomaly);
-      return {
-        what,
-        why: loss === null ? why : ["No later read returned that write."],
-        operations: transactions.flatMap(({ invoked, completed }) => invoked ?? completed ?? []),
-        time: Math.max(0, ...transactions.map(({ invokedTime, completedTime }) => invokedTime ?? completedTime ?? 0)),
-        picture: { kind: "transactions", transactions, edges },
+  const found = (details.isolation?.anomalies ?? []).map(
+    (anomaly): readonly [string, Occurrence] => {
+      const { transactions } = anomaly;
+      const loss = findLostAppend(anomaly, evidence);
+      const show = (): Example => {
+        const { what, why, edges } = describeAnomaly(anomaly);
+        return {
+          what,
+          why: loss === null ? why : ["No later read returned that write."],
+          operations: transactions.flatMap(({ invoked, completed }) => invoked ?? completed ?? []),
+          time: Math.max(
+            0,
+            ...transactions.map(
+              ({ invokedTime, completedTime }) => invokedTime ?? completedTime ?? 0,
+            ),
+          ),
+          picture: { kind: "transactions", transactions, edges },
+        };
       };
-    };
-    const scene = locate(transactions.flatMap(({ invoked }) => findOperation(history, invoked) ?? []));
-    return loss === null
-      ? [nameAnomaly(anomaly), { ...scene, key: null, show }]
-      : ["lost write", { ...scene, ...loss, key: null, show }];
-  });
+      const scene = locate(
+        transactions.flatMap(({ invoked }) => findOperation(history, invoked) ?? []),
+      );
+      return loss === null
+        ? [nameAnomaly(anomaly), { ...scene, key: null, show }]
+        : ["lost write", { ...scene, ...loss, key: null, show }];
+    },
+  );
   const { anomalies = [], counts = {} } = details.isolation ?? {};
   /** The checker counts by type, and a type may have examples of several patterns. */
   const countAll = (pattern: string): number => {
@@ -334,13 +421,22 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
   );
 }
 
-/** The transaction whose append a later one missed, if no read from then on has it. A list keeps its elements. */
+/**
+ * The transaction whose append a later one missed, if no read from then on has it. A list keeps its
+ * elements.
+ */
 function findLostAppend(
   anomaly: ExplainedAnomaly,
   { history, details, verdict }: Evidence,
 ): Pick<Scene, "from" | "gap" | "lost" | "seenAt"> | null {
   const edge = findStaleEdge(anomaly);
-  if (edge === null || details.isolation?.workload !== "list-append" || verdict.lostWrites?.count === 0) return null;
+  if (
+    edge === null ||
+    details.isolation?.workload !== "list-append" ||
+    verdict.lostWrites?.count === 0
+  ) {
+    return null;
+  }
   const [read, write] = [edge.from, edge.to].map((name) =>
     findOperation(history, anomaly.transactions.find((txn) => txn.name === name)?.invoked ?? null),
   );
@@ -356,7 +452,9 @@ function findLostAppend(
     );
   const later = reads.filter(({ op }) => endOf(op) > read.invoked);
   if (later.length < 2 || later.some(({ hasIt }) => hasIt)) return null;
-  const seen = reads.filter(({ op, hasIt }) => hasIt && op.invoked < read.invoked).map(({ op }) => op);
+  const seen = reads
+    .filter(({ op, hasIt }) => hasIt && op.invoked < read.invoked)
+    .map(({ op }) => op);
   const from = seen.at(-1)?.invoked ?? write.invoked;
   const rightUntil = Math.max(from, completionOf(write));
   const firstWrong = reads.find(({ op }) => op.invoked > rightUntil)?.op ?? read;
@@ -383,17 +481,31 @@ const listCrashes = ({ details }: Evidence): readonly Candidate[] =>
         time,
         picture: { kind: "log", node, lines: log },
       });
-      const occurrence = { from: index, to: index, at: index, nodes: [], key: null, count: 1, show };
+      const occurrence = {
+        from: index,
+        to: index,
+        at: index,
+        nodes: [],
+        key: null,
+        count: 1,
+        show,
+      };
       return [state === "running" ? "crash" : "no restart", occurrence];
     }),
-  ).map((one) => ({ ...one, isComplete: details.survived?.crashes.length === details.survived?.crashCount }));
+  ).map((one) => ({
+    ...one,
+    isComplete: details.survived?.crashes.length === details.survived?.crashCount,
+  }));
 
 /* Replicas */
 
 /** A longer common beginning of the states is left out. */
 const COMMON_MAX = 16;
 
-function listDivergence(misses: readonly Miss[], { history, details: { converges } }: Evidence): readonly Candidate[] {
+function listDivergence(
+  misses: readonly Miss[],
+  { history, details: { converges } }: Evidence,
+): readonly Candidate[] {
   if (converges === null) return [];
   const { disagreements, disagreementCount, phantoms, finalState } = converges;
   const wait = readRunRecord(history)?.waits.find(({ index }) => index === converges.at) ?? null;
@@ -402,10 +514,17 @@ function listDivergence(misses: readonly Miss[], { history, details: { converges
   const end = isLast ? history.events : trial.to;
   // A read that was stale before the replicas last agreed says nothing about why they differ now.
   const agreedAt =
-    readRunRecord(history)?.waits.findLast(({ outcome, index }) => outcome === "agreed" && index < (wait?.index ?? 0))
-      ?.index ?? -1;
-  const locateKey = (key: string, describe: (replicas: Replicas) => Sentence, why: Sentence): Occurrence => {
-    const replicas = listReplicas([...disagreements, ...finalState].find((each) => each.key === key)?.values ?? {});
+    readRunRecord(history)?.waits.findLast(
+      ({ outcome, index }) => outcome === "agreed" && index < (wait?.index ?? 0),
+    )?.index ?? -1;
+  const locateKey = (
+    key: string,
+    describe: (replicas: Replicas) => Sentence,
+    why: Sentence,
+  ): Occurrence => {
+    const replicas = listReplicas(
+      [...disagreements, ...finalState].find((each) => each.key === key)?.values ?? {},
+    );
     const show = (): Example => ({
       what: describe(replicas),
       why,
@@ -413,7 +532,8 @@ function listDivergence(misses: readonly Miss[], { history, details: { converges
       time: isLast || wait === null ? endOfHistory(history) : wait.time,
       picture: { kind: "replicas", replicas },
     });
-    const isOdd = (node: string | null): boolean => replicas.some((one) => one.node === node && one.differs);
+    const isOdd = (node: string | null): boolean =>
+      replicas.some((one) => one.node === node && one.differs);
     const miss = misses.findLast(
       ({ read, caughtUp }) =>
         read.key === key &&
@@ -426,7 +546,15 @@ function listDivergence(misses: readonly Miss[], { history, details: { converges
     const last = history.operations.findLast(
       (op) => op.key === key && op.invoked < end && op.f !== "read" && op.type !== "fail",
     );
-    return { from: 0, to: end, at: last?.invoked ?? (isLast ? null : end - 1), nodes: [], key, count: 1, show };
+    return {
+      from: 0,
+      to: end,
+      at: last?.invoked ?? (isLast ? null : end - 1),
+      nodes: [],
+      key,
+      count: 1,
+      show,
+    };
   };
   const diverged = disagreements.map(({ key }) =>
     locateKey(
@@ -444,7 +572,12 @@ function listDivergence(misses: readonly Miss[], { history, details: { converges
   const invented = phantoms.map(({ key, value, node }) =>
     locateKey(
       key,
-      () => [nodePhrase(node), " holds ", keyPhrase(key, ` = ${formatShort(value)}`), ", which no client wrote."],
+      () => [
+        nodePhrase(node),
+        " holds ",
+        keyPhrase(key, ` = ${formatShort(value)}`),
+        ", which no client wrote.",
+      ],
       [],
     ),
   );
@@ -460,16 +593,27 @@ function listDivergence(misses: readonly Miss[], { history, details: { converges
       total: disagreementCount,
       unit: "key",
     },
-    { checker: "converges", pattern: "value never written", occurrences: invented, isComplete: false },
+    {
+      checker: "converges",
+      pattern: "value never written",
+      occurrences: invented,
+      isComplete: false,
+    },
   ];
 }
 
 type Replicas = Extract<Picture, { readonly kind: "replicas" }>["replicas"];
 
-function listReplicas(values: NonNullable<CheckerDetails["converges"]>["finalState"][number]["values"]): Replicas {
-  const whole = Object.values(values).map((held) => held?.map((one) => JSON.stringify(one)).join(", ") ?? "");
+function listReplicas(
+  values: NonNullable<CheckerDetails["converges"]>["finalState"][number]["values"],
+): Replicas {
+  const whole = Object.values(values).map(
+    (held) => held?.map((one) => JSON.stringify(one)).join(", ") ?? "",
+  );
   // Long lists differ only after a common beginning, which would hide the difference.
-  const same = (whole[0] ?? "").split("").findIndex((unit, i) => whole.some((text) => text[i] !== unit));
+  const same = (whole[0] ?? "")
+    .split("")
+    .findIndex((unit, i) => whole.some((text) => text[i] !== unit));
   const from = same < COMMON_MAX ? 0 : (whole[0] ?? "").lastIndexOf(",", same - 1) + 1;
   const texts = Object.values(values).map((held, i) => {
     if (held === null) return "nothing";
@@ -505,12 +649,17 @@ function describeValues(replicas: Replicas): Sentence {
 
 const SHOWN_MAX = 8;
 
-/** A node that is allowed to exit may still be the reason why the database does not recover. Null: none exited in that trial. */
+/**
+ * A node that is allowed to exit may still be the reason why the database does not recover. Null:
+ * none exited in that trial.
+ */
 function showExitInRecovery(history: Evidence["history"]): Pick<Example, "why" | "picture"> | null {
   const { exits = [], unrecovered = null } = readRunRecord(history) ?? {};
   if (unrecovered === null) return null;
   const trial = listTrials(history).findLast(({ from }) => from < unrecovered.index);
-  const exit = exits.findLast(({ index }) => (trial?.from ?? 0) < index && index < unrecovered.index);
+  const exit = exits.findLast(
+    ({ index }) => (trial?.from ?? 0) < index && index < unrecovered.index,
+  );
   if (exit === undefined) return null;
   return {
     why: [`More time may not help, because ${describeExit(exit)}.`],
@@ -531,35 +680,50 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   const model = details.consistency?.models.find(
     (one) => one.status === "invalid" && sameJson(one.witness, witness) && one.by === null,
   );
-  const because = checker === "consistency" && model !== undefined ? model.because : verdict.because;
+  const because =
+    checker === "consistency" && model !== undefined ? model.because : verdict.because;
   let generalPattern: string;
-  if (checker === "consistency") generalPattern = `not ${nameViolatedProperty(verdict).split(", ")[0]}`;
-  else if (verdict.role === "limit") generalPattern = `the limit "${checker}" was missed`;
+  if (checker === "consistency") {
+    generalPattern = `not ${nameViolatedProperty(verdict).split(", ")[0]}`;
+  } else if (verdict.role === "limit") generalPattern = `the limit "${checker}" was missed`;
   else generalPattern = `the check "${checker}" failed`;
 
   const pattern = findPattern(checker) ?? generalPattern;
   const show = (): Example => ({
-    ...drawOperations(finishSentence([because]), shown.map(toShownOperation), found.length - shown.length),
+    ...drawOperations(
+      finishSentence([because]),
+      shown.map(toShownOperation),
+      found.length - shown.length,
+    ),
     ...(checker === "recovered" && showExitInRecovery(history)),
   });
   // The operations of the others only illustrate a figure or a state, so they point to no fault.
   const isProof = checker === "consistency" || WORKLOAD_CHECKERS.some((one) => one === checker);
   // A proof that spans several trials does not say in which of them it happened.
   const { from, to: until } = locate(shown);
-  const isLocated = isProof && !listTrials(history).some((trial) => from < trial.from && trial.from < until);
+  const isLocated =
+    isProof && !listTrials(history).some((trial) => from < trial.from && trial.from < until);
   const record = readRunRecord(history);
   // Without an operation, the data came back changed before the first trial.
   const changedAt = shown[0]?.invoked ?? (record?.trials[0]?.from ?? 0) + 1;
-  const broken = verdict.heldForTrials === undefined ? undefined : record?.trials[verdict.heldForTrials];
+  const broken =
+    verdict.heldForTrials === undefined ? undefined : record?.trials[verdict.heldForTrials];
   const brokenAt = broken === undefined ? null : Math.min(broken.to, history.events) - 1;
   let at: number | null = brokenAt;
   if (checker === "recovered") at = record?.unrecovered?.index ?? null;
   else if (checker === "intact") at = changedAt;
 
-  const isBeforeRun = checker === "robust" || (checker === "intact" && (record?.changed ?? []).length > 0);
+  const isBeforeRun =
+    checker === "robust" || (checker === "intact" && (record?.changed ?? []).length > 0);
   const to = isBeforeRun ? 0 : (at ?? history.events);
   const scene = isLocated ? locate(shown) : { ...locate([]), from: broken?.from ?? 0, to, at };
-  return { checker, pattern, isRequired: true, isComplete: false, occurrences: [{ ...scene, key, show }] };
+  return {
+    checker,
+    pattern,
+    isRequired: true,
+    isComplete: false,
+    occurrences: [{ ...scene, key, show }],
+  };
 }
 
 export interface Placed extends Occurrence {

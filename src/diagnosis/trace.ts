@@ -17,6 +17,11 @@ export interface Trace {
   readonly lines: readonly TraceLine[];
 }
 
-/** The parts of the text before, between and after the places that name the key: k1 is not named in k12. */
+/**
+ * The parts of the text before, between and after the places that name the key: k1 is not named in
+ * k12.
+ */
 export const findKey = (text: string, key: string): readonly string[] =>
-  text.includes(key) ? text.split(new RegExp(`${key.replaceAll(/\W/g, "\\$&")}(?![A-Za-z0-9])`)) : [text];
+  text.includes(key)
+    ? text.split(new RegExp(`${key.replaceAll(/\W/g, "\\$&")}(?![A-Za-z0-9])`))
+    : [text];

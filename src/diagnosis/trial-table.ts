@@ -54,7 +54,10 @@ const YES: Cell = { text: "yes", status: "valid" };
 const NO: Cell = { text: "no", status: "invalid" };
 const UNDECIDED: Cell = { text: "?", status: "unknown" };
 
-/** `isAtFollowers`: whether only followers showed these occurrences. Null if kvtest did not record the history. */
+/**
+ * `isAtFollowers`: whether only followers showed these occurrences. Null if kvtest did not record
+ * the history.
+ */
 export function tabulateTrials(
   symptoms: readonly PlacedSymptom[],
   evidence: Evidence,
@@ -65,7 +68,8 @@ export function tabulateTrials(
   if (trials.length === 0) return null;
   // Each shape is reported once, so a column for changed data could not say where it holds.
   const located = symptoms.filter(
-    ({ checker, occurrences }) => checker !== "intact" && occurrences.some(({ trial }) => trial !== null),
+    ({ checker, occurrences }) =>
+      checker !== "intact" && occurrences.some(({ trial }) => trial !== null),
   );
   const columns = listColumns(located, evidence);
   const isMeasured = evidence.verdict.verdicts.some(({ checker }) => checker === "statistics");
@@ -73,7 +77,8 @@ export function tabulateTrials(
   const { lastSeen } = evidence.verdict.verdicts.find((one) => one.lastSeen !== undefined) ?? {};
   const rows = [...new Set(trials.map(({ name }) => name))].map((name) => {
     const runs = trials.filter((trial) => trial.name === name);
-    const isWithin = (index: number): boolean => runs.some(({ from, to }) => from < index && index < to);
+    const isWithin = (index: number): boolean =>
+      runs.some(({ from, to }) => from < index && index < to);
     const compared = details.converges?.comparisons?.filter(({ at }) => isWithin(at)) ?? [];
     const judgeCell = ({ name: column, status, verdict }: Column): Cell => {
       if (column === AGREEMENT && compared.length > 0) return judgeAgreement(compared);
@@ -81,13 +86,27 @@ export function tabulateTrials(
         const lost = lastSeen.filter(isWithin).length;
         return lost === 0 ? YES : countLosses(lost);
       }
-      const all = located.filter((symptom) => [nameColumnOf(symptom, evidence), symptom.checker].includes(column));
+      const all = located.filter((symptom) =>
+        [nameColumnOf(symptom, evidence), symptom.checker].includes(column),
+      );
       if (column === KEPT && all.length === 0 && compared.length > 0) return judgeLosses(compared);
-      const here = all.flatMap(({ occurrences }) => occurrences.filter(({ trial }) => trial?.name === name));
+      const here = all.flatMap(({ occurrences }) =>
+        occurrences.filter(({ trial }) => trial?.name === name),
+      );
       if (here.length > 0 && column === KEPT) return countLosses(here.length);
-      if (here.length > 0) return column === FRESH && isAtFollowers(here) ? { ...NO, text: "stale at followers" } : NO;
-      const isEarlier = runs.every((trial) => trials.indexOf(trial) < (verdict?.heldForTrials ?? 0));
-      if (status === "valid" || isEarlier || (all.length > 0 && all.every(({ isComplete }) => isComplete))) return YES;
+      if (here.length > 0) {
+        return column === FRESH && isAtFollowers(here) ? { ...NO, text: "stale at followers" } : NO;
+      }
+      const isEarlier = runs.every(
+        (trial) => trials.indexOf(trial) < (verdict?.heldForTrials ?? 0),
+      );
+      if (
+        status === "valid" ||
+        isEarlier ||
+        (all.length > 0 && all.every(({ isComplete }) => isComplete))
+      ) {
+        return YES;
+      }
       return column === KEPT && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
     };
     const listServices = (kind: OperationKind) =>
@@ -98,23 +117,33 @@ export function tabulateTrials(
     return {
       trial: remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`,
       cells: columns.map(judgeCell),
-      available: isMeasured ? describeTrialService(listServices("read"), listServices("write")) : "",
+      available: isMeasured
+        ? describeTrialService(listServices("read"), listServices("write"))
+        : "",
     };
   });
-  // A node may pass a read on to another, so equal answers do not show that their own copies are equal.
+  // A node may pass a read on to another, so equal answers do not show that their own copies are
+  // equal.
   const rename = (name: string): string =>
     name === AGREEMENT && details.converges?.source === "reads" ? "reads agree" : name;
-  return { columns: columns.map(({ name, isRequired }) => ({ name: rename(name), isRequired })), rows };
+  return {
+    columns: columns.map(({ name, isRequired }) => ({ name: rename(name), isRequired })),
+    rows,
+  };
 }
 
 /** One table for runs that have shared the trials of a test. Null: none of them has a table. */
 export function joinTables(all: readonly (TrialTable | null)[]): TrialTable | null {
   const tables = all.filter((table) => table !== null);
-  const columns = [...new Map(tables.flatMap((table) => table.columns).map((one) => [one.name, one])).values()];
+  const columns = [
+    ...new Map(tables.flatMap((table) => table.columns).map((one) => [one.name, one])).values(),
+  ];
   const rows = tables.flatMap((table) =>
     table.rows.map((row) => ({
       ...row,
-      cells: columns.map(({ name }) => row.cells[table.columns.findIndex((one) => one.name === name)] ?? UNDECIDED),
+      cells: columns.map(
+        ({ name }) => row.cells[table.columns.findIndex((one) => one.name === name)] ?? UNDECIDED,
+      ),
     })),
   );
   return tables.length === 0 ? null : { columns, rows };
@@ -128,7 +157,10 @@ function describeCast({ cast }: RecordedTrial): readonly string[] {
   return [!isConfirmed ? "no leader was found" : nodeWithRole];
 }
 
-const countLosses = (count: number): Cell => ({ text: `${formatNumber(count)} lost`, status: "invalid" });
+const countLosses = (count: number): Cell => ({
+  text: `${formatNumber(count)} lost`,
+  status: "invalid",
+});
 
 function judgeAgreement(compared: readonly ComparisonResult[]): Cell {
   const status = worstValidity(compared.map(({ agreement }) => ({ status: agreement })));
@@ -142,18 +174,23 @@ function judgeLosses(compared: readonly ComparisonResult[]): Cell {
 }
 
 function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): string {
-  return COLUMN_OF_CHECKER[checker] ?? nameProperty(verdicts.find((one) => one.checker === checker)!);
+  return (
+    COLUMN_OF_CHECKER[checker] ?? nameProperty(verdicts.find((one) => one.checker === checker)!)
+  );
 }
 
 const nameColumnOf = ({ pattern, checker }: PlacedSymptom, evidence: Evidence): string =>
-  (checker === "isolation" ? undefined : COLUMN_OF_PATTERN[pattern]) ?? nameColumn(checker, evidence);
+  (checker === "isolation" ? undefined : COLUMN_OF_PATTERN[pattern]) ??
+  nameColumn(checker, evidence);
 
 /** The required properties, those that were measured anyway, and those that some trial violated. */
 function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): readonly Column[] {
   const { verdicts, claims, lostWrites } = evidence.verdict;
-  const isLinear = claims.includes("linearizable") && verdicts.some(({ checker }) => checker === "fresh");
+  const isLinear =
+    claims.includes("linearizable") && verdicts.some(({ checker }) => checker === "fresh");
   const columns = new Map<string, Column>();
-  const add = (column: Column): void => void columns.set(column.name, { ...columns.get(column.name), ...column });
+  const add = (column: Column): void =>
+    void columns.set(column.name, { ...columns.get(column.name), ...column });
   for (const verdict of verdicts) {
     const { checker, status, role } = verdict;
     const isRequired = claims.includes(checker) || (checker === "fresh" && isLinear);
@@ -163,13 +200,21 @@ function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): rea
     if (checker === "linearizable" && isLinear && status !== "unknown") continue;
     if (checker === "converges" && lostWrites !== null) {
       const isKeptRequired = isLinear || claims.includes("durable");
-      add({ name: KEPT, status: lostWrites.count === 0 ? "valid" : "invalid", isRequired: isKeptRequired });
+      add({
+        name: KEPT,
+        status: lostWrites.count === 0 ? "valid" : "invalid",
+        isRequired: isKeptRequired,
+      });
     }
     if (isShown || isOwn) add({ name: nameColumn(checker, evidence), verdict, status, isRequired });
   }
   for (const symptom of located) {
     const name = nameColumnOf(symptom, evidence);
-    add({ name, status: "invalid", isRequired: symptom.isRequired || columns.get(name)?.isRequired === true });
+    add({
+      name,
+      status: "invalid",
+      isRequired: symptom.isRequired || columns.get(name)?.isRequired === true,
+    });
   }
   return [...columns.values()];
 }

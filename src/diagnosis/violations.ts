@@ -1,6 +1,7 @@
 /**
- * Turns what the checkers found into a diagnosis: each distinct defect once, with its circumstances and one counterexample. It is
- * a function of the history, the verdict and the recorded messages, and every output shows its words.
+ * Turns what the checkers found into a diagnosis: each distinct defect once, with its circumstances
+ * and one counterexample. It is a function of the history, the verdict and the recorded messages,
+ * and every output shows its words.
  */
 
 import { addTo } from "../../checker/base/lists.js";
@@ -63,7 +64,10 @@ export interface Violation {
   readonly pattern: string;
   /** In everyday words: `reads returned old values`. */
   readonly title: string;
-  /** The name with its definition, and the property that it violates. May be empty, like the next two. */
+  /**
+   * The name with its definition, and the property that it violates. May be empty, like the next
+   * two.
+   */
   readonly meaning: string;
   /** How often it occurred, the weakest condition under which it did, and what followed from it. */
   readonly circumstances: string;
@@ -104,11 +108,26 @@ interface DiagnosisInput {
 }
 
 /** Two defects with the same symptom are one finding; the table shows the trials of both. */
-export function diagnose({ history, verdict, config = null, messages = [] }: DiagnosisInput): Diagnosis {
+export function diagnose({
+  history,
+  verdict,
+  config = null,
+  messages = [],
+}: DiagnosisInput): Diagnosis {
   const faults = collectFaults(history).filter(isEffective);
-  const context = { history, verdict, config, messages, faults, details: readCheckerDetails(verdict) };
+  const context = {
+    history,
+    verdict,
+    config,
+    messages,
+    faults,
+    details: readCheckerDetails(verdict),
+  };
   const symptoms = listSymptoms(context)
-    .map((symptom) => ({ ...symptom, occurrences: symptom.occurrences.map((one) => place(one, context)) }))
+    .map((symptom) => ({
+      ...symptom,
+      occurrences: symptom.occurrences.map((one) => place(one, context)),
+    }))
     .sort((a, b) => rankHarm(a.pattern) - rankHarm(b.pattern));
   const defects = groupSymptoms(
     symptoms.filter(({ isRequired }) => isRequired),
@@ -116,7 +135,10 @@ export function diagnose({ history, verdict, config = null, messages = [] }: Dia
   );
   // What changed data does to its keys says nothing about a trial.
   const isDamaged = markDamagedKeys(context);
-  const ofTrials = symptoms.map((one) => ({ ...one, occurrences: one.occurrences.filter((each) => !isDamaged(each)) }));
+  const ofTrials = symptoms.map((one) => ({
+    ...one,
+    occurrences: one.occurrences.filter((each) => !isDamaged(each)),
+  }));
   return {
     violations: defects.map((defect) => describeDefect(defect, context)),
     table: tabulateTrials(ofTrials, context, (some) => isAtFollowers(some, history)),
@@ -130,9 +152,12 @@ interface Context extends Evidence {
 function place(occurrence: Occurrence, context: Context): Placed {
   const causes = findCauses(occurrence, context);
   const at = causes.at(-1)?.fault.begin.index ?? occurrence.at;
-  const trial = at === null ? null : (listTrials(context.history).findLast(({ from }) => from < at) ?? null);
-  // A read-back only samples older keys. If faults of several trials lie between a write and its loss, none of them is to blame.
-  const isOpen = occurrence.key === null && (causes[0]?.fault.begin.index ?? Infinity) < (trial?.from ?? 0);
+  const trial =
+    at === null ? null : (listTrials(context.history).findLast(({ from }) => from < at) ?? null);
+  // A read-back only samples older keys. If faults of several trials lie between a write and its
+  // loss, none of them is to blame.
+  const isOpen =
+    occurrence.key === null && (causes[0]?.fault.begin.index ?? Infinity) < (trial?.from ?? 0);
   return { ...occurrence, causes, ...(isOpen ? { at: null, trial: null } : { trial }) };
 }
 
@@ -151,33 +176,50 @@ interface Defect {
 
 /** What lost data and a split cluster lead to, and the ways in which an old value can show. */
 const FOLLOWS: { readonly [pattern: string]: (other: Symptom) => boolean } = {
-  "lost write": ({ checker }) => ["linearizable", "fresh", "converges", "isolation", "consistency"].includes(checker),
-  "diverged replicas": ({ checker }) => ["linearizable", "fresh", "isolation", "consistency"].includes(checker),
+  "lost write": ({ checker }) =>
+    ["linearizable", "fresh", "converges", "isolation", "consistency"].includes(checker),
+  "diverged replicas": ({ checker }) =>
+    ["linearizable", "fresh", "isolation", "consistency"].includes(checker),
   "stale cas": ({ checker }) => ["linearizable", "fresh", "consistency"].includes(checker),
   "lost update": ({ pattern }) => pattern === "stale cas" || pattern === "no order",
   "stale read": ({ checker }) => ["linearizable", "consistency"].includes(checker),
   "new-old inversion": ({ checker }) => checker === "linearizable",
 };
 
-/** A symptom is a defect of its own if it has an occurrence that no more harmful one accounts for. */
+/**
+ * A symptom is a defect of its own if it has an occurrence that no more harmful one accounts for.
+ */
 function groupSymptoms(symptoms: readonly PlacedSymptom[], context: Context): readonly Defect[] {
   const defects: Defect[] = [];
   const accountsFor = ({ symptom }: Defect, other: Symptom): ((one: Placed) => boolean) => {
     const { pattern, occurrences } = symptom;
-    if (pattern === "changed data")
+    if (pattern === "changed data") {
       return other.pattern === "value never written" ? () => true : markDamagedKeys(context);
+    }
     if (pattern === other.pattern) return () => true;
-    if (FOLLOWS[pattern]?.(other) !== true || other.pattern === "value never written") return () => false;
+    if (FOLLOWS[pattern]?.(other) !== true || other.pattern === "value never written") {
+      return () => false;
+    }
     const isLasting = pattern === "lost write" || pattern === "diverged replicas";
     if (!isLasting && other.pattern !== "stale read") return () => true;
     const since = occurrences.reduce(
-      (least, one) => Math.min(least, one.causes[0]?.fault.begin.index ?? Infinity, one.lost?.invoked ?? one.from),
+      (least, one) =>
+        Math.min(
+          least,
+          one.causes[0]?.fault.begin.index ?? Infinity,
+          one.lost?.invoked ?? one.from,
+        ),
       Infinity,
     );
-    const kinds = new Set(occurrences.flatMap(({ causes }) => causes.map(({ fault }) => fault.kind)));
-    // A node that soon catches up has lost nothing. That is another defect, unless the same faults bring it out.
-    const isBrief = ({ miss, trial }: Placed): boolean => (miss?.caughtUp ?? Infinity) < (trial?.to ?? Infinity);
-    return (one) => one.to > since && (!isBrief(one) || one.causes.some(({ fault }) => kinds.has(fault.kind)));
+    const kinds = new Set(
+      occurrences.flatMap(({ causes }) => causes.map(({ fault }) => fault.kind)),
+    );
+    // A node that soon catches up has lost nothing. That is another defect, unless the same faults
+    // bring it out.
+    const isBrief = ({ miss, trial }: Placed): boolean =>
+      (miss?.caughtUp ?? Infinity) < (trial?.to ?? Infinity);
+    return (one) =>
+      one.to > since && (!isBrief(one) || one.causes.some(({ fault }) => kinds.has(fault.kind)));
   };
   for (const symptom of symptoms) {
     let own = symptom.occurrences;
@@ -188,11 +230,12 @@ function groupSymptoms(symptoms: readonly PlacedSymptom[], context: Context): re
     });
     if (cause !== undefined) cause.effects.push(symptom);
     else if (own.length === symptom.occurrences.length) defects.push({ symptom, effects: [] });
-    else
+    else {
       defects.push({
         symptom: { ...symptom, occurrences: own, isComplete: false, total: count(symptom) },
         effects: [],
       });
+    }
   }
   return defects;
 }
@@ -211,11 +254,15 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
   const { condition, simplest } = findCondition(symptom, context);
   const [chosen] = simplest
     .slice(0, CANDIDATES_MAX)
-    .map((one) => ({ ...one, delivery: one.miss === undefined ? null : findMessage(one.miss, context) }))
+    .map((one) => ({
+      ...one,
+      delivery: one.miss === undefined ? null : findMessage(one.miss, context),
+    }))
     .sort((a, b) => rateExample(a) - rateExample(b));
   const { key, miss, causes, delivery, show } = chosen!;
   const { what, why = [], operations, time, picture } = show();
-  const leaders = symptom.pattern === "stale read" && miss !== undefined ? findTwoLeaders(miss, context) : [];
+  const leaders =
+    symptom.pattern === "stale read" && miss !== undefined ? findTwoLeaders(miss, context) : [];
   const pattern = leaders.length > 0 ? "split brain" : symptom.pattern;
   const { title, definition } = explainPattern(pattern);
   const [level] = verdict.verdicts.filter(
@@ -228,7 +275,10 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
   const others = [
     ...new Set(
       effects
-        .filter((one) => one.pattern !== symptom.pattern && ["converges", "isolation"].includes(one.checker))
+        .filter(
+          (one) =>
+            one.pattern !== symptom.pattern && ["converges", "isolation"].includes(one.checker),
+        )
         .map((one) => explainPattern(one.pattern).title),
     ),
   ];
@@ -266,10 +316,14 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),
     delivery,
   };
-  if (miss === undefined || delivery === null || config?.database.readsLocally !== true) return { violation, picture };
+  if (miss === undefined || delivery === null || config?.database.readsLocally !== true) {
+    return { violation, picture };
+  }
   // This picture has two nodes: one with all the writes, and one that answered from its own state.
   const { source, write, read } = miss;
-  if (source !== null && (source.node !== write.node || source.f === "read")) return { violation, picture };
+  if (source !== null && (source.node !== write.node || source.f === "read")) {
+    return { violation, picture };
+  }
   const shown = {
     source: source && toShownOperation(source),
     write: toShownOperation(write),
@@ -278,14 +332,23 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
   return { violation, picture: { kind: "path", ...shown } };
 }
 
-/** Lower is easier to follow: a message shows the cause, one fault is to blame, and a write precedes the one that was missed. */
-const rateExample = ({ delivery, causes, miss }: Placed & { readonly delivery: Delivery | null }): number => {
+/**
+ * Lower is easier to follow: a message shows the cause, one fault is to blame, and a write precedes
+ * the one that was missed.
+ */
+const rateExample = ({
+  delivery,
+  causes,
+  miss,
+}: Placed & { readonly delivery: Delivery | null }): number => {
   let deliveryRank = 0;
   if (delivery === null) deliveryRank = 4;
   else if (delivery.fault === null) deliveryRank = 2;
 
   return (
-    (miss?.source?.f === "read" || miss?.source?.type === "info" ? 8 : 0) + deliveryRank + (causes.length === 1 ? 0 : 1)
+    (miss?.source?.f === "read" || miss?.source?.type === "info" ? 8 : 0) +
+    deliveryRank +
+    (causes.length === 1 ? 0 : 1)
   );
 };
 
@@ -305,46 +368,66 @@ const TRIALS_NAMED = 3;
 /** The weakest condition under which it occurred, and the occurrences that show this, in order. */
 function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context: Context) {
   const { history, faults } = context;
-  const occurrences = all.toSorted((a, b) => (a.trial?.from ?? 0) - (b.trial?.from ?? 0) || a.to - b.to);
+  const occurrences = all.toSorted(
+    (a, b) => (a.trial?.from ?? 0) - (b.trial?.from ?? 0) || a.to - b.to,
+  );
   const located = occurrences.filter(({ at }) => at !== null);
   // Other tools may have injected faults without recording them.
-  if (located.length === 0 || (history.run === undefined && faults.length === 0))
+  if (located.length === 0 || (history.run === undefined && faults.length === 0)) {
     return { condition: "", simplest: occurrences };
+  }
   const controls = listTrialsWithoutFaults(context);
   const withoutFaults = located.filter(
     ({ from, to }) =>
-      faults.every(({ begin }) => begin.index > to) || controls.some((trial) => trial.from < from && to < trial.to),
+      faults.every(({ begin }) => begin.index > to) ||
+      controls.some((trial) => trial.from < from && to < trial.to),
   );
   if (withoutFaults.length > 0) {
     const isAll = withoutFaults.length === located.length;
-    return { condition: isAll ? "It needs no fault." : "It happens also without faults.", simplest: withoutFaults };
+    return {
+      condition: isAll ? "It needs no fault." : "It happens also without faults.",
+      simplest: withoutFaults,
+    };
   }
   const untouched = located.filter((one) => one.lost === undefined && isUntouched(one, context));
-  if (untouched.length > 0)
+  if (untouched.length > 0) {
     return { condition: "It needs no fault: none had touched these nodes.", simplest: untouched };
+  }
   const byTrial = new Map<string, Placed[]>();
   for (const one of located) addTo(byTrial, one.trial?.name ?? "", one);
   const [first, ...later] = [...byTrial.keys()].map((name) => `"${name}"`);
   // What happens in later trials may be left over from the first.
   const [earliest] = byTrial.values();
-  const simplest = earliest!.toSorted((a, b) => Number(a.causes.length !== 1) - Number(b.causes.length !== 1));
+  const simplest = earliest!.toSorted(
+    (a, b) => Number(a.causes.length !== 1) - Number(b.causes.length !== 1),
+  );
   if (listTrials(history).length < 2) return { condition: "", simplest };
-  const more = later.length > TRIALS_NAMED ? formatCount(later.length, "other trial") : formatList(later);
+  const more =
+    later.length > TRIALS_NAMED ? formatCount(later.length, "other trial") : formatList(later);
   // Some checkers stop at the first violation, and so know nothing about the later trials.
   const one = `${isComplete ? "Only" : "Seen"} in the trial ${first}.`;
   const where = later.length === 0 ? one : `First in the trial ${first}, later in ${more}.`;
   // That may be a race or the aftermath of a fault, so neither is claimed.
-  const between = located.filter((each) => each.miss !== undefined && isBetweenFaults(each, context)).length;
-  const also = between === 0 || between === located.length ? "" : " It also happened while no fault was active.";
+  const between = located.filter(
+    (each) => each.miss !== undefined && isBetweenFaults(each, context),
+  ).length;
+  const also =
+    between === 0 || between === located.length
+      ? ""
+      : " It also happened while no fault was active.";
   return { condition: where + also, simplest };
 }
 
-/** Only as long as the replicas have agreed after each trial, because an earlier fault may have left them damaged. */
+/**
+ * Only as long as the replicas have agreed after each trial, because an earlier fault may have left
+ * them damaged.
+ */
 function listTrialsWithoutFaults({ history, faults, details }: Context): readonly RecordedTrial[] {
   const { at: damagedAt = Infinity } =
     details.converges?.comparisons?.find(({ agreement }) => agreement !== "valid") ?? {};
   return listTrials(history).filter(
-    ({ from, to }) => from < damagedAt && faults.every(({ begin }) => begin.index < from || begin.index > to),
+    ({ from, to }) =>
+      from < damagedAt && faults.every(({ begin }) => begin.index < from || begin.index > to),
   );
 }
 
@@ -362,26 +445,34 @@ function describeNodes(
   const hasReads = operations.some(({ f, type }) => f === "read" && type === "ok");
   const isValid =
     hasReads &&
-    checkLinearizable({ ...history, operations }, { stepsMax: STEPS_MAX, explain: false }).status === "valid";
+    checkLinearizable({ ...history, operations }, { stepsMax: STEPS_MAX, explain: false })
+      .status === "valid";
   return {
     place: hasReads ? `Only ${place.wrong} returned old values.` : "",
     holds: isValid ? `Reads at ${place.right} were linearizable.` : "",
   };
 }
 
-/** A leader that was replaced may not know it, so a follower is a node that has not led in that trial. */
+/**
+ * A leader that was replaced may not know it, so a follower is a node that has not led in that
+ * trial.
+ */
 const isAtFollowers = (occurrences: readonly Placed[], history: History): boolean =>
   occurrences.every(({ miss, trial }) => {
-    const leaders = miss === undefined ? [] : findLeaders(history, trial?.from ?? 0, endOf(miss.read));
+    const leaders =
+      miss === undefined ? [] : findLeaders(history, trial?.from ?? 0, endOf(miss.read));
     return leaders.length > 0 && !leaders.includes(miss!.read.node!);
   });
 
 /** Null unless the symptom is stale reads, and some nodes have none. */
 function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) {
   const reads = occurrences.flatMap(({ miss }) => miss?.read ?? []);
-  if (pattern !== "stale read" || reads.length === 0 || reads.some(({ node }) => node === null)) return null;
+  if (pattern !== "stale read" || reads.length === 0 || reads.some(({ node }) => node === null)) {
+    return null;
+  }
   if (isAtFollowers(occurrences, history)) {
-    const isTrusted = ({ node, invoked }: Operation): boolean => findLeaders(history, invoked, invoked).includes(node!);
+    const isTrusted = ({ node, invoked }: Operation): boolean =>
+      findLeaders(history, invoked, invoked).includes(node!);
     return { wrong: "followers", right: "the leader", isTrusted };
   }
   const wrong = new Set(reads.map(({ node }) => node!));
@@ -399,8 +490,9 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
 }
 
 /**
- * Says so if two nodes answered as leaders in turns: one before and after the other one accepted the write, and the other one
- * afterwards, without having been stopped in between. Only in modes in which only the leader answers.
+ * Says so if two nodes answered as leaders in turns: one before and after the other one accepted
+ * the write, and the other one afterwards, without having been stopped in between. Only in modes in
+ * which only the leader answers.
  */
 function findTwoLeaders({ read, write }: Miss, { config, history, faults }: Context): Sentence {
   const isLed = config?.database.onlyLeaderAnswers === true;
@@ -410,14 +502,25 @@ function findTwoLeaders({ read, write }: Miss, { config, history, faults }: Cont
   const after = answers.find((op) => op.node === write.node && op.invoked > endOf(read));
   if (before === undefined || after === undefined) return [];
   const wasStopped = faults.some(
-    (fault) => hasStopped(fault, write.node) && fault.begin.index > write.invoked && fault.begin.index < after.invoked,
+    (fault) =>
+      hasStopped(fault, write.node) &&
+      fault.begin.index > write.invoked &&
+      fault.begin.index < after.invoked,
   );
-  return wasStopped ? [] : [nodePhrase(read.node), " and ", nodePhrase(write.node), " both answered as the leader."];
+  return wasStopped
+    ? []
+    : [nodePhrase(read.node), " and ", nodePhrase(write.node), " both answered as the leader."];
 }
 
 /** How to find the key in the database and its logs. */
-function describeAlias(key: string | null, picture: Picture, history: History, prefix: string | undefined): string {
-  const [edge] = picture.kind === "transactions" ? picture.edges.filter((each) => each.key !== null) : [];
+function describeAlias(
+  key: string | null,
+  picture: Picture,
+  history: History,
+  prefix: string | undefined,
+): string {
+  const [edge] =
+    picture.kind === "transactions" ? picture.edges.filter((each) => each.key !== null) : [];
   const name = key ?? (edge === undefined ? null : formatKey(edge.key));
   if (prefix === undefined || name === null) return "";
   const shape = findShape(name, readRunRecord(history)?.shapes ?? []);
@@ -450,9 +553,16 @@ export const levelName = (name: string): string => name.replaceAll("-", " ");
 /** The operations of a violation with their times, used to select messages. */
 export const proofOf = ({ violation: { key, delivery }, picture }: IllustratedViolation): Proof => {
   if (picture.kind === "intervals") return { key, operations: picture.operations, delivery };
-  if (picture.kind === "path")
-    return { key, operations: [picture.source, picture.write, picture.read].flatMap((op) => op ?? []), delivery };
-  if (picture.kind === "replicas" || picture.kind === "log") return { key, operations: [], delivery };
+  if (picture.kind === "path") {
+    return {
+      key,
+      operations: [picture.source, picture.write, picture.read].flatMap((op) => op ?? []),
+      delivery,
+    };
+  }
+  if (picture.kind === "replicas" || picture.kind === "log") {
+    return { key, operations: [], delivery };
+  }
   const operations = picture.transactions.flatMap((txn): readonly ShownOperation[] => {
     const { invoked, completed, invokedTime, completedTime, process, type, value } = txn;
     // Some histories contain only the completions of transactions.
@@ -460,7 +570,18 @@ export const proofOf = ({ violation: { key, delivery }, picture }: IllustratedVi
     const event = invoked ?? completed;
     if (start === null || event === null) return [];
     return [
-      { invoked: event, completed, start, end: completedTime, process, node: null, type, f: "txn", key: null, value },
+      {
+        invoked: event,
+        completed,
+        start,
+        end: completedTime,
+        process,
+        node: null,
+        type,
+        f: "txn",
+        key: null,
+        value,
+      },
     ];
   });
   return { key, operations, delivery };

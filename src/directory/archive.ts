@@ -29,5 +29,10 @@ export function listRuns(out: string): readonly RunSummary[] {
 
 function summarize(dir: string): RunSummary {
   const config = readConfig(dir);
-  return { dir, id: basename(dir), config: config.ok ? config.value : null, verdict: readVerdict(dir) };
+  return {
+    dir,
+    id: basename(dir),
+    config: config.ok ? config.value : null,
+    verdict: readVerdict(dir),
+  };
 }

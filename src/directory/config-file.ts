@@ -1,6 +1,7 @@
 /**
- * Validates `config.json` and `faults.json`. Run directories are shared and edited, so every field is checked: names of nodes become names of
- * folders, and numbers have the limits of the flags that set them.
+ * Validates `config.json` and `faults.json`. Run directories are shared and edited, so every field
+ * is checked: names of nodes become names of folders, and numbers have the limits of the flags that
+ * set them.
  */
 
 import * as z from "zod";
@@ -41,11 +42,16 @@ const fileName = z
   .max(255)
   .regex(/^[\w+][\w.+-]*$/, "expected letters, digits and . + - _");
 const text = z.string().max(10_000);
-/** A command of kvtest with quoted arguments, so that a copied line cannot start another program. */
+/**
+ * A command of kvtest with quoted arguments, so that a copied line cannot start another program.
+ */
 const command = z
   .string()
   .max(100_000)
-  .regex(/^(?:npx )?kvtest(?: (?:[\w./:,=@+-]|'[^']*'|\\')+)*$/, "expected a command line of kvtest");
+  .regex(
+    /^(?:npx )?kvtest(?: (?:[\w./:,=@+-]|'[^']*'|\\')+)*$/,
+    "expected a command line of kvtest",
+  );
 
 const words = z.array(text).readonly();
 const datacenterNodes = z.record(text, z.array(nodeName).min(1).readonly());
@@ -74,7 +80,9 @@ const database = z.strictObject({
 } satisfies FieldsOf<DatabaseInfo>);
 
 const isModel = (name: string): boolean => parseConsistencyName(name).kind !== "problem";
-const levels = z.array(text.refine((name) => levelProblems([name]).length === 0, "unknown isolation level"));
+const levels = z.array(
+  text.refine((name) => levelProblems([name]).length === 0, "unknown isolation level"),
+);
 const check = z.union([
   z.strictObject({
     name: z.enum(["register", "unique-register"]),
@@ -88,7 +96,9 @@ const check = z.union([
     negative: z.boolean(),
   }),
   z.strictObject({ name: z.literal("total-queue"), delivery: z.enum(DELIVERIES).exactOptional() }),
-  z.strictObject({ name: z.enum(WORKLOAD_CHECKERS.filter((name) => name !== "isolation" && name !== "bank")) }),
+  z.strictObject({
+    name: z.enum(WORKLOAD_CHECKERS.filter((name) => name !== "isolation" && name !== "bank")),
+  }),
 ]);
 
 const workload = z.strictObject({
@@ -131,7 +141,12 @@ const runConfig = z.strictObject({
     .strictObject({
       nodes: datacenterNodes,
       roundTrips: z
-        .array(z.strictObject({ between: z.tuple([text, text]).readonly(), ms: z.number().min(0).max(60_000) }))
+        .array(
+          z.strictObject({
+            between: z.tuple([text, text]).readonly(),
+            ms: z.number().min(0).max(60_000),
+          }),
+        )
         .readonly(),
       jitter: z.number().min(0).max(1),
     } satisfies FieldsOf<DatacenterConfig>)
@@ -183,9 +198,16 @@ function describeTrial(names: readonly string[]) {
     ) as z.ZodType<Step["faults"]>,
     forMs: z.number(NUMBER).positive(NUMBER).max(DAY_MS, "at most a day"),
     until: z
-      .union([z.int().positive(NUMBER), z.enum(["service", "failover"])], `${NUMBER}, "service" or "failover"`)
+      .union(
+        [z.int().positive(NUMBER), z.enum(["service", "failover"])],
+        `${NUMBER}, "service" or "failover"`,
+      )
       .exactOptional(),
-    timeoutMs: z.number(NUMBER).positive(NUMBER).max(600_000, "at most ten minutes").exactOptional(),
+    timeoutMs: z
+      .number(NUMBER)
+      .positive(NUMBER)
+      .max(600_000, "at most ten minutes")
+      .exactOptional(),
     quietFromMs: z.number(NUMBER).nonnegative(NUMBER).exactOptional(),
     waitingClients: z.array(z.int("a client"), "a list of clients").exactOptional(),
   } satisfies FieldsOf<Step>);
@@ -205,7 +227,10 @@ function describeTrial(names: readonly string[]) {
 }
 
 /** Validates the content of `faults.json`, whose trials may name only these nodes. */
-export function parseTrials(json: unknown, nodes: readonly string[]): ParseResult<readonly Trial[]> {
+export function parseTrials(
+  json: unknown,
+  nodes: readonly string[],
+): ParseResult<readonly Trial[]> {
   const list = isObject(json) ? json["trials"] : undefined;
   if (!Array.isArray(list)) return { ok: false, problems: ["expected { trials: [...] }"] };
   const ofRoles = describeTrial(listRoles(nodes.length));
@@ -214,7 +239,9 @@ export function parseTrials(json: unknown, nodes: readonly string[]): ParseResul
     validate<Trial>(isObject(item) && "hasRoles" in item ? ofRoles : ofNodes, item, ["trials", i]),
   );
   const problems = read.flatMap((one) => one.problems.map((problem) => problem.text));
-  return problems.length > 0 ? { ok: false, problems } : { ok: true, value: read.map(({ value }) => value!) };
+  return problems.length > 0
+    ? { ok: false, problems }
+    : { ok: true, value: read.map(({ value }) => value!) };
 }
 
 export function parseConfigFile(text: string): ParseResult<RunConfig> {
@@ -228,6 +255,8 @@ export function parseConfigFile(text: string): ParseResult<RunConfig> {
   if (parsed.success) return { ok: true, value: parsed.data };
   return {
     ok: false,
-    problems: parsed.error.issues.map(({ path, message }) => `${path.join(".") || "(top)"}: ${message}`),
+    problems: parsed.error.issues.map(
+      ({ path, message }) => `${path.join(".") || "(top)"}: ${message}`,
+    ),
   };
 }

@@ -44,7 +44,11 @@ export function createDirectory(out: string, id: string): string {
 }
 
 /** Creates the directory of a run with config.json and faults.json, and points `latest` to it. */
-export function createRun(out: string, config: Omit<RunConfig, "id">, id: string): { dir: string; config: RunConfig } {
+export function createRun(
+  out: string,
+  config: Omit<RunConfig, "id">,
+  id: string,
+): { dir: string; config: RunConfig } {
   const unique = createDirectory(out, id);
   const dir = join(out, unique);
   const command = config.command.endsWith(" --like")
@@ -52,7 +56,8 @@ export function createRun(out: string, config: Omit<RunConfig, "id">, id: string
     : config.command;
   const full: RunConfig = { ...config, command: hideInCommand(command), id: unique };
   try {
-    // Apart from the command and the settings, which are hidden already, they have only what kvtest has chosen.
+    // Apart from the command and the settings, which are hidden already, they have only what kvtest
+    // has chosen.
     writeFileAtomically(join(dir, RUN_FILES.config), formatJson(full));
     writeFileAtomically(join(dir, RUN_FILES.faults), formatJson({ trials: [] }));
   } catch (error) {
@@ -64,15 +69,18 @@ export function createRun(out: string, config: Omit<RunConfig, "id">, id: string
 }
 
 /**
- * Writes to a temporary file and renames it, so that the file is never incomplete. The temporary file is new and the rename
- * replaces a link, so nothing is written through links that somebody left in the directory.
+ * Writes to a temporary file and renames it, so that the file is never incomplete. The temporary
+ * file is new and the rename replaces a link, so nothing is written through links that somebody
+ * left in the directory.
  */
 export function writeFileAtomically(file: string, text: string | Iterable<string>): void {
   const temporary = `${file}.${randomBytes(6).toString("hex")}.part`;
   try {
     const descriptor = openSync(temporary, "wx");
     try {
-      for (const piece of typeof text === "string" ? [text] : text) writeFileSync(descriptor, piece);
+      for (const piece of typeof text === "string" ? [text] : text) {
+        writeFileSync(descriptor, piece);
+      }
     } finally {
       closeSync(descriptor);
     }
@@ -83,7 +91,10 @@ export function writeFileAtomically(file: string, text: string | Iterable<string
   }
 }
 
-/** Writes a file whose path the user has chosen. @throws UsageError if it is an input of the command */
+/**
+ * Writes a file whose path the user has chosen.
+ * @throws UsageError if it is an input of the command
+ */
 export function writeOutput(file: string, text: string | Iterable<string>): void {
   requireNoInput(file);
   writeFileAtomically(file, text);
@@ -114,4 +125,5 @@ export function updateLatestLink(out: string, id: string): void {
   }
 }
 
-const isExistsError = (error: unknown): boolean => error instanceof Error && "code" in error && error.code === "EEXIST";
+const isExistsError = (error: unknown): boolean =>
+  error instanceof Error && "code" in error && error.code === "EEXIST";

@@ -23,6 +23,10 @@ export function recordRunAsInput(dir: string): void {
   recordInput(() => {
     const names = Object.values(RUN_FILES).filter((name) => name !== RUN_FILES.report);
     const logs = isDirectory(join(dir, "logs")) ? readdirSync(join(dir, "logs")) : [];
-    return [dir, ...names.map((name) => join(dir, name)), ...logs.map((name) => join(dir, "logs", name))];
+    return [
+      dir,
+      ...names.map((name) => join(dir, name)),
+      ...logs.map((name) => join(dir, "logs", name)),
+    ];
   });
 }

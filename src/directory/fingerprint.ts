@@ -15,14 +15,19 @@ export function hashFile(file: string): string {
   const { fd } = openRegularFile(file);
   try {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-    for (let size = readSync(fd, chunk); size > 0; size = readSync(fd, chunk)) hash.update(chunk.subarray(0, size));
+    for (let size = readSync(fd, chunk); size > 0; size = readSync(fd, chunk)) {
+      hash.update(chunk.subarray(0, size));
+    }
   } finally {
     closeSync(fd);
   }
   return hash.digest("hex");
 }
 
-/** Describes how the history differs from the one that `verdict.json` is about; null: it does not, or there is no verdict. */
+/**
+ * Describes how the history differs from the one that `verdict.json` is about; null: it does not,
+ * or there is no verdict.
+ */
 export function describeChangedHistory(dir: string): string | null {
   const judged = readVerdict(dir)?.history;
   if (judged === undefined) return null;

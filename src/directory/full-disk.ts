@@ -5,10 +5,16 @@ import { statfsSync } from "node:fs";
 /** With less than this, the next write of a node is likely to fail. */
 const FREE_BYTES_MIN = 2 ** 20;
 
-/** `log`: what a node has printed. It counts too, because a large file that does not fit leaves some space free. */
+/**
+ * `log`: what a node has printed. It counts too, because a large file that does not fit leaves some
+ * space free.
+ */
 export function isDiskFull(dir: string, log: readonly string[]): boolean {
   const { bavail, bsize } = statfsSync(dir);
-  return bavail * bsize < FREE_BYTES_MIN || log.some((line) => /no space left on device|ENOSPC/i.test(line));
+  return (
+    bavail * bsize < FREE_BYTES_MIN ||
+    log.some((line) => /no space left on device|ENOSPC/i.test(line))
+  );
 }
 
 export const describeFullDisk = (dir: string): string =>

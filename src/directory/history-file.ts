@@ -1,4 +1,7 @@
-/** A history on disk or on standard input, perhaps compressed -> columns, or every problem with its line. */
+/**
+ * A history on disk or on standard input, perhaps compressed -> columns, or every problem with its
+ * line.
+ */
 
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { Readable } from "node:stream";
@@ -15,8 +18,8 @@ const GZIP = [0x1f, 0x8b];
 const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
 
 /**
- * `path` "-": standard input. Gzip and zstd are recognised by their first bytes, not by the file name. A folder of
- * Jepsen stands for its history.
+ * `path` "-": standard input. Gzip and zstd are recognised by their first bytes, not by the file
+ * name. A folder of Jepsen stands for its history.
  *
  * A file that cannot be read, or is damaged, is a problem like any other, at line 0.
  */
@@ -26,14 +29,20 @@ export async function readHistoryFile(path: string, options: ReadOptions): Promi
   if (stored !== null) {
     const read = await readHistoryFile(stored.file, options);
     const notes = [`found ${stored.file}`, ...(read.notes ?? [])];
-    return read.ok ? { ...read, notes, test: { ...read.test, ...stored.test } } : { ...read, notes };
+    return read.ok
+      ? { ...read, notes, test: { ...read.test, ...stored.test } }
+      : { ...read, notes };
   }
   let reader = new HistoryReader(options);
   try {
     if (path !== "-" && isPlain(path)) {
       reader = new HistoryReader({ ...options, bytes: statSync(path).size });
       for (const chunk of chunksOf(path)) reader.push(chunk);
-    } else for await (const chunk of unpacked(path === "-" ? process.stdin : chunksOf(path))) reader.push(chunk);
+    } else {
+      for await (const chunk of unpacked(path === "-" ? process.stdin : chunksOf(path))) {
+        reader.push(chunk);
+      }
+    }
   } catch (error) {
     const message = `cannot be read: ${errorMessage(error)}`;
     return { ok: false, format: null, problems: [{ line: 0, message }], problemCount: 1 };
@@ -41,7 +50,8 @@ export async function readHistoryFile(path: string, options: ReadOptions): Promi
   return reader.end();
 }
 
-const begins = (bytes: Uint8Array, magic: readonly number[]): boolean => magic.every((byte, at) => bytes[at] === byte);
+const begins = (bytes: Uint8Array, magic: readonly number[]): boolean =>
+  magic.every((byte, at) => bytes[at] === byte);
 
 /** Whether a path is the directory of a run, and not one of Jepsen. */
 export const isRunDirectory = (path: string): boolean =>
@@ -67,7 +77,9 @@ function* chunksOf(path: string): Generator<Uint8Array> {
   }
 }
 
-async function* unpacked(source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): AsyncIterable<Uint8Array> {
+async function* unpacked(
+  source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+): AsyncIterable<Uint8Array> {
   const size = new UnpackedSize();
   const chunks = copied(source, size);
   let head = Buffer.alloc(0);
@@ -104,7 +116,10 @@ async function gunzipped(source: Readable): Promise<AsyncIterable<Uint8Array>> {
   return source.pipe(gunzip);
 }
 
-async function* unzstd(source: AsyncIterable<Uint8Array>, size: UnpackedSize): AsyncIterable<Uint8Array> {
+async function* unzstd(
+  source: AsyncIterable<Uint8Array>,
+  size: UnpackedSize,
+): AsyncIterable<Uint8Array> {
   const { Decompress } = await import("fzstd");
   const ready: Uint8Array[] = [];
   const decompress = new Decompress((chunk) => {
@@ -119,7 +134,10 @@ async function* unzstd(source: AsyncIterable<Uint8Array>, size: UnpackedSize): A
   yield* ready;
 }
 
-async function* prefixed(head: Uint8Array, rest: AsyncIterator<Uint8Array>): AsyncGenerator<Uint8Array> {
+async function* prefixed(
+  head: Uint8Array,
+  rest: AsyncIterator<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
   if (head.length > 0) yield head;
   for (;;) {
     const { done, value } = await rest.next();

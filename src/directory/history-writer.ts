@@ -1,8 +1,9 @@
 /**
  * Writes the history of a run: numbers each event, checks its order, and appends it to the file.
  *
- * Events are written in order and at most 20 ms late. If kvtest is killed, the file contains a prefix of the history, which
- * is itself a valid history: a value that was read in it was also invoked in it. While the disk is full, the events wait in memory.
+ * Events are written in order and at most 20 ms late. If kvtest is killed, the file contains a
+ * prefix of the history, which is itself a valid history: a value that was read in it was also
+ * invoked in it. While the disk is full, the events wait in memory.
  */
 
 import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
@@ -63,7 +64,10 @@ export class HistoryWriter {
   /** The operations for which `no-result` has been recorded. */
   readonly #withoutResult = new Set<string>();
 
-  constructor(file: string | null, { listener = null, time = REAL_TIME, onFailure = null }: HistoryWriterOptions = {}) {
+  constructor(
+    file: string | null,
+    { listener = null, time = REAL_TIME, onFailure = null }: HistoryWriterOptions = {},
+  ) {
     this.#listeners = listener === null ? [] : [listener];
     this.#onFailure = onFailure;
     this.#file = file;
@@ -91,9 +95,14 @@ export class HistoryWriter {
   }
 
   invoke(op: Invocation, node: string): OpEvent {
-    if (this.#open.has(op.process)) throw new Error(`process ${op.process} already has an open operation`);
-    if (this.#retired.has(op.process))
-      throw new Error(`process ${op.process} has ended with an unknown outcome and cannot invoke ${op.f}`);
+    if (this.#open.has(op.process)) {
+      throw new Error(`process ${op.process} already has an open operation`);
+    }
+    if (this.#retired.has(op.process)) {
+      throw new Error(
+        `process ${op.process} has ended with an unknown outcome and cannot invoke ${op.f}`,
+      );
+    }
     this.#open.set(op.process, op);
     if (op.process > this.lastProcess && !isDump(op)) this.lastProcess = op.process;
     const { process, f, key, value } = op;
@@ -112,8 +121,9 @@ export class HistoryWriter {
   }
 
   complete(op: Invocation, completion: Completion): OpEvent {
-    if (this.#open.get(op.process) !== op)
+    if (this.#open.get(op.process) !== op) {
       throw new Error(`completion without invocation: process ${op.process}, ${op.f}`);
+    }
     this.#open.delete(op.process);
     if (completion.type === "info") this.#retired.add(op.process);
     const { process, f, key } = op;
@@ -122,9 +132,20 @@ export class HistoryWriter {
       this.#withoutResult.add(f);
       this.record("no-result", f);
     }
-    // Not built with spread syntax, because this code runs for every operation while latencies are measured.
-    const event: OpEvent = { index: this.#index++, time: this.#nextTime(), process, type, f, key, value, node };
-    const whole = error === undefined && siblings === undefined ? event : withExtras(event, completion);
+    // Not built with spread syntax, because this code runs for every operation while latencies are
+    // measured.
+    const event: OpEvent = {
+      index: this.#index++,
+      time: this.#nextTime(),
+      process,
+      type,
+      f,
+      key,
+      value,
+      node,
+    };
+    const whole =
+      error === undefined && siblings === undefined ? event : withExtras(event, completion);
     this.#append(whole);
     return whole;
   }
@@ -137,13 +158,30 @@ export class HistoryWriter {
   }): void {
     const { id, f, phase, value } = event;
     const index = this.#index++;
-    this.#append({ index, time: this.#nextTime(), process: "nemesis", type: "info", f, phase, fault: id, value });
+    this.#append({
+      index,
+      time: this.#nextTime(),
+      process: "nemesis",
+      type: "info",
+      f,
+      phase,
+      fault: id,
+      value,
+    });
   }
 
   /** Records a fact about the run. */
   record<F extends keyof RunEventValues>(f: F, value: RunEventValues[F]): void {
     const index = this.#index++;
-    this.#append({ index, time: this.#nextTime(), process: "nemesis", type: "info", f, phase: "run", value });
+    this.#append({
+      index,
+      time: this.#nextTime(),
+      process: "nemesis",
+      type: "info",
+      f,
+      phase: "run",
+      value,
+    });
   }
 
   /** Writes all recorded events to the file. If that fails, they stay for the next attempt. */
@@ -171,17 +209,20 @@ export class HistoryWriter {
     this.#closed = true;
     this.flush();
     if (this.#fd !== null) closeSync(this.#fd);
-    if (this.#buffer.length > 0)
+    if (this.#buffer.length > 0) {
       throw new UsageError(`cannot write ${this.#file}, so the run has no verdict:`, [
         `${errorMessage(this.#failure?.error)} (free some space, or choose another disk with --out)`,
       ]);
+    }
   }
 
   #write(line: string): void {
     this.#buffer.push(line);
     this.#bufferLength += line.length;
     if (this.#bufferLength >= FLUSH_BYTES) this.flush();
-    else this.#timer ??= setTimeout(() => this.flush(), this.#failure === null ? FLUSH_MS : RETRY_MS);
+    else {
+      this.#timer ??= setTimeout(() => this.flush(), this.#failure === null ? FLUSH_MS : RETRY_MS);
+    }
   }
 
   /** Never decreases, since readers reject histories with decreasing times. */
@@ -203,7 +244,12 @@ export class HistoryWriter {
 function formatLine(event: HistoryEvent): string {
   const isPlain = event.process !== "nemesis" && event.error === undefined;
   const line = lineOf(event);
-  if (isPlain && (typeof event.value === "number" || event.value === null || hideValues(line) === line)) return line;
+  if (
+    isPlain &&
+    (typeof event.value === "number" || event.value === null || hideValues(line) === line)
+  ) {
+    return line;
+  }
   return lineOf(hideInJson(event));
 }
 

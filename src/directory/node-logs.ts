@@ -13,15 +13,21 @@ const SEARCHED_BYTES = 64 * 2 ** 20;
 const FAILURES_MAX = 20;
 const LINE_MAX = 500;
 
-/** A database reports its own failure. PostgreSQL also warns that something "might be corrupted" when nothing is. */
+/**
+ * A database reports its own failure. PostgreSQL also warns that something "might be corrupted"
+ * when nothing is.
+ */
 const FAILURE =
   /\bpanic(?:ked)?\b|\bcorruption\b|(?<!might be )\bcorrupted\b|segmentation fault|\bassert(?:ion)?\b.*\bfailed\b|core dumped/i;
 
 /**
- * Maelstrom tests: the latest lines that each node wrote to standard error. Other databases than the reference store: the
- * lines that report a panic or corruption. Nodes without any are left out.
+ * Maelstrom tests: the latest lines that each node wrote to standard error. Other databases than
+ * the reference store: the lines that report a panic or corruption. Nodes without any are left out.
  */
-export function readNodeLogs(dir: string, config: Pick<RunConfig, "nodes" | "database"> | null): readonly NodeLog[] {
+export function readNodeLogs(
+  dir: string,
+  config: Pick<RunConfig, "nodes" | "database"> | null,
+): readonly NodeLog[] {
   if (config === null || config.database.logs === "none") return [];
   return listLogs(dir, config.nodes).flatMap(({ node, file }) => {
     const log = config.database.logs === "failures" ? findFailures(file) : readEnd(file, END_BYTES);
@@ -29,7 +35,10 @@ export function readNodeLogs(dir: string, config: Pick<RunConfig, "nodes" | "dat
   });
 }
 
-/** Removes the passwords that nodes have logged. Call it when they have ended. Larger logs than `SEARCHED_BYTES` stay as they are. */
+/**
+ * Removes the passwords that nodes have logged. Call it when they have ended. Larger logs than
+ * `SEARCHED_BYTES` stay as they are.
+ */
 export function hideSecretsInLogs(dir: string): void {
   for (const { file } of listLogs(dir)) {
     const { text, isComplete } = readEnd(file, SEARCHED_BYTES);
@@ -38,7 +47,10 @@ export function hideSecretsInLogs(dir: string): void {
   }
 }
 
-/** A link or a named pipe is no log, and neither is a file behind a link. Default: all nodes, also helpers. */
+/**
+ * A link or a named pipe is no log, and neither is a file behind a link. Default: all nodes, also
+ * helpers.
+ */
 export function listLogs(
   dir: string,
   nodes?: readonly string[],

@@ -1,6 +1,7 @@
 /**
- * Reads the files of a run directory. People share these directories, so everything in them is untrusted: only regular
- * files of bounded size are read, links are not followed, and every value is validated before anything uses it.
+ * Reads the files of a run directory. People share these directories, so everything in them is
+ * untrusted: only regular files of bounded size are read, links are not followed, and every value
+ * is validated before anything uses it.
  */
 
 import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs";
@@ -52,7 +53,10 @@ export function readConfig(dir: string): ParseResult<RunConfig> {
 }
 
 /** Reads the trials that the run has begun. They may only name nodes of the configuration. */
-export function readTrials(dir: string, { nodes }: Pick<RunConfig, "nodes">): ParseResult<readonly Trial[]> {
+export function readTrials(
+  dir: string,
+  { nodes }: Pick<RunConfig, "nodes">,
+): ParseResult<readonly Trial[]> {
   return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
 }
 
@@ -65,7 +69,10 @@ export function readVerdict(dir: string): StoredVerdict | null {
   return read.ok ? read.value : null;
 }
 
-/** Returns an empty list when no messages were kept. Invalid lines are ignored, since the file may have been edited. */
+/**
+ * Returns an empty list when no messages were kept. Invalid lines are ignored, since the file may
+ * have been edited.
+ */
 export function readMessages(dir: string): readonly RecordedMessage[] {
   const read = parse(dir, "messages", (text) => ({
     ok: true,
@@ -79,7 +86,10 @@ export function readMessages(dir: string): readonly RecordedMessage[] {
 
 /** Empty if the run has none, or the file is invalid. */
 export function readTraces(dir: string): readonly Trace[] {
-  const read = parse(dir, "traces", (text) => ({ ok: true, value: z.array(trace).parse(JSON.parse(text)) }));
+  const read = parse(dir, "traces", (text) => ({
+    ok: true,
+    value: z.array(trace).parse(JSON.parse(text)),
+  }));
   return read.ok ? read.value : [];
 }
 
@@ -95,7 +105,8 @@ export function findHistory(dir: string): ParseResult<string> {
 }
 
 /**
- * Opens a regular file for reading. Never blocks, which opening a named pipe would do. The caller closes the descriptor.
+ * Opens a regular file for reading. Never blocks, which opening a named pipe would do. The caller
+ * closes the descriptor.
  *
  * @throws for links, pipes, devices and directories
  */
@@ -112,15 +123,26 @@ export function openRegularFile(file: string): { readonly fd: number; readonly b
 }
 
 /** Applies `parser` to the content of the file. Each problem names the file. */
-function parse<T>(dir: string, name: keyof typeof BYTES_MAX, parser: (text: string) => ParseResult<T>): ParseResult<T> {
+function parse<T>(
+  dir: string,
+  name: keyof typeof BYTES_MAX,
+  parser: (text: string) => ParseResult<T>,
+): ParseResult<T> {
   const file = join(dir, RUN_FILES[name]);
-  const fail = (problem: string): ParseResult<T> => ({ ok: false, problems: [`${file}: ${problem}`] });
+  const fail = (problem: string): ParseResult<T> => ({
+    ok: false,
+    problems: [`${file}: ${problem}`],
+  });
   try {
     const { fd, bytes } = openRegularFile(file);
     try {
-      if (bytes > BYTES_MAX[name]) return fail(`${bytes} bytes (expected at most ${BYTES_MAX[name]})`);
+      if (bytes > BYTES_MAX[name]) {
+        return fail(`${bytes} bytes (expected at most ${BYTES_MAX[name]})`);
+      }
       const parsed = parser(readFileSync(fd, "utf8"));
-      return parsed.ok ? parsed : { ok: false, problems: parsed.problems.map((problem) => `${file}: ${problem}`) };
+      return parsed.ok
+        ? parsed
+        : { ok: false, problems: parsed.problems.map((problem) => `${file}: ${problem}`) };
     } finally {
       closeSync(fd);
     }
@@ -156,8 +178,13 @@ const storedVerdict = z.object({
       role: z.enum(["evidence", "limit"]).exactOptional(),
     }),
   ),
-  lostWrites: z.object({ count: z.int().nonnegative(), possibly: z.int().nonnegative() }).nullable().default(null),
-  history: z.object({ events: z.int().nonnegative(), sha256: z.string().regex(/^[0-9a-f]{64}$/) }).exactOptional(),
+  lostWrites: z
+    .object({ count: z.int().nonnegative(), possibly: z.int().nonnegative() })
+    .nullable()
+    .default(null),
+  history: z
+    .object({ events: z.int().nonnegative(), sha256: z.string().regex(/^[0-9a-f]{64}$/) })
+    .exactOptional(),
 }) satisfies z.ZodType<StoredVerdict>;
 
 const trace = z.object({

@@ -1,4 +1,7 @@
-/** The folders in which Jepsen and Maelstrom store their tests: `store/NAME/TIME`, and the links called `latest`. */
+/**
+ * The folders in which Jepsen and Maelstrom store their tests: `store/NAME/TIME`, and the links
+ * called `latest`.
+ */
 
 import { closeSync, existsSync, openSync, readSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -7,7 +10,11 @@ import { recordInput } from "../core/inputs.js";
 import { isDirectory, RUN_FILES } from "./files.js";
 
 /** The most complete first. */
-const HISTORIES = ["history.edn", "history.txt", "jepsen.log"].flatMap((name) => [name, `${name}.gz`, `${name}.zst`]);
+const HISTORIES = ["history.edn", "history.txt", "jepsen.log"].flatMap((name) => [
+  name,
+  `${name}.gz`,
+  `${name}.zst`,
+]);
 /** Settings are at the beginning of the log. Results can be huge, but name their checker early. */
 const HEAD_BYTES = 1 << 20;
 
@@ -16,17 +23,27 @@ export interface StoredTest {
   readonly test: JepsenTest;
 }
 
-/** The history in a folder of a test, or in the latest test of a store; null for other paths. The file may be missing. */
+/**
+ * The history in a folder of a test, or in the latest test of a store; null for other paths. The
+ * file may be missing.
+ */
 export function findStoredTest(path: string): StoredTest | null {
   if (!isDirectory(path) || existsSync(join(path, RUN_FILES.config))) return null;
   for (const dir of [path, join(path, "latest")]) {
-    const files = HISTORIES.map((name) => join(dir, name)).filter((one) => existsSync(one) && !isDirectory(one));
+    const files = HISTORIES.map((name) => join(dir, name)).filter(
+      (one) => existsSync(one) && !isDirectory(one),
+    );
     const file = files.find((one) => statSync(one).size > 0) ?? files[0];
     if (file === undefined) continue;
     const [log, results] = ["jepsen.log", "results.edn"].map((name) => readHead(join(dir, name)));
-    return { file, test: parseJepsenTest({ log, results, name: basename(dirname(realpathSync(dir))) }) };
+    return {
+      file,
+      test: parseJepsenTest({ log, results, name: basename(dirname(realpathSync(dir))) }),
+    };
   }
-  return existsSync(join(path, "results.edn")) ? { file: join(path, "history.edn"), test: {} } : null;
+  return existsSync(join(path, "results.edn"))
+    ? { file: join(path, "history.edn"), test: {} }
+    : null;
 }
 
 /** Empty if the file cannot be read: a test that crashed has no results. */

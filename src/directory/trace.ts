@@ -1,9 +1,9 @@
 /**
- * Finds what leads from a violation to its cause in an external database: the requests and replies of its operations, and what
- * the nodes logged at that time.
+ * Finds what leads from a violation to its cause in an external database: the requests and replies
+ * of its operations, and what the nodes logged at that time.
  *
- * Logs have no common format for times. So their sizes are noted while the run lasts, which dates a line to about 20 ms after
- * it was written.
+ * Logs have no common format for times. So their sizes are noted while the run lasts, which dates a
+ * line to about 20 ms after it was written.
  */
 
 import { statSync } from "node:fs";
@@ -35,11 +35,16 @@ export interface RecordedActivity {
 export class ActivityRecorder {
   readonly #exchanges: TimedExchange[] = [];
   /** By log: its size whenever it had grown. */
-  readonly #sizes = new Map<ReturnType<typeof listLogs>[number], { time: number; bytes: number }[]>();
+  readonly #sizes = new Map<
+    ReturnType<typeof listLogs>[number],
+    { time: number; bytes: number }[]
+  >();
   #now: (() => number) | null = null;
 
   readonly addExchange = (operation: number | undefined, exchange: Exchange): void => {
-    if (operation === undefined || this.#now === null || this.#exchanges.length >= EXCHANGES_MAX) return;
+    if (operation === undefined || this.#now === null || this.#exchanges.length >= EXCHANGES_MAX) {
+      return;
+    }
     const { reply } = exchange;
     // A slice would keep the whole text in memory.
     const shortened =
@@ -67,9 +72,16 @@ export class ActivityRecorder {
     };
   }
 
-  /** Call it before anything changes the logs. The result divides them into lines, which only a violation needs. */
+  /**
+   * Call it before anything changes the logs. The result divides them into lines, which only a
+   * violation needs.
+   */
   finish(): () => RecordedActivity {
-    const logs = [...this.#sizes].map(([{ node, file }, sizes]) => ({ node, sizes, content: readLogStart(file) }));
+    const logs = [...this.#sizes].map(([{ node, file }, sizes]) => ({
+      node,
+      sizes,
+      content: readLogStart(file),
+    }));
     const listLines = ({ node, sizes, content }: (typeof logs)[number]): readonly TraceLine[] => {
       const lines: TraceLine[] = [];
       // After an omission, the position of a line does not tell its time.
@@ -79,12 +91,13 @@ export class ActivityRecorder {
         const end = found < 0 ? content.length : found;
         while (at < sizes.length && sizes[at]!.bytes < end) at++;
         // The first size is that before the history.
-        if (at > 0 && at < sizes.length)
+        if (at > 0 && at < sizes.length) {
           lines.push({
             time: sizes[at]!.time,
             source: `${node}.log:${line}`,
             text: content.toString("utf8", from, Math.min(end, from + REPLY_LENGTH)),
           });
+        }
         from = end + 1;
       }
       return lines;
@@ -103,24 +116,36 @@ const OTHER_LINES_MAX = 8;
 const LINE_LENGTH = 300;
 
 /**
- * The lines of all logs that name the key, and those of the nodes of the operations that name no other key. Of too many, the
- * closest to an operation are chosen. A violation without operations gets the last writes of its key.
+ * The lines of all logs that name the key, and those of the nodes of the operations that name no
+ * other key. Of too many, the closest to an operation are chosen. A violation without operations
+ * gets the last writes of its key.
  */
 export function traceViolation(
   violation: Violation,
   { exchanges, logs }: RecordedActivity,
-  { operations: all, keyPrefix }: { readonly operations: readonly Operation[]; readonly keyPrefix: string },
+  {
+    operations: all,
+    keyPrefix,
+  }: { readonly operations: readonly Operation[]; readonly keyPrefix: string },
 ): Trace {
-  const own = all.filter(({ invoked }) => violation.operations.includes(invoked)).slice(0, OPERATIONS_MAX);
+  const own = all
+    .filter(({ invoked }) => violation.operations.includes(invoked))
+    .slice(0, OPERATIONS_MAX);
   const operations =
     own.length > 0 || violation.key === null
       ? own
-      : all.filter(({ key, f, type }) => key === violation.key && f !== "read" && type !== "fail").slice(-WRITES_MAX);
+      : all
+          .filter(({ key, f, type }) => key === violation.key && f !== "read" && type !== "fail")
+          .slice(-WRITES_MAX);
   const key = violation.key === null ? null : keyPrefix + violation.key;
-  const sent = exchanges.filter(({ operation }) => operations.some(({ invoked }) => invoked === operation));
+  const sent = exchanges.filter(({ operation }) =>
+    operations.some(({ invoked }) => invoked === operation),
+  );
   const dialogue = sent.flatMap((exchange) => {
     const source = `client ${clientOf(operations.find(({ invoked }) => invoked === exchange.operation)!)}`;
-    const [request, reply] = formatExchange(exchange).map((text) => text.slice(`${exchange.node} < `.length));
+    const [request, reply] = formatExchange(exchange).map((text) =>
+      text.slice(`${exchange.node} < `.length),
+    );
     return [
       {
         time: Math.round(exchange.time - exchange.tookMs * 1e6),
@@ -137,15 +162,22 @@ export function traceViolation(
       ),
     );
   const start = Math.min(...operations.map(({ invokedTime }) => invokedTime));
-  const end = Math.max(...operations.map(({ invokedTime, completedTime }) => completedTime ?? invokedTime));
-  const meanwhile = logs.filter(({ time, text }) => time >= start && time <= end + MARGIN && text.trim() !== "");
+  const end = Math.max(
+    ...operations.map(({ invokedTime, completedTime }) => completedTime ?? invokedTime),
+  );
+  const meanwhile = logs.filter(
+    ({ time, text }) => time >= start && time <= end + MARGIN && text.trim() !== "",
+  );
   const chooseClosest = (lines: readonly TraceLine[], count: number): readonly TraceLine[] =>
     lines
       .map((line) => ({ line, distance: measureDistance(line) }))
       .toSorted((a, b) => a.distance - b.distance)
       .slice(0, count)
       .map(({ line }) => line);
-  const nodes = new Set([...operations.flatMap(({ node }) => node ?? []), ...sent.map(({ node }) => node)]);
+  const nodes = new Set([
+    ...operations.flatMap(({ node }) => node ?? []),
+    ...sent.map(({ node }) => node),
+  ]);
   const isAbout = ({ source, text }: TraceLine, node: string): boolean =>
     source.startsWith(`${node}.log:`) && (key === null || !text.includes(keyPrefix));
   const chosen = new Set([
@@ -166,5 +198,9 @@ export function traceViolation(
       ...line,
       text: hideSecrets(stripVTControlCharacters(line.text)).trimEnd().slice(0, LINE_LENGTH),
     }));
-  return { operations: violation.operations, key, lines: [...dialogue, ...logged].toSorted((a, b) => a.time - b.time) };
+  return {
+    operations: violation.operations,
+    key,
+    lines: [...dialogue, ...logged].toSorted((a, b) => a.time - b.time),
+  };
 }

@@ -1,4 +1,7 @@
-/** Keeps `index.html` in the directory of all runs up to date. It is made from the pages in that directory, which are untrusted. */
+/**
+ * Keeps `index.html` in the directory of all runs up to date. It is made from the pages in that
+ * directory, which are untrusted.
+ */
 
 import { closeSync, lstatSync, readdirSync, readSync, type Stats } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +19,8 @@ const ROUNDS_MAX = 10;
 
 export const locateIndex = (out: string): string => join(out, "index.html");
 
-const hasIndex = (out: string): boolean => readHead(locateIndex(out), MARK_BYTES_MAX).includes(INDEX_MARK);
+const hasIndex = (out: string): boolean =>
+  readHead(locateIndex(out), MARK_BYTES_MAX).includes(INDEX_MARK);
 
 /** Never throws: a failure is a warning. */
 export function updateIndex(out: string, observer: Pick<RunObserver, "warning">): void {
@@ -24,7 +28,8 @@ export function updateIndex(out: string, observer: Pick<RunObserver, "warning">)
   try {
     if (findFile(file) !== null && !hasIndex(out)) throw new Error("another page has this name");
     let entries = listEntries(out);
-    // There is no lock: this write may replace that of a run that ended meanwhile. So whoever writes looks again afterwards.
+    // There is no lock: this write may replace that of a run that ended meanwhile. So whoever
+    // writes looks again afterwards.
     for (let round = 0; round < ROUNDS_MAX; round++) {
       writeFileAtomically(file, renderRunIndex(entries));
       const written = entries;
@@ -36,7 +41,10 @@ export function updateIndex(out: string, observer: Pick<RunObserver, "warning">)
   }
 }
 
-/** For a directory that the user has named. Its parent may be anything, so it gets no index unless it has one. */
+/**
+ * For a directory that the user has named. Its parent may be anything, so it gets no index unless
+ * it has one.
+ */
 export function updateIndexAbove(dir: string, observer: Pick<RunObserver, "warning">): void {
   const out = join(dir, "..");
   if (hasIndex(out)) updateIndex(out, observer);
@@ -66,7 +74,8 @@ function readEntry(out: string, id: string): IndexEntry | null {
     startedAt: config.mtime.toISOString(),
     status: "unknown",
     title: "No report",
-    because: "The run may be in progress. If not, kvtest report with its directory checks what it has recorded.",
+    because:
+      "The run may be in progress. If not, kvtest report with its directory checks what it has recorded.",
     tested: "",
     settings: "",
     faults: [],

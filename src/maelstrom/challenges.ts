@@ -5,7 +5,10 @@ import type { TestSpec } from "../core/test-spec.js";
 export interface Measurements {
   /** Messages between nodes and services per client operation, during the main phase. */
   readonly messagesPerOperation: number;
-  /** Time from the acknowledgement of an element until no read misses it, ms; null: not a set workload, or not every element arrived. */
+  /**
+   * Time from the acknowledgement of an element until no read misses it, ms; null: not a set
+   * workload, or not every element arrived.
+   */
   readonly propagationMs: { readonly median: number; readonly max: number } | null;
 }
 
@@ -22,7 +25,12 @@ const TARGETS: readonly ChallengeTarget[] = [
 ];
 
 /** The targets that apply to a test. Both challenges use the same command. */
-export const findTargets = ({ workload, nodes, database, nemesis }: TestSpec): readonly ChallengeTarget[] =>
+export const findTargets = ({
+  workload,
+  nodes,
+  database,
+  nemesis,
+}: TestSpec): readonly ChallengeTarget[] =>
   workload.name === "broadcast" &&
   nodes.length === 25 &&
   database.settings["latency"] === "100" &&

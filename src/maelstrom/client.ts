@@ -8,7 +8,10 @@ import type { SimulatedNetwork } from "./network.js";
 import { findReplyProblem, formatExample, type ReplyShape } from "./reply.js";
 import { type JsonObject } from "../../checker/base/json.js";
 
-/** Sends a request to the client's node and returns the body of the reply. Rejects with `RequestError`. */
+/**
+ * Sends a request to the client's node and returns the body of the reply. Rejects with
+ * `RequestError`.
+ */
 export type SendRequest = (request: Body, expected: ReplyShape) => Promise<JsonObject>;
 
 /** Reports an accepted reply that differs from the protocol. */
@@ -104,7 +107,10 @@ export class MaelstromClient implements Client {
         reject(new RequestError("unreachable", true, `${node} is down`));
         return;
       }
-      const timer = setTimeout(() => this.#fail("timeout", `no reply within ${timeoutMs} ms`), timeoutMs);
+      const timer = setTimeout(
+        () => this.#fail("timeout", `no reply within ${timeoutMs} ms`),
+        timeoutMs,
+      );
       this.#pending = { id, text: message.text, expected, resolve, reject, timer };
       network.send(message);
     });
@@ -159,16 +165,23 @@ export class MaelstromClient implements Client {
   }
 
   #warnAboutUnknownFields(body: JsonObject, { type, fields }: ReplyShape): void {
-    const unknown = Object.keys(body).filter((name) => !ENVELOPE_FIELDS.has(name) && !(name in fields));
+    const unknown = Object.keys(body).filter(
+      (name) => !ENVELOPE_FIELDS.has(name) && !(name in fields),
+    );
     if (unknown.length === 0) return;
-    this.#options.onWarning(`sends ${type} with extra fields, which Maelstrom rejects: ${unknown.join(", ")}`);
+    this.#options.onWarning(
+      `sends ${type} with extra fields, which Maelstrom rejects: ${unknown.join(", ")}`,
+    );
   }
 }
 
 const ENVELOPE_FIELDS = new Set(["type", "msg_id", "in_reply_to"]);
 
 /** False for late replies to earlier requests, and for messages that are no reply at all. */
-const mayAnswer = ({ in_reply_to: inReplyTo, type }: JsonObject, { id, expected }: PendingRequest): boolean =>
+const mayAnswer = (
+  { in_reply_to: inReplyTo, type }: JsonObject,
+  { id, expected }: PendingRequest,
+): boolean =>
   typeof inReplyTo === "number" ? inReplyTo >= id : type === expected.type || type === "error";
 
 function parseError({ code, text }: JsonObject): RequestError {

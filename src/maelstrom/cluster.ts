@@ -1,4 +1,7 @@
-/** Connects the nodes, services and clients of a Maelstrom test by a simulated network. A `Cluster` runs the nodes. */
+/**
+ * Connects the nodes, services and clients of a Maelstrom test by a simulated network. A `Cluster`
+ * runs the nodes.
+ */
 
 import { accessSync, closeSync, constants, openSync, readSync } from "node:fs";
 import { join } from "node:path";
@@ -45,7 +48,10 @@ export interface MaelstromClusterOptions {
   readonly latency: Latency;
   /** The kinds of faults in the schedule. */
   readonly faultKinds: ReadonlySet<FaultKind>;
-  /** The run directory. It gets the standard error of each node (`logs/`) and its data directory (`data/`). */
+  /**
+   * The run directory. It gets the standard error of each node (`logs/`) and its data directory
+   * (`data/`).
+   */
   readonly dir: string;
   readonly files: NodeFiles;
   readonly journal: UndoJournal;
@@ -73,7 +79,10 @@ const SETUP_TIMEOUT_MS = 10_000;
 /** Nodes that are silent for this long have nothing left to send. */
 const SILENT_FOR_MS = 1000;
 const SILENCE_TIMEOUT_MS = 10_000;
-/** Per operation and pair of nodes. Flooding with an acknowledgement for each message needs about two. */
+/**
+ * Per operation and pair of nodes. Flooding with an acknowledgement for each message needs about
+ * two.
+ */
 const MESSAGES_MAX = 100;
 
 const HARDWARE = { clock: "libfaketime" } as const;
@@ -83,7 +92,12 @@ const BYTE_FAULTS: readonly FaultKind[] = ["bandwidth"];
 
 /** The faults that a `MaelstromCluster` will support. */
 export function describeMaelstromSupport(): FaultSupport {
-  const support = describeProcessSupport({ network: "namespaces", hardware: HARDWARE, hasLeader: false, more: [] });
+  const support = describeProcessSupport({
+    network: "namespaces",
+    hardware: HARDWARE,
+    hasLeader: false,
+    more: [],
+  });
   return { ...support, kinds: support.kinds.filter((kind) => !BYTE_FAULTS.includes(kind)) };
 }
 
@@ -143,14 +157,20 @@ export class MaelstromCluster implements TestCluster {
     const host = openLocalHost(dir, { journal });
     const hosts = nodes.map(() => host);
     try {
-      await Cluster.start({ nodes, dir, journal, network: "direct" }, hosts, nodeProgram, (cluster) => {
-        this.#cluster = cluster;
-      });
+      await Cluster.start(
+        { nodes, dir, journal, network: "direct" },
+        hosts,
+        nodeProgram,
+        (cluster) => {
+          this.#cluster = cluster;
+        },
+      );
     } catch (error) {
       this.#disconnect();
       // Without a sandbox, the operating system itself may refuse to execute the program.
       const cause = error instanceof Error ? (error.cause ?? error) : null;
-      const isRefused = cause instanceof Error && "syscall" in cause && String(cause.syscall).startsWith("spawn");
+      const isRefused =
+        cause instanceof Error && "syscall" in cause && String(cause.syscall).startsWith("spawn");
       throw isRefused ? new NodeFailure(startFailed(nodes[0]!, program.file, cause)) : error;
     }
     this.#messageWatch = setInterval(() => this.#reportFlood(), 1000);
@@ -166,19 +186,24 @@ export class MaelstromCluster implements TestCluster {
           args: program.args,
           env: { KVTEST_DATA: files.createDataDir(name) },
           sandbox: hasSandbox ? { hostName: name } : undefined,
-          pipes: { hasStderr: observer.stderr !== undefined, open: (child) => this.#node(name).open(child) },
+          pipes: {
+            hasStderr: observer.stderr !== undefined,
+            open: (child) => this.#node(name).open(child),
+          },
         };
       },
       files,
       readyBy: (spec) => this.#initialize(spec),
       readyTimeoutMs: SETUP_TIMEOUT_MS,
       isReady: ({ name }) => this.isResponding(name),
-      // Nodes may send messages to each other after the setup request, so all of them must be initialized before.
+      // Nodes may send messages to each other after the setup request, so all of them must be
+      // initialized before.
       prepare: async () => {
         if (setup !== null) await Promise.all(nodes.map((name) => this.#request(name, ...setup)));
       },
       afterEnd: (name, status) => this.#handleEnd(name, status),
-      openHardware: (spec, node) => openExternalHardware({ ...node, spec, config: HARDWARE, faultKinds, dir, seed }),
+      openHardware: (spec, node) =>
+        openExternalHardware({ ...node, spec, config: HARDWARE, faultKinds, dir, seed }),
       ports: async () => [],
       framing: null,
       leader: null,
@@ -237,15 +262,22 @@ export class MaelstromCluster implements TestCluster {
     });
   }
 
-  /** Each request moves a client of seq-kv or lww-kv closer to the latest state, so repeated reads would hide stale results. */
+  /**
+   * Each request moves a client of seq-kv or lww-kv closer to the latest state, so repeated reads
+   * would hide stale results.
+   */
   async awaitIdle(signal: AbortSignal): Promise<boolean> {
     if (this.network.counts.staleServices === 0) return false;
-    const isIdle = async () => (signal.aborted || this.network.silentMs >= SILENT_FOR_MS ? true : null);
+    const isIdle = async () =>
+      signal.aborted || this.network.silentMs >= SILENT_FOR_MS ? true : null;
     await poll(SILENCE_TIMEOUT_MS, isIdle, REAL_TIME, 200);
     return true;
   }
 
-  openClient(name: string, options: Pick<MaelstromClientOptions, "execute" | "isRead" | "timeoutMs">): MaelstromClient {
+  openClient(
+    name: string,
+    options: Pick<MaelstromClientOptions, "execute" | "isRead" | "timeoutMs">,
+  ): MaelstromClient {
     const node = this.#node(name);
     return this.#addClient(node, {
       ...options,
@@ -332,8 +364,16 @@ export class MaelstromCluster implements TestCluster {
   async #initialize({ name, isRestart }: NodeSpec): Promise<void> {
     const { nodes, setup } = this.#options;
     const node = this.#node(name);
-    this.network.attach(name, { kind: "node", connection: 0, receive: (message, id) => node.write(message, id) });
-    await this.#request(name, { type: "init", node_id: name, node_ids: nodes }, replyShape("init_ok"));
+    this.network.attach(name, {
+      kind: "node",
+      connection: 0,
+      receive: (message, id) => node.write(message, id),
+    });
+    await this.#request(
+      name,
+      { type: "init", node_id: name, node_ids: nodes },
+      replyShape("init_ok"),
+    );
     this.#initialized.add(name);
     if (isRestart === true && setup !== null) await this.#request(name, ...setup);
   }
@@ -353,12 +393,20 @@ export class MaelstromCluster implements TestCluster {
         malformed = reply;
       },
     });
-    const { type, error } = await client.invoke({ process: -1, f: request.type, key: null, value: null, time: 0 });
+    const { type, error } = await client.invoke({
+      process: -1,
+      f: request.type,
+      key: null,
+      value: null,
+      time: 0,
+    });
     client.close();
     this.#clients.delete(client);
     if (type === "ok") return;
     if (malformed !== null) throw new NodeFailure(malformedReply(node, malformed));
-    throw new NodeFailure(this.#exits.get(name) ?? requestFailed(node, request.type, error ?? "", SETUP_TIMEOUT_MS));
+    throw new NodeFailure(
+      this.#exits.get(name) ?? requestFailed(node, request.type, error ?? "", SETUP_TIMEOUT_MS),
+    );
   }
 
   #addClient(
@@ -370,7 +418,8 @@ export class MaelstromCluster implements TestCluster {
       network: this.network,
       number: this.#clientCount++,
       node: node.name,
-      isNodeUp: () => this.#cluster.nodes.some(({ name, pid }) => name === node.name && pid !== null),
+      isNodeUp: () =>
+        this.#cluster.nodes.some(({ name, pid }) => name === node.name && pid !== null),
       onWarning: (what) => this.#options.observer.problem(acceptedWithWarning(node, what)),
     });
     this.#clients.add(client);
@@ -406,9 +455,12 @@ export class MaelstromCluster implements TestCluster {
     const { nodes, observer } = this.#options;
     const node = this.#nodes.get(src) ?? this.#nodes.get(dest);
     // Messages to nodes that are down are lost without a warning.
-    const isToStoppedNode = this.#nodes.has(dest) && (this.#nodes.has(src) || CLIENT_NAME.test(src));
+    const isToStoppedNode =
+      this.#nodes.has(dest) && (this.#nodes.has(src) || CLIENT_NAME.test(src));
     if (this.#isStopping || node === undefined || isToStoppedNode) return;
-    const field = this.#nodes.has(src) ? `"dest": ${JSON.stringify(dest)}` : `"src": ${JSON.stringify(src)}`;
+    const field = this.#nodes.has(src)
+      ? `"dest": ${JSON.stringify(dest)}`
+      : `"src": ${JSON.stringify(src)}`;
     observer.problem(undeliverableMessage(node, text, field, nodes));
   }
 }

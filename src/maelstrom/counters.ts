@@ -1,4 +1,7 @@
-/** The workloads `g-counter` and `pn-counter`: every node must eventually return the sum of all additions. */
+/**
+ * The workloads `g-counter` and `pn-counter`: every node must eventually return the sum of all
+ * additions.
+ */
 
 import { generateOps } from "../workload/generate-ops.js";
 import { uniformIndex } from "../../checker/base/random.js";
@@ -16,9 +19,13 @@ const final: FinalPhase = {
   },
 };
 
-/** Integers beyond 2^53 are strings here. A counter that adds up its own copies reaches them quickly. */
+/**
+ * Integers beyond 2^53 are strings here. A counter that adds up its own copies reaches them
+ * quickly.
+ */
 const SUM: Field = {
-  accepts: (value) => Number.isInteger(value) || (typeof value === "string" && /^-?\d+$/.test(value)),
+  accepts: (value) =>
+    Number.isInteger(value) || (typeof value === "string" && /^-?\d+$/.test(value)),
   example: "42",
 };
 const READ_OK = replyShape("read_ok", { value: SUM });
@@ -28,7 +35,9 @@ const createCounter = (min: number): MaelstromWorkload => ({
   check: () => ({ name: "eventual-counter" }),
   main: ({ seed }) =>
     generateOps(seed, (_, random) =>
-      random("f") < 0.5 ? { f: "add", key: null, value: min + uniformIndex(random("delta"), 5 - min) } : READ,
+      random("f") < 0.5
+        ? { f: "add", key: null, value: min + uniformIndex(random("delta"), 5 - min) }
+        : READ,
     ),
   final,
   createExecutor:

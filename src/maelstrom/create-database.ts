@@ -23,7 +23,12 @@ import {
 import { once } from "../workload/generate-ops.js";
 import { eachThread } from "../workload/threads.js";
 import type { Workload } from "../workload/workload.js";
-import { type ClusterObserver, MaelstromCluster, type Program, describeMaelstromSupport } from "./cluster.js";
+import {
+  type ClusterObserver,
+  MaelstromCluster,
+  type Program,
+  describeMaelstromSupport,
+} from "./cluster.js";
 import { LATENCY_DISTRIBUTIONS, CLIENT_NAME } from "./network.js";
 import { formatProblem, NodeFailure } from "./node-problem.js";
 import { TOPOLOGIES } from "./topology.js";
@@ -34,8 +39,12 @@ const count = (max: number) => integer({ min: 1, max });
 
 /** With the names and defaults of the options of `maelstrom test`. */
 export const MAELSTROM_SETTINGS = {
-  latency: option("mean latency between nodes", duration({ min: 0, max: 60_000 }, "ms"), { default: 0 }),
-  latencyDist: option("distribution of the latency", choice(LATENCY_DISTRIBUTIONS), { default: "constant" }),
+  latency: option("mean latency between nodes", duration({ min: 0, max: 60_000 }, "ms"), {
+    default: 0,
+  }),
+  latencyDist: option("distribution of the latency", choice(LATENCY_DISTRIBUTIONS), {
+    default: "constant",
+  }),
   topology: option("neighbours in the broadcast workload", choice(TOPOLOGIES), { default: "grid" }),
   availability: option(
     "required share of successful requests (default: any)",
@@ -45,9 +54,14 @@ export const MAELSTROM_SETTINGS = {
     placeholder: "<models>",
     default: "strict-serializable",
   }),
-  keyCount: option("number of keys in use at the same time (default: depends on the workload)", count(10_000)),
+  keyCount: option(
+    "number of keys in use at the same time (default: depends on the workload)",
+    count(10_000),
+  ),
   maxTxnLength: option("maximum number of operations per transaction", count(1000), { default: 4 }),
-  maxWritesPerKey: option("txn and kafka workloads: writes before a key is replaced", count(1e6), { default: 16 }),
+  maxWritesPerKey: option("txn and kafka workloads: writes before a key is replaced", count(1e6), {
+    default: 16,
+  }),
 };
 
 const TIMEOUT_MS = 5000;
@@ -58,26 +72,44 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
   return {
     name,
     configure(given, { nodes = nameNodes(3), ...placement }, problems) {
-      const settings = readSettings(MAELSTROM_SETTINGS, given, problems, { owner: "a Maelstrom node" });
+      const settings = readSettings(MAELSTROM_SETTINGS, given, problems, {
+        owner: "a Maelstrom node",
+      });
       const { latency, latencyDist, topology } = settings;
       // Null stands for "total".
       const availability = settings.availability === null ? 1 : settings.availability;
-      problems.push(...levelProblems(settings.consistencyModels).map((problem) => `--consistency-models: ${problem}`));
-      if (nodes.some((node) => CLIENT_NAME.test(node)))
+      problems.push(
+        ...levelProblems(settings.consistencyModels).map(
+          (problem) => `--consistency-models: ${problem}`,
+        ),
+      );
+      if (nodes.some((node) => CLIENT_NAME.test(node))) {
         problems.push(
-          invalidValue("--nodes", nodes.join(","), "expected names such as n1,n2,n3; c1, c2, ... are clients"),
+          invalidValue(
+            "--nodes",
+            nodes.join(","),
+            "expected names such as n1,n2,n3; c1, c2, ... are clients",
+          ),
         );
+      }
       const { network = "links", ...others } = placement;
-      if (network !== "links" || Object.values(others).some(Boolean))
-        problems.push("Maelstrom nodes run on this machine as they are, with a network that kvtest simulates");
-      const read = (value: unknown, setting: string) => (setting === "latency" ? String(latency) : formatValue(value));
+      if (network !== "links" || Object.values(others).some(Boolean)) {
+        problems.push(
+          "Maelstrom nodes run on this machine as they are, with a network that kvtest simulates",
+        );
+      }
+      const read = (value: unknown, setting: string) =>
+        setting === "latency" ? String(latency) : formatValue(value);
       return {
         info: {
           name,
           isBuiltIn: false,
           version: null,
           settings: Object.fromEntries(
-            Object.entries(given).map(([setting, value]) => [toKebabCase(setting), read(value, setting)]),
+            Object.entries(given).map(([setting, value]) => [
+              toKebabCase(setting),
+              read(value, setting),
+            ]),
           ),
           description: [
             "written for Maelstrom",
@@ -108,7 +140,8 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
         guarantees: () => ({}),
         async start({ test, dir, journal, needs, observer: runObserver }) {
           // One of `workloads`.
-          const workload: MaelstromWorkload = MAELSTROM_WORKLOADS[test.workload.name as MaelstromWorkloadName];
+          const workload: MaelstromWorkload =
+            MAELSTROM_WORKLOADS[test.workload.name as MaelstromWorkloadName];
           const cluster = new MaelstromCluster({
             nodes,
             seed: test.seed,
@@ -119,17 +152,26 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             files: await NodeFiles.open({ dir, project: ".", warn: runObserver.warning }),
             journal,
             setup: workload.setup?.({ ...settings, ...test }) ?? null,
-            observer: observer ?? { problem: (problem) => runObserver.warning(formatProblem(problem)) },
+            observer: observer ?? {
+              problem: (problem) => runObserver.warning(formatProblem(problem)),
+            },
           });
           await cluster.start().catch(async (error: unknown) => {
-            throw error instanceof NodeFailure ? new NodeStartError(formatProblem(error.problem)) : error;
+            throw error instanceof NodeFailure
+              ? new NodeStartError(formatProblem(error.problem))
+              : error;
           });
           const { isRead, createExecutor, final } = workload;
           const clients: ClusterClients = {
             homes: nodes,
             // Without a proxy, only the leader of a consensus protocol serves clients.
             serving: final.kind === "once" ? "leader" : "each",
-            open: (home) => cluster.openClient(home, { execute: createExecutor(), isRead, timeoutMs: test.timeoutMs }),
+            open: (home) =>
+              cluster.openClient(home, {
+                execute: createExecutor(),
+                isRead,
+                timeoutMs: test.timeoutMs,
+              }),
             replicas: null,
           };
           return { cluster, clients };
@@ -160,7 +202,10 @@ function createWorkload(
   };
 }
 
-/** Returns an absolute path; null: there is no such file. A name without a slash is also searched for in PATH. */
+/**
+ * Returns an absolute path; null: there is no such file. A name without a slash is also searched
+ * for in PATH.
+ */
 export function findNodeProgram(bin: string, cwd = "."): string | null {
   if (existsSync(resolve(cwd, bin))) return resolve(cwd, bin);
   if (bin.includes("/")) return null;

@@ -1,4 +1,6 @@
-/** The messages on the standard streams of a node: one per line, to its input and from its output. */
+/**
+ * The messages on the standard streams of a node: one per line, to its input and from its output.
+ */
 
 import type { ChildProcess } from "node:child_process";
 import { appendFileSync } from "node:fs";
@@ -62,7 +64,9 @@ export class MessageStream {
       incomplete = [lines.pop()!];
       length = incomplete[0]!.length;
       for (const line of lines) if (line !== "") onLine(line);
-      this.recentOutput = [...this.recentOutput, ...lines.slice(-RECENT_LINES)].slice(-RECENT_LINES);
+      this.recentOutput = [...this.recentOutput, ...lines.slice(-RECENT_LINES)].slice(
+        -RECENT_LINES,
+      );
     });
     stdout?.on("end", () => {
       const rest = incomplete.join("");

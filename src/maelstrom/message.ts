@@ -1,4 +1,6 @@
-/** The messages of the Maelstrom protocol: one JSON object per line with `src`, `dest` and `body`. */
+/**
+ * The messages of the Maelstrom protocol: one JSON object per line with `src`, `dest` and `body`.
+ */
 
 import { isObject, type Json, type JsonObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
@@ -16,7 +18,8 @@ export interface Message {
 }
 
 export type ParsedLine =
-  { readonly ok: true; readonly message: Message } | { readonly ok: false; readonly problem: string };
+  | { readonly ok: true; readonly message: Message }
+  | { readonly ok: false; readonly problem: string };
 
 export const MESSAGE_EXAMPLE = '{"src": "n1", "dest": "n2", "body": {"type": "...", ...}}';
 
@@ -36,15 +39,23 @@ export function parseLine(text: string): ParsedLine {
     return { ok: false, problem: `not JSON: ${errorMessage(error)}` };
   }
   if (!isObject(json)) return { ok: false, problem: "not a JSON object" };
-  if (text.length > 2 * NESTING_MAX && isNestedTooDeeply(json))
+  if (text.length > 2 * NESTING_MAX && isNestedTooDeeply(json)) {
     return { ok: false, problem: `nested more than ${NESTING_MAX} levels deep` };
+  }
   const { src, dest, body } = json;
-  if (typeof src !== "string") return { ok: false, problem: describeField("src", src, "the name of the sender") };
-  if (typeof dest !== "string") return { ok: false, problem: describeField("dest", dest, "the name of the receiver") };
+  if (typeof src !== "string") {
+    return { ok: false, problem: describeField("src", src, "the name of the sender") };
+  }
+  if (typeof dest !== "string") {
+    return { ok: false, problem: describeField("dest", dest, "the name of the receiver") };
+  }
   if (!isObject(body)) return { ok: false, problem: describeField("body", body, "an object") };
   // The network adds its own id. Strict parsers reject an object with two.
   const { id, ...rest } = json;
-  return { ok: true, message: { src, dest, body, text: id === undefined ? text.trimStart() : JSON.stringify(rest) } };
+  return {
+    ok: true,
+    message: { src, dest, body, text: id === undefined ? text.trimStart() : JSON.stringify(rest) },
+  };
 }
 
 const describeField = (name: string, value: Json | undefined, expected: string): string =>
@@ -56,8 +67,8 @@ const LONG_NUMBER = /\d{16}|\d[eE]/;
 const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 
 /**
- * Like JSON.parse, but returns integers beyond 2^53 as strings of digits. JSON.parse rounds them, so that two different
- * 64-bit ids could become equal.
+ * Like JSON.parse, but returns integers beyond 2^53 as strings of digits. JSON.parse rounds them,
+ * so that two different 64-bit ids could become equal.
  *
  * @throws SyntaxError
  */
@@ -68,12 +79,16 @@ export function parseExactJson(text: string): unknown {
 
 function quoteUnsafeInteger(token: string): string {
   const value = Number(token);
-  if (token.startsWith('"') || Number.isSafeInteger(value) || !Number.isInteger(value)) return token;
+  if (token.startsWith('"') || Number.isSafeInteger(value) || !Number.isInteger(value)) {
+    return token;
+  }
   return `"${/^-?\d+$/.test(token) ? token : BigInt(value)}"`;
 }
 
 /** The error codes of the protocol. Definite: the operation did not happen and never will. */
-export const ERROR_CODES: { readonly [code: string]: { readonly name: string; readonly definite: boolean } } = {
+export const ERROR_CODES: {
+  readonly [code: string]: { readonly name: string; readonly definite: boolean };
+} = {
   0: { name: "timeout", definite: false },
   1: { name: "node-not-found", definite: true },
   10: { name: "not-supported", definite: true },

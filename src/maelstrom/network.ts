@@ -1,18 +1,25 @@
 /**
- * The simulated network between nodes, services and clients: latency, partitions, loss, duplicates and reordering.
+ * The simulated network between nodes, services and clients: latency, partitions, loss, duplicates
+ * and reordering.
  *
- * As in Maelstrom, latency applies to messages between nodes and to services, but not to clients, because slow clients hide
- * anomalies. Partitions never separate nodes from services.
+ * As in Maelstrom, latency applies to messages between nodes and to services, but not to clients,
+ * because slow clients hide anomalies. Partitions never separate nodes from services.
  *
- * The latency of a message depends only on the seed, its link, and how many messages the link carried before. The same
- * conversation therefore gets the same delays, regardless of how the operating system schedules the nodes.
+ * The latency of a message depends only on the seed, its link, and how many messages the link
+ * carried before. The same conversation therefore gets the same delays, regardless of how the
+ * operating system schedules the nodes.
  */
 
 import { addTo } from "../../checker/base/lists.js";
 import { draw } from "../../checker/base/random.js";
 import type { Network } from "../../nemesis/index.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
-import { CLIENTS, type LinkCounters, type LinkDelay, type PacketEffects } from "../../nemesis/system.js";
+import {
+  CLIENTS,
+  type LinkCounters,
+  type LinkDelay,
+  type PacketEffects,
+} from "../../nemesis/system.js";
 import type { MaelstromMessageLog } from "./message-log.js";
 import type { Message } from "./message.js";
 
@@ -25,7 +32,10 @@ export interface Latency {
 
 export interface Endpoint {
   readonly kind: "node" | "client" | "service";
-  /** In the message log: 1 + the process whose operation the client executes. 0 for nodes and services. */
+  /**
+   * In the message log: 1 + the process whose operation the client executes. 0 for nodes and
+   * services.
+   */
   readonly connection: number;
   /** `id` is unique per message. */
   receive(message: Message, id: number): void;
@@ -115,7 +125,8 @@ export class SimulatedNetwork {
       packet: async (from, to, packet) => {
         this.#link(from, to).packet = packet;
       },
-      counters: async () => [...this.#links.values()].flatMap((links) => [...links.values()].map(readCounters)),
+      counters: async () =>
+        [...this.#links.values()].flatMap((links) => [...links.values()].map(readCounters)),
     };
   }
 
@@ -150,7 +161,10 @@ export class SimulatedNetwork {
     }
     const isReordered = happens("reorder");
     if (isReordered) link.reorderedMessages++;
-    this.#schedule(transit, delayMs + (isReordered ? REORDER_MS_MAX * this.#draw(link, n, "reorder delay") : 0));
+    this.#schedule(
+      transit,
+      delayMs + (isReordered ? REORDER_MS_MAX * this.#draw(link, n, "reorder delay") : 0),
+    );
     if (happens("duplicate")) {
       link.duplicatedMessages++;
       this.#schedule(transit, delayMs + REORDER_MS_MAX * this.#draw(link, n, "duplicate delay"));
@@ -263,7 +277,10 @@ const readCounters = (link: Link): LinkCounters => ({
   reorderedMessages: link.reorderedMessages,
 });
 
-/** Calls `onDue` for each item after its delay. Items are grouped by millisecond, so that one timer is enough. */
+/**
+ * Calls `onDue` for each item after its delay. Items are grouped by millisecond, so that one timer
+ * is enough.
+ */
 class DelayQueue<Item> {
   readonly #onDue: (item: Item) => void;
   readonly #itemsByMs = new Map<number, Item[]>();

@@ -1,4 +1,7 @@
-/** Explains mistakes of nodes to their authors: the offending line, the expected one, and the latest output. */
+/**
+ * Explains mistakes of nodes to their authors: the offending line, the expected one, and the latest
+ * output.
+ */
 
 import { readFileSync } from "node:fs";
 import type { MalformedReply } from "./client.js";
@@ -43,7 +46,10 @@ const ERROR_LINES = 15;
 export function formatProblem({ node, what, quotes, hint }: NodeProblem): string {
   const quoted = quotes
     .filter(([, lines]) => lines.length > 0)
-    .flatMap(([heading, lines]) => [`  ${heading}:`, ...lines.map((line) => `    ${truncateLine(line)}`)]);
+    .flatMap(([heading, lines]) => [
+      `  ${heading}:`,
+      ...lines.map((line) => `    ${truncateLine(line)}`),
+    ]);
   return [`${node} ${what}`, ...quoted, ...(hint === null ? [] : [`  ${hint}`])].join("\n");
 }
 
@@ -106,24 +112,46 @@ export const acceptedWithWarning = (node: MessageStream, what: string): NodeProb
 });
 
 /** `file`: the program of the node. */
-export const unexpectedExit = (node: MessageStream, file: string, { code, signal }: ExitStatus): NodeProblem => ({
+export const unexpectedExit = (
+  node: MessageStream,
+  file: string,
+  { code, signal }: ExitStatus,
+): NodeProblem => ({
   kind: "exit",
   node: node.name,
-  what: signal === null ? `exited with code ${code}` : `was killed by ${signal}, which kvtest did not send`,
+  what:
+    signal === null
+      ? `exited with code ${code}`
+      : `was killed by ${signal}, which kvtest did not send`,
   quotes: quoteOutput(node),
-  hint: code === 0 ? "A node must read messages until its standard input is closed." : findScriptProblem(file),
+  hint:
+    code === 0
+      ? "A node must read messages until its standard input is closed."
+      : findScriptProblem(file),
 });
 
-/** Finds mistakes in the first line of a script; null: there is none, or the program is not a script. */
+/**
+ * Finds mistakes in the first line of a script; null: there is none, or the program is not a
+ * script.
+ */
 function findScriptProblem(file: string): string | null {
   const [first = "", ...rest] = readFileSync(file).subarray(0, 500).toString("latin1").split("\n");
-  if (first.startsWith("#!")) return first.endsWith("\r") ? `${file} has Windows line endings.` : null;
+  if (first.startsWith("#!")) {
+    return first.endsWith("\r") ? `${file} has Windows line endings.` : null;
+  }
   const isText = rest.length > 0 && /^[\t\r\x20-\x7e]*$/.test(first);
-  return isText ? `${file} has no first line such as #!/usr/bin/env node, so the shell executed it.` : null;
+  return isText
+    ? `${file} has no first line such as #!/usr/bin/env node, so the shell executed it.`
+    : null;
 }
 
 /** `error`: how the request failed. */
-export const requestFailed = (node: MessageStream, request: string, error: string, timeoutMs: number): NodeProblem => ({
+export const requestFailed = (
+  node: MessageStream,
+  request: string,
+  error: string,
+  timeoutMs: number,
+): NodeProblem => ({
   kind: "no-reply",
   node: node.name,
   what: error.startsWith("timeout")
@@ -155,7 +183,11 @@ export function startFailed(node: string, file: string, error: unknown): NodePro
   };
 }
 
-export const tooManyMessages = (nodes: readonly string[], messages: number, requests: number): NodeProblem => ({
+export const tooManyMessages = (
+  nodes: readonly string[],
+  messages: number,
+  requests: number,
+): NodeProblem => ({
   kind: "load",
   node: nodes.join(", "),
   what: `sent each other ${messages} messages for ${requests} requests`,

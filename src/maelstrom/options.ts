@@ -1,4 +1,7 @@
-/** Translates the options of `maelstrom test` into those of a test. Names and defaults are Maelstrom's. */
+/**
+ * Translates the options of `maelstrom test` into those of a test. Names and defaults are
+ * Maelstrom's.
+ */
 
 import { type PartitionShape, NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { NAMED_NODES_MAX } from "../core/test-spec.js";
@@ -11,26 +14,52 @@ export const MAELSTROM_OPTIONS = {
     "number of nodes, called n0, n1, ... (default: see --nodes)",
     integer({ min: 1, max: NAMED_NODES_MAX }),
   ),
-  nodes: option("names of the nodes", list(), { placeholder: "<names>", default: "n1,n2,n3,n4,n5" }),
-  rate: option("requests per second of all clients together", text(), { placeholder: "<ops/s>", default: 5 }),
+  nodes: option("names of the nodes", list(), {
+    placeholder: "<names>",
+    default: "n1,n2,n3,n4,n5",
+  }),
+  rate: option("requests per second of all clients together", text(), {
+    placeholder: "<ops/s>",
+    default: 5,
+  }),
   timeLimit: option("duration of the main phase", text(), { placeholder: "<s>", default: 60 }),
-  concurrency: option("number of clients; 2n: two per node", text(), { placeholder: "<n>", default: "1n" }),
+  concurrency: option("number of clients; 2n: two per node", text(), {
+    placeholder: "<n>",
+    default: "1n",
+  }),
   nemesis: option("partition, kill, pause, delay, packet, clock, disk, ...", list(), {
     placeholder: "<faults>",
     default: "none",
   }),
-  nemesisInterval: option("mean time between two faults of the same kind", text(), { placeholder: "<s>", default: 10 }),
-  testCount: option("number of tests; with --seed, all of them use this seed", integer({ min: 1, max: 1e6 }), {
-    default: 1,
+  nemesisInterval: option("mean time between two faults of the same kind", text(), {
+    placeholder: "<s>",
+    default: 10,
   }),
-  seed: option("seed of the requests, faults and latencies (default: random)", text(), { placeholder: "<n>" }),
+  testCount: option(
+    "number of tests; with --seed, all of them use this seed",
+    integer({ min: 1, max: 1e6 }),
+    {
+      default: 1,
+    },
+  ),
+  seed: option("seed of the requests, faults and latencies (default: random)", text(), {
+    placeholder: "<n>",
+  }),
 };
 
 const NETWORK_FAULTS = ["partition", "delay", "packet"];
 /** The partitions that Maelstrom draws from. */
-const PARTITIONS: readonly PartitionShape[] = ["one", "minority-third", "majority", "majorities-ring"];
+const PARTITIONS: readonly PartitionShape[] = [
+  "one",
+  "minority-third",
+  "majority",
+  "majorities-ring",
+];
 
-/** `given`: also has the workload, `node` and the settings. The options of the test are validated with it. */
+/**
+ * `given`: also has the workload, `node` and the settings. The options of the test are validated
+ * with it.
+ */
 export function translateMaelstromOptions(
   given: Given,
   problems: string[],
@@ -40,8 +69,11 @@ export function translateMaelstromOptions(
     { ...given, nodes: given["node"] ?? given["nodes"] },
     problems,
   );
-  if (bin === undefined) problems.push("--bin is missing (expected the program of a node, such as --bin ./echo.py)");
-  const nodes = nodeCount === undefined ? options.nodes : Array.from({ length: nodeCount }, (_, i) => `n${i}`);
+  if (bin === undefined) {
+    problems.push("--bin is missing (expected the program of a node, such as --bin ./echo.py)");
+  }
+  const nodes =
+    nodeCount === undefined ? options.nodes : Array.from({ length: nodeCount }, (_, i) => `n${i}`);
   const perNode = /^(\d+)n$/.exec(options.concurrency)?.[1];
   // A single node has no links. Maelstrom accepts `--node-count 1 --nemesis partition`, too.
   const nemesis = options.nemesis.filter(
@@ -51,7 +83,9 @@ export function translateMaelstromOptions(
   const settings = Object.entries(MAELSTROM_SETTINGS).flatMap(([name, schema]) => {
     const before = problems.length;
     readOptions({ [name]: schema }, given, problems);
-    return given[name] === undefined || problems.length > before ? [] : [[name, given[name]] as const];
+    return given[name] === undefined || problems.length > before
+      ? []
+      : [[name, given[name]] as const];
   });
   const shapes = PARTITIONS.filter((shape) => NODES_MIN[shape] <= nodes.length);
   return {
@@ -64,7 +98,10 @@ export function translateMaelstromOptions(
       concurrency: perNode === undefined ? options.concurrency : Number(perNode) * nodes.length,
       nemesis: nemesis.length === 0 ? "none" : nemesis,
       ...(nemesis.length > 0 && { nemesisInterval }),
-      set: { ...Object.fromEntries(settings), ...(nemesis.includes("partition") && { "partition.shapes": shapes }) },
+      set: {
+        ...Object.fromEntries(settings),
+        ...(nemesis.includes("partition") && { "partition.shapes": shapes }),
+      },
     },
   };
 }

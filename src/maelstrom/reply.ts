@@ -1,4 +1,7 @@
-/** The expected shape of replies, as data: used to validate replies and to show an example in error messages. */
+/**
+ * The expected shape of replies, as data: used to validate replies and to show an example in error
+ * messages.
+ */
 
 import type { Json } from "../../checker/history/event.js";
 import { isObject, type JsonObject } from "../../checker/base/json.js";
@@ -14,12 +17,18 @@ export interface ReplyShape {
   readonly fields: { readonly [name: string]: Field };
 }
 
-export const replyShape = (type: string, fields: ReplyShape["fields"] = {}): ReplyShape => ({ type, fields });
+export const replyShape = (type: string, fields: ReplyShape["fields"] = {}): ReplyShape => ({
+  type,
+  fields,
+});
 
 export const anyValue = (example: string): Field => ({ accepts: () => true, example });
 export const INTEGER: Field = { accepts: (value) => Number.isInteger(value), example: "42" };
 /** null counts as empty: this is how Go encodes a nil slice. */
-export const LIST: Field = { accepts: (value) => value === null || Array.isArray(value), example: "[1, 2, 3]" };
+export const LIST: Field = {
+  accepts: (value) => value === null || Array.isArray(value),
+  example: "[1, 2, 3]",
+};
 /** null counts as empty: this is how Go encodes a nil map. */
 export const mapOf = (accepts: (value: Json) => boolean, example: string): Field => ({
   accepts: (value) => value === null || (isObject(value) && Object.values(value).every(accepts)),
@@ -35,11 +44,15 @@ export const formatExample = ({ type, fields }: ReplyShape, inReplyTo: number): 
 /** Describes how the body differs from the expected shape; null: it matches. */
 export function findReplyProblem(body: JsonObject, expected: ReplyShape): string | null {
   const { type } = body;
-  if (type !== expected.type) return `its type is ${JSON.stringify(type ?? null)}, not "${expected.type}"`;
+  if (type !== expected.type) {
+    return `its type is ${JSON.stringify(type ?? null)}, not "${expected.type}"`;
+  }
   const problems = Object.entries(expected.fields).flatMap(([name, { accepts, example }]) => {
     const value = body[name];
     if (value === undefined) return [`it has no "${name}"`];
-    return accepts(value) ? [] : [`"${name}" is ${JSON.stringify(value)} (expected a value such as ${example})`];
+    return accepts(value)
+      ? []
+      : [`"${name}" is ${JSON.stringify(value)} (expected a value such as ${example})`];
   });
   return problems.length === 0 ? null : problems.join("; ");
 }

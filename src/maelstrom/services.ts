@@ -1,8 +1,10 @@
 /**
- * The services that Maelstrom offers to nodes: the key-value stores `lin-kv` (linearizable), `seq-kv` (sequentially
- * consistent) and `lww-kv` (eventually consistent), and the timestamp oracle `lin-tso`.
+ * The services that Maelstrom offers to nodes: the key-value stores `lin-kv` (linearizable),
+ * `seq-kv` (sequentially consistent) and `lww-kv` (eventually consistent), and the timestamp oracle
+ * `lin-tso`.
  *
- * They use the weakness that their consistency model allows: `seq-kv` returns old values, `lww-kv` loses writes.
+ * They use the weakness that their consistency model allows: `seq-kv` returns old values, `lww-kv`
+ * loses writes.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -24,7 +26,10 @@ export const createServices = (seed: number): { readonly [name: string]: Service
 /** Handles a message to a service and returns its reply. */
 export const replyTo = ({ src, dest, body }: Message, service: Service): Message => {
   const { msg_id: id } = body;
-  return createMessage(dest, src, { ...service(body, src), ...(id === undefined ? {} : { in_reply_to: id }) });
+  return createMessage(dest, src, {
+    ...service(body, src),
+    ...(id === undefined ? {} : { in_reply_to: id }),
+  });
 };
 
 /** Returns the value of a key; undefined: the key does not exist. */
@@ -43,13 +48,21 @@ function execute(lookup: Lookup, request: JsonObject): readonly [reply: Body, wr
   const type: unknown = request["type"];
   switch (type) {
     case "read":
-      return [current === undefined ? KEY_DOES_NOT_EXIST : { type: "read_ok", value: current }, null];
+      return [
+        current === undefined ? KEY_DOES_NOT_EXIST : { type: "read_ok", value: current },
+        null,
+      ];
     case "write":
       return [{ type: "write_ok" }, { key, value }];
     case "cas":
-      if (current === undefined && request["create_if_not_exists"] !== true) return [KEY_DOES_NOT_EXIST, null];
+      if (current === undefined && request["create_if_not_exists"] !== true) {
+        return [KEY_DOES_NOT_EXIST, null];
+      }
       if (current !== undefined && !isDeepStrictEqual(current, from)) {
-        return [error(22, `current value ${JSON.stringify(current)} is not ${JSON.stringify(from)}`), null];
+        return [
+          error(22, `current value ${JSON.stringify(current)} is not ${JSON.stringify(from)}`),
+          null,
+        ];
       }
       return [{ type: "cas_ok" }, { key, value: to }];
     default:
@@ -77,15 +90,17 @@ function createLinearizableStore(): Service {
 
 function createTimestampOracle(): Service {
   let next = 0;
-  return (request) => (request["type"] === "ts" ? { type: "ts_ok", ts: next++ } : unsupportedRequest(request, "ts"));
+  return (request) =>
+    request["type"] === "ts" ? { type: "ts_ok", ts: next++ } : unsupportedRequest(request, "ts");
 }
 
 /** Number of states that reads can return, including the latest. */
 const STATES_MAX = 32;
 
 /**
- * All clients see the states in the same order, but may lag behind. A request that changes nothing is answered from a
- * random state between the latest that its client has seen and the latest of all. Others are executed on the latest.
+ * All clients see the states in the same order, but may lag behind. A request that changes nothing
+ * is answered from a random state between the latest that its client has seen and the latest of
+ * all. Others are executed on the latest.
  */
 function createSequentialStore(seed: number): Service {
   /** All values of a key, with the number of the state in which each was written. */
@@ -124,18 +139,27 @@ interface Replica {
   readonly entries: Map<string, { readonly value: Json; readonly time: number }>;
 }
 
-/** Each request first merges two random replicas, then runs on a random one. The write with the later timestamp wins. */
+/**
+ * Each request first merges two random replicas, then runs on a random one. The write with the
+ * later timestamp wins.
+ */
 function createLastWriteWinsStore(seed: number): Service {
-  const replicas = Array.from({ length: REPLICAS }, (): Replica => ({ time: 0, entries: new Map() }));
+  const replicas = Array.from(
+    { length: REPLICAS },
+    (): Replica => ({ time: 0, entries: new Map() }),
+  );
   let requests = 0;
   return (request) => {
     const n = requests++;
-    const chooseReplica = (label: string): Replica => replicas[uniformIndex(draw(seed, n, label), REPLICAS)]!;
+    const chooseReplica = (label: string): Replica =>
+      replicas[uniformIndex(draw(seed, n, label), REPLICAS)]!;
     mergeReplica(chooseReplica("lww-kv from"), chooseReplica("lww-kv to"));
     const replica = chooseReplica("lww-kv");
     const { create_if_not_exists: _, ...supported } = request;
     const [reply, write] = execute((key) => replica.entries.get(key)?.value, supported);
-    if (write !== null) replica.entries.set(write.key, { value: write.value, time: replica.time++ });
+    if (write !== null) {
+      replica.entries.set(write.key, { value: write.value, time: replica.time++ });
+    }
     return reply;
   };
 }

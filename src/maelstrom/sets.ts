@@ -13,7 +13,8 @@ const setOps = (seed: number, add: "broadcast" | "add"): Generator =>
   generateStatefulOps({
     seed,
     state: 0,
-    op: (_, random, __, next) => (random("f") < 0.5 ? [{ f: add, key: null, value: next }, next + 1] : [READ, next]),
+    op: (_, random, __, next) =>
+      random("f") < 0.5 ? [{ f: add, key: null, value: next }, next + 1] : [READ, next],
   });
 
 const final: FinalPhase = {
@@ -21,7 +22,9 @@ const final: FinalPhase = {
   read: () => READ,
   hasConverged: (results, { acknowledged }) => {
     const sets = results.map((result) => new Set(Array.isArray(result) ? result : []));
-    return sets.every((set) => set.size === sets[0]?.size && acknowledged.every((element) => set.has(element)));
+    return sets.every(
+      (set) => set.size === sets[0]?.size && acknowledged.every((element) => set.has(element)),
+    );
   },
 };
 
@@ -34,7 +37,9 @@ export const broadcast: MaelstromWorkload = {
   createExecutor:
     () =>
     async ({ f, value }, request) => {
-      if (f === "read") return (await request({ type: "read" }, BROADCAST_READ_OK))["messages"] ?? null;
+      if (f === "read") {
+        return (await request({ type: "read" }, BROADCAST_READ_OK))["messages"] ?? null;
+      }
       await request({ type: "broadcast", message: value }, replyShape("broadcast_ok"));
       return value;
     },

@@ -10,7 +10,10 @@ export function createTopology(
 ): { readonly [node: string]: readonly string[] } {
   const neighbours = NEIGHBOURS[topology];
   return Object.fromEntries(
-    nodes.map((node, i) => [node, neighbours(i, nodes.length).flatMap((other) => nodes[other] ?? [])]),
+    nodes.map((node, i) => [
+      node,
+      neighbours(i, nodes.length).flatMap((other) => nodes[other] ?? []),
+    ]),
   );
 }
 
@@ -23,7 +26,12 @@ const line: Neighbours = (i) => [i - 1, i + 1];
 const grid: Neighbours = (i, count) => {
   const side = Math.ceil(Math.sqrt(count));
   const column = i % side;
-  return [i + side, i - side, ...(column < side - 1 ? [i + 1] : []), ...(column > 0 ? [i - 1] : [])];
+  return [
+    i + side,
+    i - side,
+    ...(column < side - 1 ? [i + 1] : []),
+    ...(column > 0 ? [i - 1] : []),
+  ];
 };
 
 const tree =
@@ -33,7 +41,8 @@ const tree =
     ...Array.from({ length: branches }, (_, k) => i * branches + k + 1),
   ];
 
-const total: Neighbours = (i, count) => Array.from({ length: count }, (_, k) => k).filter((k) => k !== i);
+const total: Neighbours = (i, count) =>
+  Array.from({ length: count }, (_, k) => k).filter((k) => k !== i);
 
 const NEIGHBOURS: { readonly [topology in Topology]: Neighbours } = {
   grid,

@@ -9,7 +9,10 @@ import type { MaelstromWorkload } from "./workload.js";
 
 type MicroOp = readonly [f: string, key: string, value: Json];
 
-/** Some languages return 0 for a key that is missing in a map. Written values start at 1, so it cannot be a real one. */
+/**
+ * Some languages return 0 for a key that is missing in a map. Written values start at 1, so it
+ * cannot be a real one.
+ */
 const ZERO_VALUE = 0;
 
 const createTxnWorkload = (
@@ -33,7 +36,11 @@ const createTxnWorkload = (
         );
         return microOpsOf(reply["txn"] ?? null).map(([f, , result], i) => {
           const isZeroValue = f === "r" && result === ZERO_VALUE;
-          if (isZeroValue) warn("returns 0 for keys that were never written (expected null; kvtest treats it as null)");
+          if (isZeroValue) {
+            warn(
+              "returns 0 for keys that were never written (expected null; kvtest treats it as null)",
+            );
+          }
           return [f, requested[i]![1], isZeroValue ? null : (result ?? null)];
         });
       },
@@ -45,7 +52,10 @@ const createTxnWorkload = (
 const microOpsOf = (value: Json): readonly MicroOp[] => value as unknown as readonly MicroOp[];
 
 /** Accepts the requested micro-operations in the same order, with results for the reads. */
-const completed = (requested: readonly MicroOp[], isReadResult: (value: Json) => boolean): Field => ({
+const completed = (
+  requested: readonly MicroOp[],
+  isReadResult: (value: Json) => boolean,
+): Field => ({
   accepts: (value) =>
     Array.isArray(value) &&
     value.length === requested.length &&
@@ -56,8 +66,13 @@ const completed = (requested: readonly MicroOp[], isReadResult: (value: Json) =>
       if (doneF !== f || Number(doneKey) !== toWireKey(key)) return false;
       return f === "r" ? isReadResult(result) : result === argument;
     }),
-  example: JSON.stringify(requested.map(([f, key, argument]) => [f, toWireKey(key), f === "r" ? "..." : argument])),
+  example: JSON.stringify(
+    requested.map(([f, key, argument]) => [f, toWireKey(key), f === "r" ? "..." : argument]),
+  ),
 });
 
-export const txnListAppend = createTxnWorkload("list-append", (value) => value === null || Array.isArray(value));
+export const txnListAppend = createTxnWorkload(
+  "list-append",
+  (value) => value === null || Array.isArray(value),
+);
 export const txnRwRegister = createTxnWorkload("rw-register", (value) => !Array.isArray(value));

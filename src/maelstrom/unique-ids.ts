@@ -10,6 +10,7 @@ export const uniqueIds: MaelstromWorkload = {
   check: () => ({ name: "unique-ids" }),
   main: (parameters) => workloads.uniqueIds().generator!(parameters),
   final: { kind: "none" },
-  createExecutor: () => async (_, request) => (await request({ type: "generate" }, GENERATE_OK))["id"] ?? null,
+  createExecutor: () => async (_, request) =>
+    (await request({ type: "generate" }, GENERATE_OK))["id"] ?? null,
   isRead: () => false,
 };

@@ -1,4 +1,6 @@
-/** The interface of a Maelstrom workload: its operations, their requests to a node, and its checker. */
+/**
+ * The interface of a Maelstrom workload: its operations, their requests to a node, and its checker.
+ */
 
 import type { Json } from "../../checker/history/event.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
@@ -20,7 +22,8 @@ interface MaelstromSettings {
   readonly consistencyModels: readonly string[];
 }
 
-export type MaelstromParameters = MaelstromSettings & WorkloadParameters & { readonly nodes: readonly string[] };
+export type MaelstromParameters = MaelstromSettings &
+  WorkloadParameters & { readonly nodes: readonly string[] };
 
 export interface MaelstromWorkload {
   /** The workload as kvtest's checkers know it. */
@@ -33,7 +36,9 @@ export interface MaelstromWorkload {
   /** Whether an operation has no effect on the state of the nodes. */
   readonly isRead: (op: Pick<Invocation, "f" | "value">) => boolean;
   /** A request that every node gets after its init. */
-  readonly setup?: (parameters: MaelstromParameters) => readonly [request: Body, expected: ReplyShape];
+  readonly setup?: (
+    parameters: MaelstromParameters,
+  ) => readonly [request: Body, expected: ReplyShape];
 }
 
 /** The reads after all faults were reverted. `keys` are all keys that the run used. */

@@ -3,7 +3,12 @@
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { listSupportedParams } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate } from "../../nemesis/schedule/draw.js";
-import { DRAWN_KINDS, drawFaults, type DrawOptions, stopsNodes } from "../../nemesis/schedule/draw-faults.js";
+import {
+  DRAWN_KINDS,
+  drawFaults,
+  type DrawOptions,
+  stopsNodes,
+} from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { DEFAULT_SHAPES, NODES_MIN, type PartitionShape } from "../../nemesis/schedule/grudge.js";
 import type { ConfiguredDatabase } from "../core/database.js";
@@ -14,7 +19,10 @@ import { createNumbering, limitWriteWait } from "./written-plan.js";
 
 /** What a plan is made from. */
 export interface PlanInput {
-  readonly test: Pick<TestSpec, "nodes" | "datacenters" | "timeLimitMs" | "nemesis" | "seed" | "simulated">;
+  readonly test: Pick<
+    TestSpec,
+    "nodes" | "datacenters" | "timeLimitMs" | "nemesis" | "seed" | "simulated"
+  >;
   readonly database: Pick<ConfiguredDatabase, "support" | "campaign">;
 }
 
@@ -23,7 +31,9 @@ export const listUsualShapes = (nodes: readonly string[]): readonly PartitionSha
 
 /** Whether the test says what the faults of this kind are drawn from. */
 export function hasSettings({ test: { nemesis, nodes } }: PlanInput, kind: string): boolean {
-  if (kind === "partition" && nemesis.partitions.join() !== listUsualShapes(nodes).join()) return true;
+  if (kind === "partition" && nemesis.partitions.join() !== listUsualShapes(nodes).join()) {
+    return true;
+  }
   return Object.keys(nemesis.params ?? {}).some((param) => findKinds(param).includes(kind));
 }
 
@@ -42,8 +52,11 @@ export function describeDraws(
     hasLeader: supported.hasLeader,
     shapes: nemesis.partitions.filter((shape) => shape !== "leader" || supported.hasLeader),
     datacenters: between.map((name) => datacenters?.nodes[name] ?? []),
-    ...(leaseMs !== undefined && { clients: { names: AIMED_CLIENTS, kinds: supported.clientKinds ?? [], share: 0.5 } }),
-    // Effects that the nodes and the network do not support are not drawn, unless they were chosen explicitly.
+    ...(leaseMs !== undefined && {
+      clients: { names: AIMED_CLIENTS, kinds: supported.clientKinds ?? [], share: 0.5 },
+    }),
+    // Effects that the nodes and the network do not support are not drawn, unless they were chosen
+    // explicitly.
     params: {
       ...listSupportedParams(supported),
       ...(leaseMs !== undefined && { "delay.latency": [0.1 * leaseMs, 1.5 * leaseMs] }),
@@ -54,7 +67,10 @@ export function describeDraws(
 }
 
 /** What the cluster must be set up for, whichever faults of these kinds are drawn. */
-export function findDrawnNeeds({ test: { nemesis } }: PlanInput, kinds: readonly string[]): FaultNeeds {
+export function findDrawnNeeds(
+  { test: { nemesis } }: PlanInput,
+  kinds: readonly string[],
+): FaultNeeds {
   const distributions = (nemesis.params?.["delay.distributions"] ?? ["uniform"]).map(String);
   return {
     kinds: DRAWN_KINDS.filter((kind) => kinds.includes(kind)),
@@ -63,24 +79,36 @@ export function findDrawnNeeds({ test: { nemesis } }: PlanInput, kinds: readonly
   };
 }
 
-/** A write that was acknowledged too early is lost only if the kill comes at once. The other kills hit any moment. */
+/**
+ * A write that was acknowledged too early is lost only if the kill comes at once. The other kills
+ * hit any moment.
+ */
 const AFTER_WRITE_SHARE = 0.5;
 
 export const followsWrite = (seed: number, turn: number, kind: string): boolean =>
   stopsNodes(kind) && createDraw(seed, turn, kind)("after") < AFTER_WRITE_SHARE;
 
 /** `turn`: how many faults of this kind the run has drawn before. */
-export function drawHold(input: PlanInput, kind: string, { forMs, turn }: { forMs: number; turn: number }): Hold {
+export function drawHold(
+  input: PlanInput,
+  kind: string,
+  { forMs, turn }: { forMs: number; turn: number },
+): Hold {
   const [fault] = drawFaults([kind], { ...describeDraws(input), forMs, turn });
-  return { fault: fault!, forMs, ...(followsWrite(input.test.seed, turn, kind) && { after: "write" }) };
+  return {
+    fault: fault!,
+    forMs,
+    ...(followsWrite(input.test.seed, turn, kind) && { after: "write" }),
+  };
 }
 
 /** More kinds at once would let nothing succeed. */
 const OVERLAPPING_MAX = 3;
 
 /**
- * The one trial of a test with `--nemesis-interval`, as in Maelstrom: in each interval, one fault of each kind lasts for about half
- * of the time. A few kinds overlap. More than that take turns, and so do kinds that each stop nodes.
+ * The one trial of a test with `--nemesis-interval`, as in Maelstrom: in each interval, one fault
+ * of each kind lasts for about half of the time. A few kinds overlap. More than that take turns,
+ * and so do kinds that each stop nodes.
  */
 export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
   const { nemesis, seed, timeLimitMs } = input.test;
@@ -95,15 +123,26 @@ export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
       const kind = group[i]!;
       // Nodes are stopped last, so that the other faults have had an effect by then.
       const [earliest, latest] = stopsNodes(kind) ? [0.35, 0.5] : [0.05, 0.3];
-      const atMs = Math.floor(stepMs * interpolate(earliest, latest, createDraw(seed, turn, kind)("begin")));
-      return limitWriteWait({ id: "", atMs, forMs, fault, ...(followsWrite(seed, turn, kind) && { after: "write" }) });
+      const atMs = Math.floor(
+        stepMs * interpolate(earliest, latest, createDraw(seed, turn, kind)("begin")),
+      );
+      return limitWriteWait({
+        id: "",
+        atMs,
+        forMs,
+        fault,
+        ...(followsWrite(seed, turn, kind) && { after: "write" }),
+      });
     }),
     forMs: stepMs,
   });
-  const steps = Array.from({ length: turns }, (_, turn) => groups.map((group) => drawStep(group, turn))).flat();
+  const steps = Array.from({ length: turns }, (_, turn) =>
+    groups.map((group) => drawStep(group, turn)),
+  ).flat();
   const last = { ...steps.pop()!, forMs: timeLimitMs - steps.length * stepMs };
   return createNumbering()({ name: "faults at intervals", steps: [...steps, last] });
 }
 
 /** The kinds of faults that have this setting. */
-export const findKinds = (setting: string): readonly string[] => FAULT_PARAMS.get(setting)?.kinds ?? ["partition"];
+export const findKinds = (setting: string): readonly string[] =>
+  FAULT_PARAMS.get(setting)?.kinds ?? ["partition"];

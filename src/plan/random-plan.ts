@@ -1,12 +1,20 @@
 /**
- * Draws trials one after the other, for `--random` and campaigns. Each depends on what the ones before have shown: how long a
- * failover takes, which kinds of faults have an effect, and where the time went. The same seed and results give the same trials.
+ * Draws trials one after the other, for `--random` and campaigns. Each depends on what the ones
+ * before have shown: how long a failover takes, which kinds of faults have an effect, and where the
+ * time went. The same seed and results give the same trials.
  *
- * Nothing here knows a database or a bug. The faults come from their own records, so a new kind is drawn without a change here.
+ * Nothing here knows a database or a bug. The faults come from their own records, so a new kind is
+ * drawn without a change here.
  */
 
 import { FAULT_PARAMS, type Fault, nameFault, type TimedFault } from "../../nemesis/fault.js";
-import { createDraw, interpolate, type LabelledDraw, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
+import {
+  createDraw,
+  interpolate,
+  type LabelledDraw,
+  pickOne,
+  shuffle,
+} from "../../nemesis/schedule/draw.js";
 import { drawFaults, type DrawOptions, stopsNodes } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { isolate } from "../../nemesis/schedule/grudge.js";
@@ -27,7 +35,9 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
   *trials() {
     const drawer = new TrialDrawer(input);
     const number = createNumbering();
-    for (let trial = drawer.next(); trial !== null; trial = drawer.next()) drawer.learn(yield number(trial));
+    for (let trial = drawer.next(); trial !== null; trial = drawer.next()) {
+      drawer.learn(yield number(trial));
+    }
     return [];
   },
 });
@@ -43,11 +53,19 @@ type DrawnStep = Situation & { readonly source: string; readonly step: Step };
 
 /** These kinds take a node away for as long as they last, and destroy nothing. */
 const OUTAGES = ["partition", "pause", "kill"];
-/** The situations that only take the leader away, or a node. They get twice the time if that causes an election. */
+/**
+ * The situations that only take the leader away, or a node. They get twice the time if that causes
+ * an election.
+ */
 const OF_LEADER = ["failover", "away"];
-/** Stands for the failover time until that is measured, and where nodes go on without an election. */
+/**
+ * Stands for the failover time until that is measured, and where nodes go on without an election.
+ */
 const UNIT_MS = 200;
-/** The share of the runs in which a node misses thousands of writes. That takes a whole run, so it cannot have a share of each. */
+/**
+ * The share of the runs in which a node misses thousands of writes. That takes a whole run, so it
+ * cannot have a share of each.
+ */
 const FAR_BEHIND_SHARE = 0.25;
 /** The share of the outages that the next one follows at once, while the cluster recovers. */
 const FOLLOWED_SHARE = 1 / 3;
@@ -64,7 +82,10 @@ class TrialDrawer {
   readonly #outages: readonly string[];
   /** The longest that a step waits for an event. */
   readonly #longMs: number;
-  /** The measured failover times, by the node that was away, or "leader". An empty list: it was not replaced in time. */
+  /**
+   * The measured failover times, by the node that was away, or "leader". An empty list: it was not
+   * replaced in time.
+   */
   readonly #failoversMs = new Map<string, number[]>();
   readonly #kinds = new Map<string, { drawn: number; effective: number }>();
   /** The time that each situation has had so far. */
@@ -82,11 +103,16 @@ class TrialDrawer {
     this.#input = input;
     this.#elects = faults.hasLeader && hasFailover && test.nodes.length > 1;
     this.#isFragile = database.campaign.withoutFaults?.includes("kill-all") === true;
-    this.#outages = OUTAGES.filter((kind) => test.nemesis.faults.includes(kind) && (kind !== "partition" || cutsNodes));
+    this.#outages = OUTAGES.filter(
+      (kind) => test.nemesis.faults.includes(kind) && (kind !== "partition" || cutsNodes),
+    );
     this.#longMs = test.timeLimitMs / 3;
   }
 
-  /** Each gets about the same share of the time. Null: it is not possible here, or not needed any more. */
+  /**
+   * Each gets about the same share of the time. Null: it is not possible here, or not needed any
+   * more.
+   */
   readonly #situations: { readonly [name: string]: () => Situation | null } = {
     failover: () => {
       const { test, database } = this.#input;
@@ -106,7 +132,8 @@ class TrialDrawer {
     // A lease must expire several times on one node, while the others renew it.
     lease: () => {
       const forMs = this.#drawLeasesMs();
-      const kinds = !this.#spentMs.has("lease") && this.#outages.includes("pause") ? ["pause"] : this.#outages;
+      const kinds =
+        !this.#spentMs.has("lease") && this.#outages.includes("pause") ? ["pause"] : this.#outages;
       const away = forMs === null ? null : this.#takeAway(this.#drawNode(), forMs, kinds);
       return away && { ...away, name: `${away.name} for long` };
     },
@@ -114,28 +141,43 @@ class TrialDrawer {
     client: () => {
       const { clients } = describeDraws(this.#input);
       // That a kind has no effect between the nodes says nothing about clients.
-      const kinds = clients?.kinds.filter((one) => this.#input.test.nemesis.faults.includes(one)) ?? [];
+      const kinds =
+        clients?.kinds.filter((one) => this.#input.test.nemesis.faults.includes(one)) ?? [];
       const forMs = this.#drawLeasesMs();
       if (clients === undefined || kinds.length === 0 || forMs === null) return null;
       const kind =
-        !this.#spentMs.has("client") && kinds.includes("partition") ? "partition" : pickOne(kinds, this.#pick("kind"));
+        !this.#spentMs.has("client") && kinds.includes("partition")
+          ? "partition"
+          : pickOne(kinds, this.#pick("kind"));
       const drawn = this.#overlap([kind], { forMs, clients: { ...clients, share: 1 } });
       return drawn && { ...drawn, name: `${drawn.name} of one client for long` };
     },
     long: () => {
       const forMs = this.#drawLeasesMs();
-      const drawn = forMs === null ? null : this.#overlap([this.#drawKind((one) => !stopsNodes(one))], { forMs });
+      const drawn =
+        forMs === null
+          ? null
+          : this.#overlap([this.#drawKind((one) => !stopsNodes(one))], { forMs });
       return drawn && { ...drawn, name: `${drawn.name} for long` };
     },
     // A leader comes back after it was deposed, with the writes that it has accepted meanwhile.
-    away: () => this.#takeAway(this.#elects ? "leader" : this.#drawNode(), this.#drawMs(0.5, 4, "away")),
-    // Databases keep some dozens to some thousands of entries for a node that is behind. Then it needs a snapshot.
+    away: () =>
+      this.#takeAway(this.#elects ? "leader" : this.#drawNode(), this.#drawMs(0.5, 4, "away")),
+    // Databases keep some dozens to some thousands of entries for a node that is behind. Then it
+    // needs a snapshot.
     behind: () => {
       const { seed, nodes, timeLimitMs } = this.#input.test;
-      const isFar = !this.#spentMs.has("behind") && createDraw(seed, 0, "random run")("behind") < FAR_BEHIND_SHARE;
-      const away = nodes.length > 1 ? this.#takeAway(this.#drawNode(), isFar ? timeLimitMs : this.#longMs) : null;
+      const isFar =
+        !this.#spentMs.has("behind") &&
+        createDraw(seed, 0, "random run")("behind") < FAR_BEHIND_SHARE;
+      const away =
+        nodes.length > 1
+          ? this.#takeAway(this.#drawNode(), isFar ? timeLimitMs : this.#longMs)
+          : null;
       const until = isFar ? 10_000 : pickOne([30, 300], this.#pick("writes"));
-      return away && { ...away, name: `${away.name} during many writes`, until, ...this.#fullSpeed };
+      return (
+        away && { ...away, name: `${away.name} during many writes`, until, ...this.#fullSpeed }
+      );
     },
     // A node is hit again while it catches up.
     again: () => {
@@ -145,16 +187,26 @@ class TrialDrawer {
     alone: () => this.#overlap([this.#drawKind(() => true)]),
     together: () => {
       const first = this.#drawKind(() => true);
-      return this.#overlap([first, this.#drawKind((kind) => kind !== first && !stopsNodes(kind), "second")]);
+      return this.#overlap([
+        first,
+        this.#drawKind((kind) => kind !== first && !stopsNodes(kind), "second"),
+      ]);
     },
     members: () =>
-      this.#overlap([this.#drawKind((kind) => kind === "remove"), this.#drawKind((kind) => !stopsNodes(kind))]),
-    // A write that was acknowledged too early is lost only if the crash comes at once. Another fault widens that moment.
+      this.#overlap([
+        this.#drawKind((kind) => kind === "remove"),
+        this.#drawKind((kind) => !stopsNodes(kind)),
+      ]),
+    // A write that was acknowledged too early is lost only if the crash comes at once. Another
+    // fault widens that moment.
     crash: () => {
       const crash = this.#drawKind((kind) => stopsNodes(kind) && kind !== "remove");
       const other = this.#drawKind((kind) => !stopsNodes(kind) && kind !== "pause", "second");
       const stopsAll = !this.#isFragile && this.#pick("all") < 0.5;
-      return this.#overlap(other === null ? [crash] : [other, crash], { stopsAll, isAfterWrite: true });
+      return this.#overlap(other === null ? [crash] : [other, crash], {
+        stopsAll,
+        isAfterWrite: true,
+      });
     },
     // Races between clients need no fault.
     calm: () => ({ name: NO_FAULT, faults: [], ...this.#fullSpeed }),
@@ -166,16 +218,22 @@ class TrialDrawer {
     const isOver = this.#elapsedMs >= test.timeLimitMs;
     // The command of a simulation must draw the same trials, and names all its kinds.
     const { faults: all, optional = [] } = test.nemesis;
-    const isUntested = ({ drawn, effective } = { drawn: 0, effective: 0 }) => effective === 0 && drawn < TURNS_MAX;
+    const isUntested = ({ drawn, effective } = { drawn: 0, effective: 0 }) =>
+      effective === 0 && drawn < TURNS_MAX;
     const missing = all.find(
-      (kind) => isUntested(this.#kinds.get(kind)) && (test.simulated === true || !optional.includes(kind)),
+      (kind) =>
+        isUntested(this.#kinds.get(kind)) && (test.simulated === true || !optional.includes(kind)),
     );
     if (isOver && missing === undefined) return null;
     this.#steps = [];
     // The first trial measures the failover time, which needs a cluster that can recover.
     const mayChain = !isOver && this.#spentMs.size > 0;
     do this.#steps.push(this.#drawStep(isOver ? missing : undefined));
-    while (mayChain && this.#canBeFollowed(this.#steps.at(-1)!) && this.#pick("followed") < FOLLOWED_SHARE);
+    while (
+      mayChain &&
+      this.#canBeFollowed(this.#steps.at(-1)!) &&
+      this.#pick("followed") < FOLLOWED_SHARE
+    );
     const { load } = this.#steps[0]!;
     const name = this.#steps.map((one) => one.name).join(", then ");
     return { name, steps: this.#steps.map(({ step }) => step), ...(load && { load }) };
@@ -190,11 +248,12 @@ class TrialDrawer {
       const tookMs = forMs + (i === steps.length - 1 ? recoveryMs : 0);
       this.#spentMs.set(source, (this.#spentMs.get(source) ?? 0) + tookMs);
       for (const kind of effective) this.#countsOf(kind).effective++;
-      if (until === "failover" && effective.length > 0)
+      if (until === "failover" && effective.length > 0) {
         this.#failoversMs.set(away, [
           ...(this.#failoversMs.get(away) ?? []),
           ...(failoverMs === null ? [] : [failoverMs]),
         ]);
+      }
     }
   }
 
@@ -213,12 +272,19 @@ class TrialDrawer {
     const leadMs = this.#drawMs(0.01, 1, "lead");
     const faults = situation.faults.map((one) => ({ ...one, atMs: leadMs + one.atMs }));
     for (const { fault } of faults) this.#countsOf(nameFault(fault)).drawn++;
-    if (faults.length === 0) return { ...situation, source, step: { faults, forMs: this.#drawMs(2, 8, "calm") } };
-    // Clients that give up early find the new leader. A real operation may need its time, if nothing says how long that is.
+    if (faults.length === 0) {
+      return { ...situation, source, step: { faults, forMs: this.#drawMs(2, 8, "calm") } };
+    }
+    // Clients that give up early find the new leader. A real operation may need its time, if
+    // nothing says how long that is.
     const mayGiveUp =
-      (this.#elects || test.simulated === true) && test.workload.isBuiltIn && workload.methods === undefined;
+      (this.#elects || test.simulated === true) &&
+      test.workload.isBuiltIn &&
+      workload.methods === undefined;
     const threads = Array.from({ length: test.concurrency }, (_, thread) => thread);
-    const waitingClients = threads.filter((thread) => pick(`waiting/${thread}`) < pick("waiting") - 0.25);
+    const waitingClients = threads.filter(
+      (thread) => pick(`waiting/${thread}`) < pick("waiting") - 0.25,
+    );
     const { until } = situation;
     const step: Step = {
       faults,
@@ -233,13 +299,20 @@ class TrialDrawer {
   #drawSituation(missing: string | undefined): readonly [source: string, Situation] {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       this.#pick = createDraw(this.#input.test.seed, this.#turn++, "random trial");
-      if (missing !== undefined) return ["alone", this.#overlap([missing], { forMs: this.#drawMs(2, 5, "length") })!];
-      const names = this.#steps.length > 0 ? [...OF_LEADER, "again"] : Object.keys(this.#situations);
-      const urgent = ["failover", "lease", "client"].filter((name) => names.includes(name) && !this.#spentMs.has(name));
+      if (missing !== undefined) {
+        return ["alone", this.#overlap([missing], { forMs: this.#drawMs(2, 5, "length") })!];
+      }
+      const names =
+        this.#steps.length > 0 ? [...OF_LEADER, "again"] : Object.keys(this.#situations);
+      const urgent = ["failover", "lease", "client"].filter(
+        (name) => names.includes(name) && !this.#spentMs.has(name),
+      );
       const weighSpent = (name: string): number =>
         ((this.#spentMs.get(name) ?? 0) * interpolate(0.5, 1, this.#pick(name))) /
         (this.#elects && OF_LEADER.includes(name) ? 2 : 1);
-      const order = shuffle(names, this.#pick, "order").toSorted((a, b) => weighSpent(a) - weighSpent(b));
+      const order = shuffle(names, this.#pick, "order").toSorted(
+        (a, b) => weighSpent(a) - weighSpent(b),
+      );
       for (const name of [...urgent, ...order]) {
         const drawn = this.#situations[name]!();
         if (drawn !== null) return [name, drawn];
@@ -259,14 +332,21 @@ class TrialDrawer {
 
   /** Between these multiples of the failover time. Each order of magnitude is as likely. */
   #drawMs(low: number, high: number, label: string): number {
-    return Math.ceil(Math.min(this.#unitMs * low * (high / low) ** this.#pick(label), 2 * this.#longMs));
+    return Math.ceil(
+      Math.min(this.#unitMs * low * (high / low) ** this.#pick(label), 2 * this.#longMs),
+    );
   }
 
-  /** The time of several leases; null: the workload has none. That of a user may have some without saying so. */
+  /**
+   * The time of several leases; null: the workload has none. That of a user may have some without
+   * saying so.
+   */
   #drawLeasesMs(): number | null {
     const { options, isBuiltIn } = this.#input.test.workload;
     const { lease } = options;
-    if (typeof lease === "number") return Math.ceil(lease * interpolate(3, 5, this.#pick("leases")));
+    if (typeof lease === "number") {
+      return Math.ceil(lease * interpolate(3, 5, this.#pick("leases")));
+    }
     return isBuiltIn ? null : Math.ceil(this.#longMs);
   }
 
@@ -284,8 +364,8 @@ class TrialDrawer {
   }
 
   /**
-   * A kind is the less likely, the more of its faults had no effect. One that has not had its turn is more likely.
-   * `noneBelow`: if the weights add up to less, the rest is the chance of none.
+   * A kind is the less likely, the more of its faults had no effect. One that has not had its turn
+   * is more likely. `noneBelow`: if the weights add up to less, the rest is the chance of none.
    */
   #drawKind(isWanted: (kind: string) => boolean, label = "kind", noneBelow = 1): string | null {
     const weighted = this.#input.test.nemesis.faults.filter(isWanted).map((kind) => {
@@ -315,22 +395,35 @@ class TrialDrawer {
     return { name: `${node} ${what}`, away: node, faults: [{ ...drawn!, fault: aimed }] };
   }
 
-  /** One fault of each kind. Each begins while the one before lasts. Null if one of the kinds is. */
+  /**
+   * One fault of each kind. Each begins while the one before lasts. Null if one of the kinds is.
+   */
   #overlap(
     wanted: readonly (string | null)[],
-    { isAfterWrite = false, ...more }: Partial<DrawOptions> & { readonly isAfterWrite?: boolean } = {},
+    {
+      isAfterWrite = false,
+      ...more
+    }: Partial<DrawOptions> & { readonly isAfterWrite?: boolean } = {},
   ): Situation | null {
     const kinds = wanted.filter((kind) => kind !== null);
     if (kinds.length < wanted.length) return null;
     const { forMs = this.#drawMs(kinds.length > 1 ? 1 : 0.02, 5, "length") } = more;
     const faults = this.#drawEach(kinds, { ...more, forMs }, this.#drawParams()).map((one, i) => {
-      const timed = { ...one, atMs: Math.floor(i * forMs * interpolate(0.1, 0.7, this.#pick("offset"))) };
-      return isAfterWrite && i === kinds.length - 1 ? limitWriteWait({ ...timed, after: "write" }) : timed;
+      const timed = {
+        ...one,
+        atMs: Math.floor(i * forMs * interpolate(0.1, 0.7, this.#pick("offset"))),
+      };
+      return isAfterWrite && i === kinds.length - 1
+        ? limitWriteWait({ ...timed, after: "write" })
+        : timed;
     });
     return { name: kinds.join(" and "), faults };
   }
 
-  /** Delays and downtimes matter in relation to the timeouts of the database. Clocks have their own scale. */
+  /**
+   * Delays and downtimes matter in relation to the timeouts of the database. Clocks have their own
+   * scale.
+   */
   #drawParams(): FaultParams {
     const times = [Math.ceil(0.01 * this.#unitMs), Math.ceil(0.4 * this.#unitMs)] as const;
     const scaled = [...FAULT_PARAMS].filter(
@@ -340,7 +433,10 @@ class TrialDrawer {
         !spec.kinds.includes("clock") &&
         this.#pick(param) < 0.5,
     );
-    return { ...Object.fromEntries(scaled.map(([param]) => [param, times])), "flap.rate": [0.2, 0.2] };
+    return {
+      ...Object.fromEntries(scaled.map(([param]) => [param, times])),
+      "flap.rate": [0.2, 0.2],
+    };
   }
 
   #drawEach(

@@ -1,7 +1,8 @@
 /**
  * The situations of the standard plan, by kind of fault. Pure.
  *
- * Like the functional tests of etcd, each injects a fault, holds it and reverts it. The run then waits for service and reads back.
+ * Like the functional tests of etcd, each injects a fault, holds it and reverts it. The run then
+ * waits for service and reads back.
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
@@ -22,7 +23,10 @@ export interface Situation extends Omit<Trial, "steps"> {
 export interface Hold
   extends Pick<TimedFault, "fault" | "forMs" | "after">,
     Pick<Step, "until" | "timeoutMs" | "quietFromMs"> {
-  /** It begins so long after the beginning of the hold before, while that still lasts. Absent: after its end. */
+  /**
+   * It begins so long after the beginning of the hold before, while that still lasts. Absent: after
+   * its end.
+   */
   readonly overlapsAfterMs?: number;
 }
 
@@ -33,15 +37,24 @@ interface Subject {
 }
 
 export interface Cast {
-  /** The names of all nodes, or all roles. The first and the last are the leader and a follower, if the cluster has those. */
+  /**
+   * The names of all nodes, or all roles. The first and the last are the leader and a follower, if
+   * the cluster has those.
+   */
   readonly nodes: readonly string[];
-  /** Those whose faults show what a fault of any node does: a leader and a follower, or else every node. */
+  /**
+   * Those whose faults show what a fault of any node does: a leader and a follower, or else every
+   * node.
+   */
   readonly subjects: readonly Subject[];
   /** Those that may lead. */
   readonly leaders: readonly Subject[];
   /** How long a fault lasts so that the cluster reacts to it. */
   readonly holdMs: number;
-  /** How many writes a node must miss so that it needs a snapshot. Absent: the database does not say. */
+  /**
+   * How many writes a node must miss so that it needs a snapshot. Absent: the database does not
+   * say.
+   */
   readonly writesUntilSnapshot: number | undefined;
   /** Why all nodes, or most of them, must not be down at once. Absent: they may. */
   readonly againstKillingAll: string | undefined;
@@ -60,33 +73,57 @@ const FEW_WRITES = 5;
 /** The time that a trial allows for each of the writes that a database needs until a snapshot. */
 const SLOW_WRITE_MS = 8;
 
-const listOthers = ({ nodes }: Cast, node: string): readonly string[] => nodes.filter((one) => one !== node);
+const listOthers = ({ nodes }: Cast, node: string): readonly string[] =>
+  nodes.filter((one) => one !== node);
 const cut = (grudge: Grudge): Fault => ({ f: "partition", shape: "by-hand", grudge });
 const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
 /** A write that was acknowledged too early is lost only if the kill comes at once. */
-const kill = (who: readonly string[], forMs: number): Hold => ({ fault: { f: "kill", who }, forMs, after: "write" });
+const kill = (who: readonly string[], forMs: number): Hold => ({
+  fault: { f: "kill", who },
+  forMs,
+  after: "write",
+});
 const listLinks = (froms: readonly string[], tos: readonly string[]) =>
   froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => ({ from, to })));
 
-const pause = (node: string, forMs: number): Hold => ({ fault: { f: "pause", who: [node] }, forMs });
+const pause = (node: string, forMs: number): Hold => ({
+  fault: { f: "pause", who: [node] },
+  forMs,
+});
 
 /**
- * A client that waits for its timeout sends only a few requests to a node that cannot answer. These clients give up at once and try
- * again, so that failed requests pile up there, and those that the node wrongly answers get their turn.
+ * A client that waits for its timeout sends only a few requests to a node that cannot answer. These
+ * clients give up at once and try again, so that failed requests pile up there, and those that the
+ * node wrongly answers get their turn.
  */
-const withImpatientClients = ({ holdMs }: Cast, hold: Hold): Hold => ({ ...hold, timeoutMs: holdMs / 40 });
+const withImpatientClients = ({ holdMs }: Cast, hold: Hold): Hold => ({
+  ...hold,
+  timeoutMs: holdMs / 40,
+});
 
-/** Slows the links to these nodes by a share of the hold. That is within the timeouts of the database. */
+/**
+ * Slows the links to these nodes by a share of the hold. That is within the timeouts of the
+ * database.
+ */
 function slowLinks({ nodes, holdMs }: Cast, to: readonly string[], share: number): Hold {
   const latencyMs = Math.ceil(share * holdMs);
   return {
-    fault: { f: "delay", links: listLinks(nodes, to), latencyMs, jitterMs: Math.ceil(latencyMs / 2) },
+    fault: {
+      f: "delay",
+      links: listLinks(nodes, to),
+      latencyMs,
+      jitterMs: Math.ceil(latencyMs / 2),
+    },
     forMs: holdMs,
   };
 }
 
 /** A situation that occurs once in a plan. */
-const single = (name: string, ...steps: readonly Hold[]): Situation => ({ family: name, name, steps });
+const single = (name: string, ...steps: readonly Hold[]): Situation => ({
+  family: name,
+  name,
+  steps,
+});
 
 /** One situation for each subject. `describe` gets the name of the subject. */
 const forEach = (
@@ -101,7 +138,10 @@ const forEach = (
     steps: [holds(node)].flat(),
   }));
 
-/** One situation for each node that may lead, if the others can elect a new one. `holds` also gets two of those others. */
+/**
+ * One situation for each node that may lead, if the others can elect a new one. `holds` also gets
+ * two of those others.
+ */
 const aroundElection = (
   cast: Cast,
   describe: (name: string) => string,
@@ -113,7 +153,10 @@ const aroundElection = (
   });
 
 /** Splits the nodes into a minority with `node` in it, and a majority. */
-function splitOff(cast: Cast, node: string): readonly [minority: readonly string[], majority: readonly string[]] {
+function splitOff(
+  cast: Cast,
+  node: string,
+): readonly [minority: readonly string[], majority: readonly string[]] {
   const majority = listOthers(cast, node).slice(-majorityOf(cast.nodes.length));
   return [cast.nodes.filter((one) => !majority.includes(one)), majority];
 }
@@ -132,7 +175,10 @@ const killEach = (cast: Cast): readonly Situation[] =>
     (node) => kill([node], cast.holdMs),
   );
 
-/** A node is away until the others have dropped their logs, so that it must catch up from a snapshot. */
+/**
+ * A node is away until the others have dropped their logs, so that it must catch up from a
+ * snapshot.
+ */
 const missManyWrites = (
   cast: Cast,
   describe: (name: string) => string,
@@ -150,8 +196,9 @@ export const killAll = (cast: Cast): Situation => ({
 });
 
 /**
- * Measures the failover as clients see it. A paused leader acknowledges nothing, and holds up its clients as long as an isolated one
- * does. It then comes back at the instant at which another node has taken over.
+ * Measures the failover as clients see it. A paused leader acknowledges nothing, and holds up its
+ * clients as long as an isolated one does. It then comes back at the instant at which another node
+ * has taken over.
  */
 export const measureFailover = ({ holdMs }: Cast): Situation => ({
   ...single("leader away until the others go on", {
@@ -164,7 +211,10 @@ export const measureFailover = ({ holdMs }: Cast): Situation => ({
 });
 
 /** `byName`: the same situation for nodes that the subjects do not cover for certain. */
-type ListSituations = (cast: Cast, byName: (list: typeof killEach) => readonly Situation[]) => readonly Situation[];
+type ListSituations = (
+  cast: Cast,
+  byName: (list: typeof killEach) => readonly Situation[],
+) => readonly Situation[];
 
 /** By kind of fault, the most telling first. */
 export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
@@ -178,12 +228,13 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
     const oneWay = subjects.flatMap((subject) => {
       const others = listOthers(cast, subject.node);
       const unheard = Object.fromEntries(others.map((other) => [other, [subject.node]]));
-      return Object.entries({ send: unheard, receive: { [subject.node]: others } }).flatMap(([verb, grudge]) =>
-        forEach(
-          [subject],
-          (name) => `${name} cannot ${verb}`,
-          () => ({ fault: cut(grudge), forMs }),
-        ),
+      return Object.entries({ send: unheard, receive: { [subject.node]: others } }).flatMap(
+        ([verb, grudge]) =>
+          forEach(
+            [subject],
+            (name) => `${name} cannot ${verb}`,
+            () => ({ fault: cut(grudge), forMs }),
+          ),
       );
     });
     const handOver = [
@@ -205,11 +256,13 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
         (name) => `long partition of ${name}`,
         (node) => ({ fault: cutOff(cast, node), forMs: Math.max(LONG_MS, 2 * forMs) }),
       ),
-      // Unlike a node that was killed, it still has its old state in memory. A store that reads at its leader shows what the node has
-      // caught up on only if it leads. So another node falls behind next, and then the leader goes.
+      // Unlike a node that was killed, it still has its old state in memory. A store that reads at
+      // its leader shows what the node has caught up on only if it leads. So another node falls
+      // behind next, and then the leader goes.
       ...missManyWrites(
         cast,
-        (name) => `${name} cut off for many writes${nodes.length > 2 ? " and then two others" : ""}`,
+        (name) =>
+          `${name} cut off for many writes${nodes.length > 2 ? " and then two others" : ""}`,
         (node) => ({ fault: cutOff(cast, node) }),
       ).map((one) => ({ ...one, steps: [...one.steps, ...handOver] })),
       ...aroundElection(
@@ -223,22 +276,32 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
         (name) => `${name} not heard by one other`,
         (leader, follower) => [{ fault: cut({ [follower]: [leader] }), forMs }],
       ),
-      // A deposed leader returns with writes that nobody else has, and the node that was behind may be the next to lead.
+      // A deposed leader returns with writes that nobody else has, and the node that was behind may
+      // be the next to lead.
       ...aroundElection(
         cast,
         (name) => `${name} and then each other node cut off`,
-        (...inTurn) => inTurn.map((node) => ({ fault: cutOff(cast, node), forMs: (2 / 3) * forMs })),
+        (...inTurn) =>
+          inTurn.map((node) => ({ fault: cutOff(cast, node), forMs: (2 / 3) * forMs })),
       ),
-      // Each term ends after its first writes. The first leader has piled up more than that, and leads again before all have caught up.
+      // Each term ends after its first writes. The first leader has piled up more than that, and
+      // leads again before all have caught up.
       ...aroundElection(
         cast,
         (name) => `short terms after ${name} is cut off`,
         (...inTurn) =>
           inTurn
-            .map((node): Hold => ({ fault: cutOff(cast, node), forMs: 1.5 * forMs, until: FEW_WRITES }))
+            .map(
+              (node): Hold => ({
+                fault: cutOff(cast, node),
+                forMs: 1.5 * forMs,
+                until: FEW_WRITES,
+              }),
+            )
             .map((hold, i) => (i === 0 ? withImpatientClients(cast, hold) : hold)),
       ),
-      // Two candidates do not hear each other, and the requests of one reach the voter when the other has won.
+      // Two candidates do not hear each other, and the requests of one reach the voter when the
+      // other has won.
       ...aroundElection(
         cast,
         (name) => `late votes in an election against ${name}`,
@@ -256,10 +319,19 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
     const first = nodes[0]!;
     const last = nodes.at(-1)!;
     const all = { ...killAll(cast), ...cast.busy };
-    const stop: Hold = { fault: { f: "kill", who: nodes, signal: "SIGTERM" }, forMs: Math.min(RESTART_MS, forMs) };
-    const majorityLost = { ...single("majority lost", kill(splitOff(cast, first)[1], forMs)), obstacle };
+    const stop: Hold = {
+      fault: { f: "kill", who: nodes, signal: "SIGTERM" },
+      forMs: Math.min(RESTART_MS, forMs),
+    };
+    const majorityLost = {
+      ...single("majority lost", kill(splitOff(cast, first)[1], forMs)),
+      obstacle,
+    };
     const impatient = {
-      ...single("no quorum for impatient clients", withImpatientClients(cast, majorityLost.steps[0]!)),
+      ...single(
+        "no quorum for impatient clients",
+        withImpatientClients(cast, majorityLost.steps[0]!),
+      ),
       obstacle,
     };
     const duringRecovery = {
@@ -283,13 +355,18 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
       ]);
       return { ...one, steps: [...one.steps, ...restarts] };
     });
-    // Slow links stretch the moment in which a new leader does not yet know what was committed, so that requests arrive in it.
+    // Slow links stretch the moment in which a new leader does not yet know what was committed, so
+    // that requests arrive in it.
     const slowElection = aroundElection(
       cast,
       (name) => `${name} lost with slow links`,
-      (leader) => [slowLinks(cast, nodes, 0.03), { ...kill([leader], forMs), overlapsAfterMs: forMs / 6 }],
+      (leader) => [
+        slowLinks(cast, nodes, 0.03),
+        { ...kill([leader], forMs), overlapsAfterMs: forMs / 6 },
+      ],
     );
-    // Two nodes that do not reach each other compete for the third, which must remember whom it has promised its vote.
+    // Two nodes that do not reach each other compete for the third, which must remember whom it has
+    // promised its vote.
     const voterRestarts = aroundElection(
       cast,
       (name) => `a voter restarts in an election against ${name}`,
@@ -311,7 +388,8 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
       ...slowElection,
       ...interrupted,
       ...voterRestarts.map((one) => ({ ...one, obstacle })),
-      // What other trials have left only in memory, such as a snapshot or a shortened log, shows after a restart.
+      // What other trials have left only in memory, such as a snapshot or a shortened log, shows
+      // after a restart.
       { ...all, onEveryCluster: "last" },
     ];
   },
@@ -327,10 +405,15 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
       (name) => `${name} resumes in isolation`,
       (leader) => [
         pause(leader, cast.holdMs),
-        { fault: cutOff(cast, leader), forMs: 1.4 * cast.holdMs, overlapsAfterMs: cast.holdMs / 10 },
+        {
+          fault: cutOff(cast, leader),
+          forMs: 1.4 * cast.holdMs,
+          overlapsAfterMs: cast.holdMs / 10,
+        },
       ],
     ),
-    // Some work is done only when nothing happens. After it, a node that has missed writes wakes up, and is the first to stand.
+    // Some work is done only when nothing happens. After it, a node that has missed writes wakes
+    // up, and is the first to stand.
     ...aroundElection(
       cast,
       (name) => `${name} lost after a quiet time`,
@@ -338,7 +421,11 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
         const forMs = cast.holdMs + Math.max(LONG_MS / 2, cast.holdMs);
         return [
           { ...pause(follower, forMs), quietFromMs: cast.holdMs },
-          { fault: cutOff(cast, leader), forMs: cast.holdMs, overlapsAfterMs: forMs - cast.holdMs / 10 },
+          {
+            fault: cutOff(cast, leader),
+            forMs: cast.holdMs,
+            overlapsAfterMs: forMs - cast.holdMs / 10,
+          },
         ];
       },
     ),
@@ -362,7 +449,8 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
     return [
       single("slow links", slowLinks(cast, nodes, 0.03)),
       ...[...toOne, ...uneven].map((one) => ({ ...one, ...busy })),
-      // A node passes on many writes, which are committed but time out. Behind a partition it could open no connection for them.
+      // A node passes on many writes, which are committed but time out. Behind a partition it could
+      // open no connection for them.
       ...aroundElection(
         cast,
         (name) => `late replies from ${name} to one other`,
@@ -377,25 +465,40 @@ export const SITUATIONS: { readonly [kind: string]: ListSituations } = {
   },
 };
 
-const slowDisks = (who: readonly string[], on: "write" | "fsync", delayMs: number, forMs: number): Hold => ({
+const slowDisks = (
+  who: readonly string[],
+  on: "write" | "fsync",
+  delayMs: number,
+  forMs: number,
+): Hold => ({
   fault: { f: "disk", who, failure: { kind: "slow", on, delayMs } },
   forMs,
 });
 
 const SLOW_DISK_MS = { write: 100, fsync: 100 };
 
-/** A slow disk stretches the moments between two calls, so that a crash can fall between any two steps of an update. */
+/**
+ * A slow disk stretches the moments between two calls, so that a crash can fall between any two
+ * steps of an update.
+ */
 export function listSlowDiskCrashes(cast: Cast): readonly Situation[] {
   const { nodes, holdMs, againstKillingAll: obstacle } = cast;
   const all = {
-    ...single("all nodes killed with slow disks", slowDisks(nodes, "write", SLOW_DISK_MS.write, 2 * holdMs), {
-      ...kill(nodes, 1.8 * holdMs),
-      overlapsAfterMs: holdMs / 5,
-    }),
+    ...single(
+      "all nodes killed with slow disks",
+      slowDisks(nodes, "write", SLOW_DISK_MS.write, 2 * holdMs),
+      {
+        ...kill(nodes, 1.8 * holdMs),
+        overlapsAfterMs: holdMs / 5,
+      },
+    ),
     obstacle,
   };
   const crashAgain = (who: readonly string[]): readonly Hold[] => [
-    { fault: { f: "crash-loop", who, upMs: LONG_MS / 2, downMs: 1, atSlowCalls: true }, forMs: 2 * LONG_MS },
+    {
+      fault: { f: "crash-loop", who, upMs: LONG_MS / 2, downMs: 1, atSlowCalls: true },
+      forMs: 2 * LONG_MS,
+    },
     { ...slowDisks(who, "fsync", SLOW_DISK_MS.fsync, 2 * LONG_MS), overlapsAfterMs: 0 },
   ];
   const catchingUp = missManyWrites(
@@ -410,39 +513,43 @@ export function listSlowDiskCrashes(cast: Cast): readonly Situation[] {
 const [HOLDER, ASKER] = AIMED_CLIENTS;
 
 /** For workloads with leases. They come before the situations of the nodes. */
-export const CLIENT_SITUATIONS: { readonly [kind: string]: (cast: Cast) => readonly Situation[] } = {
-  partition(cast) {
-    const { nodes, leaders, holdMs: forMs } = cast;
-    const [minority, majority] = splitOff(cast, nodes[0]!);
-    const split = cut(completeGrudge([[HOLDER, ...minority], majority]));
-    const alone = { f: "partition", shape: "by-hand", grudge: isolate(HOLDER, nodes) } as const;
-    return [
-      single("one client cut off", { fault: alone, forMs }),
-      ...(nodes.length < 3 ? [] : [single("one client in a minority", { fault: split, forMs })]),
-      single("one client gets no replies", { fault: cut({ [ASKER]: nodes }), forMs }),
-      ...forEach(
-        nodes.length < 2 ? [] : leaders,
-        (name) => `one client cut off from ${name}`,
-        (node) => ({ fault: cut(isolate(HOLDER, [node])), forMs }),
-      ),
-      // The library gets errors instead of silence.
-      single("one client refused", { fault: { ...alone, mode: "reset" }, forMs }),
-    ];
-  },
-  pause: ({ holdMs: forMs }) => [single("one client paused", pause(HOLDER, forMs))],
-  delay({ nodes, holdMs }) {
-    // The latency is longer than a lease.
-    const delay = (links: ReturnType<typeof listLinks>, forMs: number): Hold => ({
-      fault: { f: "delay", links, latencyMs: Math.ceil(0.4 * holdMs) },
-      forMs,
-    });
-    return [
-      single("late replies to one client", delay(listLinks(nodes, [ASKER]), 1.5 * holdMs)),
-      single("slow links of one client", delay([...listLinks([HOLDER], nodes), ...listLinks(nodes, [HOLDER])], holdMs)),
-      single("late requests of one client", delay(listLinks([ASKER], nodes), 1.5 * holdMs)),
-    ];
-  },
-};
+export const CLIENT_SITUATIONS: { readonly [kind: string]: (cast: Cast) => readonly Situation[] } =
+  {
+    partition(cast) {
+      const { nodes, leaders, holdMs: forMs } = cast;
+      const [minority, majority] = splitOff(cast, nodes[0]!);
+      const split = cut(completeGrudge([[HOLDER, ...minority], majority]));
+      const alone = { f: "partition", shape: "by-hand", grudge: isolate(HOLDER, nodes) } as const;
+      return [
+        single("one client cut off", { fault: alone, forMs }),
+        ...(nodes.length < 3 ? [] : [single("one client in a minority", { fault: split, forMs })]),
+        single("one client gets no replies", { fault: cut({ [ASKER]: nodes }), forMs }),
+        ...forEach(
+          nodes.length < 2 ? [] : leaders,
+          (name) => `one client cut off from ${name}`,
+          (node) => ({ fault: cut(isolate(HOLDER, [node])), forMs }),
+        ),
+        // The library gets errors instead of silence.
+        single("one client refused", { fault: { ...alone, mode: "reset" }, forMs }),
+      ];
+    },
+    pause: ({ holdMs: forMs }) => [single("one client paused", pause(HOLDER, forMs))],
+    delay({ nodes, holdMs }) {
+      // The latency is longer than a lease.
+      const delay = (links: ReturnType<typeof listLinks>, forMs: number): Hold => ({
+        fault: { f: "delay", links, latencyMs: Math.ceil(0.4 * holdMs) },
+        forMs,
+      });
+      return [
+        single("late replies to one client", delay(listLinks(nodes, [ASKER]), 1.5 * holdMs)),
+        single(
+          "slow links of one client",
+          delay([...listLinks([HOLDER], nodes), ...listLinks(nodes, [HOLDER])], holdMs),
+        ),
+        single("late requests of one client", delay(listLinks([ASKER], nodes), 1.5 * holdMs)),
+      ];
+    },
+  };
 
 /** The kinds with situations of their own. The faults of other kinds are drawn. */
 export const PLANNED_KINDS = Object.keys(SITUATIONS);

@@ -1,6 +1,7 @@
 /**
- * The standard plan: the situations of the kinds that a test names, as many as fit into its time or as `--trials` selects. Pure.
- * The seed varies their order and timing, but not which ones there are.
+ * The standard plan: the situations of the kinds that a test names, as many as fit into its time or
+ * as `--trials` selects. Pure. The seed varies their order and timing, but not which ones there
+ * are.
  */
 
 import { formatNumber, invalidValue } from "../../checker/base/text.js";
@@ -36,9 +37,15 @@ import {
 import { createNumbering, limitWriteWait } from "./written-plan.js";
 
 const HOLD_MIN_MS = 1500;
-/** A holder may renew its lease as the fault begins. Then the lease runs out, and others need time to ask for it. */
+/**
+ * A holder may renew its lease as the fault begins. Then the lease runs out, and others need time
+ * to ask for it.
+ */
 const HOLD_LEASES = 3;
-/** The calm time before and after the faults of a trial, as a share of the time that a fault is held. */
+/**
+ * The calm time before and after the faults of a trial, as a share of the time that a fault is
+ * held.
+ */
 const MARGIN = 1 / 3;
 /** Rare defects need many operations. */
 const CALM_WRITES = 500;
@@ -71,24 +78,39 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   };
 }
 
-/** A trial that is about many writes has not arranged its situation if its time ran out before them. */
-function describeMissingWrites({ name, load, warmUpWrites, steps }: Trial, result: TrialResult): readonly Remark[] {
+/**
+ * A trial that is about many writes has not arranged its situation if its time ran out before them.
+ */
+function describeMissingWrites(
+  { name, load, warmUpWrites, steps }: Trial,
+  result: TrialResult,
+): readonly Remark[] {
   const wanted = load === "fill" ? warmUpWrites : steps[0]!.until;
   const missing = (load === "fill" ? result : result.steps[0])?.missingWrites ?? 0;
   if (load === undefined || typeof wanted !== "number" || missing === 0) return [];
   const counts = `${formatNumber(wanted - missing)} of ${formatNumber(wanted)}`;
-  return [{ what: name, why: `it ran with only ${counts} writes, because no more were acknowledged in time` }];
+  return [
+    {
+      what: name,
+      why: `it ran with only ${counts} writes, because no more were acknowledged in time`,
+    },
+  ];
 }
 
 const NOT_RUN: TrialResult = { steps: [], elapsedMs: 0 };
 
-/** The part of a standard plan that one of several clusters runs. `pick` must go through the trials in their order. */
+/**
+ * The part of a standard plan that one of several clusters runs. `pick` must go through the trials
+ * in their order.
+ */
 export const sharePlan = (plan: Plan, pick: PickTrial): SharedPlan => ({
   ...plan,
   async *trials(baseline) {
     const all: Trial[] = [];
     const preview = plan.trials(baseline);
-    for (let next = preview.next(); next.done !== true; next = preview.next(NOT_RUN)) all.push(next.value);
+    for (let next = preview.next(); next.done !== true; next = preview.next(NOT_RUN)) {
+      all.push(next.value);
+    }
     const shared = listSharedTrials(all);
     let picked = await pick(shared);
     if (picked === null) return [];
@@ -103,13 +125,16 @@ export const sharePlan = (plan: Plan, pick: PickTrial): SharedPlan => ({
   },
 });
 
-/** Settings say what the faults of a kind are drawn from, so with them it has no fixed situations. */
+/**
+ * Settings say what the faults of a kind are drawn from, so with them it has no fixed situations.
+ */
 const isPlanned = (input: PlanInput, kind: string): boolean =>
   PLANNED_KINDS.includes(kind) && !hasSettings(input, kind);
 
 /** Whether fixed situations may use this kind. */
 const isWanted = (input: PlanInput, kind: string): boolean =>
-  input.test.nemesis.faults.includes(kind) && (isPlanned(input, kind) || !PLANNED_KINDS.includes(kind));
+  input.test.nemesis.faults.includes(kind) &&
+  (isPlanned(input, kind) || !PLANNED_KINDS.includes(kind));
 
 /** The crashes with slow disks take long, so a run that must fit into a time limit has none. */
 const wantsSlowDisks = ({
@@ -117,7 +142,9 @@ const wantsSlowDisks = ({
     nemesis: { faults, params, trials },
   },
 }: PlanInput): boolean =>
-  trials !== undefined && faults.includes("disk") && params?.["disk.failures"]?.some((one) => one === "slow") !== false;
+  trials !== undefined &&
+  faults.includes("disk") &&
+  params?.["disk.failures"]?.some((one) => one === "slow") !== false;
 
 /** What the run has found out about its cluster. */
 interface Measured {
@@ -126,12 +153,19 @@ interface Measured {
   readonly failoverMs?: number;
 }
 
-function arrangeTrials(input: PlanInput, { hasLeader, failoverMs }: Measured, problems: string[] = []) {
+function arrangeTrials(
+  input: PlanInput,
+  { hasLeader, failoverMs }: Measured,
+  problems: string[] = [],
+) {
   const { nemesis, seed, timeLimitMs } = input.test;
   const holdMs = chooseHoldMs(input, failoverMs);
   const marginMs = MARGIN * holdMs;
   const lengthOf = ({ steps }: Situation): number =>
-    Math.floor(marginMs + (steps.length === 0 ? holdMs : toSteps(steps, 0).reduce((ms, { forMs }) => ms + forMs, 0)));
+    Math.floor(
+      marginMs +
+        (steps.length === 0 ? holdMs : toSteps(steps, 0).reduce((ms, { forMs }) => ms + forMs, 0)),
+    );
   const chosen =
     nemesis.trials === undefined
       ? fitInto(input, listSituations(input, holdMs, hasLeader), { holdMs, lengthOf })
@@ -147,15 +181,22 @@ function arrangeTrials(input: PlanInput, { hasLeader, failoverMs }: Measured, pr
   const spareMs = timeLimitMs - ordered.reduce((ms, one) => ms + lengthOf(one), 0);
   const number = createNumbering();
   const trials = ordered.map((situation, i) => {
-    const leadMs = Math.floor(marginMs * interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin")));
+    const leadMs = Math.floor(
+      marginMs * interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin")),
+    );
     const getsSpareTime = nemesis.trials === undefined && i === ordered.length - 1;
     return number(toTrial(situation, leadMs, lengthOf(situation) + (getsSpareTime ? spareMs : 0)));
   });
-  const reasons = new Map(chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])));
+  const reasons = new Map(
+    chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])),
+  );
   return { trials, untested: [...reasons].map(([what, why]): Remark => ({ what, why })) };
 }
 
-/** Long enough for the cluster to react, unless the time limit then had no room for one trial of each kind. */
+/**
+ * Long enough for the cluster to react, unless the time limit then had no room for one trial of
+ * each kind.
+ */
 function chooseHoldMs(
   { test: { nemesis, timeLimitMs }, database: { campaign, support } }: PlanInput,
   failoverMs = campaign.failoverMs ?? FAILOVER_MS,
@@ -166,18 +207,29 @@ function chooseHoldMs(
     2 * (support.delayMs ?? 0),
     HOLD_LEASES * (nemesis.leaseMs ?? 0),
   );
-  const roomMs = nemesis.trials === undefined ? timeLimitMs / nemesis.faults.length / (1 + MARGIN) - 1 : Infinity;
+  const roomMs =
+    nemesis.trials === undefined
+      ? timeLimitMs / nemesis.faults.length / (1 + MARGIN) - 1
+      : Infinity;
   return Math.floor(Math.min(usualMs, roomMs));
 }
 
-/** Holds that overlap are one step, which ends with the last of them. The first fault begins after `leadMs`. */
+/**
+ * Holds that overlap are one step, which ends with the last of them. The first fault begins after
+ * `leadMs`.
+ */
 function toSteps(holds: readonly Hold[], leadMs: number): readonly Step[] {
   const steps: Step[] = [];
   for (const { until, timeoutMs, quietFromMs, overlapsAfterMs, ...hold } of holds) {
     const before = overlapsAfterMs === undefined ? undefined : steps.pop();
     const earlier = before?.faults ?? [];
-    const atMs = (earlier.at(-1)?.atMs ?? (steps.length === 0 ? leadMs : 0)) + Math.floor(overlapsAfterMs ?? 0);
-    const faults = [...earlier, limitWriteWait({ ...hold, id: "", atMs, forMs: Math.floor(hold.forMs) })];
+    const atMs =
+      (earlier.at(-1)?.atMs ?? (steps.length === 0 ? leadMs : 0)) +
+      Math.floor(overlapsAfterMs ?? 0);
+    const faults = [
+      ...earlier,
+      limitWriteWait({ ...hold, id: "", atMs, forMs: Math.floor(hold.forMs) }),
+    ];
     const forMs = Math.max(...faults.map((one) => one.atMs + one.forMs));
     steps.push({
       ...before,
@@ -195,7 +247,11 @@ function toSteps(holds: readonly Hold[], leadMs: number): readonly Step[] {
 function toTrial(situation: Situation, leadMs: number, lengthMs: number): Trial {
   const steps = toSteps(situation.steps, leadMs);
   const earlier = steps.slice(0, -1);
-  const last = { faults: [], ...steps.at(-1), forMs: earlier.reduce((ms, { forMs }) => ms - forMs, lengthMs) };
+  const last = {
+    faults: [],
+    ...steps.at(-1),
+    forMs: earlier.reduce((ms, { forMs }) => ms - forMs, lengthMs),
+  };
   const { name, family, hasRoles, subject, load, warmUpWrites, onEveryCluster } = situation;
   return {
     name,
@@ -218,7 +274,8 @@ function createCast({ test, database }: PlanInput, holdMs: number, hasLeader: bo
       ? "the definition lists it under campaign.withoutFaults"
       : undefined,
     // A run that must fit into a time limit keeps its rate.
-    busy: test.nemesis.trials === undefined ? {} : { load: "max" as const, warmUpWrites: BUSY_WRITES },
+    busy:
+      test.nemesis.trials === undefined ? {} : { load: "max" as const, warmUpWrites: BUSY_WRITES },
   };
   if (!hasLeader) {
     const subjects = test.nodes.map((node) => ({ node, name: node }));
@@ -226,28 +283,54 @@ function createCast({ test, database }: PlanInput, holdMs: number, hasLeader: bo
   }
   const leader = { node: "leader", name: "leader" };
   const follower = { node: "follower", name: "one follower" };
-  return { ...common, nodes: listRoles(test.nodes.length), subjects: [leader, follower], leaders: [leader] };
+  return {
+    ...common,
+    nodes: listRoles(test.nodes.length),
+    subjects: [leader, follower],
+    leaders: [leader],
+  };
 }
 
-/** The situations of all kinds of the test. The kinds take turns, so that a short run has the most telling of each. */
-function listSituations(input: PlanInput, holdMs: number, mayHaveRoles: boolean): readonly Situation[] {
+/**
+ * The situations of all kinds of the test. The kinds take turns, so that a short run has the most
+ * telling of each.
+ */
+function listSituations(
+  input: PlanInput,
+  holdMs: number,
+  mayHaveRoles: boolean,
+): readonly Situation[] {
   const { test, database } = input;
   const { faults: supported, fixedLeader } = database.support;
   const hasRoles = mayHaveRoles && test.nodes.length > 1;
   const cast = createCast(input, holdMs, hasRoles);
-  // Roles move between nodes, so only a fixed leader and the follower beside it need no trial under their own names.
-  const covered = fixedLeader === undefined ? [] : [fixedLeader, test.nodes.findLast((node) => node !== fixedLeader)];
+  // Roles move between nodes, so only a fixed leader and the follower beside it need no trial under
+  // their own names.
+  const covered =
+    fixedLeader === undefined
+      ? []
+      : [fixedLeader, test.nodes.findLast((node) => node !== fixedLeader)];
   const named = createCast(input, holdMs, false);
-  const uncovered = { ...named, subjects: named.subjects.filter(({ node }) => hasRoles && !covered.includes(node)) };
+  const uncovered = {
+    ...named,
+    subjects: named.subjects.filter(({ node }) => hasRoles && !covered.includes(node)),
+  };
   const listKind = (kind: string): readonly Situation[] => {
     if (!isPlanned(input, kind)) return [drawSituation(input, kind, holdMs, 0)];
-    const hitsClients = test.nemesis.leaseMs !== undefined && supported.clientKinds?.some((one) => one === kind);
+    const hitsClients =
+      test.nemesis.leaseMs !== undefined && supported.clientKinds?.some((one) => one === kind);
     // A single node has no links to others.
     const hitsNodes = !hitsClients || test.nodes.length > 1 || kind === "pause";
     const byName = new Set<Situation>();
-    const ofNodes = SITUATIONS[kind]!(cast, (list) => list(uncovered).filter((one) => byName.add(one)));
+    const ofNodes = SITUATIONS[kind]!(cast, (list) =>
+      list(uncovered).filter((one) => byName.add(one)),
+    );
     const ofDisks = kind === "kill" && wantsSlowDisks(input) ? listSlowDiskCrashes(cast) : [];
-    return [...(hitsClients ? CLIENT_SITUATIONS[kind]!(cast) : []), ...(hitsNodes ? ofNodes : []), ...ofDisks]
+    return [
+      ...(hitsClients ? CLIENT_SITUATIONS[kind]!(cast) : []),
+      ...(hitsNodes ? ofNodes : []),
+      ...ofDisks,
+    ]
       .filter(({ steps }) => steps.every(({ fault }) => isWanted(input, fault.f)))
       .map((one, i) => ({
         ...one,
@@ -255,7 +338,9 @@ function listSituations(input: PlanInput, holdMs: number, mayHaveRoles: boolean)
         // The first one stays, so that a kind that is not supported at all is refused.
         obstacle:
           one.obstacle ??
-          (i === 0 ? undefined : one.steps.flatMap((hold) => explainUnsupported(supported, hold) ?? [])[0]),
+          (i === 0
+            ? undefined
+            : one.steps.flatMap((hold) => explainUnsupported(supported, hold) ?? [])[0]),
       }));
   };
   return test.nemesis.faults
@@ -271,23 +356,35 @@ const drawSituation = (input: PlanInput, kind: string, forMs: number, turn: numb
 });
 
 function listWholePlan(input: PlanInput, holdMs: number, hasLeader: boolean): readonly Situation[] {
-  const calm: Situation = { family: NO_FAULT, name: NO_FAULT, steps: [], load: "max", warmUpWrites: CALM_WRITES };
+  const calm: Situation = {
+    family: NO_FAULT,
+    name: NO_FAULT,
+    steps: [],
+    load: "max",
+    warmUpWrites: CALM_WRITES,
+  };
   const name = "restart after many writes";
   const cast = createCast(input, holdMs, false);
   const restart = { ...killAll(cast), family: name, name };
   const { fixedLeader, hasFailover = fixedLeader === undefined } = input.database.support;
-  const canMeasure = hasLeader && hasFailover && input.test.nodes.length > 1 && isWanted(input, "pause");
+  const canMeasure =
+    hasLeader && hasFailover && input.test.nodes.length > 1 && isWanted(input, "pause");
   return [
     calm,
     ...(canMeasure ? [measureFailover(cast)] : []),
     ...listSituations(input, holdMs, hasLeader),
-    ...(isWanted(input, "kill") ? [{ ...restart, load: "fill" as const, warmUpWrites: MANY_WRITES }] : []),
+    ...(isWanted(input, "kill")
+      ? [{ ...restart, load: "fill" as const, warmUpWrites: MANY_WRITES }]
+      : []),
   ];
 }
 
 const NO_TIME = "no time; add --trials all";
 
-/** Those that fit into the time limit, the most telling first. Time that is left gets drawn faults of each kind in turn. */
+/**
+ * Those that fit into the time limit, the most telling first. Time that is left gets drawn faults
+ * of each kind in turn.
+ */
 function fitInto(
   input: PlanInput,
   situations: readonly Situation[],
@@ -304,18 +401,25 @@ function fitInto(
     one.obstacle !== undefined || fits(one) ? one : { ...one, obstacle: NO_TIME },
   );
   for (let i = 0; ; i++) {
-    const drawn = drawSituation(input, kinds[i % kinds.length]!, holdMs, 1 + Math.floor(i / kinds.length));
+    const drawn = drawSituation(
+      input,
+      kinds[i % kinds.length]!,
+      holdMs,
+      1 + Math.floor(i / kinds.length),
+    );
     if (!fits(drawn)) break;
     chosen.push(drawn);
   }
   // A situation that is repeated counts as tested if it ran once.
-  const hasRun = (name: string): boolean => chosen.some((one) => one.name === name && one.obstacle !== NO_TIME);
+  const hasRun = (name: string): boolean =>
+    chosen.some((one) => one.name === name && one.obstacle !== NO_TIME);
   return chosen.filter(({ name, obstacle }) => obstacle !== NO_TIME || !hasRun(name));
 }
 
 /**
- * Applies `--trials`. `plan`: the situations of this cluster. `other`: those that it would have with a leader if it has none, or
- * without one if it has one. Their names are accepted too, because only the baseline shows which is the case.
+ * Applies `--trials`. `plan`: the situations of this cluster. `other`: those that it would have
+ * with a leader if it has none, or without one if it has one. Their names are accepted too, because
+ * only the baseline shows which is the case.
  */
 function select(
   names: readonly string[],
@@ -324,23 +428,28 @@ function select(
 ): readonly Situation[] {
   const match = (text: string, among: readonly Situation[]): readonly Situation[] => {
     const exact = among.filter(({ name, family }) => [name, family, "all"].includes(text));
-    return exact.length > 0 ? exact : among.filter(({ name }) => text !== "" && name.includes(text));
+    return exact.length > 0
+      ? exact
+      : among.filter(({ name }) => text !== "" && name.includes(text));
   };
   const find = (text: string): readonly Situation[] => {
     const own = match(text, plan);
     // Without a leader, every node gets the trial of a role, if it exists for single nodes.
     const borrowed = match(text, other).flatMap((one) => {
-      const ofNodes = one.hasRoles === true ? plan.filter(({ family }) => family === one.family) : [];
+      const ofNodes =
+        one.hasRoles === true ? plan.filter(({ family }) => family === one.family) : [];
       return ofNodes.length > 0 ? ofNodes : one;
     });
     const known = [...new Set(plan.map(({ name }) => name))].join(", ");
-    if (own.length + borrowed.length === 0)
+    if (own.length + borrowed.length === 0) {
       problems.push(invalidValue("--trials", text, `expected all, or a part of: ${known}`));
+    }
     return own.length > 0 ? own : borrowed;
   };
   const excluding = names.filter((text) => text.startsWith("not "));
   const unwanted = excluding.flatMap((text) => find(text.slice("not ".length)));
-  const including = excluding.length === names.length ? ["all"] : names.filter((text) => !excluding.includes(text));
+  const including =
+    excluding.length === names.length ? ["all"] : names.filter((text) => !excluding.includes(text));
   const wanted = including.flatMap(find);
   const chosen = [...plan, ...new Set(wanted.filter((one) => !plan.includes(one)))].map((one) =>
     wanted.includes(one) && !unwanted.includes(one)
@@ -351,19 +460,24 @@ function select(
           obstacle: "the test runs only some trials",
         },
   );
-  if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined))
-    problems.push(`--trials ${names.join()} leaves no trial${wanted[0]?.obstacle ? ` (${wanted[0].obstacle})` : ""}`);
+  if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined)) {
+    problems.push(
+      `--trials ${names.join()} leaves no trial${wanted[0]?.obstacle ? ` (${wanted[0].obstacle})` : ""}`,
+    );
+  }
   return chosen;
 }
 
 /**
- * The seed shuffles them, except that the trial without faults is the first, and the one that leaves many keys to read the last.
- * Those that every cluster runs come next to these.
+ * The seed shuffles them, except that the trial without faults is the first, and the one that
+ * leaves many keys to read the last. Those that every cluster runs come next to these.
  */
 function order(situations: readonly Situation[], seed: number): readonly Situation[] {
   const rank = ({ steps, load, onEveryCluster }: Situation): number => {
     if (steps.length === 0) return 0;
     return load === "fill" ? 4 : { first: 1, between: 2, last: 3 }[onEveryCluster ?? "between"];
   };
-  return shuffle(situations, createDraw(seed, 0, "trials"), "order").toSorted((a, b) => rank(a) - rank(b));
+  return shuffle(situations, createDraw(seed, 0, "trials"), "order").toSorted(
+    (a, b) => rank(a) - rank(b),
+  );
 }

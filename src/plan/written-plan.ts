@@ -1,7 +1,18 @@
-/** Plans whose trials are all known before the run: a schedule that a user wrote, or the trials of an earlier run. Pure. */
+/**
+ * Plans whose trials are all known before the run: a schedule that a user wrote, or the trials of
+ * an earlier run. Pure.
+ */
 
 import type { TimedFault } from "../../nemesis/fault.js";
-import { changeFaults, findNeeds, listFaults, NO_FAULT, type Plan, type Step, type Trial } from "../core/trial.js";
+import {
+  changeFaults,
+  findNeeds,
+  listFaults,
+  NO_FAULT,
+  type Plan,
+  type Step,
+  type Trial,
+} from "../core/trial.js";
 
 export const createWrittenPlan = (trials: readonly Trial[]): Plan => ({
   known: trials,
@@ -25,7 +36,9 @@ export function limitTime(trials: readonly Trial[], timeLimitMs: number): readon
   const shorten = (step: Step): readonly Step[] => {
     const forMs = Math.min(step.forMs, leftMs);
     leftMs -= forMs;
-    return forMs <= 0 ? [] : [{ ...step, forMs, faults: step.faults.filter(({ atMs }) => atMs < forMs) }];
+    return forMs <= 0
+      ? []
+      : [{ ...step, forMs, faults: step.faults.filter(({ atMs }) => atMs < forMs) }];
   };
   return trials
     .map((trial) => ({ ...trial, steps: trial.steps.flatMap(shorten) }))
@@ -43,6 +56,9 @@ export function createNumbering(): (trial: Trial) => Trial {
   return (trial) => changeFaults(trial, (fault) => ({ ...fault, id: `f${++count}` }));
 }
 
-/** A fault that waits for a write begins after half of its time at the latest, because there may be no write. */
+/**
+ * A fault that waits for a write begins after half of its time at the latest, because there may be
+ * no write.
+ */
 export const limitWriteWait = (fault: TimedFault): TimedFault =>
   fault.after === "write" ? { ...fault, withinMs: Math.floor(fault.forMs / 2) } : fault;

@@ -1,4 +1,7 @@
-/** Sends administrative requests directly to the nodes, not through the links, which the nemesis may have cut. */
+/**
+ * Sends administrative requests directly to the nodes, not through the links, which the nemesis may
+ * have cut.
+ */
 
 import { REAL_TIME } from "../../nemesis/index.js";
 import type { RunningNode } from "../cluster/node-program.js";

@@ -1,4 +1,7 @@
-/** Administration of a reference-store cluster: add and remove members, read the member list, promote a leader. */
+/**
+ * Administration of a reference-store cluster: add and remove members, read the member list,
+ * promote a leader.
+ */
 
 import { poll } from "../../nemesis/timeout.js";
 import type { System, Time } from "../../nemesis/index.js";
@@ -12,18 +15,27 @@ export interface AdminClient {
   /** Names of the nodes whose processes are running. */
   runningNodes(): readonly string[];
   /** Returns null when the node does not answer. */
-  request(node: string, request: Request | NodeRequest, timeoutMs: number): Promise<RequestResult | null>;
+  request(
+    node: string,
+    request: Request | NodeRequest,
+    timeoutMs: number,
+  ): Promise<RequestResult | null>;
   readonly time: Time;
 }
 
-/** Longer than a node waits for a membership change, shorter than the nemesis waits for an injection. */
+/**
+ * Longer than a node waits for a membership change, shorter than the nemesis waits for an
+ * injection.
+ */
 const CHANGE_TIMEOUT_MS = 25_000;
 const PROMOTION_TIMEOUT_MS = 5_000;
 const REQUEST_TIMEOUT_MS = 8_000;
 const HEALTH_TIMEOUT_MS = 300;
 const RETRY_DELAY_MS = 100;
 
-/** The parts of `System` that administer the cluster. Contains only the actions that `can` allows. */
+/**
+ * The parts of `System` that administer the cluster. Contains only the actions that `can` allows.
+ */
 export function createAdminActions(
   admin: AdminClient,
   can: { readonly members: boolean; readonly leader: boolean },
@@ -41,7 +53,11 @@ export function createAdminActions(
 }
 
 /** Asks the running nodes in turn until one reports success. The request is idempotent. */
-async function changeMembers(admin: AdminClient, change: "add" | "remove", node: string): Promise<void> {
+async function changeMembers(
+  admin: AdminClient,
+  change: "add" | "remove",
+  node: string,
+): Promise<void> {
   let last = "no node is running";
   const done = await poll(
     CHANGE_TIMEOUT_MS,
@@ -62,7 +78,10 @@ async function changeMembers(admin: AdminClient, change: "add" | "remove", node:
   if (done === null) throw new Error(`${change} ${node}: ${last}`);
 }
 
-/** Reads the member list from a node that has the latest one: the raft leader, or a ring member with no change in progress. */
+/**
+ * Reads the member list from a node that has the latest one: the raft leader, or a ring member with
+ * no change in progress.
+ */
 async function fetchMembers(admin: AdminClient): Promise<readonly string[]> {
   const members = await poll(
     CHANGE_TIMEOUT_MS,
@@ -89,7 +108,10 @@ function readMembers(health: Json): readonly string[] | null {
   return isArray(names) ? names.filter((name) => typeof name === "string") : null;
 }
 
-/** Repeats the request until the node leads: it can win the election only once it has the latest writes. */
+/**
+ * Repeats the request until the node leads: it can win the election only once it has the latest
+ * writes.
+ */
 async function promote(admin: AdminClient, node: string): Promise<void> {
   let last = "it does not answer";
   const done = await poll(

@@ -1,9 +1,11 @@
 /**
- * A connection to one replica. Requests and replies are JSON, one per line, and are matched by `id`.
+ * A connection to one replica. Requests and replies are JSON, one per line, and are matched by
+ * `id`.
  *
- * Each client has its own connections, so that clients fail independently. A new connection sends a health request
- * first: a link accepts connections for a dead node and then closes them, and only the health reply tells "the operation
- * was never sent" (definite) from "the connection broke after it was sent" (indefinite).
+ * Each client has its own connections, so that clients fail independently. A new connection sends a
+ * health request first: a link accepts connections for a dead node and then closes them, and only
+ * the health reply tells "the operation was never sent" (definite) from "the connection broke after
+ * it was sent" (indefinite).
  */
 
 import { connect } from "node:net";
@@ -13,30 +15,40 @@ import type { NodeRequest, Reply, ReplyLine, Request } from "./server/protocol/w
 import type { ErrorName } from "../../checker/history/outcome.js";
 
 /** A reply, or the reason why there is none. */
-export type RequestResult = Reply | { readonly ok: null; readonly error: ErrorName; readonly message: string };
+export type RequestResult =
+  Reply | { readonly ok: null; readonly error: ErrorName; readonly message: string };
 
 /** Sends requests to one node. */
 export interface Channel {
   /** False once the connection is broken or closed. */
   readonly usable: boolean;
   /**
-   * Never rejects. `operation`: index of the operation's invocation in the history, so that message logs can be matched
-   * with it. Nodes ignore it.
+   * Never rejects. `operation`: index of the operation's invocation in the history, so that message
+   * logs can be matched with it. Nodes ignore it.
    */
-  request(request: Request | NodeRequest, timeoutMs: number, operation?: number): Promise<RequestResult>;
+  request(
+    request: Request | NodeRequest,
+    timeoutMs: number,
+    operation?: number,
+  ): Promise<RequestResult>;
   close(): void;
 }
 
 export type DialResult =
-  { readonly kind: "open"; readonly connection: Channel } | { readonly kind: "unreachable"; readonly why: string };
+  | { readonly kind: "open"; readonly connection: Channel }
+  | { readonly kind: "unreachable"; readonly why: string };
 
 /**
- * Opens a channel to the named node. Resolves with the reason when the node does not answer in time. `from`: the node from
- * whose data centre the client asks, whose links are then used. Default: the client is next to the node.
+ * Opens a channel to the named node. Resolves with the reason when the node does not answer in
+ * time. `from`: the node from whose data centre the client asks, whose links are then used.
+ * Default: the client is next to the node.
  */
 export type Dial = (node: string, timeoutMs: number, from?: string) => Promise<DialResult>;
 
-type PendingRequest = { readonly resolve: (answer: RequestResult) => void; readonly deadline: number };
+type PendingRequest = {
+  readonly resolve: (answer: RequestResult) => void;
+  readonly deadline: number;
+};
 
 export class ReplicaConnection implements Channel {
   readonly #stream: Duplex;
@@ -55,7 +67,10 @@ export class ReplicaConnection implements Channel {
     stream.on("close", () => this.#break("connection closed"));
   }
 
-  /** Connects and waits for a health reply. Resolves with the reason when there is none within `timeoutMs`. */
+  /**
+   * Connects and waits for a health reply. Resolves with the reason when there is none within
+   * `timeoutMs`.
+   */
   static open(address: Address, timeoutMs: number): Promise<DialResult> {
     return ReplicaConnection.over(connect({ ...address, noDelay: true }), timeoutMs);
   }
@@ -73,9 +88,18 @@ export class ReplicaConnection implements Channel {
     return this.#broken === null;
   }
 
-  /** Never rejects. After a timeout, close the connection: the node may still be working on the request. */
-  request(request: Request | NodeRequest, timeoutMs: number, operation?: number): Promise<RequestResult> {
-    if (this.#broken !== null) return Promise.resolve({ ok: null, error: "reset", message: this.#broken });
+  /**
+   * Never rejects. After a timeout, close the connection: the node may still be working on the
+   * request.
+   */
+  request(
+    request: Request | NodeRequest,
+    timeoutMs: number,
+    operation?: number,
+  ): Promise<RequestResult> {
+    if (this.#broken !== null) {
+      return Promise.resolve({ ok: null, error: "reset", message: this.#broken });
+    }
     const id = this.#nextId++;
     return new Promise((resolve) => {
       const deadline = performance.now() + timeoutMs;
@@ -134,7 +158,9 @@ export class ReplicaConnection implements Channel {
     this.#broken = why;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#stream.destroy();
-    for (const pending of this.#pending.values()) pending.resolve({ ok: null, error: "reset", message: why });
+    for (const pending of this.#pending.values()) {
+      pending.resolve({ ok: null, error: "reset", message: why });
+    }
     this.#pending.clear();
   }
 }

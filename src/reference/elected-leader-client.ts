@@ -1,6 +1,7 @@
 /**
- * Client of clusters that elect their leader (raft mode, and leader mode with failover). It sends reads, writes, cas and
- * transactions to the current leader. With sessions, an operation takes effect once even when it is sent again.
+ * Client of clusters that elect their leader (raft mode, and leader mode with failover). It sends
+ * reads, writes, cas and transactions to the current leader. With sessions, an operation takes
+ * effect once even when it is sent again.
  */
 
 import type { Json } from "../../checker/history/event.js";
@@ -14,9 +15,14 @@ import { completionTypeOf } from "../../checker/history/outcome.js";
 
 export interface ElectedLeaderClientOptions extends LeaderRouterOptions {
   readonly timeoutMs: number;
-  /** Maps operations to transactions; null: the operations are reads, writes and cas of single keys. */
+  /**
+   * Maps operations to transactions; null: the operations are reads, writes and cas of single keys.
+   */
   readonly mapping: TxnMapping | null;
-  /** Whether the store has sessions. Without them, an operation that may have taken effect is not sent again. */
+  /**
+   * Whether the store has sessions. Without them, an operation that may have taken effect is not
+   * sent again.
+   */
   readonly sessions?: boolean;
   /** The node that answers read-only operations. Default: the leader. */
   readonly readFrom?: string;
@@ -46,7 +52,10 @@ export class ElectedLeaderClient implements Client {
     const fixed = this.#fixedNode(request);
     const { node, answer } =
       fixed !== null
-        ? { node: fixed, answer: await this.#router.requestFrom(fixed, request, timeoutMs, operation) }
+        ? {
+            node: fixed,
+            answer: await this.#router.requestFrom(fixed, request, timeoutMs, operation),
+          }
         : await this.#router.request(request, timeoutMs, operation);
     if (answer.ok !== true) {
       // A read-only transaction has no effect, whatever its outcome.
@@ -56,7 +65,11 @@ export class ElectedLeaderClient implements Client {
     }
     if (request.op === "txn" && mapping !== null) {
       // The reply to a transaction is the list of its completed micro-operations.
-      return { type: "ok", value: mapping.result(op.f, op.value, answer.value as readonly Json[]), node };
+      return {
+        type: "ok",
+        value: mapping.result(op.f, op.value, answer.value as readonly Json[]),
+        node,
+      };
     }
     return { type: "ok", value: op.f === "read" ? answer.value : op.value, node };
   }
@@ -65,7 +78,9 @@ export class ElectedLeaderClient implements Client {
     this.#router.close();
   }
 
-  /** The node that executes this operation regardless of who leads; null: the leader executes it. */
+  /**
+   * The node that executes this operation regardless of who leads; null: the leader executes it.
+   */
   #fixedNode(request: Request): string | null {
     const { readFrom = null } = this.#options;
     const isRead = request.op === "read" || (request.op === "txn" && isReadOnlyTxn(request.ops));

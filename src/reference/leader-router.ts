@@ -1,8 +1,10 @@
 /**
- * Sends requests to the current leader. It follows the leader hints in replies and tries another node when one is silent.
+ * Sends requests to the current leader. It follows the leader hints in replies and tries another
+ * node when one is silent.
  *
- * A request that may have been received is sent again only if it is idempotent: a read, or a request with a session. An
- * operation of that kind has an unknown outcome only when the client's timeout expires.
+ * A request that may have been received is sent again only if it is idempotent: a read, or a
+ * request with a session. An operation of that kind has an unknown outcome only when the client's
+ * timeout expires.
  */
 
 import type { Time } from "../../nemesis/index.js";
@@ -30,14 +32,15 @@ const ATTEMPT_SHARE = 1 / 3;
 const RETRY_DELAY_MS = 20;
 
 /** Errors after which another node is asked, and whether the request can have taken effect. */
-const RETRYABLE_ERRORS: { readonly [error in ReplicaError | ErrorName]?: "no effect" | "unknown" } = {
-  unreachable: "no effect",
-  "not-leader": "no effect",
-  "no-quorum": "no effect",
-  partial: "unknown",
-  timeout: "unknown",
-  reset: "unknown",
-};
+const RETRYABLE_ERRORS: { readonly [error in ReplicaError | ErrorName]?: "no effect" | "unknown" } =
+  {
+    unreachable: "no effect",
+    "not-leader": "no effect",
+    "no-quorum": "no effect",
+    partial: "unknown",
+    timeout: "unknown",
+    reset: "unknown",
+  };
 
 export class LeaderRouter {
   readonly #options: LeaderRouterOptions;
@@ -68,7 +71,10 @@ export class LeaderRouter {
       if (effect === undefined) return { node, answer };
       if (effect === "unknown") unknownResult = { node, answer };
       const isHint = this.#chooseNext(node, answer);
-      if (time.nowMs() + RETRY_DELAY_MS >= deadline || (unknownResult !== null && !isRepeatable(request))) {
+      if (
+        time.nowMs() + RETRY_DELAY_MS >= deadline ||
+        (unknownResult !== null && !isRepeatable(request))
+      ) {
         return unknownResult ?? { node, answer };
       }
       if (!isHint) await new Promise<void>((resolve) => void time.after(RETRY_DELAY_MS, resolve));
@@ -76,11 +82,18 @@ export class LeaderRouter {
   }
 
   /** Sends the request to this node, once. */
-  async requestFrom(node: string, request: Request, timeoutMs: number, operation?: number): Promise<RequestResult> {
+  async requestFrom(
+    node: string,
+    request: Request,
+    timeoutMs: number,
+    operation?: number,
+  ): Promise<RequestResult> {
     let connection = this.#connections.get(node);
     if (connection?.usable !== true) {
       const opened = await this.#options.dial(node, timeoutMs);
-      if (opened.kind === "unreachable") return { ok: null, error: "unreachable", message: opened.why };
+      if (opened.kind === "unreachable") {
+        return { ok: null, error: "unreachable", message: opened.why };
+      }
       connection = opened.connection;
       this.#connections.set(node, connection);
     }

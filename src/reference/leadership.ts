@@ -10,8 +10,12 @@ export function leaderTerm(health: Json): number | null {
   return role === "leader" && typeof term === "number" ? term : null;
 }
 
-/** The leader with the latest term, since a deposed leader may not know yet; null: no node leads. */
-export function latestLeader(nodes: readonly { readonly name: string; readonly term: number | null }[]): string | null {
+/**
+ * The leader with the latest term, since a deposed leader may not know yet; null: no node leads.
+ */
+export function latestLeader(
+  nodes: readonly { readonly name: string; readonly term: number | null }[],
+): string | null {
   const leaders = nodes.flatMap(({ name, term }) => (term === null ? [] : [{ name, term }]));
   return leaders.toSorted((a, b) => b.term - a.term)[0]?.name ?? null;
 }

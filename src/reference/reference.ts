@@ -43,7 +43,8 @@ import { TxnClient } from "./txn-client.js";
 export const REFERENCE = "reference";
 
 /**
- * kvtest's own replicated store. Its settings are validated with the test, because some depend on the number of nodes.
+ * kvtest's own replicated store. Its settings are validated with the test, because some depend on
+ * the number of nodes.
  *
  * @example
  * await runTest({ database: reference({ mode: "quorum", readQuorum: 1 }), nodes: 3 });
@@ -53,7 +54,8 @@ export const reference = (own: ReferenceSettings = {}): Database =>
     {
       name: REFERENCE,
       listChoices: (settings) => listChoices({ ...own, ...settings }),
-      configure: (settings, placement, problems) => configure({ ...own, ...settings }, placement, problems),
+      configure: (settings, placement, problems) =>
+        configure({ ...own, ...settings }, placement, problems),
     },
     REFERENCE,
     own,
@@ -75,8 +77,13 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
   problems.push(...findPlacementProblems(store, placement));
   const mode = modeOf(protocol);
   const isolation = "isolation" in protocol ? protocol.isolation : undefined;
-  const registers = mode.expectedModel === undefined ? "linearizable" : mode.expectedModel(protocol, nodes.length);
-  const { failoverMs = protocol.quorumTimeoutMs, withFaults = [], withoutFaults } = mode.tolerance?.(protocol) ?? {};
+  const registers =
+    mode.expectedModel === undefined ? "linearizable" : mode.expectedModel(protocol, nodes.length);
+  const {
+    failoverMs = protocol.quorumTimeoutMs,
+    withFaults = [],
+    withoutFaults,
+  } = mode.tolerance?.(protocol) ?? {};
   return {
     info: describeReferenceStore(store),
     nodes,
@@ -86,16 +93,28 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
       registers,
       transactions: PROMISED_LEVELS[isolation ?? "serializable"] ?? isolation ?? null,
       underFaults: true,
-      // A setting that weakens a mode keeps all its expectations, so that the run shows what it costs.
+      // A setting that weakens a mode keeps all its expectations, so that the run shows what it
+      // costs.
       ...(mode.repairsReplicas?.(protocol) === false &&
         registers !== "linearizable" && { convergesUnder: LOSSLESS_FAULTS }),
     },
-    defaults: { timeout: scaleTimeout(TIMEOUT_MS, chooseTimeoutFactor(protocol.replicationDelayMs, datacenters)) },
-    campaign: { failoverMs, withFaults: fsync ? ["power-failure", ...withFaults] : withFaults, withoutFaults },
+    defaults: {
+      timeout: scaleTimeout(
+        TIMEOUT_MS,
+        chooseTimeoutFactor(protocol.replicationDelayMs, datacenters),
+      ),
+    },
+    campaign: {
+      failoverMs,
+      withFaults: fsync ? ["power-failure", ...withFaults] : withFaults,
+      withoutFaults,
+    },
     guarantees: (faults) => listGuarantees(store, faults),
     findProblems: ({ workload }) =>
       isolation !== undefined && (workload.check === null || isRegister(workload))
-        ? [`--isolation ${isolation} requires a workload with transactions; --workload ${workload.name} has none`]
+        ? [
+            `--isolation ${isolation} requires a workload with transactions; --workload ${workload.name} has none`,
+          ]
         : [],
     restrict: (remaining) =>
       mode.restrict === undefined
@@ -105,7 +124,12 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
       const { seed, timeoutMs } = context.test;
       const cluster = simulated
         ? new (await import("./simulated-cluster.js")).SimulatedCluster({ ...store, seed })
-        : await startReferenceCluster({ ...describePlacement(context), ...store, seed, portBase: null });
+        : await startReferenceCluster({
+            ...describePlacement(context),
+            ...store,
+            seed,
+            portBase: null,
+          });
       return { cluster, clients: describeClients({ ...store, timeoutMs }, cluster) };
     },
   };
@@ -113,7 +137,12 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
 
 function findPlacementProblems({ fsync }: StoreConfig, placement: Placement): readonly string[] {
   const { network = "links", simulated, bin, image, endpoints, nodeCommands } = placement;
-  const programs = { "--db-bin": bin, "--db-image": image, "--endpoints": endpoints, "--node-command": nodeCommands };
+  const programs = {
+    "--db-bin": bin,
+    "--db-image": image,
+    "--endpoints": endpoints,
+    "--node-command": nodeCommands,
+  };
   return [
     ...Object.entries(programs).flatMap(([flag, value]) =>
       value === undefined ? [] : `${flag} ${formatValue(value)} requires --db`,
@@ -136,7 +165,9 @@ function describeStoreSupport(
   const mode = modeOf(protocol);
   const leadership = mode.leadership(protocol);
   const more: FaultKind[] = [
-    ...(mode.supportsMembershipChange?.(protocol, nodes.length) === true ? (["remove", "add"] as const) : []),
+    ...(mode.supportsMembershipChange?.(protocol, nodes.length) === true
+      ? (["remove", "add"] as const)
+      : []),
     ...(mode.supportsPromotion?.(protocol) === true ? (["promote"] as const) : []),
   ];
   const hasLeader = leadership !== "none";
@@ -144,7 +175,9 @@ function describeStoreSupport(
     ? describeSimulatedSupport({ hasLeader, more })
     : describeProcessSupport({ network, hardware: "reference", hasLeader, more });
   const obstacle = mode.findTransactionProblem?.(protocol);
-  const transactional = MODE_NAMES.filter((name) => MODES[name].findTransactionProblem !== undefined);
+  const transactional = MODE_NAMES.filter(
+    (name) => MODES[name].findTransactionProblem !== undefined,
+  );
   return {
     operations: [
       "read",
@@ -174,7 +207,8 @@ function describeStoreSupport(
 function listChoices(settings: Given): readonly Choices[] {
   const { given, bug = "", protocol } = configureStore(settings, {}, []);
   const isConfigured = Object.keys(given).some((name) => findModes(name).length > 0);
-  const mode = given["mode"] ?? findPlantedBug(bug)?.mode ?? (isConfigured ? protocol.mode : undefined);
+  const mode =
+    given["mode"] ?? findPlantedBug(bug)?.mode ?? (isConfigured ? protocol.mode : undefined);
   return MODE_NAMES.filter((name) => name === (mode ?? name)).flatMap((name) =>
     MODES[name].campaign
       // Other settings may not keep what these expect.
@@ -192,7 +226,8 @@ const SHARED_CHOICES: Choices = {
 /** `leader n1`, `a write waits for 2 of 4 followers`, `reads from any replica`. */
 export function describeProtocol(protocol: ProtocolConfig, nodes: number): readonly string[] {
   const { replicationDelayMs: delay } = protocol;
-  const delayed = delay === null ? [] : [`replication delayed by ${[...new Set(delay)].join(" to ")} ms`];
+  const delayed =
+    delay === null ? [] : [`replication delayed by ${[...new Set(delay)].join(" to ")} ms`];
   return [...modeOf(protocol).describe(protocol, nodes), ...delayed];
 }
 
@@ -204,26 +239,43 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
     isBuiltIn: true,
     version: null,
     settings: Object.fromEntries(
-      Object.entries({ mode: protocol.mode, ...given }).map(([name, value]) => [toKebabCase(name), formatValue(value)]),
+      Object.entries({ mode: protocol.mode, ...given }).map(([name, value]) => [
+        toKebabCase(name),
+        formatValue(value),
+      ]),
     ),
-    description: [...describeProtocol(protocol, nodes.length), ...(bug === undefined ? [] : [`planted bug ${bug}`])],
+    description: [
+      ...describeProtocol(protocol, nodes.length),
+      ...(bug === undefined ? [] : [`planted bug ${bug}`]),
+    ],
     logs: "none",
     // Nothing is known about a store with a planted bug.
     weakSettings: bug === undefined ? mode.listWeakSettings(protocol, nodes.length) : [],
-    latestWriteWins: protocol.mode !== "gossip" || !["none", "counter"].includes(protocol.versioning),
+    latestWriteWins:
+      protocol.mode !== "gossip" || !["none", "counter"].includes(protocol.versioning),
     readsLocally: mode.readsLocally === true,
-    onlyLeaderAnswers: modeOf(protocol).leadership(protocol) === "elected" && mode.readsAnywhere?.(protocol) !== true,
+    onlyLeaderAnswers:
+      modeOf(protocol).leadership(protocol) === "elected" &&
+      mode.readsAnywhere?.(protocol) !== true,
   };
 }
 
-/** The modes promise nothing with a planted bug, or under faults that the claims matrix does not test, such as wrong clocks. */
-function listGuarantees({ protocol, nodes, bug, fsync }: StoreConfig, faults: readonly string[]): Guarantees {
+/**
+ * The modes promise nothing with a planted bug, or under faults that the claims matrix does not
+ * test, such as wrong clocks.
+ */
+function listGuarantees(
+  { protocol, nodes, bug, fsync }: StoreConfig,
+  faults: readonly string[],
+): Guarantees {
   const all = modeOf(protocol).guarantees?.(protocol, nodes.length) ?? {};
   const isTested = faults.every((kind) => MATRIX_FAULTS.some((tested) => tested === kind));
   return bug === undefined && fsync && isTested ? all : { meanings: all.meanings };
 }
 
-type ClientConfig = Pick<StoreConfig, "protocol" | "nodes" | "datacenters"> & { readonly timeoutMs: number };
+type ClientConfig = Pick<StoreConfig, "protocol" | "nodes" | "datacenters"> & {
+  readonly timeoutMs: number;
+};
 type Reachable = { readonly dial: Dial; readonly time: Time };
 
 export function describeClients(test: ClientConfig, cluster: Reachable): ClusterClients {
@@ -246,13 +298,20 @@ export function describeClients(test: ClientConfig, cluster: Reachable): Cluster
         timeoutMs: test.timeoutMs,
         dial: (node, ms) => cluster.dial(node, ms),
       });
-      return client.invoke({ f: DUMP, key: null, value: null, process: -1, time: 0 }).finally(() => client.close());
+      return client
+        .invoke({ f: DUMP, key: null, value: null, process: -1, time: 0 })
+        .finally(() => client.close());
     },
     replicas: replicas < nodes.length ? replicas : null,
   };
 }
 
-function openClient(test: ClientConfig, cluster: Reachable, home: string, mapping: TxnMapping | null): Client {
+function openClient(
+  test: ClientConfig,
+  cluster: Reachable,
+  home: string,
+  mapping: TxnMapping | null,
+): Client {
   const { protocol, nodes, timeoutMs, datacenters } = test;
   const mode = modeOf(protocol);
   const leader = mode.hub?.(protocol);
@@ -260,13 +319,17 @@ function openClient(test: ClientConfig, cluster: Reachable, home: string, mappin
     home,
     nodes,
     timeoutMs,
-    // A client is in the data centre of its home node. It reaches other data centres over the links of that node.
+    // A client is in the data centre of its home node. It reaches other data centres over the links
+    // of that node.
     dial: (node: string, dialTimeoutMs: number) =>
       cluster.dial(node, dialTimeoutMs, isRemote(datacenters, home, node) ? home : undefined),
     ...(mode.readsAnywhere?.(protocol) === true ? { readFrom: home } : {}),
   };
-  if (modeOf(protocol).leadership(protocol) === "elected")
+  if (modeOf(protocol).leadership(protocol) === "elected") {
     return new ElectedLeaderClient({ ...shared, ...mode.client, time: cluster.time, mapping });
-  if (mapping !== null && leader !== undefined) return new TxnClient({ ...shared, leader, mapping });
+  }
+  if (mapping !== null && leader !== undefined) {
+    return new TxnClient({ ...shared, leader, mapping });
+  }
   return new RegisterClient({ ...shared, ...mode.client, leader });
 }

@@ -11,7 +11,10 @@ export interface RegisterClientOptions {
   /** The node that this client uses first. */
   readonly home: string;
   readonly nodes: readonly string[];
-  /** The node that executes requests. Absent: the client uses one node for everything, at first its home. */
+  /**
+   * The node that executes requests. Absent: the client uses one node for everything, at first its
+   * home.
+   */
   readonly leader?: string;
   /** The node that answers reads. Default: as for other requests. */
   readonly readFrom?: string;
@@ -26,7 +29,9 @@ export interface RegisterClientOptions {
 export class RegisterClient implements Client {
   readonly #options: RegisterClientOptions;
   readonly #connections = new Map<string, Channel>();
-  /** Vector-clock context from the last read of each key. The next write of the key sends it back. */
+  /**
+   * Vector-clock context from the last read of each key. The next write of the key sends it back.
+   */
   readonly #contexts = new Map<string, Json>();
   /** The node in use. */
   #node: string;
@@ -81,8 +86,17 @@ export class RegisterClient implements Client {
     return this.#send(opened.connection, node, op, operation);
   }
 
-  async #send(connection: Channel, node: string, op: Invocation, operation?: number): Promise<Completion> {
-    const answer = await connection.request(this.#buildRequest(op), op.timeoutMs ?? this.#options.timeoutMs, operation);
+  async #send(
+    connection: Channel,
+    node: string,
+    op: Invocation,
+    operation?: number,
+  ): Promise<Completion> {
+    const answer = await connection.request(
+      this.#buildRequest(op),
+      op.timeoutMs ?? this.#options.timeoutMs,
+      operation,
+    );
     if (answer.ok === null && answer.error === "timeout") connection.close();
     return this.#buildCompletion(op, node, answer);
   }
@@ -94,8 +108,9 @@ export class RegisterClient implements Client {
         return { op: "read", key };
       case "write": {
         // A delete applies to the current versions, not to those that this client read last.
-        if (op.value === null && this.#options.tombstones === true)
+        if (op.value === null && this.#options.tombstones === true) {
           return { op: "write", key, value: null, delete: true };
+        }
         const context = this.#contexts.get(key);
         return context === undefined
           ? { op: "write", key, value: op.value }
@@ -103,8 +118,9 @@ export class RegisterClient implements Client {
       }
       case "cas": {
         const pair = op.value;
-        if (!Array.isArray(pair) || pair.length !== 2)
+        if (!Array.isArray(pair) || pair.length !== 2) {
           throw new Error(`invalid value for cas: ${JSON.stringify(pair)} (expected [from, to])`);
+        }
         const [from, to] = pair as [Json, Json];
         return { op: "cas", key, from, to };
       }
@@ -124,7 +140,9 @@ export class RegisterClient implements Client {
         error: `${answer.error}: ${answer.message}`,
       };
     }
-    if (op.f === "read" && answer.context !== undefined) this.#contexts.set(op.key ?? "", answer.context);
+    if (op.f === "read" && answer.context !== undefined) {
+      this.#contexts.set(op.key ?? "", answer.context);
+    }
     const value = op.f === "write" || op.f === "cas" ? op.value : answer.value;
     return answer.siblings === undefined
       ? { type: "ok", value, node }

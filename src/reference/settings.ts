@@ -34,13 +34,18 @@ import type { SEQUENCER_SETTINGS } from "./modes/sequencer.js";
 function explainMode(word: string): string {
   const spellings = MODE_NAMES.flatMap((mode) =>
     Object.entries(MODES[mode].settings)
-      .filter(([, schema]) => readMeta(schema).placeholder?.includes("|") && schema.safeParse(word).data === word)
+      .filter(
+        ([, schema]) =>
+          readMeta(schema).placeholder?.includes("|") && schema.safeParse(word).data === word,
+      )
       .map(([name]) => `--mode ${mode} --set ${toKebabCase(name)}=${word}`),
   );
   return `expected one of ${MODE_NAMES.join(", ")}${spellings.length === 0 ? "" : `; did you mean ${spellings.join(", or ")}?`}`;
 }
 
-const MODE = defineType<ModeName, ModeName>("<mode>", explainMode, (word) => MODE_NAMES.find((mode) => mode === word));
+const MODE = defineType<ModeName, ModeName>("<mode>", explainMode, (word) =>
+  MODE_NAMES.find((mode) => mode === word),
+);
 
 /** The settings of the reference store that also have flags of their own. */
 export const REFERENCE_OPTIONS = {
@@ -69,7 +74,10 @@ export const SHARED_SETTINGS = {
 };
 
 /** What `reference(...)` and `--set` take. Each mode has settings of its own. */
-export type ReferenceSettings = Omit<Inputs<typeof REFERENCE_OPTIONS & typeof SHARED_SETTINGS>, "mode"> &
+export type ReferenceSettings = Omit<
+  Inputs<typeof REFERENCE_OPTIONS & typeof SHARED_SETTINGS>,
+  "mode"
+> &
   (
     | ({ readonly mode?: "leader" } & Inputs<typeof LEADER_SETTINGS>)
     | ({ readonly mode: "quorum" } & Inputs<typeof QUORUM_SETTINGS>)
@@ -87,15 +95,20 @@ const ALL: Options = Object.assign(
   REFERENCE_OPTIONS,
 );
 
-export const findStoreSetting = (written: string): Option | undefined => ALL[findOption(ALL, written) ?? ""];
+export const findStoreSetting = (written: string): Option | undefined =>
+  ALL[findOption(ALL, written) ?? ""];
 
 /** A setting as on the command line: `--mode raft`, `--set fsync=off`. */
 export const formatStoreSetting = (name: string, value: unknown): string =>
-  name in REFERENCE_OPTIONS ? `--${toKebabCase(name)} ${String(value)}` : `--set ${toKebabCase(name)}=${String(value)}`;
+  name in REFERENCE_OPTIONS
+    ? `--${toKebabCase(name)} ${String(value)}`
+    : `--set ${toKebabCase(name)}=${String(value)}`;
 
 /** The modes that have a setting; none if it does not depend on the mode. */
 export const findModes = (name: string): readonly ModeName[] =>
-  MODE_NAMES.filter((mode) => [...MODES[mode].shared, ...Object.keys(MODES[mode].settings)].includes(name));
+  MODE_NAMES.filter((mode) =>
+    [...MODES[mode].shared, ...Object.keys(MODES[mode].settings)].includes(name),
+  );
 
 export interface StoreConfig {
   readonly nodes: readonly string[];
@@ -134,8 +147,15 @@ export function configureStore(
     return [];
   });
   const given: Given = Object.fromEntries(entries);
-  if (nodes.join() !== nameNodes(nodes.length).join())
-    problems.push(invalidValue("--nodes", nodes.join(), "expected a number: the reference store names its nodes"));
+  if (nodes.join() !== nameNodes(nodes.length).join()) {
+    problems.push(
+      invalidValue(
+        "--nodes",
+        nodes.join(),
+        "expected a number: the reference store names its nodes",
+      ),
+    );
+  }
   const { mode: modeOption, replicationDelay: delayOption, bug: bugOption } = REFERENCE_OPTIONS;
   const { mode, replicationDelay, bug } = readOptions(
     { mode: modeOption, replicationDelay: delayOption, bug: bugOption },
@@ -145,14 +165,17 @@ export function configureStore(
   for (const [name, value] of entries) {
     const modes = findModes(name);
     if (modes.length === 0 || modes.includes(mode)) continue;
-    const modeNames = modes.length === 1 ? modes[0] : `${modes.slice(0, -1).join(", ")} or ${modes.at(-1)}`;
+    const modeNames =
+      modes.length === 1 ? modes[0] : `${modes.slice(0, -1).join(", ")} or ${modes.at(-1)}`;
     problems.push(`${formatStoreSetting(name, value)} requires --mode ${modeNames}`);
   }
   const { quorumTimeout, fsync } = readModeSettings(SHARED_SETTINGS, { given, problems });
   const replicationDelayMs = replicationDelay ?? null;
   const timeoutFactor = chooseTimeoutFactor(replicationDelayMs, datacenters);
   const quorumTimeoutMs =
-    given["quorumTimeout"] === undefined ? scaleTimeout(quorumTimeout, timeoutFactor) : quorumTimeout;
+    given["quorumTimeout"] === undefined
+      ? scaleTimeout(quorumTimeout, timeoutFactor)
+      : quorumTimeout;
   const shared = { replicationDelayMs, quorumTimeoutMs };
   const protocol = MODES[mode].configure({
     given,
@@ -163,11 +186,21 @@ export function configureStore(
     problems,
   });
   const planted = bug === undefined ? undefined : findPlantedBug(bug);
-  if (planted === null)
-    problems.push(invalidValue("--bug", bug ?? "", "expected a name from the list of kvtest run --bug"));
-  else if (planted !== undefined && planted.mode !== mode)
+  if (planted === null) {
+    problems.push(
+      invalidValue("--bug", bug ?? "", "expected a name from the list of kvtest run --bug"),
+    );
+  } else if (planted !== undefined && planted.mode !== mode) {
     problems.push(`--bug ${bug} requires --mode ${planted.mode}`);
-  return { nodes, ...(datacenters && { datacenters }), protocol, fsync, ...(planted && { bug: planted.name }), given };
+  }
+  return {
+    nodes,
+    ...(datacenters && { datacenters }),
+    protocol,
+    fsync,
+    ...(planted && { bug: planted.name }),
+    given,
+  };
 }
 
 /** The default timeouts suffice for delays up to this, ms. */

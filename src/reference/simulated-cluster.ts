@@ -1,9 +1,11 @@
 /**
- * A cluster of the reference store in a deterministic simulation. It runs the same protocol cores, clients, faults and
- * checkers as a cluster of processes, with a scheduler and virtual time in place of processes, sockets and clocks.
+ * A cluster of the reference store in a deterministic simulation. It runs the same protocol cores,
+ * clients, faults and checkers as a cluster of processes, with a scheduler and virtual time in
+ * place of processes, sockets and clocks.
  *
- * All work on the cluster runs inside `drive`, which alternates between one simulated event and the callbacks that it
- * triggered. The same seed and the same work therefore give the same events in the same order.
+ * All work on the cluster runs inside `drive`, which alternates between one simulated event and the
+ * callbacks that it triggered. The same seed and the same work therefore give the same events in
+ * the same order.
  */
 
 import { setImmediate as turn } from "node:timers/promises";
@@ -31,10 +33,15 @@ export interface SimulatedClusterOptions {
   readonly network?: Partial<SimulationOptions>;
 }
 
-/** Ranges of uniform delays, ms: a message in a local network, and a write to a solid-state disk. */
+/**
+ * Ranges of uniform delays, ms: a message in a local network, and a write to a solid-state disk.
+ */
 const LATENCY_MS = [0.2, 2] as const;
 const DISK_WRITE_MS = [0.1, 2] as const;
-/** A limit, in case the work waits for something that never happens while timers keep the simulation going. */
+/**
+ * A limit, in case the work waits for something that never happens while timers keep the simulation
+ * going.
+ */
 const IDLE_EVENTS_MAX = 5_000_000;
 const BATCHES_PER_TURN = 1000;
 
@@ -45,7 +52,10 @@ export class SimulatedCluster implements TestCluster {
   /** Nodes, links and virtual time, for faults that the nemesis does not know. */
   readonly simulation: Simulation;
   readonly #channels = new Map<string, Set<SimulatedChannel>>();
-  /** A timer action has run since the last check, so code outside of the simulation may be able to continue. */
+  /**
+   * A timer action has run since the last check, so code outside of the simulation may be able to
+   * continue.
+   */
   #hasWork = false;
 
   constructor({ nodes, protocol, seed, datacenters, bug, network }: SimulatedClusterOptions) {
@@ -88,7 +98,8 @@ export class SimulatedCluster implements TestCluster {
   }
 
   readonly dial: Dial = async (node, timeoutMs, from = CLIENTS) => {
-    const onClose = (closed: SimulatedChannel): void => void this.#channels.get(node)?.delete(closed);
+    const onClose = (closed: SimulatedChannel): void =>
+      void this.#channels.get(node)?.delete(closed);
     const channel = new SimulatedChannel(this.simulation, this.time, { from, to: node }, onClose);
     const channels = this.#channels.get(node) ?? new Set();
     this.#channels.set(node, channels.add(channel));
@@ -123,10 +134,14 @@ export class SimulatedCluster implements TestCluster {
       if (batches % BATCHES_PER_TURN === 0) await turn();
       this.#hasWork = false;
       for (let events = 0; !this.#hasWork; events++) {
-        if (!this.simulation.runNext())
+        if (!this.simulation.runNext()) {
           throw new Error("deadlock in the simulated run: no event is left, but work is pending");
-        if (events > IDLE_EVENTS_MAX)
-          throw new Error(`no progress in the simulated run after ${IDLE_EVENTS_MAX.toLocaleString("en")} events`);
+        }
+        if (events > IDLE_EVENTS_MAX) {
+          throw new Error(
+            `no progress in the simulated run after ${IDLE_EVENTS_MAX.toLocaleString("en")} events`,
+          );
+        }
       }
       await runPendingCallbacks();
     }
@@ -159,7 +174,10 @@ export class SimulatedCluster implements TestCluster {
   }
 }
 
-/** A client connection to a simulated node. Replies that arrive after the connection broke are dropped. */
+/**
+ * A client connection to a simulated node. Replies that arrive after the connection broke are
+ * dropped.
+ */
 class SimulatedChannel implements Channel {
   usable = true;
   readonly #sim: Simulation;
@@ -169,7 +187,12 @@ class SimulatedChannel implements Channel {
   readonly #onClose: (channel: SimulatedChannel) => void;
   readonly #pending = new Set<(answer: RequestResult) => void>();
 
-  constructor(sim: Simulation, time: Time, link: LinkName, onClose: (channel: SimulatedChannel) => void) {
+  constructor(
+    sim: Simulation,
+    time: Time,
+    link: LinkName,
+    onClose: (channel: SimulatedChannel) => void,
+  ) {
     this.#sim = sim;
     this.#time = time;
     this.#link = link;
@@ -190,17 +213,24 @@ class SimulatedChannel implements Channel {
       const { from, to } = this.#link;
       if (!this.usable || !this.#sim.isUp(to)) this.reset();
       // Replies and timeouts are both scheduled on the virtual clock, so that `drive` notices them.
-      else this.#sim.request(to, request, (reply) => void this.#time.after(0, () => end(reply)), from);
+      else {
+        this.#sim.request(to, request, (reply) => void this.#time.after(0, () => end(reply)), from);
+      }
     });
   }
 
-  /** Breaks the connection after the node was killed. Pending requests fail unless the client link is cut. */
+  /**
+   * Breaks the connection after the node was killed. Pending requests fail unless the client link
+   * is cut.
+   */
   reset(): void {
     this.usable = false;
     const notify = (): void => {
       // A reset cannot cross a cut link either. The request then ends with its timeout.
       if (this.#sim.links.isCut(this.#link.to, this.#link.from)) return;
-      for (const end of this.#pending) end({ ok: null, error: "reset", message: "connection closed" });
+      for (const end of this.#pending) {
+        end({ ok: null, error: "reset", message: "connection closed" });
+      }
     };
     this.#time.after(LATENCY_MS[0], notify);
     this.#onClose(this);
@@ -209,13 +239,15 @@ class SimulatedChannel implements Channel {
   close(): void {
     this.usable = false;
     this.#onClose(this);
-    for (const end of this.#pending) end({ ok: null, error: "reset", message: "closed by the client" });
+    for (const end of this.#pending) {
+      end({ ok: null, error: "reset", message: "closed by the client" });
+    }
   }
 }
 
 /**
- * Waits for all callbacks of the latest event. Two ticks, since one callback may schedule another. A tick comes after all
- * promise callbacks and costs a tenth of a turn of the event loop.
+ * Waits for all callbacks of the latest event. Two ticks, since one callback may schedule another.
+ * A tick comes after all promise callbacks and costs a tenth of a turn of the event loop.
  */
 async function runPendingCallbacks(): Promise<void> {
   await new Promise<void>((resolve) => process.nextTick(resolve));

@@ -1,7 +1,14 @@
 /** The faults that the nemesis can inject into a simulated cluster. */
 
 import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
-import type { FaultKind, FaultSupport, Network, System, Target, Time } from "../../nemesis/index.js";
+import type {
+  FaultKind,
+  FaultSupport,
+  Network,
+  System,
+  Target,
+  Time,
+} from "../../nemesis/index.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
 import type { LinkCounters } from "../../nemesis/system.js";
 import type { Simulation } from "./server/protocol/simulate.js";
@@ -33,7 +40,10 @@ const KINDS: readonly FaultKind[] = [
   "wipe",
 ];
 
-/** What `createSimulatedSystem` will support. `more`: what the mode offers of remove, add and promote. */
+/**
+ * What `createSimulatedSystem` will support. `more`: what the mode offers of remove, add and
+ * promote.
+ */
 export const describeSimulatedSupport = ({
   hasLeader,
   more,
@@ -62,7 +72,8 @@ function createAdminClient({ sim, nodes, time }: SimulatedSystemOptions): AdminC
     runningNodes: () => nodes.filter((node) => sim.isUp(node)),
     request: (node, request, timeoutMs) =>
       new Promise((resolve) => {
-        // Replies and timeouts are both scheduled on the virtual clock, so their order is deterministic.
+        // Replies and timeouts are both scheduled on the virtual clock, so their order is
+        // deterministic.
         const cancelTimeout = time.after(timeoutMs, () => resolve(null));
         const onReply = (reply: Reply): void => {
           cancelTimeout();
@@ -76,7 +87,11 @@ function createAdminClient({ sim, nodes, time }: SimulatedSystemOptions): AdminC
   };
 }
 
-function findLeader(sim: Simulation, nodes: readonly string[], leadership: Exclude<Leadership, "none">): string | null {
+function findLeader(
+  sim: Simulation,
+  nodes: readonly string[],
+  leadership: Exclude<Leadership, "none">,
+): string | null {
   if (leadership !== "elected") return leadership.always;
   return latestLeader(nodes.map((name) => ({ name, term: leaderTerm(sim.health(name)) })));
 }

@@ -18,14 +18,19 @@ import { latestLeader, leaderTerm } from "./leadership.js";
 import { modeOf } from "./modes/modes.js";
 
 interface ReferenceOptions {
-  /** The run directory. The hardware faults of each node are written to its subdirectory `hardware/`. */
+  /**
+   * The run directory. The hardware faults of each node are written to its subdirectory
+   * `hardware/`.
+   */
   readonly dir: string;
   readonly protocol: ProtocolConfig;
   readonly fsync: boolean;
   readonly seed: number;
   /** Name of a planted bug that all nodes have. */
   readonly bug?: BugName;
-  /** Node i (from 0) listens on portBase+2i (TCP) and portBase+2i+1 (HTTP); null: on any free ports. */
+  /**
+   * Node i (from 0) listens on portBase+2i (TCP) and portBase+2i+1 (HTTP); null: on any free ports.
+   */
   readonly portBase: number | null;
 }
 
@@ -41,13 +46,16 @@ interface ReferenceProgramOptions extends Omit<ReferenceOptions, "dir"> {
 export type ReferenceCluster = Cluster & { readonly dial: Dial };
 
 /** Resolves when all nodes are ready. If one fails, stops all of them and throws. */
-export async function startReferenceCluster(options: ClusterOptions & ReferenceOptions): Promise<ReferenceCluster> {
+export async function startReferenceCluster(
+  options: ClusterOptions & ReferenceOptions,
+): Promise<ReferenceCluster> {
   const hosts = listHosts(options);
   const hasOwnPorts = options.network === "namespaces" || options.network === "hosts";
   const portBase = options.portBase ?? (hasOwnPorts ? OWN_PORT_BASE : null);
   const program = createReferenceProgram({ ...options, hosts, portBase });
   const cluster = await Cluster.start(options, hosts, program);
-  const dial: Dial = (node, timeoutMs, from) => ReplicaConnection.over(cluster.connect(node, from), timeoutMs);
+  const dial: Dial = (node, timeoutMs, from) =>
+    ReplicaConnection.over(cluster.connect(node, from), timeoutMs);
   return Object.assign(cluster, { dial });
 }
 
@@ -56,7 +64,9 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
   const leadership = modeOf(protocol).leadership(protocol);
   const startCounts = new Map<string, number>();
   let httpPorts: readonly number[] = [];
-  let findLeader: ((nodes: readonly (Address & { readonly name: string })[]) => Promise<string | null>) | null;
+  let findLeader:
+    | ((nodes: readonly (Address & { readonly name: string })[]) => Promise<string | null>)
+    | null;
   if (leadership === "none") findLeader = null;
   else if (leadership === "elected") findLeader = findElectedLeader;
   else findLeader = () => Promise.resolve(leadership.always);
@@ -94,14 +104,18 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
     },
     async ports(count) {
       const all =
-        portBase === null ? await findFreePorts(2 * count) : Array.from({ length: 2 * count }, (_, i) => portBase + i);
+        portBase === null
+          ? await findFreePorts(2 * count)
+          : Array.from({ length: 2 * count }, (_, i) => portBase + i);
       httpPorts = all.filter((_, i) => i % 2 === 1);
       return all.filter((_, i) => i % 2 === 0);
     },
     // The node simulates hardware faults itself, so its launch command does not change.
     openHardware: async ({ name, index, host }, { ready }) => {
       const hardware = await hosts[index]!.openReferenceHardware(name, seed + index);
-      return createPlainHardware(createReferenceFaults(hardware, () => ({ host, port: ready()?.httpPort ?? 0 })));
+      return createPlainHardware(
+        createReferenceFaults(hardware, () => ({ host, port: ready()?.httpPort ?? 0 })),
+      );
     },
     // One JSON value per line. The first line identifies the peer, and must not be lost.
     framing: { by: "lines", spared: 1 },
@@ -117,8 +131,13 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
 
 const REQUEST_TIMEOUT_MS = 300;
 
-/** `nodes`: direct addresses of the running nodes, since links may be cut. Returns null when no node leads. */
-async function findElectedLeader(nodes: readonly (Address & { readonly name: string })[]): Promise<string | null> {
+/**
+ * `nodes`: direct addresses of the running nodes, since links may be cut. Returns null when no node
+ * leads.
+ */
+async function findElectedLeader(
+  nodes: readonly (Address & { readonly name: string })[],
+): Promise<string | null> {
   const terms = await Promise.all(nodes.map((node) => fetchLeaderTerm(node)));
   return latestLeader(nodes.map(({ name }, i) => ({ name, term: terms[i] ?? null })));
 }

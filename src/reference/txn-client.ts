@@ -60,8 +60,12 @@ export class TxnClient implements Client {
     const answer = await connection.request(request, op.timeoutMs ?? timeoutMs, operation);
     if (answer.ok === null && answer.error === "timeout") connection.close();
     if (answer.ok !== true) return failed(answer.error, answer.message);
-    if (!isArray(answer.value))
-      return failed("crash", `invalid reply ${JSON.stringify(answer.value)} (expected a list of micro-operations)`);
+    if (!isArray(answer.value)) {
+      return failed(
+        "crash",
+        `invalid reply ${JSON.stringify(answer.value)} (expected a list of micro-operations)`,
+      );
+    }
     return { type: "ok", value: mapping.result(op.f, op.value, answer.value), node };
   }
 

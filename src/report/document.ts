@@ -1,4 +1,7 @@
-/** The frame of every page: one file, no network access, and a policy that allows only its own style and script. */
+/**
+ * The frame of every page: one file, no network access, and a policy that allows only its own style
+ * and script.
+ */
 
 import { createHash } from "node:crypto";
 import { html, type Html, trusted } from "./chart/html.js";
@@ -37,7 +40,9 @@ ${code === null ? null : html`<script>${trusted(code)}</script>`}
 `.markup;
 }
 
-const hash = (text: string): string => `'sha256-${createHash("sha256").update(text, "utf8").digest("base64")}'`;
+const hash = (text: string): string =>
+  `'sha256-${createHash("sha256").update(text, "utf8").digest("base64")}'`;
 
 /** Escapes a script for use in a script element, which must not end early. */
-const escapeScript = (script: string): string => script.replace(/<\/script/gi, "<\\/script").replace(/<!--/g, "<\\!--");
+const escapeScript = (script: string): string =>
+  script.replace(/<\/script/gi, "<\\/script").replace(/<!--/g, "<\\!--");

@@ -1,4 +1,7 @@
-/** What the timeline shows besides operations and faults: the trials, and what each node was. Times are in seconds. */
+/**
+ * What the timeline shows besides operations and faults: the trials, and what each node was. Times
+ * are in seconds.
+ */
 
 import { isObject } from "../../checker/base/json.js";
 import type { History } from "../../checker/history/operation.js";
@@ -58,16 +61,25 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
   };
 }
 
-/** A node is cut off if it can exchange messages with no majority. Links matter only if that is true of none. */
-function listStates(fault: RecordedFault, nodes: readonly string[]): readonly (readonly [string, NodeState])[] {
+/**
+ * A node is cut off if it can exchange messages with no majority. Links matter only if that is true
+ * of none.
+ */
+function listStates(
+  fault: RecordedFault,
+  nodes: readonly string[],
+): readonly (readonly [string, NodeState])[] {
   const links = cutLinks(fault);
   if (links.length > 0) {
     const cut = new Set(links.flatMap(({ from, to }) => [`${from}\n${to}`, `${to}\n${from}`]));
-    const countReached = (node: string): number => nodes.filter((other) => !cut.has(`${node}\n${other}`)).length;
+    const countReached = (node: string): number =>
+      nodes.filter((other) => !cut.has(`${node}\n${other}`)).length;
     const alone = nodes.filter((node) => 2 * countReached(node) <= nodes.length);
     return alone.length > 0
       ? alone.map((node) => [node, "cut off"])
-      : nodes.filter((node) => countReached(node) < nodes.length).map((node) => [node, "links cut"]);
+      : nodes
+          .filter((node) => countReached(node) < nodes.length)
+          .map((node) => [node, "links cut"]);
   }
   const kind = FAULT_KINDS.find((one) => one === fault.kind);
   let halts: "paused" | "down" | null = null;

@@ -1,12 +1,15 @@
 /**
- * The vega-lite specifications of the latency and throughput plots. They contain no data: the page computes it for the
- * visible range (`page/plots.ts`), and sets the width and the domains.
+ * The vega-lite specifications of the latency and throughput plots. They contain no data: the page
+ * computes it for the visible range (`page/plots.ts`), and sets the width and the domains.
  */
 
 import { compile, type TopLevelSpec } from "vega-lite";
 import { OUTCOMES, PERCENTILES, PLOT_HEIGHTS } from "./plot-legend.js";
 
-/** The build puts the result into the script of the page, so that no run spends a third of a second on it. */
+/**
+ * The build puts the result into the script of the page, so that no run spends a third of a second
+ * on it.
+ */
 export function compilePlots(): { readonly latency: object; readonly throughput: object } {
   return { latency: compile(LATENCY).spec, throughput: compile(THROUGHPUT).spec };
 }
@@ -42,14 +45,25 @@ const time = (field: string, hasLabels: boolean) =>
     field,
     type: "quantitative",
     scale: { domain: { expr: "range" }, nice: false, zero: false },
-    axis: { labels: hasLabels, labelExpr: "datum.label + ' s'", tickCount: { expr: "ceil(width / 90)" }, title: null },
+    axis: {
+      labels: hasLabels,
+      labelExpr: "datum.label + ' s'",
+      tickCount: { expr: "ceil(width / 90)" },
+      title: null,
+    },
   }) as const;
 
-const colour = (field: string, legend: readonly { readonly name: string; readonly colour: string }[]) =>
+const colour = (
+  field: string,
+  legend: readonly { readonly name: string; readonly colour: string }[],
+) =>
   ({
     field,
     type: "nominal",
-    scale: { domain: legend.map(({ name }) => name), range: legend.map((one) => `var(--${one.colour})`) },
+    scale: {
+      domain: legend.map(({ name }) => name),
+      range: legend.map((one) => `var(--${one.colour})`),
+    },
     legend: null,
   }) as const;
 
@@ -79,7 +93,15 @@ const LATENCY: TopLevelSpec = {
     {
       data: { name: "faults" },
       transform: [{ filter: "datum.isNamed" }],
-      mark: { type: "text", clip: true, align: "left", dx: 4, y: 8, fontSize: 11, color: "var(--fault)" },
+      mark: {
+        type: "text",
+        clip: true,
+        align: "left",
+        dx: 4,
+        y: 8,
+        fontSize: 11,
+        color: "var(--fault)",
+      },
       encoding: { x: time("namedAt", false), text: { field: "name" } },
     },
     {
@@ -92,7 +114,10 @@ const LATENCY: TopLevelSpec = {
         shape: {
           field: "outcome",
           type: "nominal",
-          scale: { domain: OUTCOMES.map(({ name }) => name), range: OUTCOMES.map(({ shape }) => shape) },
+          scale: {
+            domain: OUTCOMES.map(({ name }) => name),
+            range: OUTCOMES.map(({ shape }) => shape),
+          },
           legend: null,
         },
         size: { field: "size", type: "quantitative", scale: null },

@@ -1,9 +1,10 @@
 /**
  * A compact encoding of all operations of a history, for the page's timeline and latency plot.
  *
- * As a JSON object an operation takes about 200 bytes; here it is one number in each of fourteen columns. Ascending
- * columns are stored as differences. Each column is stored byte plane by byte plane (all lowest bytes, then all second
- * ones, ...), without planes that are all zero. Neighbouring bytes are then similar, which deflate compresses well.
+ * As a JSON object an operation takes about 200 bytes; here it is one number in each of fourteen
+ * columns. Ascending columns are stored as differences. Each column is stored byte plane by byte
+ * plane (all lowest bytes, then all second ones, ...), without planes that are all zero.
+ * Neighbouring bytes are then similar, which deflate compresses well.
  */
 
 import { clientOf, type History, type Operation } from "../../checker/history/operation.js";
@@ -44,7 +45,10 @@ export interface PackedOperations {
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
 
-/** Columns with one entry per operation, in order of invocation. Texts are stored as numbers; 0 means none. */
+/**
+ * Columns with one entry per operation, in order of invocation. Texts are stored as numbers; 0
+ * means none.
+ */
 export interface OperationColumns {
   readonly operations: number;
   readonly unitNs: number;
@@ -92,13 +96,19 @@ export const packOperations = (history: History): PackedOperations => {
   const texts = TEXTS.map((name) => new Texts(TEXT_MAX[name]));
   const [f, key, node, what, error] = texts;
   const columns: {
-    readonly [name in ColumnName]: (op: Operation, before: Operation | undefined, row: number) => number;
+    readonly [name in ColumnName]: (
+      op: Operation,
+      before: Operation | undefined,
+      row: number,
+    ) => number;
   } = {
     invoked: (op, before) => op.invoked - (before?.invoked ?? 0),
     completed: (op) => (op.completed === null ? 0 : op.completed - op.invoked),
     start: (op, before) => zigzag(units(op.invokedTime) - units(before?.invokedTime ?? 0)),
     duration: (op) =>
-      op.completedTime === null ? 0 : Math.max(0, units(op.completedTime) - units(op.invokedTime)) + 1,
+      op.completedTime === null
+        ? 0
+        : Math.max(0, units(op.completedTime) - units(op.invokedTime)) + 1,
     process: clientOf,
     type: (op) => OUTCOME_TYPES.indexOf(op.type),
     f: (op) => f?.numberOf(op.f) ?? 0,
@@ -193,7 +203,9 @@ class Texts {
   }
 
   bytes(): Uint8Array {
-    return new TextEncoder().encode([...this.#numbers.keys()].map((text) => JSON.stringify(text)).join("\n"));
+    return new TextEncoder().encode(
+      [...this.#numbers.keys()].map((text) => JSON.stringify(text)).join("\n"),
+    );
   }
 }
 
@@ -214,7 +226,9 @@ class Lines {
     this.#ends ??= this.#findEnds();
     const end = this.#ends[number - 1];
     if (end === undefined) return "";
-    return this.#parse(this.#bytes.subarray(number === 1 ? 0 : (this.#ends[number - 2] ?? 0) + 1, end));
+    return this.#parse(
+      this.#bytes.subarray(number === 1 ? 0 : (this.#ends[number - 2] ?? 0) + 1, end),
+    );
   }
 
   all(): readonly string[] {
@@ -231,8 +245,13 @@ class Lines {
 
   #findEnds(): Uint32Array {
     const ends: number[] = [];
-    for (let at = this.#bytes.indexOf(LINE_BREAK); at !== -1; at = this.#bytes.indexOf(LINE_BREAK, at + 1))
+    for (
+      let at = this.#bytes.indexOf(LINE_BREAK);
+      at !== -1;
+      at = this.#bytes.indexOf(LINE_BREAK, at + 1)
+    ) {
       ends.push(at);
+    }
     return Uint32Array.from(this.#bytes.length === 0 ? [] : [...ends, this.#bytes.length]);
   }
 }
@@ -253,16 +272,22 @@ const planesOf = (column: Uint32Array): Uint8Array => {
   else if (all === 0) width = 0;
 
   const bytes = new Uint8Array(width * column.length);
-  for (let plane = 0; plane < width; plane++)
-    for (let i = 0; i < column.length; i++) bytes[plane * column.length + i] = (column[i] ?? 0) >>> (8 * plane);
+  for (let plane = 0; plane < width; plane++) {
+    for (let i = 0; i < column.length; i++) {
+      bytes[plane * column.length + i] = (column[i] ?? 0) >>> (8 * plane);
+    }
+  }
   return bytes;
 };
 
 const columnOf = (bytes: Uint8Array, size: number): Uint32Array => {
   const column = new Uint32Array(size);
   const width = size === 0 ? 0 : bytes.length / size;
-  for (let plane = 0; plane < width; plane++)
-    for (let i = 0; i < size; i++) column[i] = (column[i] ?? 0) | ((bytes[plane * size + i] ?? 0) << (8 * plane));
+  for (let plane = 0; plane < width; plane++) {
+    for (let i = 0; i < size; i++) {
+      column[i] = (column[i] ?? 0) | ((bytes[plane * size + i] ?? 0) << (8 * plane));
+    }
+  }
   return column;
 };
 

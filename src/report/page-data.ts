@@ -14,7 +14,14 @@ import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { cutLinks, listNodes } from "../diagnosis/causes.js";
-import { capitalize, formatDuration, formatList, formatNumber, formatStart, truncate } from "../diagnosis/format.js";
+import {
+  capitalize,
+  formatDuration,
+  formatList,
+  formatNumber,
+  formatStart,
+  truncate,
+} from "../diagnosis/format.js";
 import { collectFaults, endOfHistory, type RecordedFault, tookEffect } from "../diagnosis/spans.js";
 import { describeNemesis, describeStore, describeWorkload } from "../diagnosis/describe.js";
 import { describeRecordedFault } from "../diagnosis/fault-text.js";
@@ -27,7 +34,12 @@ import { ADVICE, findNextStep } from "../diagnosis/next-step.js";
 import { packOperations, type PackedOperations } from "./packed.js";
 import type { Check, FaultOnPage, MessageOnPage, Payload, StaleReads, Summary } from "./payload.js";
 import type { ReportInput } from "./report-input.js";
-import { diagnose, type IllustratedViolation, levelName, proofOf } from "../diagnosis/violations.js";
+import {
+  diagnose,
+  type IllustratedViolation,
+  levelName,
+  proofOf,
+} from "../diagnosis/violations.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -44,7 +56,9 @@ export const buildPageContent = (input: ReportInput): PageContent => {
   const performance = measurePerformance(history);
   const { bytes: _, ...head } = packed;
   const nodes = config?.nodes ?? [...new Set(operations.flatMap(({ node }) => node ?? []))].sort();
-  const faults = recorded.map((fault) => describeFaultOnPage(fault, { nodes, end, operations, performance }));
+  const faults = recorded.map((fault) =>
+    describeFaultOnPage(fault, { nodes, end, operations, performance }),
+  );
   const { violations, table } = input.diagnosis ?? diagnose(input);
   const format = chooseMessageFormat(config);
   return {
@@ -63,7 +77,9 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       nodes,
       lanes: describeLanes(history, nodes, end / 1e9),
       faults,
-      checks: verdict.verdicts.map((each) => describeCheck(each, verdict.claims, { details, faults })),
+      checks: verdict.verdicts.map((each) =>
+        describeCheck(each, verdict.claims, { details, faults }),
+      ),
       levels: describeLevels(details),
       stale: staleReads(details),
       weakSettings:
@@ -71,7 +87,9 @@ export const buildPageContent = (input: ReportInput): PageContent => {
           ? (config.database.weakSettings ?? [])
           : [],
       coverage:
-        verdict.verdicts.find(({ checker, status }) => checker === "completed" && status === "valid")?.because ?? "",
+        verdict.verdicts.find(
+          ({ checker, status }) => checker === "completed" && status === "valid",
+        )?.because ?? "",
       untestedFaults:
         config === null || verdict.status !== "valid"
           ? []
@@ -79,7 +97,10 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       setup: config === null ? [["History", title]] : describeSetup(config),
       logs: input.logs ?? [],
       service: describeAvailability(performance),
-      outages: { read: performance.read?.outages ?? null, write: performance.write?.outages ?? null },
+      outages: {
+        read: performance.read?.outages ?? null,
+        write: performance.write?.outages ?? null,
+      },
       totals: { read: countOutcomes(performance.read), write: countOutcomes(performance.write) },
       span: performance.span,
       packed: head,
@@ -88,13 +109,30 @@ export const buildPageContent = (input: ReportInput): PageContent => {
 };
 
 /** Checkers of what clients may read, in contrast to the state of the replicas. */
-const ORDER_CHECKERS: ReadonlySet<string> = new Set(["linearizable", "consistency", "fresh", "isolation"]);
+const ORDER_CHECKERS: ReadonlySet<string> = new Set([
+  "linearizable",
+  "consistency",
+  "fresh",
+  "isolation",
+]);
 
 const countOutcomes = (figures: PerformanceDetails["read"]): readonly number[] | null =>
-  figures && [figures.ok, figures.rejected, figures.fail - figures.rejected, figures.info, figures.unsent ?? 0];
+  figures && [
+    figures.ok,
+    figures.rejected,
+    figures.fail - figures.rejected,
+    figures.info,
+    figures.unsent ?? 0,
+  ];
 
 /** The faults that databases most often promise to survive. */
-const COMMON_FAULTS = ["partition", "kill", "pause", "clock", "disk"] as const satisfies readonly FaultKind[];
+const COMMON_FAULTS = [
+  "partition",
+  "kill",
+  "pause",
+  "clock",
+  "disk",
+] as const satisfies readonly FaultKind[];
 
 const describeName = (config: RunConfig): string => {
   const { nodes, nemesis, seed, database } = config;
@@ -134,10 +172,14 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
 ];
 
 /** The history may have been checked again, with other violations. */
-const findTrace = ({ key, operations }: IllustratedViolation["violation"], { traces = [], config }: ReportInput) =>
+const findTrace = (
+  { key, operations }: IllustratedViolation["violation"],
+  { traces = [], config }: ReportInput,
+) =>
   traces.find(
     (trace) =>
-      trace.operations.join() === operations.join() && trace.key === (key && `${config?.database.keyPrefix}${key}`),
+      trace.operations.join() === operations.join() &&
+      trace.key === (key && `${config?.database.keyPrefix}${key}`),
   ) ?? null;
 
 /** Shorter delays are those of an unaffected link. */
@@ -186,7 +228,9 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
   const links = new Set(cutLinks(fault).map(({ from, to }) => [from, to].sort().join("\n")));
   const affected = new Set(listNodes(fault));
   const proof =
-    evidence !== null && typeof evidence === "object" && "evidence" in evidence ? evidence["evidence"] : null;
+    evidence !== null && typeof evidence === "object" && "evidence" in evidence
+      ? evidence["evidence"]
+      : null;
   return {
     id: truncate(id, 12),
     kind: truncate(kind, 14),
@@ -198,7 +242,8 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
     isEffective: tookEffect(fault),
     evidence: typeof proof === "string" ? truncate(proof, 300) : "",
     operations: operations.filter(
-      (op) => op.invokedTime <= until && (op.completedTime ?? Number.POSITIVE_INFINITY) >= begin.time,
+      (op) =>
+        op.invokedTime <= until && (op.completedTime ?? Number.POSITIVE_INFINITY) >= begin.time,
     ).length,
     impact: { read: measured?.read ?? null, write: measured?.write ?? null },
   };
@@ -242,7 +287,10 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
 const describeCheck = (
   { checker, status, because }: Verdict<unknown>,
   claims: readonly string[],
-  { details, faults }: { readonly details: CheckerDetails; readonly faults: readonly FaultOnPage[] },
+  {
+    details,
+    faults,
+  }: { readonly details: CheckerDetails; readonly faults: readonly FaultOnPage[] },
 ): Check => {
   const [model] = details.isolation?.models ?? [];
   const name =
@@ -253,8 +301,9 @@ const describeCheck = (
   const isUnmeasured = checker === "converges" && details.converges?.replicas.length === 0;
   let result = "holds";
   if (status === "unknown") result = isUnmeasured ? "not measured" : "inconclusive";
-  else if (checker === "converges" && agreed !== null && status === "valid") result = `in ${formatDuration(agreed)}`;
-  else if (status === "invalid") result = "violated";
+  else if (checker === "converges" && agreed !== null && status === "valid") {
+    result = `in ${formatDuration(agreed)}`;
+  } else if (status === "invalid") result = "violated";
 
   const effective = faults.filter(({ isEffective }) => isEffective === true).length;
   const isEffectKnown = faults.some(({ isEffective }) => isEffective !== null);
@@ -262,13 +311,20 @@ const describeCheck = (
     name: checker === "not-vacuous" && !isEffectKnown ? "Operations succeeded" : name,
     status,
     isRequired: claims.includes(checker),
-    result: checker === "not-vacuous" && isEffectKnown ? `${effective} of ${faults.length}` : result,
+    result:
+      checker === "not-vacuous" && isEffectKnown ? `${effective} of ${faults.length}` : result,
     because: capitalize(truncate(because, 1500)),
   };
 };
 
 /** The levels that databases promise. */
-const LEVELS = ["strict-serializable", "serializable", "snapshot-isolation", "read-atomic", "read-committed"];
+const LEVELS = [
+  "strict-serializable",
+  "serializable",
+  "snapshot-isolation",
+  "read-atomic",
+  "read-committed",
+];
 
 const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
   if (isolation === null) return [];
@@ -277,7 +333,9 @@ const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
   return ISOLATION_LEVELS.filter(({ name }) => LEVELS.includes(name))
     .reverse()
     .map((level) => {
-      const isRefuted = ISOLATION_LEVELS.some((weaker) => refuted.has(weaker.name) && implies(level, weaker));
+      const isRefuted = ISOLATION_LEVELS.some(
+        (weaker) => refuted.has(weaker.name) && implies(level, weaker),
+      );
       const holds = !isolation.decided || held.some((stronger) => implies(stronger, level));
       return {
         name: capitalize(levelName(level.name)),
@@ -307,7 +365,8 @@ const summarize = (input: ReportInput, context: SummaryContext): Summary => {
   const { verdict } = input;
   const required = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
   const main =
-    required.find((one) => !isEvidence(one) && one.checker !== "converges") ?? required.find((one) => !isEvidence(one));
+    required.find((one) => !isEvidence(one) && one.checker !== "converges") ??
+    required.find((one) => !isEvidence(one));
   const held = main === undefined ? "No property was required" : describeHeld(main, context);
   const nextStep = findNextStep(verdict);
   if (nextStep === null) {
@@ -342,17 +401,21 @@ const propertyOf = ({ checker }: Verdict<unknown>, { details }: SummaryContext):
   return checker === "isolation" && model !== undefined ? levelName(model) : "no violation found";
 };
 
-const describeHeld = (verdict: Verdict<unknown>, { details, operations }: SummaryContext): string => {
+const describeHeld = (
+  verdict: Verdict<unknown>,
+  { details, operations }: SummaryContext,
+): string => {
   if (verdict.status !== "valid") return capitalize(verdict.because.replace(/\.$/, ""));
   if (verdict.checker === "linearizable") {
     const keys = new Set(operations.map(({ key }) => key)).size;
     return `All ${formatCount(operations.length, "operation")} on ${formatCount(keys, "key")} are linearizable`;
   }
   const [model] = details.isolation?.models ?? [];
-  if (verdict.checker === "isolation" && model !== undefined)
+  if (verdict.checker === "isolation" && model !== undefined) {
     return details.isolation?.decided === true
       ? `All ${formatCount(operations.length, "transaction")} satisfy ${levelName(model)}`
       : `${formatCount(operations.length, "transaction")} show nothing that ${levelName(model)} forbids`;
+  }
   return capitalize(verdict.because.replace(/\.$/, ""));
 };
 
@@ -360,11 +423,15 @@ const throughFaults = (recorded: readonly RecordedFault[]): string => {
   if (recorded.length === 0) return ", without any fault";
   const effective = recorded.filter((fault) => tookEffect(fault) === true).length;
   const all = recorded.length === 1 ? " that took effect" : " that all took effect";
-  const some = recorded.some((fault) => tookEffect(fault) === false) ? `, of which ${effective} took effect` : "";
+  const some = recorded.some((fault) => tookEffect(fault) === false)
+    ? `, of which ${effective} took effect`
+    : "";
   return `, through ${formatCount(recorded.length, "fault")}${effective === recorded.length ? all : some}`;
 };
 
-const describeRest = ({ details: { converges, fresh, lostWrites } }: SummaryContext): Summary["why"] => {
+const describeRest = ({
+  details: { converges, fresh, lostWrites },
+}: SummaryContext): Summary["why"] => {
   const sentences = [
     ...(converges !== null && converges.timeToAgreeMs !== null
       ? [
@@ -375,7 +442,9 @@ const describeRest = ({ details: { converges, fresh, lostWrites } }: SummaryCont
       ? [`None of ${formatNumber(fresh.reads)} checked reads was stale.`]
       : []),
     ...(fresh !== null && fresh.inversions > 0
-      ? [`${formatCount(fresh.inversions, "read")} missed only a write in progress that another read had returned.`]
+      ? [
+          `${formatCount(fresh.inversions, "read")} missed only a write in progress that another read had returned.`,
+        ]
       : []),
     `Lost writes: ${describeLostWrites(lostWrites)}.`,
   ];

@@ -1,5 +1,6 @@
 /**
- * What a page says first, as data in its head. The index of runs is made from these summaries, so it cannot contradict a page.
+ * What a page says first, as data in its head. The index of runs is made from these summaries, so
+ * it cannot contradict a page.
  */
 
 import * as z from "zod";
@@ -31,7 +32,10 @@ const pageSummary = z.object({
 });
 export type PageSummary = Readonly<z.output<typeof pageSummary>>;
 
-/** The summary ends within so many bytes from the beginning of its page, because its texts are truncated. */
+/**
+ * The summary ends within so many bytes from the beginning of its page, because its texts are
+ * truncated.
+ */
 export const SUMMARY_BYTES_MAX = 16_384;
 
 const START = '<meta name="kvtest-summary" content="';

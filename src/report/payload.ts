@@ -1,4 +1,7 @@
-/** The data of a report page. The page's script and the functions that render its parts share this type. */
+/**
+ * The data of a report page. The page's script and the functions that render its parts share this
+ * type.
+ */
 
 import type { ByKind, FaultImpact, TimeRange } from "../../checker/run/performance-details.js";
 import type { Validity } from "../../checker/verdict.js";

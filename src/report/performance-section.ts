@@ -17,20 +17,32 @@ import {
   formatLatency,
   NOT_MEASURED,
 } from "../../checker/run/performance-text.js";
-import { formatDuration, formatNumber, formatPercent, formatRate, truncate } from "../diagnosis/format.js";
+import {
+  formatDuration,
+  formatNumber,
+  formatPercent,
+  formatRate,
+  truncate,
+} from "../diagnosis/format.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import { OUTCOMES, PERCENTILES } from "./plot-legend.js";
 
 const NAMES = { read: "Reads", write: "Writes" } as const;
 
-export function renderPerformance(details: PerformanceDetails): { readonly plots: Html; readonly tables: Html } {
+export function renderPerformance(details: PerformanceDetails): {
+  readonly plots: Html;
+  readonly tables: Html;
+} {
   if (details.span === null) return { plots: EMPTY_HTML, tables: EMPTY_HTML };
   const kinds = OPERATION_KINDS.flatMap((kind) => {
     const figures = details[kind];
     return figures === null ? [] : { kind, name: NAMES[kind], figures };
   });
   const hasDueTimes = kinds.some(({ figures }) => figures.unsent !== null);
-  const renderPlaces = (title: string, of: (figures: KindFigures) => readonly PlaceFigures[]): Html =>
+  const renderPlaces = (
+    title: string,
+    of: (figures: KindFigures) => readonly PlaceFigures[],
+  ): Html =>
     kinds.every(({ figures }) => of(figures).length < 2)
       ? EMPTY_HTML
       : renderTable(
@@ -72,7 +84,11 @@ ${renderTable(
 <p class="note">An outage is a time in which no node served, and “available” is the share of the time without one. An operation is not sent if no client is free when it is due. &gt; means “at least”: operations timed out, or the next fault began before the database had recovered. ${FEW_SAMPLES_NOTE}.</p>
 ${renderTable(
   "By fault",
-  ["Began", "Lasted", ...kinds.flatMap(({ name }) => [`${name}: outage`, `${name}: time to recover`])],
+  [
+    "Began",
+    "Lasted",
+    ...kinds.flatMap(({ name }) => [`${name}: outage`, `${name}: time to recover`]),
+  ],
   details.faults.map((fault) => [
     `${truncate(fault.f, 14)} ${truncate(fault.id, 12)}`,
     formatDuration(fault.fromMs),
@@ -96,7 +112,18 @@ const listLatency = (latency: Latency | null): readonly string[] =>
 
 function listPeriod(name: string, figures: Figures | null): readonly (readonly string[])[] {
   if (figures === null) return [];
-  const { durationMs, availability, longestOutageMs, latency, throughput, ok, fail, rejected, info, unsent } = figures;
+  const {
+    durationMs,
+    availability,
+    longestOutageMs,
+    latency,
+    throughput,
+    ok,
+    fail,
+    rejected,
+    info,
+    unsent,
+  } = figures;
   return [
     [
       name,
@@ -105,12 +132,17 @@ function listPeriod(name: string, figures: Figures | null): readonly (readonly s
       orUnmeasured(longestOutageMs, formatDuration),
       ...listLatency(latency),
       orUnmeasured(throughput, formatRate),
-      ...[ok, rejected, fail - rejected, info, unsent].map((count) => orUnmeasured(count, formatNumber)),
+      ...[ok, rejected, fail - rejected, info, unsent].map((count) =>
+        orUnmeasured(count, formatNumber),
+      ),
     ],
   ];
 }
 
-const listPlace = (kind: string, { name, longestOutageMs, availability, latency }: PlaceFigures): readonly string[] => [
+const listPlace = (
+  kind: string,
+  { name, longestOutageMs, availability, latency }: PlaceFigures,
+): readonly string[] => [
   `${kind}, ${truncate(name, 40)}`,
   orUnmeasured(availability, formatPercent),
   orUnmeasured(longestOutageMs, formatDuration),
@@ -139,7 +171,9 @@ const NODES_MAX = 12;
 
 /** The outage, and the time to recover. */
 export const listImpact = (impact: FaultImpact | null): readonly [string, string] =>
-  impact === null ? [NOT_MEASURED, NOT_MEASURED] : [formatDuration(impact.outageMs), formatRecovery(impact)];
+  impact === null
+    ? [NOT_MEASURED, NOT_MEASURED]
+    : [formatDuration(impact.outageMs), formatRecovery(impact)];
 
 function formatRecovery({ recoveryMs, isCut }: FaultImpact): string {
   if (recoveryMs === null) return "not recovered";
@@ -151,7 +185,11 @@ function formatRecovery({ recoveryMs, isCut }: FaultImpact): string {
 const ROWS_MAX = 200;
 
 /** The first cell of a row is its name. */
-function renderTable(title: string, heads: readonly string[], rows: readonly (readonly string[])[]): Html {
+function renderTable(
+  title: string,
+  heads: readonly string[],
+  rows: readonly (readonly string[])[],
+): Html {
   if (rows.length === 0) return EMPTY_HTML;
   const renderRow = ([name = "", ...cells]: readonly string[]): Content =>
     html`<tr><th scope="row">${name}</th>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`;

@@ -1,6 +1,7 @@
 /**
- * Draws what proves a violation, and which faults a run survived, as SVG of a given width. Time runs to the right; events
- * are spaced evenly, because a read of 0.3 ms and a timeout of 1 s must both be visible.
+ * Draws what proves a violation, and which faults a run survived, as SVG of a given width. Time
+ * runs to the right; events are spaced evenly, because a read of 0.3 ms and a timeout of 1 s must
+ * both be visible.
  */
 
 import { assignRows } from "../../checker/counterexample/picture.js";
@@ -33,8 +34,9 @@ export const drawViolation = (
   faults: Payload["faults"],
   width: number,
 ): Html => {
-  if (picture.kind === "log")
+  if (picture.kind === "log") {
     return html`<pre class="log-end" tabindex="0">${picture.lines.join("\n") || "(no output)"}</pre>`;
+  }
   const order = picture.kind === "intervals" ? picture.order : undefined;
   let drawn: Drawing;
   if (picture.kind === "path") drawn = drawPath(picture, { violation, faults, width });
@@ -64,7 +66,8 @@ type Anchor = "start" | "middle" | "end";
 const text = (x: number, y: number, words: string, name = "", anchor: Anchor = "start"): Html =>
   html`<text x="${px(x)}" y="${px(y)}" class="${name}" text-anchor="${anchor}">${words}</text>`;
 const px = (n: number): number => Math.round(n * 10) / 10;
-const fit = (words: string, room: number): string => truncate(words, Math.max(2, Math.floor(room / CHARACTER)));
+const fit = (words: string, room: number): string =>
+  truncate(words, Math.max(2, Math.floor(room / CHARACTER)));
 const show = (value: Json, max = 12): string => (value === null ? "nil" : formatJson(value, max));
 
 interface Bar {
@@ -103,13 +106,15 @@ const drawPath = (
   const slots = source === null ? 2 : 3;
   const gap = (width - left - bars * slots - tail) / slots;
   const starts = Array.from({ length: slots }, (_, i) => left + gap * (i + 0.6) + bars * i);
-  const [x0, x1, x2] = source === null ? [left, starts[0]!, starts[1]!] : [starts[0]!, starts[1]!, starts[2]!];
+  const [x0, x1, x2] =
+    source === null ? [left, starts[0]!, starts[1]!] : [starts[0]!, starts[1]!, starts[2]!];
   const confirmed = x1 + bars;
   const oldValue = show(violation.observed?.value ?? null);
   const newValue = show(violation.missed?.value ?? null);
   const { delivery } = violation;
   const fault = faults.find(({ id }) => id === delivery?.fault?.id);
-  const name = (value: string): string => (small ? value : `${truncate(violation.key ?? "", 12)} = ${value}`);
+  const name = (value: string): string =>
+    small ? value : `${truncate(violation.key ?? "", 12)} = ${value}`;
   const strip = (from: number, to: number, y: number, words: string, kind = ""): Html =>
     html`<rect x="${px(from)}" y="${y}" width="${px(to - from - 1)}" height="20" class="strip ${kind}"/>${text(from + 7, y + 14.5, fit(words, to - from - 8), kind === "" ? "" : "red")}`;
   const top = 19;
@@ -148,7 +153,13 @@ const drawPath = (
       [writer, reader].map((y) => html`<path d="M${left} ${y + 10}H${width}" class="row"/>`),
       source === null ? EMPTY_HTML : strip(x0, x0 + bars, writer, name(oldValue)),
       strip(x1, confirmed, writer, name(newValue)),
-      strip(confirmed, x2 + bars, reader, small ? `no ${newValue}` : `has not received ${newValue}`, "old"),
+      strip(
+        confirmed,
+        x2 + bars,
+        reader,
+        small ? `no ${newValue}` : `has not received ${newValue}`,
+        "old",
+      ),
       text(left - 8, writer + 14.5, truncate(write.node ?? "", small ? 4 : 14), "", "end"),
       text(left - 8, reader + 14.5, truncate(read.node ?? "", small ? 4 : 14), "", "end"),
       writes.map(({ op, x }) => [
@@ -170,7 +181,13 @@ const drawPath = (
         : html`${label(faultLeft, middle, faultName, "purple")}<circle cx="${px(held)}" cy="${middle}" r="7" class="fill-bad"/><path d="M${px(held - 2.5)} ${middle - 2.5}l5 5m0-5l-5 5" class="cross"/>`,
       small ? EMPTY_HTML : label(width - lateWidth - 18, middle, late, "red"),
       html`<path d="M${px(confirmed + 0.5)} 5V204" class="moment"/>`,
-      text(confirmed - 7, 198, small ? "confirmed" : `write of ${newValue} confirmed`, "dim", "end"),
+      text(
+        confirmed - 7,
+        198,
+        small ? "confirmed" : `write of ${newValue} confirmed`,
+        "dim",
+        "end",
+      ),
       arrow(`M${px(x2 + bars * 0.4)} ${reader + 20}V${bottom - 1}`, "bad"),
       bar({
         x: x2,
@@ -207,8 +224,9 @@ const cutStart = (
   },
 ): number => {
   const begin = fault.from * 1e9;
-  if (at.source !== null && begin >= (at.source.end ?? at.source.start) && begin < at.write.start)
+  if (at.source !== null && begin >= (at.source.end ?? at.source.start) && begin < at.write.start) {
     return at.x0 + at.bars + (at.x1 - at.x0 - at.bars) * 0.35;
+  }
   if (begin < at.write.start) return at.left;
   return at.x1 + (begin < (at.write.end ?? begin) ? at.bars * 0.3 : at.bars + 4);
 };
@@ -220,15 +238,22 @@ const drawIntervals = (
   violation: Violation,
   width: number,
 ): Drawing => {
-  const [steps = [], rejected = []] = [order?.steps, order?.rejected].map((all) => all?.map((one) => one.operation));
-  const operations = order === undefined ? proof : [...steps, ...rejected].sort((a, b) => a.invoked - b.invoked);
-  if (operations.length === 0) return { height: 24, content: text(0, 16, "The checker names no operations.", "dim") };
+  const [steps = [], rejected = []] = [order?.steps, order?.rejected].map((all) =>
+    all?.map((one) => one.operation),
+  );
+  const operations =
+    order === undefined ? proof : [...steps, ...rejected].sort((a, b) => a.invoked - b.invoked);
+  if (operations.length === 0) {
+    return { height: 24, content: text(0, 16, "The checker names no operations.", "dim") };
+  }
   const small = width < SMALL;
   const left = small ? 24 : 116;
   const rows = assignRows(operations);
   const clients = rows.map(([first]) => first!.process);
   const row = clients.length > 5 && order === undefined ? 26 : 44;
-  const events = operations.flatMap((op) => (isOpen(op) ? [op.invoked] : [op.invoked, op.completed ?? op.invoked]));
+  const events = operations.flatMap((op) =>
+    isOpen(op) ? [op.invoked] : [op.invoked, op.completed ?? op.invoked],
+  );
   const at = spread(events, left, width - 8);
   const boxOf = (op: ShownOperation): Box => ({
     x: at(op.invoked),
@@ -248,7 +273,8 @@ const drawIntervals = (
         const { x, end, y } = boxOf(op);
         const isBad =
           order === undefined
-            ? op.invoked === violation.observed?.operation || (violation.observed === null && op === operations.at(-1))
+            ? op.invoked === violation.observed?.operation ||
+              (violation.observed === null && op === operations.at(-1))
             : rejected.includes(op);
         const isRead = op.f === "read" || op.f === "dequeue" || op.f === "drain";
         let kind: "read" | "write" | "failed" | "bad" = "write";
@@ -257,11 +283,27 @@ const drawIntervals = (
         else if (isRead) kind = "read";
 
         const words = describeWithin(op, end - x - 6);
-        const under = [op.node === null ? "" : truncate(op.node, 12), op.type === "info" ? "outcome unknown" : ""];
+        const under = [
+          op.node === null ? "" : truncate(op.node, 12),
+          op.type === "info" ? "outcome unknown" : "",
+        ];
         return [
-          bar({ x, y, width: Math.max(4, end - x), height: row > 30 ? 24 : 20, words, kind, operation: op.invoked }),
+          bar({
+            x,
+            y,
+            width: Math.max(4, end - x),
+            height: row > 30 ? 24 : 20,
+            words,
+            kind,
+            operation: op.invoked,
+          }),
           row > 30 && order === undefined
-            ? text(x + 1, y + 35, fit(under.filter((each) => each !== "").join(", "), Math.max(40, end - x)), "dim")
+            ? text(
+                x + 1,
+                y + 35,
+                fit(under.filter((each) => each !== "").join(", "), Math.max(40, end - x)),
+                "dim",
+              )
             : EMPTY_HTML,
         ];
       }),
@@ -276,12 +318,21 @@ interface Box {
   readonly y: number;
 }
 
-/** Numbers a point below each step, at which it can have taken effect, and connects them. Dashed lines lead to what does not fit. */
+/**
+ * Numbers a point below each step, at which it can have taken effect, and connects them. Dashed
+ * lines lead to what does not fit.
+ */
 function traceOrder(steps: readonly Box[], rejected: readonly Box[], earlier: number) {
   const points = steps.map(({ y }, i) => {
     const from = Math.max(...steps.slice(0, i + 1).map(({ x }) => x));
-    const to = Math.min(...[...steps.slice(i), ...rejected.filter(({ end }) => end > from)].map(({ end }) => end));
-    return { x: from + ((to - from) * (i + 2)) / (steps.length + 3), y: y + 29, mark: String(earlier + i + 1) };
+    const to = Math.min(
+      ...[...steps.slice(i), ...rejected.filter(({ end }) => end > from)].map(({ end }) => end),
+    );
+    return {
+      x: from + ((to - from) * (i + 2)) / (steps.length + 3),
+      y: y + 29,
+      mark: String(earlier + i + 1),
+    };
   });
   const last = points.at(-1);
   const ends = rejected.map(({ x, end, y }) => ({
@@ -294,8 +345,13 @@ function traceOrder(steps: readonly Box[], rejected: readonly Box[], earlier: nu
     html`<g class="step ${name}"><rect x="${px(x - 4 - words.length * 4)}" y="${y - 8}" width="${8 + words.length * 8}" height="16" rx="8"/>${text(x, y + 4, words, "", "middle")}</g>`;
   return {
     lines:
-      last === undefined ? null : [connect(points, "order"), ends.map((end) => connect([last, end], "bad dashed"))],
-    marks: [points.map((point) => mark(point, point.mark, "")), ends.map((end) => mark(end, "✕", "bad"))],
+      last === undefined
+        ? null
+        : [connect(points, "order"), ends.map((end) => connect([last, end], "bad dashed"))],
+    marks: [
+      points.map((point) => mark(point, point.mark, "")),
+      ends.map((end) => mark(end, "✕", "bad")),
+    ],
   };
 }
 
@@ -319,10 +375,17 @@ const describeWithin = (op: ShownOperation, room: number): string => {
 const isOpen = (op: ShownOperation): boolean => op.completed === null || op.type === "info";
 
 /** Distributes the events evenly, in order. */
-const spread = (events: readonly number[], from: number, to: number): ((event: number) => number) => {
+const spread = (
+  events: readonly number[],
+  from: number,
+  to: number,
+): ((event: number) => number) => {
   const sorted = [...new Set(events)].sort((a, b) => a - b);
   const places = new Map(
-    sorted.map((event, i) => [event, from + ((i + 0.15) / Math.max(1, sorted.length - 0.7)) * (to - from)]),
+    sorted.map((event, i) => [
+      event,
+      from + ((i + 0.15) / Math.max(1, sorted.length - 0.7)) * (to - from),
+    ]),
   );
   return (event) => places.get(event) ?? from;
 };
@@ -342,7 +405,10 @@ const drawTransactions = (
   const row = transactions.length > 3 ? 68 : roomyRow;
   const top = small ? 18 : 6;
   const at = spread(
-    transactions.flatMap(({ invoked, completed }) => [invoked ?? -1, completed ?? Number.MAX_SAFE_INTEGER]),
+    transactions.flatMap(({ invoked, completed }) => [
+      invoked ?? -1,
+      completed ?? Number.MAX_SAFE_INTEGER,
+    ]),
     left,
     width,
   );
@@ -381,7 +447,11 @@ const drawTransactions = (
     const b = transactions.findIndex(({ name }) => name === to);
     if (a === -1 || b === -1 || a === b) return [];
     const down = b > a;
-    const edge = (index: number, mop: number | null, isStart: boolean): { readonly x: number; readonly y: number } => {
+    const edge = (
+      index: number,
+      mop: number | null,
+      isStart: boolean,
+    ): { readonly x: number; readonly y: number } => {
       const txn = transactions[index]!;
       const known = mop === null ? undefined : cells.get(`${txn.name} ${mop}`);
       const y = top + index * row + (isStart === down ? 42 : 0);
@@ -393,25 +463,41 @@ const drawTransactions = (
     const end = edge(b, toMop, false);
     // Both orders of two writes are drawn if each leads to a contradiction. Neither is a fact.
     const isAssumed = edges.some(
-      (other) => kind === "ww" && other.kind === kind && other.from === to && other.to === from && other.key === key,
+      (other) =>
+        kind === "ww" &&
+        other.kind === kind &&
+        other.from === to &&
+        other.to === from &&
+        other.key === key,
     );
-    const words = isAssumed ? "if it wrote first" : (EDGE_WORDS[kind]?.replace("%", show(nextValue, 10)) ?? kind);
-    // Arrows in opposite directions cross in the middle, so labels are placed near the start of each arrow.
+    const words = isAssumed
+      ? "if it wrote first"
+      : (EDGE_WORDS[kind]?.replace("%", show(nextValue, 10)) ?? kind);
+    // Arrows in opposite directions cross in the middle, so labels are placed near the start of
+    // each arrow.
     const share = Math.abs(a - b) > 1 ? 0.18 : 0.32 + (i % 2) * 0.06;
-    const middle = { x: start.x + (end.x - start.x) * share, y: start.y + (end.y - start.y) * share };
+    const middle = {
+      x: start.x + (end.x - start.x) * share,
+      y: start.y + (end.y - start.y) * share,
+    };
     const x = Math.min(
       width - words.length * CHARACTER - 12,
       Math.max(0, middle.x - (words.length * CHARACTER + 12) / 2),
     );
     const isBad = kind === "rw" || kind === "rwp" || kind === "differs" || kind === "own";
     return [
-      arrow(`M${px(start.x)} ${start.y}L${px(end.x)} ${end.y}`, isBad ? "bad" : "plain", isBad || isAssumed),
+      arrow(
+        `M${px(start.x)} ${start.y}L${px(end.x)} ${end.y}`,
+        isBad ? "bad" : "plain",
+        isBad || isAssumed,
+      ),
       label(x, middle.y, words, isBad ? "red" : "dim"),
     ];
   });
   const omitted = all.length - transactions.length;
   const height = top + (transactions.length - 1) * row + 44;
-  const more = omitted === 0 ? EMPTY_HTML : text(left, height + 16, `and ${omitted} more transactions`, "dim");
+  const more =
+    omitted === 0 ? EMPTY_HTML : text(left, height + 16, `and ${omitted} more transactions`, "dim");
   return { height: omitted === 0 ? height : height + 22, content: [boxes, arrows, more] };
 };
 
@@ -427,7 +513,11 @@ const EDGE_WORDS: { readonly [kind: string]: string } = {
 };
 
 /** The micro-operations that prove something, and the others if there is room for all. */
-const chooseCells = ({ value }: ShownTransaction, involved: ReadonlySet<number>, room: number): readonly number[] => {
+const chooseCells = (
+  { value }: ShownTransaction,
+  involved: ReadonlySet<number>,
+  room: number,
+): readonly number[] => {
   const all = value.map((_, i) => i);
   if (all.length * 100 <= room) return all;
   const chosen = all.filter((i) => involved.has(i));
@@ -465,7 +555,10 @@ const formatMicroOperation = (f: string, key: Json, value: Json, room: number): 
 
 /* The final state of the replicas */
 
-const drawReplicas = ({ replicas }: Extract<Picture, { readonly kind: "replicas" }>, width: number): Drawing => {
+const drawReplicas = (
+  { replicas }: Extract<Picture, { readonly kind: "replicas" }>,
+  width: number,
+): Drawing => {
   const columns = Math.max(1, Math.min(replicas.length, Math.floor(width / 130)));
   const cell = width / columns;
   return {
@@ -482,10 +575,14 @@ const drawReplicas = ({ replicas }: Extract<Picture, { readonly kind: "replicas"
 
 export const FAULTS_MAX = 6;
 
-export const drawFaults = ({ faults, nodes }: Pick<Payload, "faults" | "nodes">, width: number): Html => {
+export const drawFaults = (
+  { faults, nodes }: Pick<Payload, "faults" | "nodes">,
+  width: number,
+): Html => {
   const shown = faults.slice(0, FAULTS_MAX);
-  if (shown.length === 0)
+  if (shown.length === 0) {
     return html`<p class="note">No fault was injected, so the run says nothing about failures.</p>`;
+  }
   const columns = Math.max(1, Math.min(3, Math.floor(width / 280)));
   const cell = width / columns;
   const height = Math.ceil(shown.length / columns) * 104;

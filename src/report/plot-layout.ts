@@ -10,16 +10,25 @@ interface Seconds {
 }
 
 /** The part of a range that the figures cover, and its width in px. Null if there is none. */
-export function clipToSpan<View extends Seconds>(view: View, width: number, span: TimeRange | null) {
+export function clipToSpan<View extends Seconds>(
+  view: View,
+  width: number,
+  span: TimeRange | null,
+) {
   if (span === null) return null;
   const from = Math.max(view.from, span.fromMs / 1000);
   const to = Math.min(view.to, span.toMs / 1000);
-  return from < to ? { view: { ...view, from, to }, width: (width * (to - from)) / (view.to - view.from) } : null;
+  return from < to
+    ? { view: { ...view, from, to }, width: (width * (to - from)) / (view.to - view.from) }
+    : null;
 }
 
 const LETTER_PX = 6.5;
 
-/** The name of a fault follows that of the one before, and is left out if its band has no room for it. */
+/**
+ * The name of a fault follows that of the one before, and is left out if its band has no room for
+ * it.
+ */
 export function listFaultBands(
   faults: readonly Pick<FaultOnPage, "id" | "kind" | "from" | "to">[],
   view: Seconds,
@@ -36,7 +45,13 @@ export function listFaultBands(
       const nameEnd = namedAt + LETTER_PX * name.length * pixel;
       const isNamed = nameEnd < to;
       if (isNamed) free = nameEnd + LETTER_PX * pixel;
-      return { name, from: start, to: to < view.from ? start : Math.max(to, from + 2 * pixel), namedAt, isNamed };
+      return {
+        name,
+        from: start,
+        to: to < view.from ? start : Math.max(to, from + 2 * pixel),
+        namedAt,
+        isNamed,
+      };
     });
 }
 
@@ -48,11 +63,15 @@ interface MeasuredWindow {
 }
 
 /**
- * The segments of one line through windows in the order of time, each from `ms` to `toMs`. The line is level within a window, so
- * that a slow period does not seem to begin early. It takes `slope` seconds on each side of an edge to reach the next window.
- * `isGap`: the segment crosses a time without a value.
+ * The segments of one line through windows in the order of time, each from `ms` to `toMs`. The line
+ * is level within a window, so that a slow period does not seem to begin early. It takes `slope`
+ * seconds on each side of an edge to reach the next window. `isGap`: the segment crosses a time
+ * without a value.
  */
-export function joinWindows<Window extends MeasuredWindow>(windows: readonly Window[], slope: number) {
+export function joinWindows<Window extends MeasuredWindow>(
+  windows: readonly Window[],
+  slope: number,
+) {
   const levels = windows.map((window, i) => ({
     ...window,
     from: window.from + (i === 0 ? 0 : slope),

@@ -1,4 +1,7 @@
-/** What the plots, their legend and the timeline share. Colours are names of the page's CSS variables. */
+/**
+ * What the plots, their legend and the timeline share. Colours are names of the page's CSS
+ * variables.
+ */
 
 /** From the bottom of a bar to its top. */
 export const OUTCOMES = [

@@ -11,7 +11,13 @@ import { renderHeader } from "./header.js";
 import type { Payload } from "./payload.js";
 import { renderPerformance } from "./performance-section.js";
 import type { ReportInput } from "./report-input.js";
-import { describeExample, renderChecks, renderExample, renderVerdict, renderWhy } from "./sections.js";
+import {
+  describeExample,
+  renderChecks,
+  renderExample,
+  renderVerdict,
+  renderWhy,
+} from "./sections.js";
 
 export interface RenderedReport {
   readonly body: Html;
@@ -83,10 +89,14 @@ function renderLegend({ lanes, stale }: Payload): Html {
     html`<li><span class="swatch ${shape} ${colour}"></span>${name}</li>`;
   const group = (name: string, items: readonly Html[]): Html | null =>
     items.length === 0 ? null : html`<ul class="legend"><li><b>${name}</b></li>${items}</ul>`;
-  const states = Object.entries(NODE_STATES).filter(([name]) => lanes.states.some(({ state }) => state === name));
+  const states = Object.entries(NODE_STATES).filter(([name]) =>
+    lanes.states.some(({ state }) => state === name),
+  );
   return html`<div id="legend">${[
     group("Nodes", [
-      ...states.map(([name, { colour, isFilled }]) => item(name, colour, isFilled ? "box" : "box hollow")),
+      ...states.map(([name, { colour, isFilled }]) =>
+        item(name, colour, isFilled ? "box" : "box hollow"),
+      ),
       ...((stale?.count ?? 0) > 0 ? [item("stale reads", "bad", "rule")] : []),
     ]),
     group("Reads and writes", [

@@ -1,4 +1,7 @@
-/** Renders config, faults, history and verdict as one self-contained HTML page. The caller writes the file. */
+/**
+ * Renders config, faults, history and verdict as one self-contained HTML page. The caller writes
+ * the file.
+ */
 
 import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";

@@ -1,4 +1,7 @@
-/** The page that lists the runs, suites, sweeps and campaigns of a directory. Its links are relative, so it works without a server. */
+/**
+ * The page that lists the runs, suites, sweeps and campaigns of a directory. Its links are
+ * relative, so it works without a server.
+ */
 
 import { formatStart } from "../diagnosis/format.js";
 import { type Content, html, trusted } from "./chart/html.js";

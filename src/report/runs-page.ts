@@ -50,17 +50,20 @@ export interface Column {
 export const NONE = html`<span class="note">–</span>`;
 
 /**
- * The first cell of each row names it. Columns without any value are left out. On narrow screens each row becomes a card.
+ * The first cell of each row names it. Columns without any value are left out. On narrow screens
+ * each row becomes a card.
  */
 export const renderExperimentTable = (
   label: string,
   allColumns: readonly Column[],
   allRows: readonly (readonly Content[])[],
 ): Html => {
-  const isUsed = (_: unknown, i: number): boolean => i === 0 || allRows.some((row) => row[i] !== NONE);
+  const isUsed = (_: unknown, i: number): boolean =>
+    i === 0 || allRows.some((row) => row[i] !== NONE);
   const columns = allColumns.filter(isUsed);
   const rows = allRows.map((row) => row.filter(isUsed));
-  const classOf = ({ isNumber }: Column): Html | null => (isNumber === true ? html` class="number"` : null);
+  const classOf = ({ isNumber }: Column): Html | null =>
+    isNumber === true ? html` class="number"` : null;
   return html`<div class="scroll" tabindex="0" role="region" aria-label="${label}"><table class="cards">
 <thead><tr>${columns.map((column) => html`<th scope="col"${classOf(column)}>${column.title}</th>`)}</tr></thead>
 <tbody>${rows.map(

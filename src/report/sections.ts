@@ -1,6 +1,6 @@
 /**
- * Renders the parts of a report page from its data. The page is written with the first violation; its script calls the
- * same functions when the reader chooses another one.
+ * Renders the parts of a report page from its data. The page is written with the first violation;
+ * its script calls the same functions when the reader chooses another one.
  */
 
 import type { Json } from "../../checker/base/json.js";
@@ -22,7 +22,9 @@ import type { Phrase, Sentence } from "../../checker/sentence.js";
 import { type Trace, findKey } from "../diagnosis/trace.js";
 import { explainTable, listTableCells, type TrialTable } from "../diagnosis/trial-table.js";
 
-/** Names in a sentence are buttons. They highlight the client, node, key or fault, and filter by it. */
+/**
+ * Names in a sentence are buttons. They highlight the client, node, key or fault, and filter by it.
+ */
 const renderPhrase = (phrase: Phrase): Content =>
   typeof phrase === "string"
     ? phrase
@@ -32,7 +34,9 @@ const renderSentence = (sentence: Sentence): Content => sentence.map(renderPhras
 
 /** The headline after the verdict. */
 export const describeHeadline = ({ violations, summary }: Payload): string =>
-  violations.length > 1 ? `${violations.length} defects` : (violations[0]?.violation.title ?? summary.title);
+  violations.length > 1
+    ? `${violations.length} defects`
+    : (violations[0]?.violation.title ?? summary.title);
 
 export const renderVerdict = (payload: Payload, chosen: number): Html => {
   const { status, violations, undecided, summary, service } = payload;
@@ -60,8 +64,9 @@ const renderTrialTable = (table: TrialTable): Html => {
 };
 
 export const renderChecks = ({ checks, table }: Payload): Html => {
-  if (table !== null)
+  if (table !== null) {
     return html`${renderTrialTable(table)}<button type="button" class="link" data-tab="checks">All ${checks.length} checks</button>`;
+  }
   const required = checks.filter(({ isRequired }) => isRequired);
   const others = checks.length - required.length;
   return html`<ul>${required.map(
@@ -76,12 +81,19 @@ export const describeExample = (
   chosen: number,
 ): readonly [title: string, note: string] => {
   const picture = violations[chosen]?.picture;
-  if (picture === undefined)
-    return ["What was tested", faults.length > FAULTS_MAX ? `the first ${FAULTS_MAX} of ${faults.length} faults` : ""];
+  if (picture === undefined) {
+    return [
+      "What was tested",
+      faults.length > FAULTS_MAX ? `the first ${FAULTS_MAX} of ${faults.length} faults` : "",
+    ];
+  }
   if (picture.kind === "log") return [`Last output of ${picture.node}`, ""];
   if (picture.kind === "replicas") return ["Replicas at the end", ""];
   const isOrder = picture.kind === "intervals" && picture.order !== undefined;
-  return [isOrder ? "Counterexample" : "Minimal counterexample", "Time runs to the right, not to scale"];
+  return [
+    isOrder ? "Counterexample" : "Minimal counterexample",
+    "Time runs to the right, not to scale",
+  ];
 };
 
 export const renderExample = (payload: Payload, chosen: number, width: number): Html => {
@@ -116,14 +128,19 @@ const renderMessages = (messages: Payload["messages"][number]): Html =>
           html`<li><time>${formatTime(sent, 4)}</time><span>${from} → ${to}: ${label}${delivery === "" ? EMPTY_HTML : html` <span class="invalid">${delivery}</span>`}</span></li>`,
       )}</ol></details>`;
 
-const client = (process: number): Phrase => ({ kind: "client", id: String(process), text: `Client ${process}` });
+const client = (process: number): Phrase => ({
+  kind: "client",
+  id: String(process),
+  text: `Client ${process}`,
+});
 
 /** The events behind a violation in their order. */
 const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   const drawn = violations[chosen];
   if (drawn === undefined) return EMPTY_HTML;
   const { violation, picture } = drawn;
-  const steps: { readonly time: number; readonly event?: number; readonly sentence: Sentence }[] = [];
+  const steps: { readonly time: number; readonly event?: number; readonly sentence: Sentence }[] =
+    [];
   if (picture.kind === "path" || (picture.kind === "intervals" && picture.order === undefined)) {
     const operations =
       picture.kind === "intervals"
@@ -131,7 +148,9 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
         : [picture.source, picture.write, picture.read].flatMap((op) => op ?? []);
     for (const op of operations) {
       const at: Sentence =
-        op.node === null ? [] : [op.f === "read" ? " from " : " on ", { kind: "node", id: op.node, text: op.node }];
+        op.node === null
+          ? []
+          : [op.f === "read" ? " from " : " on ", { kind: "node", id: op.node, text: op.node }];
       let outcome: string;
       if (op.type === "ok") outcome = "";
       else if (op.type === "fail") outcome = " It fails.";
@@ -144,18 +163,28 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
       });
     }
   }
-  if (picture.kind === "transactions")
-    for (const { name, process, invoked, completed, invokedTime, completedTime, type, value } of picture.transactions) {
+  if (picture.kind === "transactions") {
+    for (const {
+      name,
+      process,
+      invoked,
+      completed,
+      invokedTime,
+      completedTime,
+      type,
+      value,
+    } of picture.transactions) {
       const work = value
         .slice(0, 4)
         .map(describeMicroOp)
         .concat(value.length > 4 ? [`${value.length - 4} more`] : []);
-      if (invokedTime !== null)
+      if (invokedTime !== null) {
         steps.push({
           time: invokedTime,
           event: invoked ?? 0,
           sentence: [client(process), ` begins ${name}: ${formatList(work)}.`],
         });
+      }
       if (completedTime !== null) {
         let ending = "ends with an unknown outcome";
         if (type === "ok") ending = "commits";
@@ -168,14 +197,19 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
         });
       }
     }
+  }
   const { delivery } = violation;
   const fault = faults.find(({ id }) => id === delivery?.fault?.id);
-  if (fault !== undefined)
+  if (fault !== undefined) {
     steps.push({
       time: fault.from * 1e9,
-      sentence: [{ kind: "fault", id: fault.id, text: `${capitalize(fault.kind)} ${fault.id}` }, " begins."],
+      sentence: [
+        { kind: "fault", id: fault.id, text: `${capitalize(fault.kind)} ${fault.id}` },
+        " begins.",
+      ],
     });
-  if (delivery !== null && delivery.arrived !== null)
+  }
+  if (delivery !== null && delivery.arrived !== null) {
     steps.push({
       time: delivery.arrived,
       sentence: [
@@ -183,6 +217,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
         ` receives the write${delivery.arrived - delivery.sent < 1e6 ? "" : `, ${formatDuration((delivery.arrived - delivery.sent) / 1e6)} after it was sent`}.`,
       ],
     });
+  }
   if (steps.length === 0) return EMPTY_HTML;
   // In a history without times, all are 0.
   const hasTimes = steps.some(({ time }) => time !== 0);
@@ -216,8 +251,9 @@ const describeStep = ({
   const on = key === null ? "" : `${key} `;
   if (f === "read") return type === "ok" ? `reads ${on}= ${text}` : `reads ${key ?? "the object"}`;
   if (f === "write") return `writes ${text} to ${key ?? "the object"}`;
-  if (f === "cas" && Array.isArray(value))
+  if (f === "cas" && Array.isArray(value)) {
     return `changes ${on}from ${JSON.stringify(value[0])} to ${JSON.stringify(value[1])}`;
+  }
   return `calls ${f}${key === null ? "" : ` on ${key}`}${value === null ? "" : `: ${text}`}`;
 };
 
@@ -241,7 +277,12 @@ export const renderAllChecks = ({ checks, levels }: Payload): Html => {
 const renderCheck = ({ name, status, because }: Check): Html =>
   html`<div class="check">${renderVerdictIcon(status)}<b>${name}</b><small class="${status}">${status}</small><p>${because}</p></div>`;
 
-export const renderSetup = ({ setup, command, status, logs }: Payload): Html => html`<h2>This run</h2>
+export const renderSetup = ({
+  setup,
+  command,
+  status,
+  logs,
+}: Payload): Html => html`<h2>This run</h2>
 <dl>${setup.map(([name, value]) => html`<dt>${name}</dt><dd>${value}</dd>`)}</dl>
 ${command === null ? EMPTY_HTML : html`<h2>Run it again</h2><pre tabindex="0">${command}</pre><p class="note">The seed fixes the operations and faults, but not the scheduling of real processes.</p>`}
 ${
@@ -265,7 +306,9 @@ export function renderTrace(trace: Trace | null): Html {
   if (trace === null || trace.lines.length === 0) return EMPTY_HTML;
   const { key, lines } = trace;
   const highlight = (text: string) =>
-    key === null ? text : findKey(text, key).map((part, i) => (i === 0 ? part : html`<mark>${key}</mark>${part}`));
+    key === null
+      ? text
+      : findKey(text, key).map((part, i) => (i === 0 ? part : html`<mark>${key}</mark>${part}`));
   return html`<div class="trace" tabindex="0" role="region" aria-label="Requests, replies and logs"><table><caption>Requests, replies and logs at that time. A log line may be up to 20 ms older than shown.</caption>${lines.map(
     ({ time, source, text }) =>
       html`<tr class="${source.includes(".log:") ? "logged" : "sent"}"><td>${formatTime(time, 3)}</td><th scope="row">${source}</th><td>${highlight(text)}</td></tr>`,

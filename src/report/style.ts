@@ -1,4 +1,7 @@
-/** The style of every page. Colours are never the only distinction: shape, height or a word repeats them. */
+/**
+ * The style of every page. Colours are never the only distinction: shape, height or a word repeats
+ * them.
+ */
 
 import { PLOT_HEIGHTS } from "./plot-legend.js";
 

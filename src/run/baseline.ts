@@ -1,4 +1,7 @@
-/** Measures what a cluster does without faults. Everything that the trials show is compared with this. */
+/**
+ * Measures what a cluster does without faults. Everything that the trials show is compared with
+ * this.
+ */
 
 import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
 import { homeOfThread } from "../core/datacenters.js";
@@ -11,15 +14,24 @@ import { waitFor } from "./wait-for.js";
 /** A node that is ready may still need this long to join the others. */
 const JOIN_MS = 5000;
 
-/** Sends only probes, so the history of the workload is not affected. It takes a moment if the database is quick and healthy. */
+/**
+ * Sends only probes, so the history of the workload is not affected. It takes a moment if the
+ * database is quick and healthy.
+ */
 export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   const { prober } = run;
   const unknown = { services: [], failed: [], failAbsent: [], rate: null };
   if (prober === null) return { ...unknown, leader: await findLeader(run) };
   const { services, failed } = await measureServices(run, prober);
-  if (!services.some(({ kind }) => kind === "write")) return { ...unknown, leader: await findLeader(run) };
-  const readers = services.flatMap(({ node, kind }) => (kind === "read" && node !== null ? node : []));
-  const absent = await Promise.all(readers.map((node) => prober.send("read", node, "routed", `${PROBE_PREFIX}Absent`)));
+  if (!services.some(({ kind }) => kind === "write")) {
+    return { ...unknown, leader: await findLeader(run) };
+  }
+  const readers = services.flatMap(({ node, kind }) =>
+    kind === "read" && node !== null ? node : [],
+  );
+  const absent = await Promise.all(
+    readers.map((node) => prober.send("read", node, "routed", `${PROBE_PREFIX}Absent`)),
+  );
   return {
     services,
     failed,
@@ -30,7 +42,10 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
 }
 
 /** Writes through each home, and reads there what was written. */
-async function measureServices(run: ConnectedRun, prober: Prober): Promise<Pick<Baseline, "services" | "failed">> {
+async function measureServices(
+  run: ConnectedRun,
+  prober: Prober,
+): Promise<Pick<Baseline, "services" | "failed">> {
   const { clients, serving, test } = run;
   const services: Service[] = [];
   let failed: FailedService[] = [];
@@ -40,21 +55,26 @@ async function measureServices(run: ConnectedRun, prober: Prober): Promise<Pick<
     const open = clients.homes.filter((home) => !servedHomes[kind].has(home));
     const key = kind === "read" ? writtenKey : undefined;
     const answers = await prober.sendToEach(kind, open, "routed", key);
-    // A request may have been routed to another node than its home, and then says nothing about the home.
+    // A request may have been routed to another node than its home, and then says nothing about the
+    // home.
     for (const [i, { type, node, error = "" }] of answers.entries()) {
       if (type !== "ok") {
         failed.push({ node, kind, error });
         continue;
       }
       servedHomes[kind].add(open[i]!);
-      if (!services.some((one) => one.node === node && one.kind === kind)) services.push({ node, kind });
+      if (!services.some((one) => one.node === node && one.kind === kind)) {
+        services.push({ node, kind });
+      }
       if (kind === "write") writtenKey ??= prober.keyOf(open[i]!);
     }
   };
   const isMeasured = async (): Promise<boolean> => {
     failed = [];
     await tryEach("write");
-    if (writtenKey === undefined) return failed.every(({ error }) => isErrorOf(["unsupported"], error));
+    if (writtenKey === undefined) {
+      return failed.every(({ error }) => isErrorOf(["unsupported"], error));
+    }
     await tryEach("read");
     return serving.every((node) => services.some((one) => one.node === node));
   };
@@ -71,16 +91,18 @@ const ROUND_MS = 1000;
 const WRITES_PER_CLIENT = 3;
 
 /**
- * Lets as many clients as the test has write and read without a pause. The measurement ends as soon as the database has shown that it
- * is fast enough for the test, so the result is a lower bound. Null: it is not, but only because each request takes long. More load
- * then makes the clients wait, and does not overload the database.
+ * Lets as many clients as the test has write and read without a pause. The measurement ends as soon
+ * as the database has shown that it is fast enough for the test, so the result is a lower bound.
+ * Null: it is not, but only because each request takes long. More load then makes the clients wait,
+ * and does not overload the database.
  */
 async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | null> {
   const { test, clients, signal, time } = run;
   const probes = Array.from({ length: test.concurrency }, (_, i) =>
     prober.open(homeOfThread(clients.homes, i), "routed"),
   );
-  const isEnough = ({ rate }: Round): boolean => LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
+  const isEnough = ({ rate }: Round): boolean =>
+    LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
   try {
     const startMs = time.nowMs();
     let best = await runRound(run, probes);
@@ -90,19 +112,26 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
       if (next.rate > best.rate) best = next;
     }
     if (isEnough(best)) return Math.max(1, Math.floor(best.rate));
-    // Requests that have timed out may still be in a queue, where they would hold up the single client too.
-    const hasCaughtUp = async () => !isErrorOf(["timeout"], (await probes[0]!.write(`${PROBE_PREFIX}B0`)).error ?? "");
+    // Requests that have timed out may still be in a queue, where they would hold up the single
+    // client too.
+    const hasCaughtUp = async () =>
+      !isErrorOf(["timeout"], (await probes[0]!.write(`${PROBE_PREFIX}B0`)).error ?? "");
     if (best.hasFailures) await waitFor(run, () => JOIN_MS, hasCaughtUp);
     // Where requests queue up, those of many clients take longer than those of one.
     const alone = await runRound(run, probes.slice(0, 1));
-    const hasQueue = best.hasFailures || best.latencyMs > Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs;
+    const hasQueue =
+      best.hasFailures ||
+      best.latencyMs > Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs;
     return hasQueue ? Math.max(1, Math.floor(best.rate), Math.floor(alone.rate)) : null;
   } finally {
     for (const probe of probes) probe.close();
   }
 }
 
-/** If a database serves one request at a time, n clients make each take n times as long. This share of that shows a queue. */
+/**
+ * If a database serves one request at a time, n clients make each take n times as long. This share
+ * of that shows a queue.
+ */
 const QUEUED_SHARE = 1 / 3;
 
 /** The requests per second that were answered, and the mean time of all requests. */
@@ -118,12 +147,13 @@ async function runRound({ time }: ConnectedRun, probes: readonly ProbeClient[]):
   let served = 0;
   let busyMs = 0;
   const work = async (probe: ProbeClient, thread: number): Promise<void> => {
-    for (let n = 0; n < WRITES_PER_CLIENT && time.nowMs() - startMs < ROUND_MS; n++)
+    for (let n = 0; n < WRITES_PER_CLIENT && time.nowMs() - startMs < ROUND_MS; n++) {
       for (const kind of ["write", "read"] as const) {
         const { type, error = "" } = await probe[kind](`${PROBE_PREFIX}B${thread}`);
         sent++;
         if (type === "ok" || isRefusal(error)) served++;
       }
+    }
     busyMs += time.nowMs() - startMs;
   };
   await Promise.all(probes.map(work));

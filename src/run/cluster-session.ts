@@ -1,4 +1,7 @@
-/** The life of a cluster. It usually serves one run. In a campaign it serves one run after the other, each with keys of its own. */
+/**
+ * The life of a cluster. It usually serves one run. In a campaign it serves one run after the
+ * other, each with keys of its own.
+ */
 
 import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -35,16 +38,22 @@ export class ClusterSession {
     return this.#journalFile?.journal ?? NO_UNDO_JOURNAL;
   }
 
-  /** Starts the cluster unless it is running, and makes the clients of a run. @throws NodeStartError */
+  /**
+   * Starts the cluster unless it is running, and makes the clients of a run.
+   * @throws NodeStartError
+   */
   async connect(
     database: ConfiguredDatabase,
     given: Omit<StartContext, "dir" | "journal" | "needs">,
   ): Promise<StartedDatabase> {
     // A simulated cluster changes nothing on this machine. Remote hosts have journals of their own.
-    if (this.#test.simulated !== true && this.#test.network !== "hosts")
+    if (this.#test.simulated !== true && this.#test.network !== "hosts") {
       this.#journalFile ??= await createJournal(this.dir);
+    }
     const context = { ...given, dir: this.dir, journal: this.journal, needs: this.needs };
-    this.#started = await (this.#started === null ? database.start(context) : this.#started.reconnect!(context));
+    this.#started = await (this.#started === null
+      ? database.start(context)
+      : this.#started.reconnect!(context));
     return { ...this.#started, exits: [...this.#exits.splice(0), ...(this.#started.exits ?? [])] };
   }
 
@@ -66,10 +75,16 @@ export class ClusterSession {
   }
 }
 
-/** No run deletes its data. An older cluster could fill its disk or its quota, and be accused of the outage. */
+/**
+ * No run deletes its data. An older cluster could fill its disk or its quota, and be accused of the
+ * outage.
+ */
 const AGE_MAX_MS = 5 * 60_000;
 
-/** Keeps a cluster for runs that all have the same database, settings and nodes. Its database must have `canReconnect`. */
+/**
+ * Keeps a cluster for runs that all have the same database, settings and nodes. Its database must
+ * have `canReconnect`.
+ */
 export class ClusterKeeper {
   #session: ClusterSession | null = null;
 
@@ -77,7 +92,10 @@ export class ClusterKeeper {
     return this.#session !== null;
   }
 
-  /** The cluster of the run before, or a new one in `out` if that is not set up for the faults of this run. */
+  /**
+   * The cluster of the run before, or a new one in `out` if that is not set up for the faults of
+   * this run.
+   */
   async take(out: string, test: TestSpec, needed: FaultNeeds): Promise<ClusterSession> {
     const earlier = this.#session;
     // The next runs will select other trials of the same kinds.
@@ -86,10 +104,17 @@ export class ClusterKeeper {
     const isYoung = earlier !== null && performance.now() - earlier.startedMs < AGE_MAX_MS;
     if (isYoung && isDeepStrictEqual(needs, earlier.needs)) return earlier;
     await this.release();
-    return (this.#session = new ClusterSession(join(out, createDirectory(out, "cluster")), test, needs));
+    return (this.#session = new ClusterSession(
+      join(out, createDirectory(out, "cluster")),
+      test,
+      needs,
+    ));
   }
 
-  /** Stops the cluster and removes its files. `runDir` gets the data of the nodes, which may show the cause of its finding. */
+  /**
+   * Stops the cluster and removes its files. `runDir` gets the data of the nodes, which may show
+   * the cause of its finding.
+   */
   async release(runDir?: string): Promise<void> {
     const session = this.#session;
     this.#session = null;

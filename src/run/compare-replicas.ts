@@ -1,9 +1,10 @@
 /**
- * Reads the state of every replica until they agree and hold every acknowledged write, and records how that ended.
+ * Reads the state of every replica until they agree and hold every acknowledged write, and records
+ * how that ended.
  *
- * A timeout alone proves nothing: TCP retransmits late after a long partition, and a replica may have much to catch up on. So
- * kvtest writes new keys (probes). A replica has diverged if it gets them and still lacks old writes, or if it stays without
- * them for as long as a recovery may take.
+ * A timeout alone proves nothing: TCP retransmits late after a long partition, and a replica may
+ * have much to catch up on. So kvtest writes new keys (probes). A replica has diverged if it gets
+ * them and still lacks old writes, or if it stays without them for as long as a recovery may take.
  */
 
 import type { Json } from "../../checker/base/json.js";
@@ -11,14 +12,23 @@ import type { ReplicaWait } from "../../checker/run/run-record.js";
 import { PROBE_PREFIX } from "./prober.js";
 import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
-import { chooseProgressPatience, chooseRecoveryPatience, SHORT_PATIENCE_MS, waitFor } from "./wait-for.js";
+import {
+  chooseProgressPatience,
+  chooseRecoveryPatience,
+  SHORT_PATIENCE_MS,
+  waitFor,
+} from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
 /** Replicas that keep changing for this many times the patience never come to rest. */
 const PATIENCES_MAX = 6;
-/** Replicas that have not changed for this long get the repair, and then a probe at this interval. */
+/**
+ * Replicas that have not changed for this long get the repair, and then a probe at this interval.
+ */
 const REST_MS = 500;
-/** A write that every replica lacks is not on its way between them, so it is not waited for as long. */
+/**
+ * A write that every replica lacks is not on its way between them, so it is not waited for as long.
+ */
 const LOST_AFTER_MS = 3000;
 /** Without a dump, only the probes of so many attempts are looked for. */
 const PROBES_READ = 10;
@@ -26,8 +36,9 @@ const PROBES_READ = 10;
 const DUMP_PROCESS = 1e9;
 
 /**
- * `repair` is called once if the replicas rest without agreeing. Resolves with whether they came to rest, equal or not. It is
- * false too if kvtest gave up early, which it does when the verdict does not depend on the result.
+ * `repair` is called once if the replicas rest without agreeing. Resolves with whether they came to
+ * rest, equal or not. It is false too if kvtest gave up early, which it does when the verdict does
+ * not depend on the result.
  */
 export async function compareReplicas(
   run: Run,
@@ -41,8 +52,9 @@ export async function compareReplicas(
   const isWorthWaiting = (): boolean =>
     (replicas.isLast || replicas.isRequired || comparison.lacksWrites()) && !tracker.hasFailed;
   const choosePatience = (): number => {
-    if (comparison.isReplicating && comparison.differing.length === 0)
+    if (comparison.isReplicating && comparison.differing.length === 0) {
       return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
+    }
     if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
     return comparison.isReplicating ? chooseProgressPatience(run) : chooseRecoveryPatience(run);
   };
@@ -53,10 +65,14 @@ export async function compareReplicas(
   const look = async () => {
     const hasChanged = await comparison.read();
     if (comparison.isAgreed()) return true;
-    const limitMs = isWorthWaiting() ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run) : 0;
+    const limitMs = isWorthWaiting()
+      ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run)
+      : 0;
     isEndless = hasChanged && time.nowMs() - startMs > limitMs + PATIENCES_MAX * SHORT_PATIENCE_MS;
     if (hasChanged) actedMs = time.nowMs();
-    if (hasChanged || time.nowMs() - actedMs < REST_MS) return isEndless || (hasChanged && "progress");
+    if (hasChanged || time.nowMs() - actedMs < REST_MS) {
+      return isEndless || (hasChanged && "progress");
+    }
     const wasRepaired = isRepaired;
     isRepaired = true;
     await (wasRepaired ? comparison.writeProbes() : repair());
@@ -93,7 +109,8 @@ export async function compareReplicas(
     ...(replicas.addsClaim === true && { addsClaim: true }),
     ...((!replicas.isLast || keys.length < tracker.keys.size) && { keys }),
     // The lost writes of registers are found in the history, which tells what each node had seen.
-    ...((workload.writesOf ?? workload.mapping) !== undefined && shortfall !== null && { shortfall }),
+    ...((workload.writesOf ?? workload.mapping) !== undefined &&
+      shortfall !== null && { shortfall }),
   });
   return outcome === "agreed" || outcome === "stalled";
 }
@@ -124,21 +141,34 @@ class Comparison {
     return this.#probes.length > 0;
   }
 
-  /** Reads the keys that are not settled yet. Resolves with whether a state has changed, or probes have begun to arrive. */
+  /**
+   * Reads the keys that are not settled yet. Resolves with whether a state has changed, or probes
+   * have begun to arrive.
+   */
   async read(): Promise<boolean> {
     const { readers, isLast } = this.#replicas;
     const probes = this.isReplicating ? [] : this.#probes.slice(-PROBES_READ).flat();
     const changes: boolean[] = [];
     const pending = readers.entries();
     const work = async (): Promise<void> => {
-      for (const [i, reader] of pending) changes.push(await reader.read(this.#keys, probes, DUMP_PROCESS + i, isLast));
+      for (const [i, reader] of pending) {
+        changes.push(await reader.read(this.#keys, probes, DUMP_PROCESS + i, isLast));
+      }
     };
-    await Promise.all(readers.slice(0, Math.max(1, this.#run.requestsAtOnce / CLIENTS_PER_NODE)).map(work));
+    await Promise.all(
+      readers.slice(0, Math.max(1, this.#run.requestsAtOnce / CLIENTS_PER_NODE)).map(work),
+    );
     this.#isRead = readers.every(({ state }) => state !== null);
     const held = new Set(readers.flatMap(({ state }) => [...(state?.keys() ?? [])]));
-    this.differing = this.#isRead ? [...held].filter((key) => this.#differs(key)) : [...this.#keys, ...held, ""];
-    if (this.#isRead) for (const reader of readers) reader.forget([...this.differing, ...this.#listIncomplete()]);
-    const hasResumed = !this.isReplicating && this.#probes.some((keys) => keys.every((key) => this.#hasArrived(key)));
+    this.differing = this.#isRead
+      ? [...held].filter((key) => this.#differs(key))
+      : [...this.#keys, ...held, ""];
+    if (this.#isRead) {
+      for (const reader of readers) reader.forget([...this.differing, ...this.#listIncomplete()]);
+    }
+    const hasResumed =
+      !this.isReplicating &&
+      this.#probes.some((keys) => keys.every((key) => this.#hasArrived(key)));
     this.isReplicating ||= hasResumed;
     return hasResumed || changes.includes(true);
   }
@@ -157,25 +187,39 @@ class Comparison {
     const { prober, clients, history } = this.#run;
     if (this.isReplicating || prober === null) return;
     const keys = clients.homes.map((_, i) => `${PROBE_PREFIX}${history.events}x${i}`);
-    const answers = await Promise.all(clients.homes.map((node, i) => prober.send("write", node, "routed", keys[i])));
+    const answers = await Promise.all(
+      clients.homes.map((node, i) => prober.send("write", node, "routed", keys[i])),
+    );
     const written = keys.filter((_, i) => answers[i]!.type === "ok");
     if (written.length > 0) this.#probes.push(written);
   }
 
-  /** The nodes that new writes did not reach. The latest probes may not have been looked for yet, so they do not count. */
+  /**
+   * The nodes that new writes did not reach. The latest probes may not have been looked for yet, so
+   * they do not count.
+   */
   listBehind(): readonly string[] {
     const missed = this.isReplicating
       ? []
       : (this.#probes.at(-2) ?? this.#probes[0]!).filter((key) => !this.#hasArrived(key));
-    return this.#replicas.readers.flatMap(({ node, probes }) => (missed.some((key) => !probes.has(key)) ? node : []));
+    return this.#replicas.readers.flatMap(({ node, probes }) =>
+      missed.some((key) => !probes.has(key)) ? node : [],
+    );
   }
 
-  /** Counts the writes that no replica has, and does not expect them any more. Null: a replica may still have or get them. */
+  /**
+   * Counts the writes that no replica has, and does not expect them any more. Null: a replica may
+   * still have or get them.
+   */
   takeShortfall(outcome: ReplicaWait["outcome"]): NonNullable<ReplicaWait["shortfall"]> | null {
     const { ledger } = this.#run.tracker;
-    const isAtRest = outcome === "stalled" || (outcome !== "changing" && this.differing.length === 0);
+    const isAtRest =
+      outcome === "stalled" || (outcome !== "changing" && this.differing.length === 0);
     if (!this.#isRead || !isAtRest) return null;
-    const found = this.#listIncomplete().map((key) => ({ key, ...ledger.compare(key, this.#listValues(key))! }));
+    const found = this.#listIncomplete().map((key) => ({
+      key,
+      ...ledger.compare(key, this.#listValues(key))!,
+    }));
     for (const { key } of found) ledger.accept(key, this.#listValues(key));
     return {
       lost: found.reduce((sum, { lost }) => sum + lost, 0),
@@ -186,7 +230,9 @@ class Comparison {
 
   /** The keys for which no replica shows all acknowledged writes. */
   #listIncomplete(): readonly string[] {
-    return this.#keys.filter((key) => this.#run.tracker.ledger.compare(key, this.#listValues(key)) !== null);
+    return this.#keys.filter(
+      (key) => this.#run.tracker.ledger.compare(key, this.#listValues(key)) !== null,
+    );
   }
 
   /** The values that any replica holds, with null if too few hold one. */
@@ -196,7 +242,9 @@ class Comparison {
   }
 
   #listHeld(key: string): readonly (readonly Json[])[] {
-    return this.#replicas.readers.map(({ state }) => state?.get(key)).filter((values) => values !== undefined);
+    return this.#replicas.readers
+      .map(({ state }) => state?.get(key))
+      .filter((values) => values !== undefined);
   }
 
   #differs(key: string): boolean {

@@ -9,14 +9,19 @@ export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFau
   const { system } = cluster;
   if (faults.length === 0) return system;
   const addressOf = (node: string) => {
-    if (cluster.directAddressOf === undefined) throw new Error("the nodes of this cluster have no addresses");
+    if (cluster.directAddressOf === undefined) {
+      throw new Error("the nodes of this cluster have no addresses");
+    }
     return cluster.directAddressOf(node);
   };
   const entries = faults.map((fault): [string, NonNullable<System["custom"]>[string]] => [
     fault.name,
     async (nodes) => {
       const { effective, evidence, undo } = await fault.inject({ nodes, addressOf, system });
-      const proof = { effective: Object.is(effective, true), evidence: evidence ?? `as reported by ${fault.name}` };
+      const proof = {
+        effective: Object.is(effective, true),
+        evidence: evidence ?? `as reported by ${fault.name}`,
+      };
       let failure: string | null = "its undo did not return";
       return {
         async undo() {
@@ -28,7 +33,8 @@ export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFau
           }
           failure = null;
         },
-        evidence: async () => (failure === null ? proof : { ...proof, stuck: true, evidence: failure }),
+        evidence: async () =>
+          failure === null ? proof : { ...proof, stuck: true, evidence: failure },
       };
     },
   ]);

@@ -1,8 +1,8 @@
 /**
  * Draws operations from a generator, assigns them to free processes, and records the outcomes.
  *
- * Completions that have arrived are recorded before the next operation is drawn. Otherwise operations would appear to be
- * concurrent that were not, and the checkers would miss violations.
+ * Completions that have arrived are recorded before the next operation is drawn. Otherwise
+ * operations would appear to be concurrent that were not, and the checkers would miss violations.
  */
 
 import type { Client, Completion, OpenClient } from "../core/client.js";
@@ -24,13 +24,19 @@ export interface InterpretOptions {
   readonly openMax?: number;
 }
 
-/** The client threads of a run, and the current process of each. They are kept between the phases of a run. */
+/**
+ * The client threads of a run, and the current process of each. They are kept between the phases of
+ * a run.
+ */
 export class ClientThreads {
   readonly #open: OpenClient;
   readonly processes: number[];
   readonly clients: (Client | null)[];
   readonly #count: number;
-  /** How long a thread waits for the reply to its next operation, ms. Null or undefined: as in the test. */
+  /**
+   * How long a thread waits for the reply to its next operation, ms. Null or undefined: as in the
+   * test.
+   */
   chooseTimeout: ((thread: number) => number | undefined) | null = null;
 
   /** Thread i starts with process `first` + i. */
@@ -49,7 +55,10 @@ export class ClientThreads {
     return opened;
   }
 
-  /** Replaces a process whose operation ended `info`: it may still be running, so the process cannot invoke another one. */
+  /**
+   * Replaces a process whose operation ended `info`: it may still be running, so the process cannot
+   * invoke another one.
+   */
   retire(thread: number): void {
     this.clients[thread]?.close();
     this.clients[thread] = null;
@@ -67,7 +76,10 @@ export class ClientThreads {
   }
 }
 
-/** Resolves when the generator is exhausted (or the signal aborted) and every open operation has completed. */
+/**
+ * Resolves when the generator is exhausted (or the signal aborted) and every open operation has
+ * completed.
+ */
 export function interpret(options: InterpretOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     const interpreter = new Interpreter(options, resolve, reject);
@@ -105,7 +117,10 @@ class Interpreter {
     options.signal.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  /** Continues after the I/O callbacks of the current event-loop turn, so that all available completions are recorded. */
+  /**
+   * Continues after the I/O callbacks of the current event-loop turn, so that all available
+   * completions are recorded.
+   */
   schedule(): void {
     if (this.#scheduled || this.#settled) return;
     this.#scheduled = true;
@@ -156,8 +171,9 @@ class Interpreter {
   #start(op: Invocation): void {
     const { threads, history } = this.#options;
     const thread = threads.processes.indexOf(op.process);
-    if (thread < 0 || this.#busy[thread] === true)
+    if (thread < 0 || this.#busy[thread] === true) {
       throw new Error(`invalid operation from the generator: process ${op.process} is not free`);
+    }
     const client = threads.client(thread);
     this.#busy[thread] = true;
     this.#openCount++;

@@ -1,22 +1,32 @@
 /**
- * The undo journals of this user. `kvtest heal` kills processes and writes files according to them, so they are kept in a
- * directory that only this user can write to, and never in a run directory, which may come from somebody else.
+ * The undo journals of this user. `kvtest heal` kills processes and writes files according to them,
+ * so they are kept in a directory that only this user can write to, and never in a run directory,
+ * which may come from somebody else.
  */
 
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { openUndoJournal, readUndoJournal, type UndoJournal } from "../../nemesis/host/undo-journal.js";
+import {
+  openUndoJournal,
+  readUndoJournal,
+  type UndoJournal,
+} from "../../nemesis/host/undo-journal.js";
 
 export const journalFolder = (): string => join(tmpdir(), `kvtest-nemesis-${findUserId()}`);
 
-/** The number outside of the user namespace, if there is one: with `unshare -Ur`, every user is called root. */
+/**
+ * The number outside of the user namespace, if there is one: with `unshare -Ur`, every user is
+ * called root.
+ */
 function findUserId(): number {
   const map = existsSync("/proc/self/uid_map") ? readFileSync("/proc/self/uid_map", "utf8") : "";
   return Number(/^\s*\d+\s+(\d+)\s+1\s*$/.exec(map)?.[1] ?? process.getuid?.() ?? 0);
 }
 
-/** The journals of this user, or those of one run. Empty if the directory belongs to somebody else. */
+/**
+ * The journals of this user, or those of one run. Empty if the directory belongs to somebody else.
+ */
 export function listJournals(run: string | null): readonly string[] {
   const folder = journalFolder();
   if (!existsSync(folder) || !isPrivate(folder)) return [];
@@ -43,12 +53,18 @@ export interface JournalFile {
 
 let created = 0;
 
-/** `run`: the directory of the run whose faults are recorded. @throws if the directory is not private */
+/**
+ * `run`: the directory of the run whose faults are recorded.
+ * @throws if the directory is not private
+ */
 export async function createJournal(run: string): Promise<JournalFile> {
   const folder = journalFolder();
   mkdirSync(folder, { recursive: true, mode: 0o700 });
-  if (!isPrivate(folder))
-    throw new Error(`${folder} can be changed by other users, so nothing is written there; remove it`);
+  if (!isPrivate(folder)) {
+    throw new Error(
+      `${folder} can be changed by other users, so nothing is written there; remove it`,
+    );
+  }
   const file = join(folder, `${process.pid}-${Date.now()}-${++created}.jsonl`);
   const journal = await openUndoJournal(file, { run: resolve(run) });
   return {
@@ -66,5 +82,9 @@ export async function createJournal(run: string): Promise<JournalFile> {
 
 function isPrivate(folder: string): boolean {
   const status = lstatSync(folder);
-  return status.isDirectory() && status.uid === (process.getuid?.() ?? status.uid) && (status.mode & 0o022) === 0;
+  return (
+    status.isDirectory() &&
+    status.uid === (process.getuid?.() ?? status.uid) &&
+    (status.mode & 0o022) === 0
+  );
 }

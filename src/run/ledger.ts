@@ -1,8 +1,9 @@
 /**
- * Keeps account of what each key must hold, given the writes that were acknowledged and those whose outcome is unknown.
+ * Keeps account of what each key must hold, given the writes that were acknowledged and those whose
+ * outcome is unknown.
  *
- * It works on the steps that a database executes, and not on the operations of a workload. So it is the same for a register, a set,
- * a list, a queue and a bank account.
+ * It works on the steps that a database executes, and not on the operations of a workload. So it is
+ * the same for a register, a set, a list, a queue and a bank account.
  */
 
 import { isArray, type Json } from "../../checker/base/json.js";
@@ -15,11 +16,17 @@ import type { Workload } from "../workload/workload.js";
 export interface Shortfall {
   /** The least number that are lost. */
   readonly lost: number;
-  /** Whether the value is that of an earlier write. A database that orders writes in its own way may have chosen it. */
+  /**
+   * Whether the value is that of an earlier write. A database that orders writes in its own way may
+   * have chosen it.
+   */
   readonly isOlder?: true;
 }
 
-/** The writes of one key. `values`: those that the replicas hold for it, or [null] if they hold none. */
+/**
+ * The writes of one key. `values`: those that the replicas hold for it, or [null] if they hold
+ * none.
+ */
 interface Account {
   /** Returns the function that gets the completion. */
   add(step: MicroOp, invoked: number): (completion: OpEvent) => void;
@@ -51,7 +58,12 @@ class RegisterAccount implements Account {
 
   compare(values: readonly Json[]): Shortfall | null {
     const held = new Set(values.map(canonical));
-    if (this.#acknowledged < 0 || this.#listLatest().some(({ value }) => held.has(canonical(value)))) return null;
+    if (
+      this.#acknowledged < 0 ||
+      this.#listLatest().some(({ value }) => held.has(canonical(value)))
+    ) {
+      return null;
+    }
     return values.every((value) => value === null) ? { lost: 1 } : { lost: 0, isOlder: true };
   }
 
@@ -90,7 +102,9 @@ class CollectionAccount implements Account {
   }
 
   accept(values: readonly Json[]): void {
-    for (const element of this.#listMissing(values).slice(this.#unknownRemovals)) this.#added.delete(element);
+    for (const element of this.#listMissing(values).slice(this.#unknownRemovals)) {
+      this.#added.delete(element);
+    }
   }
 
   isPresent(): boolean {
@@ -126,7 +140,8 @@ class SumAccount implements Account {
 
   compare(values: readonly Json[]): Shortfall | null {
     const excess = this.#findExcess(values);
-    // A sum that no lost write explains, such as one with an addition twice, is left to the checker of the workload.
+    // A sum that no lost write explains, such as one with an addition twice, is left to the checker
+    // of the workload.
     const largest = excess < 0 ? this.#added : this.#subtracted;
     return excess === 0 || largest === 0 ? null : { lost: Math.ceil(Math.abs(excess) / largest) };
   }
@@ -145,7 +160,9 @@ class SumAccount implements Account {
 
   /** By how much the closest value lies above the bounds; negative if it lies below. */
   #findExcess(values: readonly Json[]): number {
-    const excesses = values.map(Number).map((sum) => sum - Math.min(this.#most, Math.max(this.#least, sum)));
+    const excesses = values
+      .map(Number)
+      .map((sum) => sum - Math.min(this.#most, Math.max(this.#least, sum)));
     return excesses.toSorted((a, b) => Math.abs(a) - Math.abs(b))[0] || 0;
   }
 }

@@ -1,9 +1,10 @@
 /**
- * Collects the messages that the links recorded, with their times relative to the start of the history and the
- * operations to which they belong.
+ * Collects the messages that the links recorded, with their times relative to the start of the
+ * history and the operations to which they belong.
  *
- * The links keep only the latest messages, and could drop those around an early violation before the run ends. So they are
- * also fetched when the first violation is found. The final counterexample may be another one, but is usually close.
+ * The links keep only the latest messages, and could drop those around an early violation before
+ * the run ends. So they are also fetched when the first violation is found. The final
+ * counterexample may be another one, but is usually close.
  */
 
 import type { Links } from "../../nemesis/index.js";
@@ -26,16 +27,19 @@ export class MessageCapture {
   }
 
   /**
-   * All collected messages in the order of sending. Empty when the links are closed already. `now`: time since the start of
-   * the history, ns.
+   * All collected messages in the order of sending. Empty when the links are closed already. `now`:
+   * time since the start of the history, ns.
    */
   async all(now: () => number): Promise<readonly RecordedMessage[]> {
-    const [early, late] = await Promise.all([this.#kept, this.#links.messages()]).catch(() => [[], []]);
+    const [early, late] = await Promise.all([this.#kept, this.#links.messages()]).catch(() => [
+      [],
+      [],
+    ]);
     const firstMs = late[0]?.sentMs ?? Number.POSITIVE_INFINITY;
     const messages = [...early.filter(({ sentMs }) => sentMs < firstMs), ...late];
     const operationOf = matchOperations();
-    // The start of the history on the clock of the links. An interruption between the two clock reads makes the difference
-    // too small, so take the maximum.
+    // The start of the history on the clock of the links. An interruption between the two clock
+    // reads makes the difference too small, so take the maximum.
     const startMs = Math.max(...Array.from({ length: 5 }, () => clockMs() - now() / 1e6));
     const toHistoryTime = (ms: number): number => Math.round((ms - startMs) * 1e6);
     return messages.map((message) => {
@@ -48,8 +52,9 @@ export class MessageCapture {
 }
 
 /**
- * Returns a function that tells the operation of each message, in the order of sending: requests name it, and a reply has
- * the same connection and id as its request. Both fields come first in a message, so that a truncated one has them too.
+ * Returns a function that tells the operation of each message, in the order of sending: requests
+ * name it, and a reply has the same connection and id as its request. Both fields come first in a
+ * message, so that a truncated one has them too.
  */
 const matchOperations = (): ((message: LinkMessage) => number | null) => {
   const requests = new Map<string, number>();

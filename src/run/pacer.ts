@@ -1,16 +1,22 @@
 /**
  * Sets the rate of the clients, so that reads and writes each keep their own.
  *
- * Operations are due at even intervals, each for a client that is drawn at random. If all clients shared one queue, readers
- * would take over the rate of blocked writers, and an outage of writes would look like higher throughput. So an operation
- * waits a moment for its client, and is then counted as not sent, like a dropped iteration in k6.
+ * Operations are due at even intervals, each for a client that is drawn at random. If all clients
+ * shared one queue, readers would take over the rate of blocked writers, and an outage of writes
+ * would look like higher throughput. So an operation waits a moment for its client, and is then
+ * counted as not sent, like a dropped iteration in k6.
  */
 
 import { draw, uniformIndex } from "../../checker/base/random.js";
 import type { OpEvent } from "../../checker/history/event.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import type { UnsentEntry } from "../../checker/run/run-record.js";
-import type { Generator, GeneratorContext, GeneratorStep, Invocation } from "../workload/generator.js";
+import type {
+  Generator,
+  GeneratorContext,
+  GeneratorStep,
+  Invocation,
+} from "../workload/generator.js";
 import { DONE_STEP, pendingUntil } from "../workload/step.js";
 
 export interface PacerOptions {
@@ -18,17 +24,23 @@ export interface PacerOptions {
   readonly seed: number;
   readonly kindOf: (op: Pick<Invocation, "f" | "value">) => OperationKind;
   /**
-   * Whether operations that are not sent may be left out of the generator. Only then can reads overtake blocked writes.
-   * The generator of a user may be a script, in which every step matters.
+   * Whether operations that are not sent may be left out of the generator. Only then can reads
+   * overtake blocked writes. The generator of a user may be a script, in which every step matters.
    */
   readonly maySkip: boolean;
   /** Called at most once per second. */
   readonly onUnsent: (entries: readonly UnsentEntry[]) => void;
 }
 
-/** An operation waits this long for its client, or for the mean time between two operations of a client. */
+/**
+ * An operation waits this long for its client, or for the mean time between two operations of a
+ * client.
+ */
 const WAIT_MIN_NS = 100e6;
-/** No kind of operation occupies this share of the clients, so that the other kind can still be sent. */
+/**
+ * No kind of operation occupies this share of the clients, so that the other kind can still be
+ * sent.
+ */
 const RESERVE = 0.2;
 const REPORT_NS = 1e9;
 /** At a rate far above that of the database, drawing every operation would keep kvtest busy. */
@@ -42,7 +54,10 @@ interface SentOperation {
 
 type OpStep = Extract<GeneratorStep, { kind: "op" }>;
 
-/** Unlike other generators it changes in place: the caller must invoke every operation that it returns. */
+/**
+ * Unlike other generators it changes in place: the caller must invoke every operation that it
+ * returns.
+ */
 export class Pacer implements Generator {
   /** Set while the run waits for a number of writes. It reaches the workload only at full speed. */
   wantsWrites = false;
@@ -100,7 +115,11 @@ export class Pacer implements Generator {
   update(event: OpEvent): Generator {
     const thread = event.process % this.#options.clients;
     if (event.type === "invoke") {
-      const sent = { index: event.index, kind: this.#options.kindOf(event), endNs: Number.POSITIVE_INFINITY };
+      const sent = {
+        index: event.index,
+        kind: this.#options.kindOf(event),
+        endNs: Number.POSITIVE_INFINITY,
+      };
       this.#latest[thread] = this.#latestOfKind[sent.kind] = sent;
       this.#open[sent.kind]++;
       // Events count from the start of the run, generators from their first operation.
@@ -115,8 +134,8 @@ export class Pacer implements Generator {
   }
 
   /**
-   * Continues at another rate. What was due until `nowNs`, a time of the history, counts although no client asked for it.
-   * `countsUnsent`: whether the new rate is a demand on the database.
+   * Continues at another rate. What was due until `nowNs`, a time of the history, counts although
+   * no client asked for it. `countsUnsent`: whether the new rate is a demand on the database.
    */
   setRate(rate: number | null, nowNs: number, countsUnsent: boolean): void {
     if (this.#countsUnsent && this.#rate !== null && this.#startNs !== null && !this.#isDone) {
@@ -126,7 +145,12 @@ export class Pacer implements Generator {
     }
     this.#report(0);
     for (const waiting of this.#waiting) waiting.length = 0;
-    [this.#rate, this.#countsUnsent, this.#startNs, this.#firstDue] = [rate, countsUnsent, null, this.#dueCount];
+    [this.#rate, this.#countsUnsent, this.#startNs, this.#firstDue] = [
+      rate,
+      countsUnsent,
+      null,
+      this.#dueCount,
+    ];
     this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * this.#options.clients) / (rate ?? Infinity));
   }
 
@@ -140,7 +164,10 @@ export class Pacer implements Generator {
     return this.#startNs! + Math.round(((n - this.#firstDue) * 1e9) / this.#rate!);
   }
 
-  /** The two halves of the clients take turns, because some workloads write with one and read with the other. */
+  /**
+   * The two halves of the clients take turns, because some workloads write with one and read with
+   * the other.
+   */
   #enqueue(nowNs: number): void {
     const { clients, seed } = this.#options;
     const lower = Math.ceil(clients / 2);
@@ -152,7 +179,10 @@ export class Pacer implements Generator {
     }
   }
 
-  /** Counts the operations that have waited too long. Returns a read that another client can send instead. */
+  /**
+   * Counts the operations that have waited too long. Returns a read that another client can send
+   * instead.
+   */
   #expire(context: GeneratorContext): OpStep | null {
     const { maySkip, kindOf, seed } = this.#options;
     for (let thread = 0; thread < this.#waiting.length; thread++) {
@@ -168,8 +198,16 @@ export class Pacer implements Generator {
         const own = this.#latest[thread];
         const blocker = own !== undefined && own.endNs > dueNs ? own : undefined;
         const isRecent = context.time - dueNs <= 2 * this.#waitNs;
-        if (maySkip && isDrawn && kind === "read" && blocker?.kind !== "read" && isRecent && context.free.length > 0) {
-          const other = context.free[uniformIndex(draw(seed, dueNs, "substitute"), context.free.length)]!;
+        if (
+          maySkip &&
+          isDrawn &&
+          kind === "read" &&
+          blocker?.kind !== "read" &&
+          isRecent &&
+          context.free.length > 0
+        ) {
+          const other =
+            context.free[uniformIndex(draw(seed, dueNs, "substitute"), context.free.length)]!;
           const instead = this.#draw(context, [other]);
           if (instead !== null && kindOf(instead.op) === "read" && this.#hasRoom("read")) {
             waiting.splice(0, expired);
@@ -211,7 +249,10 @@ export class Pacer implements Generator {
     return !maySkip || !hasOtherKind || this.#open[kind] < clients - Math.floor(RESERVE * clients);
   }
 
-  #countUnsent(kind: OperationKind, blocker = this.#latestOfKind.read ?? this.#latestOfKind.write): void {
+  #countUnsent(
+    kind: OperationKind,
+    blocker = this.#latestOfKind.read ?? this.#latestOfKind.write,
+  ): void {
     if (blocker === undefined || !this.#countsUnsent) return;
     const counts = this.#unsent.get(blocker.index) ?? { read: 0, write: 0 };
     counts[kind]++;
@@ -221,7 +262,9 @@ export class Pacer implements Generator {
   #report(nowNs: number): void {
     this.#reportedNs = nowNs;
     if (this.#unsent.size === 0) return;
-    this.#options.onUnsent([...this.#unsent].map(([index, { read, write }]) => [index, read, write]));
+    this.#options.onUnsent(
+      [...this.#unsent].map(([index, { read, write }]) => [index, read, write]),
+    );
     this.#unsent.clear();
   }
 }

@@ -7,7 +7,10 @@ import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Op } from "../workload/generate-ops.js";
 import type { Probe, TxnMapping } from "../workload/workload.js";
 
-/** The keys that kvtest writes for itself begin with this. They are not part of the state of a replica. */
+/**
+ * The keys that kvtest writes for itself begin with this. They are not part of the state of a
+ * replica.
+ */
 export const PROBE_PREFIX = "probe";
 
 /** routed: as for a client of the workload whose home is the node. direct: to the node itself. */
@@ -39,7 +42,8 @@ export class Prober {
   wrap(open: (mapping: TxnMapping | null) => Client): ProbeClient {
     const client = open(this.#probe.mapping ?? null);
     const process = --this.#process;
-    const send = ({ f, key = null, value = null }: Op) => client.invoke({ f, key, value, process, time: 0 });
+    const send = ({ f, key = null, value = null }: Op) =>
+      client.invoke({ f, key, value, process, time: 0 });
     return {
       read: async (key) => {
         const answer = await send(this.#probe.read(key));
@@ -52,12 +56,20 @@ export class Prober {
   }
 
   /** Sends one request. `key`: by default one that belongs to the node. */
-  send(kind: "read" | "write", node: string, route: Route, key = this.keyOf(node)): Promise<Completion> {
+  send(
+    kind: "read" | "write",
+    node: string,
+    route: Route,
+    key = this.keyOf(node),
+  ): Promise<Completion> {
     const client = this.open(node, route);
     return client[kind](key).finally(() => client.close());
   }
 
-  /** Sends one request to each node. Requests at the same time can make each other fail, so those that do are repeated alone. */
+  /**
+   * Sends one request to each node. Requests at the same time can make each other fail, so those
+   * that do are repeated alone.
+   */
   async sendToEach(
     kind: "read" | "write",
     nodes: readonly string[],
@@ -65,8 +77,11 @@ export class Prober {
     key?: string,
   ): Promise<readonly Completion[]> {
     const answers = await Promise.all(nodes.map((node) => this.send(kind, node, route, key)));
-    for (const [i, { type, error = "" }] of answers.entries())
-      if (type !== "ok" && !isErrorOf(["timeout"], error)) answers[i] = await this.send(kind, nodes[i]!, route, key);
+    for (const [i, { type, error = "" }] of answers.entries()) {
+      if (type !== "ok" && !isErrorOf(["timeout"], error)) {
+        answers[i] = await this.send(kind, nodes[i]!, route, key);
+      }
+    }
     return answers;
   }
 
@@ -80,8 +95,15 @@ export class Prober {
     return `${PROBE_PREFIX}W${this.#clients.homes.indexOf(node) + 1}`;
   }
 
-  /** Whether an operation of the workload reads one key in the same way as a probe, so that it need not be read again. */
+  /**
+   * Whether an operation of the workload reads one key in the same way as a probe, so that it need
+   * not be read again.
+   */
   isKeyRead({ f, key }: Pick<OpEvent, "f" | "key">): boolean {
-    return key !== null && (this.#probe.mapping ?? this.#probe.unwrap) === undefined && this.#probe.read(key).f === f;
+    return (
+      key !== null &&
+      (this.#probe.mapping ?? this.#probe.unwrap) === undefined &&
+      this.#probe.read(key).f === f
+    );
   }
 }

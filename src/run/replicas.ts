@@ -1,4 +1,6 @@
-/** Reads the state of each replica: with a dump if the database has one, and otherwise key by key. */
+/**
+ * Reads the state of each replica: with a dump if the database has one, and otherwise key by key.
+ */
 
 import { isArray, type Json, type JsonObject } from "../../checker/base/json.js";
 import { canonical } from "../../checker/history/canonical.js";
@@ -24,7 +26,9 @@ export interface Replicas extends Pick<ReplicaWait, "source" | "skipped" | "adds
   remember(read: OpEvent): void;
 }
 
-/** Stands for whichever node answers, where clients follow the leader and no other node need answer. */
+/**
+ * Stands for whichever node answers, where clients follow the leader and no other node need answer.
+ */
 const THE_LEADER = "the leader";
 
 /** Null: their states cannot be read. */
@@ -36,11 +40,17 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
     dump !== undefined &&
     workload.methods === undefined &&
     (prober !== null || workload.check !== undefined || isClaimed);
-  const canRead = prober !== null && tracker.keys.size > 0 && baseline.services.some(({ kind }) => kind === "read");
+  const canRead =
+    prober !== null &&
+    tracker.keys.size > 0 &&
+    baseline.services.some(({ kind }) => kind === "read");
   if (!canDump && !canRead) return null;
   const readable = test.nodes.filter((node) => homes.includes(node) || !unreadable.includes(node));
-  const others = test.convergesIfReadable === true ? readable.filter((node) => !homes.includes(node)) : [];
-  const answers = await Promise.all(others.map(async (node) => prober?.send("read", node, "direct", PROBE_PREFIX)));
+  const others =
+    test.convergesIfReadable === true ? readable.filter((node) => !homes.includes(node)) : [];
+  const answers = await Promise.all(
+    others.map(async (node) => prober?.send("read", node, "direct", PROBE_PREFIX)),
+  );
   const addsClaim = answers.some((answer) => answer?.type === "ok");
   const ofClients = clients.serving === "leader" ? [THE_LEADER] : homes;
   let nodes: readonly string[] = ofClients;
@@ -55,10 +65,15 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
     readers,
     isLast,
     isRequired:
-      isClaimed || addsClaim || test.claims.includes("durable") || findConvergenceLimit(test.limits ?? []) !== null,
+      isClaimed ||
+      addsClaim ||
+      test.claims.includes("durable") ||
+      findConvergenceLimit(test.limits ?? []) !== null,
     remember(read) {
       if (canDump || prober?.isKeyRead(read) !== true) return;
-      readers.find(({ node }) => node === read.node || node === THE_LEADER)?.remember(read.key!, read);
+      readers
+        .find(({ node }) => node === read.node || node === THE_LEADER)
+        ?.remember(read.key!, read);
     },
   };
 }
@@ -100,15 +115,23 @@ class StateReader {
   }
 
   /**
-   * Reads what it does not know of `keys` and `probes`, and records the state of `keys` as a dump by `process`. With `isWhole`, the
-   * other keys of a dump count too. Resolves with whether the state differs from the one before.
+   * Reads what it does not know of `keys` and `probes`, and records the state of `keys` as a dump
+   * by `process`. With `isWhole`, the other keys of a dump count too. Resolves with whether the
+   * state differs from the one before.
    */
-  async read(keys: readonly string[], probes: readonly string[], process: number, isWhole: boolean): Promise<boolean> {
+  async read(
+    keys: readonly string[],
+    probes: readonly string[],
+    process: number,
+    isWhole: boolean,
+  ): Promise<boolean> {
     const { history } = this.#run;
     const op = { process, f: DUMP, key: null, value: null, time: 0 };
     history.invoke(op, this.node);
     this.forget(probes.filter((key) => !this.probes.has(key)));
-    const error = await (this.#dump === undefined ? this.#readKeys([...keys, ...probes]) : this.#readDump(this.#dump));
+    const error = await (this.#dump === undefined
+      ? this.#readKeys([...keys, ...probes])
+      : this.#readDump(this.#dump));
     if (error !== null) {
       history.complete(op, { type: "fail", value: null, node: this.node, error });
       this.state = null;
@@ -117,7 +140,9 @@ class StateReader {
     const held = [...this.#known].filter(([, values]) => values.some((value) => value !== null));
     for (const [key] of held) if (key.startsWith(PROBE_PREFIX)) this.probes.add(key);
     const wanted = new Set(keys);
-    this.state = new Map(held.filter(([key]) => (isWhole ? !key.startsWith(PROBE_PREFIX) : wanted.has(key))));
+    this.state = new Map(
+      held.filter(([key]) => (isWhole ? !key.startsWith(PROBE_PREFIX) : wanted.has(key))),
+    );
     history.complete(op, { type: "ok", value: Object.fromEntries(this.state), node: this.node });
     const before = this.#fingerprint;
     this.#fingerprint = [...this.state]
@@ -133,8 +158,9 @@ class StateReader {
     if (type !== "ok") return error;
     this.#known.clear();
     // Clients return an object for a dump.
-    for (const [key, held] of Object.entries((value ?? {}) as JsonObject))
+    for (const [key, held] of Object.entries((value ?? {}) as JsonObject)) {
       this.#known.set(key, isArray(held) ? held : [held]);
+    }
     return null;
   }
 
@@ -150,12 +176,15 @@ class StateReader {
         for (let n = 1; n < ATTEMPTS && answer.type !== "ok"; n++) answer = await client.read(key);
         if (answer.type === "ok") this.remember(key, answer);
         // A node that fails for absent keys does so for a probe that has not reached it.
-        else if (!key.startsWith(PROBE_PREFIX) || !baseline.failAbsent.includes(this.node))
+        else if (!key.startsWith(PROBE_PREFIX) || !baseline.failAbsent.includes(this.node)) {
           error ??= answer.error ?? "";
+        }
         if (error !== null || signal.aborted) return;
       }
     };
-    const clients = unknown.slice(0, Math.min(CLIENTS_PER_NODE, requestsAtOnce)).map(() => this.#open());
+    const clients = unknown
+      .slice(0, Math.min(CLIENTS_PER_NODE, requestsAtOnce))
+      .map(() => this.#open());
     await Promise.all(clients.map((client) => work(client).finally(() => client.close())));
     return signal.aborted ? "interrupted" : error;
   }
@@ -170,7 +199,11 @@ class StateReader {
 }
 
 /** A client that tries the next node after a failure. */
-export function followLeader({ homes, open }: ClusterClients, thread: number, mapping: TxnMapping | null): Client {
+export function followLeader(
+  { homes, open }: ClusterClients,
+  thread: number,
+  mapping: TxnMapping | null,
+): Client {
   let at = thread;
   let client = open(homeOfThread(homes, at), mapping);
   return {

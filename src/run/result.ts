@@ -13,7 +13,9 @@ export interface RunResult extends JudgedRun {
   readonly interrupted: boolean;
   /** What went wrong without changing the verdict, such as nodes that had no private networks. */
   readonly warnings: readonly string[];
-  /** For a test that no file exports: the command that runs this program again with the same seed. */
+  /**
+   * For a test that no file exports: the command that runs this program again with the same seed.
+   */
   readonly rerun?: string;
 }
 

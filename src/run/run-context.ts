@@ -1,4 +1,7 @@
-/** What the parts of a run share, and how it is set up once the cluster has started and its baseline is known. */
+/**
+ * What the parts of a run share, and how it is set up once the cluster has started and its baseline
+ * is known.
+ */
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { Baseline, RunPlan } from "../../checker/run/run-record.js";
@@ -29,13 +32,19 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly signal: AbortSignal;
   /** When aborted, the current trial ends early, and the last read-back follows. */
   readonly endTrials: AbortSignal;
-  /** Aborted with `endTrials` if a violation is the reason. The verdict is then certain, so no wait is long. Absent: never. */
+  /**
+   * Aborted with `endTrials` if a violation is the reason. The verdict is then certain, so no wait
+   * is long. Absent: never.
+   */
   readonly refuted?: AbortSignal;
   /** Where the nodes and the run keep their files. Absent: they have none. */
   readonly dir?: string;
   /** Gets the trials so far whenever one begins or ends. */
   readonly onTrials?: (trials: readonly Trial[]) => void;
-  /** Called after each read-back between two trials. `isSettled`: the replicas had come to rest before it. */
+  /**
+   * Called after each read-back between two trials. `isSettled`: the replicas had come to rest
+   * before it.
+   */
   readonly onReadBack?: (isSettled: boolean) => void;
 }
 
@@ -47,7 +56,10 @@ export interface ConnectedRun extends RunInput {
   readonly threads: ClientThreads;
   /** Null: the workload does not say how it is probed. */
   readonly prober: Prober | null;
-  /** The nodes that must each serve clients. Empty: any node will do, for example the current leader. */
+  /**
+   * The nodes that must each serve clients. Empty: any node will do, for example the current
+   * leader.
+   */
   readonly serving: readonly string[];
 }
 
@@ -55,11 +67,16 @@ export interface Run extends ConnectedRun {
   readonly baseline: Baseline;
   /** The operations per second of the trials. Null: as many as possible. */
   readonly rate: number | null;
-  /** How many requests may be open at a time where kvtest itself goes at full speed: in read-backs, and in some trials. */
+  /**
+   * How many requests may be open at a time where kvtest itself goes at full speed: in read-backs,
+   * and in some trials.
+   */
   readonly requestsAtOnce: number;
   readonly parameters: WorkloadParameters;
   readonly tracker: RunTracker;
-  /** The load, which continues from trial to trial, and the time of the history at which it began. */
+  /**
+   * The load, which continues from trial to trial, and the time of the history at which it began.
+   */
   readonly pacer: Pacer;
   readonly startNs: number;
 }
@@ -82,26 +99,40 @@ export function prepareRun(input: RunInput): ConnectedRun {
     threads: new ClientThreads(test.concurrency, open),
     prober: probe === null || test.rate === 0 ? null : new Prober(clients, probe),
     // With leases, a client may wait for its turn for a long time.
-    serving: clients.serving === "each" && workload.leaseMs === undefined ? homes.slice(0, test.concurrency) : [],
+    serving:
+      clients.serving === "each" && workload.leaseMs === undefined
+        ? homes.slice(0, test.concurrency)
+        : [],
   };
 }
 
-/** Connecting can take long, so it happens before the first fault. @throws NodeStartError if no client can connect */
+/**
+ * Connecting can take long, so it happens before the first fault.
+ * @throws NodeStartError if no client can connect
+ */
 export async function connectClients({ threads }: ConnectedRun): Promise<void> {
   const connecting = threads.processes.map(async (_, thread) => threads.client(thread).connect?.());
   const results = await Promise.allSettled(connecting);
-  const errors = results.flatMap((result) => (result.status === "rejected" ? [errorMessage(result.reason)] : []));
-  if (errors.length === results.length) throw new NodeStartError(`no client can connect: ${errors[0]}`);
+  const errors = results.flatMap((result) =>
+    result.status === "rejected" ? [errorMessage(result.reason)] : [],
+  );
+  if (errors.length === results.length) {
+    throw new NodeStartError(`no client can connect: ${errors[0]}`);
+  }
 }
 
-/** Workloads replace their keys a number of times in a run. In a series of trials they do so as often as in a run of this length. */
+/**
+ * Workloads replace their keys a number of times in a run. In a series of trials they do so as
+ * often as in a run of this length.
+ */
 const KEY_PERIOD_MS = 15_000;
 
 /** Begins the history with the set-up of the run and its baseline. */
 export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
   const { test, clients, workload, database, plan, history } = connected;
   const { seed, concurrency } = test;
-  const timeLimitMs = plan.known.length === 1 ? test.timeLimitMs : Math.min(test.timeLimitMs, KEY_PERIOD_MS);
+  const timeLimitMs =
+    plan.known.length === 1 ? test.timeLimitMs : Math.min(test.timeLimitMs, KEY_PERIOD_MS);
   const parameters = {
     seed,
     concurrency,
@@ -127,8 +158,12 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
     onUnsent: (entries) => history.record("unsent", entries),
   });
   const endTrials = AbortSignal.any([connected.endTrials, enough.signal]);
-  // By Little's law, so many requests wait for half of the timeout if the database serves them one after the other.
-  const requestsAtOnce = Math.max(1, Math.floor(((baseline.rate ?? Infinity) * test.timeoutMs) / 2000));
+  // By Little's law, so many requests wait for half of the timeout if the database serves them one
+  // after the other.
+  const requestsAtOnce = Math.max(
+    1,
+    Math.floor(((baseline.rate ?? Infinity) * test.timeoutMs) / 2000),
+  );
   return {
     ...connected,
     endTrials,
@@ -145,14 +180,18 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
 /** The load takes at most this share of what the database sustained in the baseline. */
 export const LOAD_SHARE = 0.8;
 
-/** A limit such as "p99 < 50ms" is a statement about the rate that the user asked for, so with limits that rate stays. */
+/**
+ * A limit such as "p99 < 50ms" is a statement about the rate that the user asked for, so with
+ * limits that rate stays.
+ */
 function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): number | null {
   if (test.rate === null || baseline.rate === null || test.limits !== undefined) return test.rate;
   const rate = Math.min(test.rate, Math.max(1, Math.floor(LOAD_SHARE * baseline.rate)));
-  if (rate < test.rate)
+  if (rate < test.rate) {
     observer.warning(
       `without faults the database served ${baseline.rate} operations per second, so the clients send ${rate} instead of ${test.rate}`,
     );
+  }
   return rate;
 }
 

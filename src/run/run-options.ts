@@ -8,7 +8,10 @@ import type { MessageRetention } from "../check/judge-run.js";
 
 export interface RunOptions {
   readonly out: string;
-  /** The command line that repeats the run, including the seed. If it ends with `--like`, the run directory is added. */
+  /**
+   * The command line that repeats the run, including the seed. If it ends with `--like`, the run
+   * directory is added.
+   */
   readonly command: string;
   /** The suite and test that the run belongs to. */
   readonly suite?: SuiteTestReference;
@@ -20,8 +23,14 @@ export interface RunOptions {
   readonly allowVacuous: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
-  /** Which link messages to keep: those around a violation (default), all (the latest 131,072), or none. */
+  /**
+   * Which link messages to keep: those around a violation (default), all (the latest 131,072), or
+   * none.
+   */
   readonly messages?: MessageRetention;
-  /** Has the cluster of the run before, and keeps it if this run finds nothing. Default: the run has a cluster of its own. */
+  /**
+   * Has the cluster of the run before, and keeps it if this run finds nothing. Default: the run has
+   * a cluster of its own.
+   */
   readonly keeper?: ClusterKeeper;
 }

@@ -1,7 +1,9 @@
 /**
- * The run loop. It follows the method of any experiment: measure a control, change one thing, and measure again.
+ * The run loop. It follows the method of any experiment: measure a control, change one thing, and
+ * measure again.
  *
- * It only acts and records. Every verdict is drawn from the history afterwards, by the rules in `checker/run/README.md`.
+ * It only acts and records. Every verdict is drawn from the history afterwards, by the rules in
+ * `checker/run/README.md`.
  */
 
 import { setMaxListeners } from "node:events";
@@ -13,7 +15,10 @@ import { beginRun, connectClients, prepareRun, type Run, type RunInput } from ".
 import { runTrial } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
 
-/** Measures the baseline, runs the trials of the plan, and reads everything back. The history has their events afterwards. */
+/**
+ * Measures the baseline, runs the trials of the plan, and reads everything back. The history has
+ * their events afterwards.
+ */
 export async function runPlan(input: RunInput, measure = measureBaseline): Promise<void> {
   const connected = prepareRun(input);
   const { signal, history, clients, threads } = connected;
@@ -40,7 +45,10 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
   }
 }
 
-/** Runs one trial after the other, each with a read-back, until the plan has no more or the database cannot go on. */
+/**
+ * Runs one trial after the other, each with a read-back, until the plan has no more or the database
+ * cannot go on.
+ */
 async function runTrials(run: Run): Promise<void> {
   const { plan, baseline, history, tracker, time } = run;
   const trials = plan.trials(baseline);
@@ -60,11 +68,17 @@ async function runTrials(run: Run): Promise<void> {
   if (next.done === true) history.record("left-out", { untested: next.value, faults: [] });
   else {
     const faults = listFaults(plan.known.slice(done.length)).map(({ id }) => id);
-    history.record("left-out", { untested: [{ what: "the remaining trials", why: "the run ended early" }], faults });
+    history.record("left-out", {
+      untested: [{ what: "the remaining trials", why: "the run ended early" }],
+      faults,
+    });
   }
 }
 
-/** A step that waited for an event gets the time that it took, so that a repetition of the run lasts as long. */
+/**
+ * A step that waited for an event gets the time that it took, so that a repetition of the run lasts
+ * as long.
+ */
 const recordDurations = (trial: Trial, results: TrialResult["steps"]): Trial => ({
   ...trial,
   steps: trial.steps.map((step, i) => ({ ...step, forMs: results[i]?.forMs ?? step.forMs })),

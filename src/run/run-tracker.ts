@@ -1,6 +1,15 @@
-/** Follows the events of a run, for the decisions of the run loop. The verdict uses the history instead. */
+/**
+ * Follows the events of a run, for the decisions of the run loop. The verdict uses the history
+ * instead.
+ */
 
-import { type HistoryEvent, isOpEvent, type Json, type OpEvent, type RunEvent } from "../../checker/history/event.js";
+import {
+  type HistoryEvent,
+  isOpEvent,
+  type Json,
+  type OpEvent,
+  type RunEvent,
+} from "../../checker/history/event.js";
 import { isDump } from "../../checker/history/operation.js";
 import { type Baseline, parseExit, type Service } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
@@ -48,7 +57,10 @@ export class RunTracker {
   readonly writes = { acknowledged: [] as Json[], unknown: 0 };
   /** The longest time for which some fault was active, ms. */
   longestFaultMs = 0;
-  /** The operations of the latest trial that timed out before its faults were reverted. The database may still be working on them. */
+  /**
+   * The operations of the latest trial that timed out before its faults were reverted. The database
+   * may still be working on them.
+   */
   timeouts = 0;
   /** Gets the invocation of each write that succeeded. */
   onWrite: ((invocation: OpEvent) => void) | null = null;
@@ -69,7 +81,10 @@ export class RunTracker {
     for (const service of baseline.services) this.beforeFaults.add(service, null);
   }
 
-  /** Whether the run ends because of a crash, a failed recovery or a violation. No further trial is run then, and no wait is long. */
+  /**
+   * Whether the run ends because of a crash, a failed recovery or a violation. No further trial is
+   * run then, and no wait is long.
+   */
   get hasFailed(): boolean {
     return this.#hasFailed || this.#refuted?.aborted === true;
   }
@@ -82,8 +97,9 @@ export class RunTracker {
     } else if (event.phase === "run") this.#note(event);
     else if (event.phase === "begin") {
       if (this.#activeFaults++ === 0) this.#faultsSince = event.time;
-    } else if (--this.#activeFaults === 0)
+    } else if (--this.#activeFaults === 0) {
       this.longestFaultMs = Math.max(this.longestFaultMs, (event.time - this.#faultsSince!) / 1e6);
+    }
   }
 
   #note({ f, index, value }: RunEvent): void {
@@ -116,13 +132,17 @@ export class RunTracker {
     this.ledger.complete(event);
     const { writes } = effectsOf(f, invocation.value, this.#workload.operations);
     const service: Service = { node, kind: writes ? "write" : "read" };
-    // A store that can no longer write may still find that a cas does not match, or that there is nothing to delete.
+    // A store that can no longer write may still find that a cas does not match, or that there is
+    // nothing to delete.
     const saysNothing = key !== null && (f === "cas" || f === "write") && isRefusal(error);
-    if (invocation.index > this.#revertedAt && !saysNothing)
+    if (invocation.index > this.#revertedAt && !saysNothing) {
       this.sinceReverted.add(service, type === "ok" ? null : error);
+    }
     if (type === "ok") {
       if (this.#faultsSince === null) this.beforeFaults.add(service, null);
-      if (writes && this.#workload.hasConverged !== undefined) this.writes.acknowledged.push(event.value);
+      if (writes && this.#workload.hasConverged !== undefined) {
+        this.writes.acknowledged.push(event.value);
+      }
       this.succeeded.operations++;
       this.succeeded.writes += Number(writes);
       if (writes) this.onWrite?.(invocation);

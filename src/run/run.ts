@@ -37,7 +37,10 @@ import { updateIndex } from "../directory/update-index.js";
 type Runnable = RunnableTest & Pick<RunInput, "plan">;
 
 /** Only `runTest` calls this, because it provides the network and the hosts. */
-export async function run(runnable: Runnable, options: RunOptions): Promise<Omit<RunResult, "warnings">> {
+export async function run(
+  runnable: Runnable,
+  options: RunOptions,
+): Promise<Omit<RunResult, "warnings">> {
   const { out, observer, signal, hosts, keeper } = options;
   const { test, plan, database } = runnable;
   const info = test.database;
@@ -55,7 +58,8 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
   } as const;
   const { dir, config } = createRun(out, header, formatRunId(startedAt, idParts(test)));
   observer.phase("start", dir);
-  const session = (await keeper?.take(out, config, plan.needs)) ?? new ClusterSession(dir, config, plan.needs);
+  const session =
+    (await keeper?.take(out, config, plan.needs)) ?? new ClusterSession(dir, config, plan.needs);
   let messages: readonly RecordedMessage[] = [];
   const activity = usesKeyPrefix && options.messages !== "none" ? new ActivityRecorder() : null;
   let readActivity: (() => RecordedActivity) | undefined;
@@ -73,7 +77,11 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
     });
     observer.cluster(started.cluster);
     const { journal, dir: clusterDir } = session;
-    messages = await record({ ...started, dir, clusterDir, config, journal, activity }, runnable, options);
+    messages = await record(
+      { ...started, dir, clusterDir, config, journal, activity },
+      runnable,
+      options,
+    );
     readActivity = activity?.finish();
   } catch (error) {
     await session.stop();
@@ -82,19 +90,27 @@ export async function run(runnable: Runnable, options: RunOptions): Promise<Omit
   if (keeper === undefined) await session.stop();
   else session.detach(dir);
   observer.phase("check", dir);
-  const judged = await judgeRun({ dir, config, messages, readActivity }, { ...options, checkers: runnable.checkers });
+  const judged = await judgeRun(
+    { dir, config, messages, readActivity },
+    { ...options, checkers: runnable.checkers },
+  );
   const isClean = judged.verdict.status === "valid" && judged.logs.length === 0;
   if (!isClean) await keeper?.release(dir);
   if (info.logs === "failures") {
-    for (const { node, text } of judged.logs) observer.warning(`${node} logged a failure: ${text.split("\n")[0]}`);
-    const left = judged.verdict.status === "valid" ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
+    for (const { node, text } of judged.logs) {
+      observer.warning(`${node} logged a failure: ${text.split("\n")[0]}`);
+    }
+    const left =
+      judged.verdict.status === "valid" ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
     if (left !== null) observer.warning(left);
     // The data can take hundreds of megabytes. After a violation or failure it may show the cause.
     if (isClean) rmSync(join(dir, "data"), { recursive: true, force: true });
   }
   updateIndex(out, observer);
   const mistakes = listModelMistakes(judged.verdict);
-  if (mistakes.length > 0) throw new UsageError("the test has a mistake, so the database was not judged:", mistakes);
+  if (mistakes.length > 0) {
+    throw new UsageError("the test has a mistake, so the database was not judged:", mistakes);
+  }
   observer.phase("done", dir);
   return { dir, config, ...judged, interrupted: signal.aborted };
 }
@@ -125,13 +141,16 @@ async function record(
     observer.violation(hideValues(`${sentenceText(finishSentence([because]))}${goesOn}`));
     if (failFast) refuted.abort();
   };
-  for (const { what, why } of [...(data?.harmful ?? []), ...(data?.changed ?? [])].slice(0, 1))
+  for (const { what, why } of [...(data?.harmful ?? []), ...(data?.changed ?? [])].slice(0, 1)) {
     announce(`${what}: ${why}`);
+  }
   const file = join(dir, RUN_FILES.history);
   const history: HistoryWriter = new HistoryWriter(file, {
     time,
     onFailure(error) {
-      if (isDiskFull(dir, [errorMessage(error)])) history.record("unwritable", describeFullDisk(dir));
+      if (isDiskFull(dir, [errorMessage(error)])) {
+        history.record("unwritable", describeFullDisk(dir));
+      }
       observer.warning(`cannot write ${file}, so the trials end: ${errorMessage(error)}`);
       unwritable.abort();
     },
@@ -145,7 +164,8 @@ async function record(
       announce(because);
     },
   });
-  // A check holds up the clients and so adds to their latency. Only --fail-fast is worth that during a trial.
+  // A check holds up the clients and so adds to their latency. Only --fail-fast is worth that
+  // during a trial.
   const checkSoon = (): void => {
     check(GROWTH.duringTrials, false);
     cancelCheck = time.after(CHECK_MS, checkSoon);
@@ -200,10 +220,18 @@ function idParts({ workload, database, nemesis: { faults }, seed }: TestSpec): r
   return [workload.name, database.name.replaceAll(/[^\w.]+/g, "-").slice(0, 40), kinds, `s${seed}`];
 }
 
-/** Like `run`, for a simulated test, without files and without a report. @throws UsageError for other tests */
-export async function runInMemory(runnable: Runnable, checks: CheckOptions): Promise<JudgedHistory> {
+/**
+ * Like `run`, for a simulated test, without files and without a report.
+ * @throws UsageError for other tests
+ */
+export async function runInMemory(
+  runnable: Runnable,
+  checks: CheckOptions,
+): Promise<JudgedHistory> {
   const { test, database, checkers } = runnable;
-  if (test.simulated !== true) throw new UsageError("invalid options:", ["out: null requires simulate"]);
+  if (test.simulated !== true) {
+    throw new UsageError("invalid options:", ["out: null requires simulate"]);
+  }
   const { signal } = new AbortController();
   const control = { journal: NO_UNDO_JOURNAL, signal, observer: SILENT_OBSERVER };
   const { cluster, clients } = await database.start({
@@ -215,9 +243,23 @@ export async function runInMemory(runnable: Runnable, checks: CheckOptions): Pro
     recordMessages: false,
   });
   const events: HistoryEvent[] = [];
-  const writer = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
-  const running = runPlan({ ...runnable, ...control, cluster, clients, history: writer, endTrials: signal });
+  const writer = new HistoryWriter(null, {
+    listener: (event) => events.push(event),
+    time: cluster.time,
+  });
+  const running = runPlan({
+    ...runnable,
+    ...control,
+    cluster,
+    clients,
+    history: writer,
+    endTrials: signal,
+  });
   await (cluster.drive?.(running) ?? running);
   const history = pairEvents(events);
-  return { config: test, history, verdict: judgeHistory(history, createJudgeOptions(test, { ...checks, checkers })) };
+  return {
+    config: test,
+    history,
+    verdict: judgeHistory(history, createJudgeOptions(test, { ...checks, checkers })),
+  };
 }

@@ -6,7 +6,10 @@ import { FAILOVER_MS } from "../core/database.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { Run } from "./run-context.js";
 
-/** True: what was awaited has happened. "progress": it has not, but something changed, so the patience begins anew. */
+/**
+ * True: what was awaited has happened. "progress": it has not, but something changed, so the
+ * patience begins anew.
+ */
 type Sighting = boolean | "progress";
 
 export interface Waited {
@@ -16,8 +19,9 @@ export interface Waited {
 }
 
 /**
- * Calls `look` until it returns true, the signal is aborted, or nothing has progressed for `patienceMs`. The last call begins after
- * that time, so a pause of kvtest itself cannot end the wait without one more look.
+ * Calls `look` until it returns true, the signal is aborted, or nothing has progressed for
+ * `patienceMs`. The last call begins after that time, so a pause of kvtest itself cannot end the
+ * wait without one more look.
  */
 export async function waitFor(
   { time, signal }: { readonly time: Time; readonly signal: AbortSignal },
@@ -40,8 +44,15 @@ export const SHORT_PATIENCE_MS = 1500;
 const PROGRESS_PATIENCE_MS = 8000;
 const RECOVERY_PATIENCE_MS = 30_000;
 
-/** How long a working database may show no progress. After a partition, TCP may wait as long again before it retransmits. */
-export function chooseProgressPatience({ test: { timeoutMs, limits = [] }, database, tracker }: Run): number {
+/**
+ * How long a working database may show no progress. After a partition, TCP may wait as long again
+ * before it retransmits.
+ */
+export function chooseProgressPatience({
+  test: { timeoutMs, limits = [] },
+  database,
+  tracker,
+}: Run): number {
   if (tracker.hasFailed) return SHORT_PATIENCE_MS;
   const { delayMs = 0 } = database.support;
   const usualMs = PROGRESS_PATIENCE_MS + 2 * (tracker.longestFaultMs + delayMs);
@@ -52,13 +63,21 @@ export function chooseProgressPatience({ test: { timeoutMs, limits = [] }, datab
 export const chooseRecoveryPatience = (run: Run): number =>
   run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run);
 
-/** The same, whatever has happened in the run. A wait that can end in an accusation is never shorter. */
+/**
+ * The same, whatever has happened in the run. A wait that can end in an accusation is never
+ * shorter.
+ */
 export function findRecoveryLimit(run: Run): number {
   const { test, database, tracker, baseline } = run;
-  const usualMs = Math.max(RECOVERY_PATIENCE_MS, 10 * (database.campaign.failoverMs ?? FAILOVER_MS));
-  // The requests that timed out may wait in a queue. New ones take less than half of the rate meanwhile.
+  const usualMs = Math.max(
+    RECOVERY_PATIENCE_MS,
+    10 * (database.campaign.failoverMs ?? FAILOVER_MS),
+  );
+  // The requests that timed out may wait in a queue. New ones take less than half of the rate
+  // meanwhile.
   const backlogMs = (2 * 1000 * tracker.timeouts) / (baseline.rate ?? Infinity);
   return (
-    test.recoveryTimeoutMs ?? Math.max(usualMs + 2 * tracker.longestFaultMs + backlogMs, chooseProgressPatience(run))
+    test.recoveryTimeoutMs ??
+    Math.max(usualMs + 2 * tracker.longestFaultMs + backlogMs, chooseProgressPatience(run))
   );
 }

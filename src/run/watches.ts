@@ -1,4 +1,7 @@
-/** Records what happens beside the trials: nodes that exit, changes of the leader, and trouble with the machine. */
+/**
+ * Records what happens beside the trials: nodes that exit, changes of the leader, and trouble with
+ * the machine.
+ */
 
 import type { NodeExit } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
@@ -29,16 +32,20 @@ export class ExitWatch {
 function recordExit(run: Run, exit: NodeExit): void {
   const { history, tracker, observer } = run;
   const isExplained = checkDisk(run, exit.log);
-  if (exit.allowed === null && exit.state === "running" && !tracker.hasFailed && !isExplained)
+  if (exit.allowed === null && exit.state === "running" && !tracker.hasFailed && !isExplained) {
     observer.violation(`${exit.node} exited by itself (${exit.status}).`);
+  }
   history.record("exit", exit);
 }
 
 /**
- * Records it if the disk of the run is full, or the boundary has refused a write. Called before a failure is recorded that either would
- * explain. `output`: what the nodes have logged or replied.
+ * Records it if the disk of the run is full, or the boundary has refused a write. Called before a
+ * failure is recorded that either would explain. `output`: what the nodes have logged or replied.
  */
-export function checkDisk({ dir, test, history, plan }: Run, output: readonly string[] = []): boolean {
+export function checkDisk(
+  { dir, test, history, plan }: Run,
+  output: readonly string[] = [],
+): boolean {
   if (dir === undefined || test.simulated === true) return false;
   // The fault "disk" causes the same errors on purpose.
   const lines = plan.needs.kinds.includes("disk") ? [] : output;
@@ -50,10 +57,17 @@ export function checkDisk({ dir, test, history, plan }: Run, output: readonly st
 
 const TICK_MS = 100;
 
-/** Records whenever a timer of kvtest is late by more than its own length. The machine then ran the nodes no better. */
+/**
+ * Records whenever a timer of kvtest is late by more than its own length. The machine then ran the
+ * nodes no better.
+ */
 export function watchLateness({ time, history }: Run, stopped: AbortSignal): void {
   const watch = async (): Promise<void> => {
-    for (let dueMs = time.nowMs() + TICK_MS; await sleepUntil(dueMs, stopped, time); dueMs = time.nowMs() + TICK_MS) {
+    for (
+      let dueMs = time.nowMs() + TICK_MS;
+      await sleepUntil(dueMs, stopped, time);
+      dueMs = time.nowMs() + TICK_MS
+    ) {
       const ms = Math.round(time.nowMs() - dueMs);
       if (ms > TICK_MS && !stopped.aborted) history.record("late", { ms });
     }
@@ -64,8 +78,14 @@ export function watchLateness({ time, history }: Run, stopped: AbortSignal): voi
 /** Random trials follow each other quickly, and so do their leaders. */
 const LEADER_POLL_MS = { usual: 500, random: 100 };
 
-/** Records each leader that the database reports. Those that come and go between two polls are missed. */
-export function watchLeader({ system, time, test, database, history }: Run, stopped: AbortSignal): void {
+/**
+ * Records each leader that the database reports. Those that come and go between two polls are
+ * missed.
+ */
+export function watchLeader(
+  { system, time, test, database, history }: Run,
+  stopped: AbortSignal,
+): void {
   const pollMs = LEADER_POLL_MS[test.nemesis.random === true ? "random" : "usual"];
   const watch = async (): Promise<void> => {
     let latest: string | null = null;

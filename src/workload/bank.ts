@@ -13,7 +13,9 @@ import { defineWorkload, type TxnMapping } from "./workload.js";
 const OPTIONS = {
   accounts: option("number of accounts", integer({ min: 2, max: 1000 }), { default: 8 }),
   total: option("sum of all balances", integer({ min: 0, max: 1e9 }), { default: 100 }),
-  maxTransfer: option("maximum amount of a transfer", integer({ min: 1, max: 1e9 }), { default: 5 }),
+  maxTransfer: option("maximum amount of a transfer", integer({ min: 1, max: 1e9 }), {
+    default: 5,
+  }),
   negativeBalances: option("balances may be negative", ON_OFF),
 };
 type AccountOptions = Values<typeof OPTIONS>;
@@ -50,8 +52,8 @@ const bankOps = (config: AccountOptions, seed: number): Generator =>
   });
 
 /**
- * The store holds the change of each balance since the start, when the first account had the total. This avoids an
- * initial deposit, whose outcome could be unknown.
+ * The store holds the change of each balance since the start, when the first account had the total.
+ * This avoids an initial deposit, whose outcome could be unknown.
  */
 function bankMapping(config: AccountOptions): TxnMapping {
   const accounts = accountsOf(config);
@@ -62,7 +64,9 @@ function bankMapping(config: AccountOptions): TxnMapping {
       if (f !== "transfer") throw unknownOperation("bank", f);
       const { from, to, amount } = parseTransfer(value);
       const withdraw: MicroOp =
-        config.negativeBalances === true ? ["add", from, -amount] : ["add", from, -amount, -initialBalance(from) || 0];
+        config.negativeBalances === true
+          ? ["add", from, -amount]
+          : ["add", from, -amount, -initialBalance(from) || 0];
       return [withdraw, ["add", to, amount]];
     },
     result: (f, value, done) => {
@@ -76,10 +80,22 @@ function bankMapping(config: AccountOptions): TxnMapping {
   };
 }
 
-function parseTransfer(value: Json): { readonly from: string; readonly to: string; readonly amount: number } {
-  if (value !== null && typeof value === "object" && "from" in value && "to" in value && "amount" in value) {
+function parseTransfer(value: Json): {
+  readonly from: string;
+  readonly to: string;
+  readonly amount: number;
+} {
+  if (
+    value !== null &&
+    typeof value === "object" &&
+    "from" in value &&
+    "to" in value &&
+    "amount" in value
+  ) {
     const { from, to, amount } = value;
-    if (typeof from === "string" && typeof to === "string" && typeof amount === "number") return { from, to, amount };
+    if (typeof from === "string" && typeof to === "string" && typeof amount === "number") {
+      return { from, to, amount };
+    }
   }
   throw new Error(`invalid transfer: ${JSON.stringify(value)} (expected { from, to, amount })`);
 }

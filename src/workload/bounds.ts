@@ -1,4 +1,7 @@
-/** Combinators that end a generator: after a number of operations, after a time, or at its first success. */
+/**
+ * Combinators that end a generator: after a number of operations, after a time, or at its first
+ * success.
+ */
 
 import type { Json } from "../../checker/history/event.js";
 import type { Generator } from "./generator.js";
@@ -21,10 +24,11 @@ export function limit(count: number, child: Generator): Generator {
 }
 
 /**
- * The child, for `ns` nanoseconds from the first call of `next` (within `phases`: from the start of the phase, even if
- * the child has no operation yet). Operations that are due later are not issued.
+ * The child, for `ns` nanoseconds from the first call of `next` (within `phases`: from the start of
+ * the phase, even if the child has no operation yet). Operations that are due later are not issued.
  */
-export const timeLimit = (ns: number, child: Generator): Generator => timeLimitFrom(null, ns, child);
+export const timeLimit = (ns: number, child: Generator): Generator =>
+  timeLimitFrom(null, ns, child);
 
 function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Generator {
   const self: Generator = {
@@ -34,11 +38,16 @@ function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Ge
       if (context.time >= end) return DONE_STEP;
       const step = child.next(context);
       if (step.kind === "done") return DONE_STEP;
-      if (step.kind === "op" && step.op.time < end) return wrapStep(step, (next) => timeLimitFrom(start, ns, next));
+      if (step.kind === "op" && step.op.time < end) {
+        return wrapStep(step, (next) => timeLimitFrom(start, ns, next));
+      }
       // An operation after the end is not issued, so the child stays unchanged.
       const next = step.kind === "op" ? child : (step.next ?? child);
       const until = step.kind === "op" ? end : earlierTime(step.until, end);
-      return pendingUntil(until, startNs !== null && next === child ? undefined : timeLimitFrom(start, ns, next));
+      return pendingUntil(
+        until,
+        startNs !== null && next === child ? undefined : timeLimitFrom(start, ns, next),
+      );
     },
     update(event) {
       const after = child.update(event);
@@ -49,8 +58,8 @@ function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Ge
 }
 
 /**
- * The child until one of its own operations completed with `ok`. Meanwhile other free processes can start further
- * operations; wrap it in `eachThread` or `limit` to prevent that.
+ * The child until one of its own operations completed with `ok`. Meanwhile other free processes can
+ * start further operations; wrap it in `eachThread` or `limit` to prevent that.
  */
 export const untilOk = (child: Generator): Generator => untilResult(child, () => true);
 
@@ -58,7 +67,11 @@ export const untilOk = (child: Generator): Generator => untilResult(child, () =>
 export const untilResult = (child: Generator, isEnough: (value: Json) => boolean): Generator =>
   untilResultFrom([], child, isEnough);
 
-function untilResultFrom(open: readonly number[], child: Generator, isEnough: (value: Json) => boolean): Generator {
+function untilResultFrom(
+  open: readonly number[],
+  child: Generator,
+  isEnough: (value: Json) => boolean,
+): Generator {
   const self: Generator = {
     next(context) {
       const step = child.next(context);
@@ -70,7 +83,9 @@ function untilResultFrom(open: readonly number[], child: Generator, isEnough: (v
       const after = child.update(event);
       const isOwn = event.type !== "invoke" && open.includes(event.process);
       if (isOwn && event.type === "ok" && isEnough(event.value)) return emptyGenerator;
-      if (isOwn) return untilResultFrom(open.toSpliced(open.indexOf(event.process), 1), after, isEnough);
+      if (isOwn) {
+        return untilResultFrom(open.toSpliced(open.indexOf(event.process), 1), after, isEnough);
+      }
       return after === child ? self : untilResultFrom(open, after, isEnough);
     },
   };

@@ -7,12 +7,17 @@ import { objectWorkload, op, unknownOperation } from "./objects.js";
 import { resultAt } from "./txn.js";
 import { defineWorkload, type TxnMapping } from "./workload.js";
 
-const defineCounter = (name: "counter" | "pn-counter" | "eventual-counter", operations: string, finds: string) =>
+const defineCounter = (
+  name: "counter" | "pn-counter" | "eventual-counter",
+  operations: string,
+  finds: string,
+) =>
   defineWorkload(name, {
     operations,
     finds,
     options: {},
-    create: () => objectWorkload(counterMapping, "add", (seed) => counterOps(seed, name !== "counter")),
+    create: () =>
+      objectWorkload(counterMapping, "add", (seed) => counterOps(seed, name !== "counter")),
   });
 
 export const counter = defineCounter("counter", "additions, reads", "lost or duplicated additions");

@@ -11,23 +11,42 @@ import { defineWorkload } from "./workload.js";
 const LENGTH = integer({ min: 1, max: 1000 });
 
 const OPTIONS = {
-  keyCount: option("number of keys in use (default: 10; 3 if uniform)", integer({ min: 1, max: 100_000 }), {
-    drawn: [null, "2", "4", "8"],
-  }),
+  keyCount: option(
+    "number of keys in use (default: 10; 3 if uniform)",
+    integer({ min: 1, max: 100_000 }),
+    {
+      drawn: [null, "2", "4", "8"],
+    },
+  ),
   keyDist: option("how often each key is used", choice(["exponential", "uniform", "zipf"]), {
     default: "exponential",
     drawn: [null, "uniform", "uniform", "zipf"],
   }),
-  minTxnLength: option("minimum operations per transaction", LENGTH, { default: 1, drawn: [null, "2"] }),
-  maxTxnLength: option("maximum operations per transaction (default: 4)", LENGTH, { drawn: [null, null, "2", "8"] }),
-  maxWritesPerKey: option("replace a key after this many writes", integer({ min: 1, max: 1_000_000 }), {
-    default: 256,
-    drawn: ["2", "4", "8", "32", null],
+  minTxnLength: option("minimum operations per transaction", LENGTH, {
+    default: 1,
+    drawn: [null, "2"],
   }),
+  maxTxnLength: option("maximum operations per transaction (default: 4)", LENGTH, {
+    drawn: [null, null, "2", "8"],
+  }),
+  maxWritesPerKey: option(
+    "replace a key after this many writes",
+    integer({ min: 1, max: 1_000_000 }),
+    {
+      default: 256,
+      drawn: ["2", "4", "8", "32", null],
+    },
+  ),
 };
 
-/** The probability of key i of those in use is proportional to 2^-i (exponential), uniform, or to 1 / (i + 1) (zipf). */
-type CycleOptions = Values<typeof OPTIONS> & { readonly keyCount: number; readonly maxTxnLength: number };
+/**
+ * The probability of key i of those in use is proportional to 2^-i (exponential), uniform, or to 1
+ * / (i + 1) (zipf).
+ */
+type CycleOptions = Values<typeof OPTIONS> & {
+  readonly keyCount: number;
+  readonly maxTxnLength: number;
+};
 
 const defineCycles = (name: "list-append" | "rw-register", operations: string, finds: string) =>
   defineWorkload(name, {
@@ -35,10 +54,15 @@ const defineCycles = (name: "list-append" | "rw-register", operations: string, f
     finds,
     options: OPTIONS,
     findProblems: ({ minTxnLength: min, maxTxnLength: max = min }) =>
-      min > max ? [`--set workload.min-txn-length=${min} is more than workload.max-txn-length=${max}`] : [],
+      min > max
+        ? [`--set workload.min-txn-length=${min} is more than workload.max-txn-length=${max}`]
+        : [],
     create(given) {
       // As Elle: fewer keys when all are equally likely.
-      const { keyCount = given.keyDist === "uniform" ? 3 : 10, maxTxnLength = Math.max(4, given.minTxnLength) } = given;
+      const {
+        keyCount = given.keyDist === "uniform" ? 3 : 10,
+        maxTxnLength = Math.max(4, given.minTxnLength),
+      } = given;
       return {
         ...txnWorkload(name === "list-append" ? "append" : "w", (seed) =>
           cycleOps(name === "list-append", { ...given, keyCount, maxTxnLength }, seed),
@@ -66,7 +90,10 @@ interface KeyPool {
   readonly next: number;
 }
 
-/** Each step is a read or a write with equal probability; the n-th write of a key writes n. Keys are k0, k1, ... */
+/**
+ * Each step is a read or a write with equal probability; the n-th write of a key writes n. Keys are
+ * k0, k1, ...
+ */
 function cycleOps(isList: boolean, config: CycleOptions, seed: number): Generator {
   const slotOf = slotDistribution(config);
   const span = config.maxTxnLength - config.minTxnLength + 1;
@@ -102,7 +129,8 @@ function cycleOps(isList: boolean, config: CycleOptions, seed: number): Generato
 function slotDistribution({ keyDist, keyCount }: CycleOptions): (u: number) => number {
   if (keyDist === "uniform") return (u) => uniformIndex(u, keyCount);
   if (keyDist === "zipf") return zipf(keyCount, 1);
-  // Slot i has a probability proportional to 2^-i, because -log2(1 - u) is at least i with probability 2^-i.
+  // Slot i has a probability proportional to 2^-i, because -log2(1 - u) is at least i with
+  // probability 2^-i.
   const total = 1 - 2 ** -keyCount;
   return (u) => Math.min(keyCount - 1, Math.floor(-Math.log2(1 - u * total)));
 }

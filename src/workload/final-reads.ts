@@ -9,11 +9,21 @@ import { eachThread } from "./threads.js";
 
 const ATTEMPTS_PER_SECOND = 10;
 
-/** Repeats the operation until it succeeds. The run gives up when nothing has succeeded for some time. */
+/**
+ * Repeats the operation until it succeeds. The run gives up when nothing has succeeded for some
+ * time.
+ */
 export const retryUntilOk = (op: Op): Generator => untilOk(pace(ATTEMPTS_PER_SECOND, repeatOp(op)));
 
-/** Reads every key once on each node. Thread t uses node t % nodes, and shares the keys with the other threads there. */
-export function finalReads(keys: readonly string[], concurrency: number, nodes = concurrency): Generator {
+/**
+ * Reads every key once on each node. Thread t uses node t % nodes, and shares the keys with the
+ * other threads there.
+ */
+export function finalReads(
+  keys: readonly string[],
+  concurrency: number,
+  nodes = concurrency,
+): Generator {
   return eachThread((thread) => {
     const sharing = Math.ceil((concurrency - (thread % nodes)) / nodes);
     const own = keys.filter((_, i) => i % sharing === Math.floor(thread / nodes));

@@ -1,5 +1,6 @@
 /**
- * Generators that create operations, from a sequence number, random draws, and optionally earlier events or operations.
+ * Generators that create operations, from a sequence number, random draws, and optionally earlier
+ * events or operations.
  */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
@@ -20,33 +21,59 @@ export interface Op {
 export type Random = (label: string) => number;
 
 /**
- * An endless generator: operation n = 0, 1, 2, ... is `op(n, random, thread)`. Its process is drawn from the free ones,
- * so that every thread is used even at a low rate; `thread` is the thread of that process.
+ * An endless generator: operation n = 0, 1, 2, ... is `op(n, random, thread)`. Its process is drawn
+ * from the free ones, so that every thread is used even at a low rate; `thread` is the thread of
+ * that process.
  */
-export const generateOps = (seed: number, op: (n: number, random: Random, thread: number) => Op): Generator =>
-  generateObservingOps({ seed, state: null, op, observe: () => null });
+export const generateOps = (
+  seed: number,
+  op: (n: number, random: Random, thread: number) => Op,
+): Generator => generateObservingOps({ seed, state: null, op, observe: () => null });
 
 export interface ObservingOptions<State> {
   readonly seed: number;
   /** The initial state: an immutable value, which `observe` replaces. */
   readonly state: State;
-  readonly op: (n: number, random: Random, thread: number, state: State, context: GeneratorContext) => Op;
-  /** Called for every event that reaches the generator, including those of operations from other generators. */
+  readonly op: (
+    n: number,
+    random: Random,
+    thread: number,
+    state: State,
+    context: GeneratorContext,
+  ) => Op;
+  /**
+   * Called for every event that reaches the generator, including those of operations from other
+   * generators.
+   */
   readonly observe: (state: State, event: OpEvent) => State;
 }
 
-/** As `generateOps`, but operations can depend on earlier events, for example a cas of a value that was read. */
+/**
+ * As `generateOps`, but operations can depend on earlier events, for example a cas of a value that
+ * was read.
+ */
 export const generateObservingOps = <State>(spec: ObservingOptions<State>): Generator =>
   generateObservingOpsFrom(spec, spec.state, 0);
 
-function generateObservingOpsFrom<State>(spec: ObservingOptions<State>, state: State, n: number): Generator {
+function generateObservingOpsFrom<State>(
+  spec: ObservingOptions<State>,
+  state: State,
+  n: number,
+): Generator {
   const self: Generator = {
     next(context) {
       const { free } = context;
-      const process = free.length <= 1 ? free[0] : free[uniformIndex(draw(spec.seed, n, "each/process"), free.length)];
+      const process =
+        free.length <= 1
+          ? free[0]
+          : free[uniformIndex(draw(spec.seed, n, "each/process"), free.length)];
       if (process === undefined) return PENDING_STEP;
       const random = (label: string): number => draw(spec.seed, n, label);
-      const { f, key = null, value = null } = spec.op(n, random, process % context.processes.length, state, context);
+      const {
+        f,
+        key = null,
+        value = null,
+      } = spec.op(n, random, process % context.processes.length, state, context);
       return {
         kind: "op",
         op: { process, f, key, value, time: context.time },
@@ -65,21 +92,41 @@ export interface StatefulOptions<State> {
   readonly seed: number;
   /** The initial state: an immutable value, which every operation replaces. */
   readonly state: State;
-  readonly op: (n: number, random: Random, thread: number, state: State) => readonly [op: Op, next: State];
+  readonly op: (
+    n: number,
+    random: Random,
+    thread: number,
+    state: State,
+  ) => readonly [op: Op, next: State];
 }
 
-/** As `generateOps`, but operations can depend on earlier operations, for example on the last value written. */
+/**
+ * As `generateOps`, but operations can depend on earlier operations, for example on the last value
+ * written.
+ */
 export const generateStatefulOps = <State>(spec: StatefulOptions<State>): Generator =>
   generateStatefulOpsFrom(spec, spec.state, 0);
 
-function generateStatefulOpsFrom<State>(spec: StatefulOptions<State>, state: State, n: number): Generator {
+function generateStatefulOpsFrom<State>(
+  spec: StatefulOptions<State>,
+  state: State,
+  n: number,
+): Generator {
   const self: Generator = {
     next(context) {
       const { free } = context;
-      const process = free.length <= 1 ? free[0] : free[uniformIndex(draw(spec.seed, n, "each/process"), free.length)];
+      const process =
+        free.length <= 1
+          ? free[0]
+          : free[uniformIndex(draw(spec.seed, n, "each/process"), free.length)];
       if (process === undefined) return PENDING_STEP;
       const random = (label: string): number => draw(spec.seed, n, label);
-      const [{ f, key = null, value = null }, after] = spec.op(n, random, process % context.processes.length, state);
+      const [{ f, key = null, value = null }, after] = spec.op(
+        n,
+        random,
+        process % context.processes.length,
+        state,
+      );
       return {
         kind: "op",
         op: { process, f, key, value, time: context.time },

@@ -1,17 +1,18 @@
 /**
- * A generator is an immutable value that decides which operation clients invoke next. `next(context)` returns a step,
- * `update(event)` returns the generator's successor after an event.
+ * A generator is an immutable value that decides which operation clients invoke next.
+ * `next(context)` returns a step, `update(event)` returns the generator's successor after an event.
  *
- * Laws: the same generator and context give the same step; a generator that is done stays done, whichever processes are
- * free; an operation names a free process; `update` never creates an operation.
+ * Laws: the same generator and context give the same step; a generator that is done stays done,
+ * whichever processes are free; an operation names a free process; `update` never creates an
+ * operation.
  */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
 
 /**
- * The operation to invoke. `time` (ns since the first operation) is when it is due. If that is in the future, the
- * interpreter waits until then or until an operation completes, and then calls `next` again. It is in the past when an
- * open-loop workload is late.
+ * The operation to invoke. `time` (ns since the first operation) is when it is due. If that is in
+ * the future, the interpreter waits until then or until an operation completes, and then calls
+ * `next` again. It is in the past when an open-loop workload is late.
  */
 export interface Invocation {
   readonly process: number;
@@ -29,11 +30,14 @@ export interface GeneratorContext {
   /** Processes without an open operation, in ascending order of their thread. */
   readonly free: readonly number[];
   /**
-   * The current process of each thread: processes[thread]. A process whose operation ended with an unknown outcome is
-   * replaced by process + thread count.
+   * The current process of each thread: processes[thread]. A process whose operation ended with an
+   * unknown outcome is replaced by process + thread count.
    */
   readonly processes: readonly number[];
-  /** Changes whenever a fault begins or ends, and when the final phase begins. Absent: it never changes. */
+  /**
+   * Changes whenever a fault begins or ends, and when the final phase begins. Absent: it never
+   * changes.
+   */
   readonly epoch?: number;
   /** Whether the run waits for a number of writes, which reads would only hold up. Default: no. */
   readonly wantsWrites?: boolean;
@@ -44,14 +48,17 @@ export interface GeneratorContext {
 export type GeneratorStep =
   | { readonly kind: "done" }
   /**
-   * No operation now. Call `next` again at `until` (ns) or when an operation completes, whichever is first; null: only
-   * when one completes. `next` is the generator to continue with, for example one whose time limit has started; absent:
-   * the same generator.
+   * No operation now. Call `next` again at `until` (ns) or when an operation completes, whichever
+   * is first; null: only when one completes. `next` is the generator to continue with, for example
+   * one whose time limit has started; absent: the same generator.
    */
   | { readonly kind: "pending"; readonly until: number | null; readonly next?: Generator }
   | { readonly kind: "op"; readonly op: Invocation; readonly next: Generator };
 
-/** Decides which operation each client does next. It is immutable: `next` and `update` return its successor. */
+/**
+ * Decides which operation each client does next. It is immutable: `next` and `update` return its
+ * successor.
+ */
 export interface Generator {
   next(context: GeneratorContext): GeneratorStep;
   /** Called for every invocation and completion of this generator's processes. */

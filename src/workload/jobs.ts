@@ -41,20 +41,32 @@ export const jobs = defineWorkload("jobs", {
       if (held !== null) {
         const isLong = thread === 0 || random("long") < LONG_SHARE;
         const workMs = leaseMs * (isLong ? 2 + 6 * random("work") : 0.02 * random("work"));
-        const step = planLease(last!.op.f === "take" ? workMs : last!.memory, { leaseMs, random, renews: renewal });
-        if (step !== null) return { ...step, op: { f: step.isLast ? "complete" : "renew", value: held } };
+        const step = planLease(last!.op.f === "take" ? workMs : last!.memory, {
+          leaseMs,
+          random,
+          renews: renewal,
+        });
+        if (step !== null) {
+          return { ...step, op: { f: step.isLast ? "complete" : "renew", value: held } };
+        }
       }
-      const afterMs = last === null || last.done.type === "ok" ? 0.05 * leaseMs * random("rest") : FAILED_WAIT_MS;
+      const afterMs =
+        last === null || last.done.type === "ok" ? 0.05 * leaseMs * random("rest") : FAILED_WAIT_MS;
       const adds = thread !== 0 && random("f") < ENQUEUE_SHARE;
       return adds ? { op: { f: "enqueue", value: id }, afterMs, memory: 0 } : take(id, afterMs, 0);
     };
-    /** Goes on until the queue has been empty for as long as a job may take to return. Its memory is that time so far, ms. */
+    /**
+     * Goes on until the queue has been empty for as long as a job may take to return. Its memory is
+     * that time so far, ms.
+     */
     const drain = ({ id, last }: TurnContext<number>, concurrency: number): Turn<number> | null => {
       const held = last && findHeldJob(last);
       if (held !== null) return { op: { f: "complete", value: held }, afterMs: 0, memory: 0 };
       const isEmpty = last?.op.f === "take" && last.done.type === "ok";
       const turnsMax = 2 * DRAINED_JOBS_MAX + (3 * (leaseMs + redelivery)) / DRAIN_INTERVAL_MS;
-      if ((isEmpty && last.memory > leaseMs + redelivery) || id / concurrency > turnsMax) return null;
+      if ((isEmpty && last.memory > leaseMs + redelivery) || id / concurrency > turnsMax) {
+        return null;
+      }
       const afterMs = last === null || last.op.f === "complete" ? 0 : DRAIN_INTERVAL_MS;
       return take(-1 - id, afterMs, isEmpty ? last.memory + afterMs : 0);
     };
@@ -63,7 +75,8 @@ export const jobs = defineWorkload("jobs", {
       leaseMs,
       timeoutMs: TIMEOUT_LEASES * leaseMs,
       generator: (parameters) => takeTurns(parameters, work),
-      final: (_, parameters) => takeTurns<number>(parameters, (context) => drain(context, parameters.concurrency)),
+      final: (_, parameters) =>
+        takeTurns<number>(parameters, (context) => drain(context, parameters.concurrency)),
     };
   },
 });

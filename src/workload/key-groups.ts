@@ -1,4 +1,6 @@
-/** Writes of single keys, and reads of groups of keys: the workloads long-fork and causal-reverse. */
+/**
+ * Writes of single keys, and reads of groups of keys: the workloads long-fork and causal-reverse.
+ */
 
 import { option, integer } from "../option.js";
 import { generateStatefulOps } from "./generate-ops.js";
@@ -8,7 +10,9 @@ import { type WorkloadParts, defineWorkload } from "./workload.js";
 
 const describeGroups = (size: number) => ({
   operations: "single writes, reads of several keys",
-  options: { groupSize: option("keys per read", integer({ min: 2, max: 1000 }), { default: size }) },
+  options: {
+    groupSize: option("keys per read", integer({ min: 2, max: 1000 }), { default: size }),
+  },
 });
 
 // Their anomalies are visible only during writes, so final reads would add nothing.
@@ -26,13 +30,22 @@ export const longFork = defineWorkload("long-fork", {
 export const causalReverse = defineWorkload("causal-reverse", {
   ...describeGroups(10),
   finds: "a later write seen without an earlier one",
-  create: ({ groupSize }) => ({ ...createGroups(groupSize), requiredIsolation: "strong-snapshot-isolation" }),
+  create: ({ groupSize }) => ({
+    ...createGroups(groupSize),
+    requiredIsolation: "strong-snapshot-isolation",
+  }),
 });
 
-/** This share of the reads is of the group that is being written, the others are of the previous group. */
+/**
+ * This share of the reads is of the group that is being written, the others are of the previous
+ * group.
+ */
 const CURRENT_GROUP_READS = 0.8;
 
-/** Writes keys g0-0, g0-1, ... once each, in this order. A read is of all keys of a group, in random order. */
+/**
+ * Writes keys g0-0, g0-1, ... once each, in this order. A read is of all keys of a group, in random
+ * order.
+ */
 const groupOps = (groupSize: number, seed: number): Generator =>
   generateStatefulOps<number>({
     seed,

@@ -1,22 +1,34 @@
 /** Runs the same generator for many keys, several of them in parallel. */
 
 import type { Generator, GeneratorStep } from "./generator.js";
-import { wrapStep, DONE_STEP, earlierTime, emptyGenerator, pendingUntil, threadsOf, lazyGenerator } from "./step.js";
+import {
+  wrapStep,
+  DONE_STEP,
+  earlierTime,
+  emptyGenerator,
+  pendingUntil,
+  threadsOf,
+  lazyGenerator,
+} from "./step.js";
 import { onThreadSet } from "./threads.js";
 
 /** A list of keys, or a function that returns the i-th key, null after the last one. */
 export type KeySource = readonly string[] | ((i: number) => string | null);
 
-const keyAt = (keys: KeySource, i: number): string | null => (typeof keys === "function" ? keys(i) : (keys[i] ?? null));
+const keyAt = (keys: KeySource, i: number): string | null =>
+  typeof keys === "function" ? keys(i) : (keys[i] ?? null);
 
 /**
- * The child with all its operations on this key. It receives only events of this key. If nested, the outer key applies.
+ * The child with all its operations on this key. It receives only events of this key. If nested,
+ * the outer key applies.
  */
 export function onKey(key: string, child: Generator): Generator {
   const self: Generator = {
     next(context) {
       const step = wrapStep(child.next(context), (next) => onKey(key, next));
-      return step.kind === "op" && step.op.key !== key ? { ...step, op: { ...step.op, key } } : step;
+      return step.kind === "op" && step.op.key !== key
+        ? { ...step, op: { ...step.op, key } }
+        : step;
     },
     update(event) {
       if (event.key !== key) return self;
@@ -31,13 +43,19 @@ export function onKey(key: string, child: Generator): Generator {
 const EMPTY_KEYS_MAX = 1000;
 
 /**
- * Divides the threads into groups of `groupSize`; the last group includes the remainder. Each group runs `child(key)`
- * for one key at a time and takes a fresh key when it is exhausted, so `limit(n, ...)` replaces a key after n
- * operations.
+ * Divides the threads into groups of `groupSize`; the last group includes the remainder. Each group
+ * runs `child(key)` for one key at a time and takes a fresh key when it is exhausted, so
+ * `limit(n, ...)` replaces a key after n operations.
  */
-export const concurrentKeys = (groupSize: number, keys: KeySource, child: (key: string) => Generator): Generator =>
+export const concurrentKeys = (
+  groupSize: number,
+  keys: KeySource,
+  child: (key: string) => Generator,
+): Generator =>
   lazyGenerator((context) => {
-    if (!(groupSize >= 1)) throw new RangeError(`concurrentKeys: groups of ${groupSize}, expected at least 1`);
+    if (!(groupSize >= 1)) {
+      throw new RangeError(`concurrentKeys: groups of ${groupSize}, expected at least 1`);
+    }
     const threads = threadsOf(context);
     const count = context.processes.length;
     const groups = Math.max(1, Math.floor(threads.length / groupSize));
@@ -56,7 +74,10 @@ export const concurrentKeys = (groupSize: number, keys: KeySource, child: (key: 
     );
   });
 
-/** `work[g]`: the generator of group g, null before its first key. `taken`: number of keys that were taken so far. */
+/**
+ * `work[g]`: the generator of group g, null before its first key. `taken`: number of keys that were
+ * taken so far.
+ */
 function concurrentKeysFrom(
   fresh: (g: number, i: number) => Generator | null,
   work: readonly (Generator | null)[],
@@ -76,7 +97,9 @@ function concurrentKeysFrom(
         for (let empty = 0; step.kind === "done"; empty++) {
           const following = fresh(g, used);
           if (following === null) break;
-          if (empty > EMPTY_KEYS_MAX) throw new RangeError(`concurrentKeys: ${empty} keys in a row had no operation`);
+          if (empty > EMPTY_KEYS_MAX) {
+            throw new RangeError(`concurrentKeys: ${empty} keys in a row had no operation`);
+          }
           used++;
           current = following;
           step = current.next(context);

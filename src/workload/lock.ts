@@ -11,19 +11,33 @@ import { takeTurns, type Turn, type TurnContext } from "./turns.js";
 import { defineWorkload } from "./workload.js";
 
 /** The value of `acquire` and `renew`. Those of `check-lock` and `release` have only the owner. */
-export type LockRequest = { readonly owner: number; readonly leaseMs: number; readonly fencing: boolean };
+export type LockRequest = {
+  readonly owner: number;
+  readonly leaseMs: number;
+  readonly fencing: boolean;
+};
 
 const LOCKS = ["lock0", "lock1", "lock2", "lock3"];
-/** Share of the holders that never release their lock, as if they had crashed. They test the length of the lease. */
+/**
+ * Share of the holders that never release their lock, as if they had crashed. They test the length
+ * of the lease.
+ */
 const ABANDON_SHARE = 0.02;
-/** After each read. Locks are then held most of the time, so that a fault is likely to hit a holder. */
+/**
+ * After each read. Locks are then held most of the time, so that a fault is likely to hit a holder.
+ */
 const READ_AGAIN_SHARE = 0.75;
 /** Reads without a lock. A replica that grants no locks has no other way to show that it serves. */
 const IDLE_READ_SHARE = 0.05;
 
 // The final phase must outlast a lease.
-export const LEASE = option("length of a lease, ms", integer({ min: 10, max: 5000 }), { default: 2000 });
-/** Clients wait through a whole fault, because a reply that comes after its lease is among the things to test. */
+export const LEASE = option("length of a lease, ms", integer({ min: 10, max: 5000 }), {
+  default: 2000,
+});
+/**
+ * Clients wait through a whole fault, because a reply that comes after its lease is among the
+ * things to test.
+ */
 export const TIMEOUT_LEASES = 6;
 /** Before the next attempt after an error, as for a node that refuses connections. */
 export const FAILED_WAIT_MS = 20;
@@ -43,7 +57,10 @@ export const lock = defineWorkload("lock", {
       "who renews a lease: nobody, the holder, or its library (default: as the client can)",
       choice(["off", "manual", "automatic"]),
     ),
-    fencing: option("off: holders rely on the lock until they release it, which no lease can promise", ON_OFF),
+    fencing: option(
+      "off: holders rely on the lock until they release it, which no lease can promise",
+      ON_OFF,
+    ),
   },
   fitTo: (methods) => {
     if (methods.includes("withLock")) return { renewal: "automatic" as const };
@@ -52,9 +69,14 @@ export const lock = defineWorkload("lock", {
   create({ lease: leaseMs, fencing = true, renewal = "off" }) {
     const isAutomatic = renewal === "automatic";
     const request = { leaseMs, fencing, ...(isAutomatic && { renewal }) };
-    const acquire = (key: string, owner: number): Op => ({ f: "acquire", key, value: { owner, ...request } });
+    const acquire = (key: string, owner: number): Op => ({
+      f: "acquire",
+      key,
+      value: { owner, ...request },
+    });
     const locks = renewal === "off" ? LOCKS : [KEPT, BUSY];
-    // Every lock must become free again. Only the first thread asks, because the others may be on replicas.
+    // Every lock must become free again. Only the first thread asks, because the others may be on
+    // replicas.
     const final = (thread: number): Generator =>
       inSequence(thread === 0 ? locks.map((key) => retryUntilOk(acquire(key, -1))) : []);
     return {
@@ -64,7 +86,9 @@ export const lock = defineWorkload("lock", {
       generator: (parameters) =>
         renewal === "off"
           ? lockOps(parameters.seed, parameters.concurrency, acquire)
-          : takeTurns<number>(parameters, (context) => planTurn(context, { leaseMs, isAutomatic, acquire })),
+          : takeTurns<number>(parameters, (context) =>
+              planTurn(context, { leaseMs, isAutomatic, acquire }),
+            ),
       final: () => eachThread(final),
       keysOf: () => [],
     };
@@ -76,9 +100,10 @@ const KEPT = "lock0";
 const BUSY = "lock1";
 
 /**
- * By thread: the locks that it asks for, and its longest rest in leases. So a fault of the first client hits a holder, one of the
- * second hits a request, and the third soon finds a lock that has run out. All others have the last role: when a stalled node
- * blocks every request, they are still free to ask after the lease.
+ * By thread: the locks that it asks for, and its longest rest in leases. So a fault of the first
+ * client hits a holder, one of the second hits a request, and the third soon finds a lock that has
+ * run out. All others have the last role: when a stalled node blocks every request, they are still
+ * free to ask after the lease.
  */
 const ROLES = [
   { locks: [KEPT], rest: 0.02 },
@@ -114,27 +139,51 @@ function planTurn(
       else range = [0, 0.05];
 
       const [least, most] = range;
-      const leftMs = f === "acquire" ? leaseMs * (least + (most - least) * random("work")) : last.memory;
+      const leftMs =
+        f === "acquire" ? leaseMs * (least + (most - least) * random("work")) : last.memory;
       const afterMs = Math.min(leftMs, leaseMs / CHECKS);
-      if (isAutomatic)
-        return { op: leftMs > afterMs ? { ...release, f: "check-lock" } : release, afterMs, memory: leftMs - afterMs };
+      if (isAutomatic) {
+        return {
+          op: leftMs > afterMs ? { ...release, f: "check-lock" } : release,
+          afterMs,
+          memory: leftMs - afterMs,
+        };
+      }
       const step = planLease(leftMs, { leaseMs, random, renews: true });
-      if (step !== null) return { ...step, op: step.isLast ? release : { f: "renew", key, value: { owner, leaseMs } } };
+      if (step !== null) {
+        return {
+          ...step,
+          op: step.isLast ? release : { f: "renew", key, value: { owner, leaseMs } },
+        };
+      }
     } else if (f !== "acquire") return { op: release, afterMs: 0, memory: 0 };
   }
   const { locks, rest } = ROLES[Math.min(thread, ROLES.length - 1)]!;
   // The first client gets its lock before the others ask.
   const afterMs = leaseMs * (rest * random("rest") + (last === null && thread > 1 ? 0.1 : 0));
-  return { op: acquire(locks[uniformIndex(random("lock"), locks.length)]!, id), afterMs, memory: 0 };
+  return {
+    op: acquire(locks[uniformIndex(random("lock"), locks.length)]!, id),
+    afterMs,
+    memory: 0,
+  };
 }
 
-/** Share of the steps of a holder that come after its lease, when the lock or job may be another's. */
+/**
+ * Share of the steps of a holder that come after its lease, when the lock or job may be another's.
+ */
 const LATE_SHARE = 0.03;
 
-/** When a holder with work for `leftMs` renews its lease next, or ends it (`isLast`). Null: never, as if it had crashed. */
+/**
+ * When a holder with work for `leftMs` renews its lease next, or ends it (`isLast`). Null: never,
+ * as if it had crashed.
+ */
 export function planLease(
   leftMs: number,
-  { leaseMs, random, renews }: { readonly leaseMs: number; readonly random: Random; readonly renews: boolean },
+  {
+    leaseMs,
+    random,
+    renews,
+  }: { readonly leaseMs: number; readonly random: Random; readonly renews: boolean },
 ): (Omit<Turn<number>, "op"> & { readonly isLast: boolean }) | null {
   const isLast = !renews || leftMs <= leaseMs / 3;
   if (isLast && random("abandon") < ABANDON_SHARE) return null;
@@ -153,16 +202,26 @@ interface Attempt {
   readonly next: "acquire" | "read" | "release";
 }
 
-/** A holder's work is a few reads, the last of which must succeed. So a fault that stalls a node also stalls the holders on it. */
-const lockOps = (seed: number, concurrency: number, acquire: (key: string, owner: number) => Op): Generator =>
+/**
+ * A holder's work is a few reads, the last of which must succeed. So a fault that stalls a node
+ * also stalls the holders on it.
+ */
+const lockOps = (
+  seed: number,
+  concurrency: number,
+  acquire: (key: string, owner: number) => Op,
+): Generator =>
   generateObservingOps<readonly Attempt[]>({
     seed,
     state: Array.from({ length: concurrency }, () => ({ key: "", owner: 0, next: "acquire" })),
     op(n, random, thread, attempts) {
       const { key, owner, next } = attempts[thread]!;
-      if (next === "read" || (next === "release" && random("again") < READ_AGAIN_SHARE))
+      if (next === "read" || (next === "release" && random("again") < READ_AGAIN_SHARE)) {
         return { f: "read", key: `${key}data` };
-      if (next === "release" && random("abandon") >= ABANDON_SHARE) return { f: "release", key, value: { owner } };
+      }
+      if (next === "release" && random("abandon") >= ABANDON_SHARE) {
+        return { f: "release", key, value: { owner } };
+      }
       const wanted = LOCKS[uniformIndex(random("lock"), LOCKS.length)]!;
       return next === "acquire" && random("f") < IDLE_READ_SHARE
         ? { f: "read", key: `${wanted}data` }
@@ -170,11 +229,19 @@ const lockOps = (seed: number, concurrency: number, acquire: (key: string, owner
     },
     observe(attempts, { f, type, key, value, process }) {
       const thread = process % concurrency;
-      if (type === "invoke" && f !== "read")
+      if (type === "invoke" && f !== "read") {
         // Generated above.
-        return attempts.with(thread, { key: key!, owner: (value as LockRequest).owner, next: "acquire" });
+        return attempts.with(thread, {
+          key: key!,
+          owner: (value as LockRequest).owner,
+          next: "acquire",
+        });
+      }
       const attempt = attempts[thread]!;
       if (f === "acquire" ? type !== "ok" : attempt.next === "acquire") return attempts;
-      return attempts.with(thread, { ...attempt, next: f === "read" && type === "ok" ? "release" : "read" });
+      return attempts.with(thread, {
+        ...attempt,
+        next: f === "read" && type === "ok" ? "release" : "read",
+      });
     },
   });

@@ -10,7 +10,10 @@ import { replaceOps } from "./replace.js";
 import { defineWorkload } from "./workload.js";
 
 const LOGS = 4;
-/** All logs are replaced after so many operations. A log then has about 25 messages, which one operation can read. */
+/**
+ * All logs are replaced after so many operations. A log then has about 25 messages, which one
+ * operation can read.
+ */
 const OPERATIONS_PER_ROUND = 200;
 const FROM_START_SHARE = 0.1;
 
@@ -38,8 +41,8 @@ export const log = defineWorkload("log", {
 });
 
 /**
- * Half sends, half polls. Most polls begin at the last message that anybody has read, so that two clients can disagree on it. The
- * state has its offset for the logs that were polled last.
+ * Half sends, half polls. Most polls begin at the last message that anybody has read, so that two
+ * clients can disagree on it. The state has its offset for the logs that were polled last.
  */
 const logOps = (seed: number): Generator =>
   generateObservingOps<readonly (readonly [key: string, offset: number])[]>({
@@ -52,7 +55,8 @@ const logOps = (seed: number): Generator =>
       return { f: "poll", key, value: random("from") < FROM_START_SHARE ? 0 : offset };
     },
     observe(latest, { f, type, key, value }) {
-      const [offset] = (f === "poll" && type === "ok" ? listEntries(value, key!).at(-1) : undefined) ?? [];
+      const [offset] =
+        (f === "poll" && type === "ok" ? listEntries(value, key!).at(-1) : undefined) ?? [];
       if (typeof offset !== "number") return latest;
       return [[key!, offset] as const, ...latest.filter(([one]) => one !== key)].slice(0, LOGS);
     },

@@ -10,7 +10,10 @@ import type { MicroOp } from "../../checker/base/micro-op.js";
 import { probeWith, resultAt } from "./txn.js";
 import type { WorkloadParts, TxnMapping } from "./workload.js";
 
-export const txnWorkload = (step: "w" | "append" | "add", generate: (seed: number) => Generator): WorkloadParts => ({
+export const txnWorkload = (
+  step: "w" | "append" | "add",
+  generate: (seed: number) => Generator,
+): WorkloadParts => ({
   generator: ({ seed }) => generate(seed),
   probe: probeWith(step),
   readBack: (keys, { concurrency }) => finalTxnReads(keys, concurrency),
@@ -18,13 +21,19 @@ export const txnWorkload = (step: "w" | "append" | "add", generate: (seed: numbe
   keysOf: ({ value }) => txnKeys(value),
 });
 
-/** The value of the operation is the transaction itself, except that a scan is `["scan", [from, to], rows]`. */
+/**
+ * The value of the operation is the transaction itself, except that a scan is
+ * `["scan", [from, to], rows]`.
+ */
 export const microOpMapping: TxnMapping = {
   steps: (_, value) => {
-    if (!Array.isArray(value))
+    if (!Array.isArray(value)) {
       throw new Error(`invalid transaction: ${JSON.stringify(value)} (expected a list of steps)`);
+    }
     // The generators below created the steps.
-    return (value as readonly RecordedStep[]).map((step) => (step[0] === "scan" ? ["scan", ...step[1]] : step));
+    return (value as readonly RecordedStep[]).map((step) =>
+      step[0] === "scan" ? ["scan", ...step[1]] : step,
+    );
   },
   result: (_, value, done) =>
     done.map((step, i) => {
@@ -34,24 +43,35 @@ export const microOpMapping: TxnMapping = {
     }),
 };
 
-type RecordedStep = Exclude<MicroOp, readonly ["scan", ...Json[]]> | readonly ["scan", readonly [string, string], null];
+type RecordedStep =
+  | Exclude<MicroOp, readonly ["scan", ...Json[]]>
+  | readonly ["scan", readonly [string, string], null];
 
 export const txn = (steps: readonly MicroOp[]): Op => ({
   f: "txn",
   key: null,
-  value: steps.map((step): RecordedStep => (step[0] === "scan" ? ["scan", [step[1], step[2]], null] : step)),
+  value: steps.map(
+    (step): RecordedStep => (step[0] === "scan" ? ["scan", [step[1], step[2]], null] : step),
+  ),
 });
 export const readOf = (key: string): MicroOp => ["r", key, null];
 
 /** Keys per final transaction. */
 const FINAL_KEYS = 8;
 
-/** Reads every key once, several keys per transaction, and distributes the transactions over the threads. */
+/**
+ * Reads every key once, several keys per transaction, and distributes the transactions over the
+ * threads.
+ */
 export function finalTxnReads(keys: readonly string[], concurrency: number): Generator {
   const parts: string[][] = [];
   for (let i = 0; i < keys.length; i += FINAL_KEYS) parts.push(keys.slice(i, i + FINAL_KEYS));
   return eachThread((thread) =>
-    andThen(...parts.filter((_, i) => i % concurrency === thread).map((part) => retryUntilOk(txn(part.map(readOf))))),
+    andThen(
+      ...parts
+        .filter((_, i) => i % concurrency === thread)
+        .map((part) => retryUntilOk(txn(part.map(readOf)))),
+    ),
   );
 }
 

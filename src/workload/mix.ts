@@ -8,8 +8,9 @@ import { DONE_STEP, earlierTime, emptyGenerator, pendingUntil } from "./step.js"
 type Weighted = readonly [weight: number, child: Generator];
 
 /**
- * Draws the child for each operation by weight, among those that have an operation now: a pending or exhausted child
- * does not block the others. Every child receives every event. Exhausted when all children are.
+ * Draws the child for each operation by weight, among those that have an operation now: a pending
+ * or exhausted child does not block the others. Every child receives every event. Exhausted when
+ * all children are.
  */
 export function mix(seed: number, choices: readonly Weighted[]): Generator {
   for (const [weight] of choices) {
@@ -39,7 +40,12 @@ function updateChildren(choices: readonly Weighted[], event: OpEvent): readonly 
   return after ?? choices;
 }
 
-function nextOfMix(seed: number, n: number, choices: readonly Weighted[], context: GeneratorContext): GeneratorStep {
+function nextOfMix(
+  seed: number,
+  n: number,
+  choices: readonly Weighted[],
+  context: GeneratorContext,
+): GeneratorStep {
   const unasked = new Set(choices.keys());
   // The successors of the children; null for an exhausted one.
   const after: (Weighted | null)[] = [...choices];

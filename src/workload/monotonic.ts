@@ -10,7 +10,9 @@ import { defineWorkload } from "./workload.js";
 export const monotonic = defineWorkload("monotonic", {
   operations: "increments, reads of several counters",
   finds: "counters that go backwards",
-  options: { keyCount: option("number of counters", integer({ min: 2, max: 1000 }), { default: 4 }) },
+  options: {
+    keyCount: option("number of counters", integer({ min: 2, max: 1000 }), { default: 4 }),
+  },
   create: ({ keyCount }) => txnWorkload("add", (seed) => monotonicOps(keyCount, seed)),
 });
 
@@ -20,5 +22,7 @@ const monotonicOps = (keyCount: number, seed: number): Generator =>
     const keys = shuffle(keyCount, random).map((i) => `c${i}`);
     const [first = "c0"] = keys;
     if (random("f") < 0.5) return txn([["add", first, 1], readOf(first)]);
-    return txn(keys.slice(0, 2 + uniformIndex(random("count"), Math.max(1, keyCount - 1))).map(readOf));
+    return txn(
+      keys.slice(0, 2 + uniformIndex(random("count"), Math.max(1, keyCount - 1))).map(readOf),
+    );
   });

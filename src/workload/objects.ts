@@ -8,7 +8,10 @@ import { eachThread } from "./threads.js";
 import { probeWith } from "./txn.js";
 import type { WorkloadParts, TxnMapping } from "./workload.js";
 
-/** `step`: the one with which the mapping writes. The object is read back with the operation `read`, on every thread. */
+/**
+ * `step`: the one with which the mapping writes. The object is read back with the operation `read`,
+ * on every thread.
+ */
 export const objectWorkload = (
   mapping: TxnMapping,
   step: Parameters<typeof probeWith>[0],

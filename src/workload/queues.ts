@@ -20,24 +20,38 @@ export const queue = defineWorkload("queue", {
 export const totalQueue = defineWorkload("total-queue", {
   operations: "enqueue, dequeue, a final drain",
   finds: "lost elements, or duplicated ones",
-  options: { delivery: option("how often each element is dequeued (default: at-least-once)", choice(DELIVERIES)) },
-  // Each dequeue with an unknown outcome excuses a missing element, so the loss of a short queue would go unnoticed.
+  options: {
+    delivery: option(
+      "how often each element is dequeued (default: at-least-once)",
+      choice(DELIVERIES),
+    ),
+  },
+  // Each dequeue with an unknown outcome excuses a missing element, so the loss of a short queue
+  // would go unnoticed.
   create: ({ delivery }) => ({
     ...createQueue(200),
     check: { name: "total-queue", ...(delivery && { delivery }) },
   }),
 });
 
-/** Clients cannot read a queue without emptying it. Between the trials, only the states of the replicas show what it holds. */
+/**
+ * Clients cannot read a queue without emptying it. Between the trials, only the states of the
+ * replicas show what it holds.
+ */
 const createQueue = (backlog: number): WorkloadParts => ({
   ...objectWorkload(queueMapping, "append", (seed) => queueOps(seed, backlog)),
   readBack: undefined,
   final: finalDrain,
 });
 
-/** Half of the operations enqueue 0, 1, 2, ..., and half dequeue. Until `backlog` elements wait, only a quarter do. */
+/**
+ * Half of the operations enqueue 0, 1, 2, ..., and half dequeue. Until `backlog` elements wait,
+ * only a quarter do.
+ */
 const queueOps = (seed: number, backlog: number): Generator =>
-  generateOps(seed, (n, random) => (random("f") < (n < 2 * backlog ? 0.25 : 0.5) ? op("dequeue") : op("enqueue", n)));
+  generateOps(seed, (n, random) =>
+    random("f") < (n < 2 * backlog ? 0.25 : 0.5) ? op("dequeue") : op("enqueue", n),
+  );
 
 const queueMapping: TxnMapping = {
   steps: (f, value) => {

@@ -1,10 +1,11 @@
 /**
  * The operations of the register workloads: read, write and compare-and-set on many keys.
  *
- * The upper half of the threads only reads. A client that also writes soon waits for a write that its partitioned node
- * cannot complete, and then cannot observe stale reads. Threads are assigned to nodes round-robin, so with at least two
- * threads per node every node has a writer and a reader. The lower half issues 20 % reads, 50 % writes and 30 % cas. If
- * all operations take equally long, the ratio over all threads is 60 : 25 : 15.
+ * The upper half of the threads only reads. A client that also writes soon waits for a write that
+ * its partitioned node cannot complete, and then cannot observe stale reads. Threads are assigned
+ * to nodes round-robin, so with at least two threads per node every node has a writer and a reader.
+ * The lower half issues 20 % reads, 50 % writes and 30 % cas. If all operations take equally long,
+ * the ratio over all threads is 60 : 25 : 15.
  */
 
 import { uniformIndex, deriveSeed } from "../../checker/base/random.js";
@@ -32,10 +33,14 @@ const MIX = defineType<Partial<OperationMix>, OperationMix>(
   "<shares>",
   "shares, such as read:10,write:10,cas:10",
   (text) => {
-    const pairs = text.split(",").map((part) => /^ *(read|write|cas):(\d+(?:\.\d+)?)%? *$/.exec(part));
-    const weigh = (name: string): number => Number(pairs.find((pair) => pair?.[1] === name)?.[2] ?? 0);
+    const pairs = text
+      .split(",")
+      .map((part) => /^ *(read|write|cas):(\d+(?:\.\d+)?)%? *$/.exec(part));
+    const weigh = (name: string): number =>
+      Number(pairs.find((pair) => pair?.[1] === name)?.[2] ?? 0);
     const mix = { read: weigh("read"), write: weigh("write"), cas: weigh("cas") };
-    const isValid = !pairs.includes(null) && new Set(pairs.map((pair) => pair?.[1])).size === pairs.length;
+    const isValid =
+      !pairs.includes(null) && new Set(pairs.map((pair) => pair?.[1])).size === pairs.length;
     return isValid && mix.read + mix.write + mix.cas > 0 ? mix : undefined;
   },
 );
@@ -45,10 +50,14 @@ const SHARED_OPTIONS = {
     default: 5,
     drawn: ["1", "2", null, "20"],
   }),
-  skew: option("0: uniform keys; s: key k is drawn in proportion to 1/(k+1)^s", decimal({ min: 0, max: 10 }), {
-    default: 0,
-    drawn: [null, null, "1"],
-  }),
+  skew: option(
+    "0: uniform keys; s: key k is drawn in proportion to 1/(k+1)^s",
+    decimal({ min: 0, max: 10 }),
+    {
+      default: 0,
+      drawn: [null, null, "1"],
+    },
+  ),
   opsPerKey: option(
     "replace a key after this many operations (default: three keys in five, often and at each fault)",
     integer({ min: 1, max: 1e9 }),
@@ -61,10 +70,17 @@ const SHARED_OPTIONS = {
       drawn: [null, null, null, "0.3"],
     },
   ),
-  cas: option("include compare-and-set (default: on, if the database promises that it is atomic)", ON_OFF),
-  mix: option("shares of the operations of every client (default: half of the clients only read)", MIX, {
-    drawn: [null, null, "read:1,write:1", "read:1,write:4"],
-  }),
+  cas: option(
+    "include compare-and-set (default: on, if the database promises that it is atomic)",
+    ON_OFF,
+  ),
+  mix: option(
+    "shares of the operations of every client (default: half of the clients only read)",
+    MIX,
+    {
+      drawn: [null, null, "read:1,write:1", "read:1,write:4"],
+    },
+  ),
 };
 
 /** `values`: absent if every write of a key has a different value. */
@@ -75,7 +91,9 @@ export const register = defineWorkload("register", {
   finds: "stale reads, lost updates, split brain",
   options: {
     ...SHARED_OPTIONS,
-    values: option("written values are 0 to n-1", integer({ min: 1, max: 1_000_000_000 }), { default: 5 }),
+    values: option("written values are 0 to n-1", integer({ min: 1, max: 1_000_000_000 }), {
+      default: 5,
+    }),
   },
   create: createRegisters,
 });
@@ -97,7 +115,9 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
       ...(options.cas === false ? ["no cas"] : []),
       ...(deleteRate === undefined ? [] : [`${deleteRate * 100} % of the writes delete`]),
       ...(skew === 0 ? [] : [`skew ${skew}`]),
-      ...(opsPerKey === undefined ? [] : [`a fresh key after ${formatNumber(opsPerKey)} operations`]),
+      ...(opsPerKey === undefined
+        ? []
+        : [`a fresh key after ${formatNumber(opsPerKey)} operations`]),
     ],
     generator({ seed, concurrency, timeLimitMs = 0, isThorough = false }) {
       const ops = registerOps({ options, seed, concurrency, timeLimitMs });
@@ -132,7 +152,10 @@ const MOSTLY_WRITES: OperationMix = { read: 0.1, write: 0.9, cas: 0 };
 /** If values repeat, this share of the cas expects a random value instead of the one last seen. */
 const RANDOM_CAS = 0.25;
 
-/** Operations `read` (value null), `write` (value v) and `cas` (value [from, to]) on keys k0, k1, ...; endless. */
+/**
+ * Operations `read` (value null), `write` (value v) and `cas` (value [from, to]) on keys k0, k1,
+ * ...; endless.
+ */
 function registerOps(plan: RegisterOpsOptions): Generator {
   const { options, seed, concurrency } = plan;
   const writers = Math.ceil(concurrency / 2);
@@ -159,32 +182,44 @@ function registerOps(plan: RegisterOpsOptions): Generator {
       });
       if (options.opsPerKey !== undefined) return limit(options.opsPerKey, ops);
       const opsMin = LIFETIMES[(number % options.keys) % LIFETIMES.length]!;
-      return opsMin === null ? ops : shortLived(ops, { opsMin, nsMin: (plan.timeLimitMs * 1e6) / GENERATIONS_MAX });
+      return opsMin === null
+        ? ops
+        : shortLived(ops, { opsMin, nsMin: (plan.timeLimitMs * 1e6) / GENERATIONS_MAX });
     },
   });
 }
 
 /**
- * By slot: the operations that a key gets at least. Short lives show a loss even at a low rate. Null: the key stays, for
- * violations that need a value from before a fault.
+ * By slot: the operations that a key gets at least. Short lives show a loss even at a low rate.
+ * Null: the key stays, for violations that need a value from before a fault.
  */
 const LIFETIMES = [20, null, 8, null, 3] as const;
 /** Limits the number of keys, all of which are read at the end. */
 const GENERATIONS_MAX = 40;
 
 /**
- * A later write of a key covers a lost one, or one that a replica missed. So a key is retired after some operations and
- * some time, and as soon as a fault begins or ends: what was written just before and during a fault stays as it is.
+ * A later write of a key covers a lost one, or one that a replica missed. So a key is retired after
+ * some operations and some time, and as soon as a fault begins or ends: what was written just
+ * before and during a fault stays as it is.
  */
 function shortLived(
   child: Generator,
   bounds: { readonly opsMin: number; readonly nsMin: number },
-  life: { readonly since: number; readonly epoch: number | undefined; readonly ops: number } | null = null,
+  life: {
+    readonly since: number;
+    readonly epoch: number | undefined;
+    readonly ops: number;
+  } | null = null,
 ): Generator {
   const self: Generator = {
     next(context) {
       const { since, epoch, ops } = life ?? { since: context.time, epoch: context.epoch, ops: 0 };
-      if (epoch !== context.epoch || (ops >= bounds.opsMin && context.time - since >= bounds.nsMin)) return DONE_STEP;
+      if (
+        epoch !== context.epoch ||
+        (ops >= bounds.opsMin && context.time - since >= bounds.nsMin)
+      ) {
+        return DONE_STEP;
+      }
       const step = child.next(context);
       return wrapStep(step, (next) =>
         shortLived(next, bounds, { since, epoch, ops: ops + Number(step.kind === "op") }),
@@ -216,7 +251,9 @@ const expectedValue = (plan: RegisterOpsOptions, random: Random, current: Json):
 /** The value of the key after the latest successful operation; null while it is unknown. */
 function lastSeen(known: Json, event: OpEvent): Json {
   if (event.type !== "ok") return known;
-  if (event.f === "cas") return Array.isArray(event.value) ? ((event.value as readonly Json[])[1] ?? known) : known;
+  if (event.f === "cas") {
+    return Array.isArray(event.value) ? ((event.value as readonly Json[])[1] ?? known) : known;
+  }
   // Null after a read of an empty key, or if the store does not return what was written.
   return event.value ?? known;
 }

@@ -3,9 +3,14 @@
 import type { Generator, Invocation } from "./generator.js";
 
 /** Returns what to change; process and time stay the same. null: keep the operation unchanged. */
-export type Replacement = (op: Invocation) => Partial<Pick<Invocation, "f" | "key" | "value">> | null;
+export type Replacement = (
+  op: Invocation,
+) => Partial<Pick<Invocation, "f" | "key" | "value">> | null;
 
-/** Passes each operation of the child through `replace`. The child receives the events of the replaced operations. */
+/**
+ * Passes each operation of the child through `replace`. The child receives the events of the
+ * replaced operations.
+ */
 export function replaceOps(child: Generator, replace: Replacement): Generator {
   const self: Generator = {
     next(context) {

@@ -23,8 +23,9 @@ export const scan = defineWorkload("scan", {
         state: Array.from({ length: tables }, (_, id) => ({ id, missing: null, inserted: [] })),
         op: (_, random, __, before) => {
           const after = [...before];
-          const steps = Array.from({ length: 1 + uniformIndex(random("length"), STEPS_MAX) }, (_, i) =>
-            drawStep(after, (label) => random(`${label} ${i}`)),
+          const steps = Array.from(
+            { length: 1 + uniformIndex(random("length"), STEPS_MAX) },
+            (_, i) => drawStep(after, (label) => random(`${label} ${i}`)),
           );
           return [txn(steps), after];
         },
@@ -36,12 +37,15 @@ export const scan = defineWorkload("scan", {
 });
 
 const STEPS_MAX = 4;
-/** The keys of a table and the bounds of its scans differ only in the last digit, so every collation orders them alike. */
+/**
+ * The keys of a table and the bounds of its scans differ only in the last digit, so every collation
+ * orders them alike.
+ */
 const ROWS = 8;
 
 /**
- * Each row is inserted once and deleted at most once. An insert after a delete would accuse correct databases: PostgreSQL's
- * snapshot isolation sees no conflict between the two.
+ * Each row is inserted once and deleted at most once. An insert after a delete would accuse correct
+ * databases: PostgreSQL's snapshot isolation sees no conflict between the two.
  */
 interface Table {
   readonly id: number;

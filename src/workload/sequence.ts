@@ -1,19 +1,32 @@
 /** Combinators that run one generator after another. */
 
 import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
-import { areAllFree, wrapStep, DONE_STEP, emptyGenerator, PENDING_STEP, pendingUntil } from "./step.js";
+import {
+  areAllFree,
+  wrapStep,
+  DONE_STEP,
+  emptyGenerator,
+  PENDING_STEP,
+  pendingUntil,
+} from "./step.js";
 
 /**
- * Runs each generator when the previous one is exhausted, without waiting for open operations. Only the current
- * generator receives events, so it can see completions of its predecessor's operations. This is Jepsen's `then` with
- * the arguments in order of execution; a module that exports the name `then` could not be awaited.
+ * Runs each generator when the previous one is exhausted, without waiting for open operations. Only
+ * the current generator receives events, so it can see completions of its predecessor's operations.
+ * This is Jepsen's `then` with the arguments in order of execution; a module that exports the name
+ * `then` could not be awaited.
  */
 export const andThen = (...parts: readonly Generator[]): Generator => inSequence(parts);
 
 /** `andThen` for more generators than a call can have arguments. */
-export const inSequence = (parts: readonly Generator[]): Generator => andThenFrom(parts, 0, parts[0]);
+export const inSequence = (parts: readonly Generator[]): Generator =>
+  andThenFrom(parts, 0, parts[0]);
 
-function andThenFrom(parts: readonly Generator[], i: number, head: Generator | undefined): Generator {
+function andThenFrom(
+  parts: readonly Generator[],
+  i: number,
+  head: Generator | undefined,
+): Generator {
   if (head === undefined) return emptyGenerator;
   const self: Generator = {
     next(context) {
@@ -39,8 +52,8 @@ function andThenFrom(parts: readonly Generator[], i: number, head: Generator | u
 }
 
 /**
- * Runs each generator when the previous one is exhausted and every process is free, so that operations of different
- * phases are never concurrent. Only the current phase receives events.
+ * Runs each generator when the previous one is exhausted and every process is free, so that
+ * operations of different phases are never concurrent. Only the current phase receives events.
  */
 export const phases = (...parts: readonly Generator[]): Generator => phasesFrom(parts, false);
 
@@ -67,8 +80,9 @@ function phasesFrom(parts: readonly Generator[], isStarted: boolean): Generator 
 }
 
 /**
- * The step before a phase while an operation is open: pending, or done if no remaining phase has operations. The phases
- * are asked without free processes and their successors are discarded, so that their time limits do not start.
+ * The step before a phase while an operation is open: pending, or done if no remaining phase has
+ * operations. The phases are asked without free processes and their successors are discarded, so
+ * that their time limits do not start.
  */
 function stepBeforePhase(parts: readonly Generator[], context: GeneratorContext): GeneratorStep {
   const noneFree: GeneratorContext = { ...context, free: [] };

@@ -17,8 +17,16 @@ const defineSet = (name: "set" | "set-full" | "eventual-set", operations: string
   });
 
 export const set = defineSet("set", "additions, a final read", "lost or unexpected elements");
-export const setFull = defineSet("set-full", "additions, reads", "lost and stale elements, and for how long");
-export const eventualSet = defineSet("eventual-set", "additions, reads", "elements that some node never returns");
+export const setFull = defineSet(
+  "set-full",
+  "additions, reads",
+  "lost and stale elements, and for how long",
+);
+export const eventualSet = defineSet(
+  "eventual-set",
+  "additions, reads",
+  "elements that some node never returns",
+);
 
 /** The set is stored in parts, because every addition rewrites one part. */
 const PARTS = 16;
@@ -36,9 +44,12 @@ const partOf = (element: Json): string =>
 
 const setMapping: TxnMapping = {
   steps: (f, value) => {
-    if (f === "read") return Array.from({ length: PARTS }, (_, i): MicroOp => ["r", `set${i}`, null]);
+    if (f === "read") {
+      return Array.from({ length: PARTS }, (_, i): MicroOp => ["r", `set${i}`, null]);
+    }
     if (f !== "add") throw unknownOperation("set", f);
     return [["include", partOf(value), value]];
   },
-  result: (f, value, done) => (f === "read" ? done.flatMap((_, i) => resultAt(done, i) ?? []) : value),
+  result: (f, value, done) =>
+    f === "read" ? done.flatMap((_, i) => resultAt(done, i) ?? []) : value,
 };

@@ -1,4 +1,7 @@
-/** Operations on many keys at the same time, with a skewed distribution; fresh keys replace exhausted ones. */
+/**
+ * Operations on many keys at the same time, with a skewed distribution; fresh keys replace
+ * exhausted ones.
+ */
 
 import type { Generator } from "./generator.js";
 import { onKey } from "./keys.js";
@@ -12,15 +15,19 @@ export interface KeySlotsOptions {
   readonly slots: number;
   /** Slot i is drawn with probability proportional to 1 / (i + 1)^skew; 0: uniform. */
   readonly skew: number;
-  /** Returns the operations of key `k${number}`. When they are exhausted, a fresh key takes the slot. */
+  /**
+   * Returns the operations of key `k${number}`. When they are exhausted, a fresh key takes the
+   * slot.
+   */
   readonly child: (number: number) => Generator;
 }
 
 /**
- * An endless generator that draws a slot for each operation and asks the key in that slot for it. The keys of slot i
- * are `k${i}`, `k${i + slots}`, `k${i + 2 * slots}`, ...: no key is used twice, and the slot of an event follows from
- * its key. A child receives the events of its own key only. A child must always have an operation or be exhausted,
- * because a pending one blocks the other slots.
+ * An endless generator that draws a slot for each operation and asks the key in that slot for it.
+ * The keys of slot i are `k${i}`, `k${i + slots}`, `k${i + 2 * slots}`, ...: no key is used twice,
+ * and the slot of an event follows from its key. A child receives the events of its own key only. A
+ * child must always have an operation or be exhausted, because a pending one blocks the other
+ * slots.
  */
 export function keySlots(spec: KeySlotsOptions): Generator {
   const slotOf = zipf(spec.slots, spec.skew);
@@ -51,11 +58,18 @@ function keySlotsFrom(spec: Spec, slots: Vector<Slot>, n: number): Generator {
       const { number } = slot;
       if (step.kind === "done") throw new RangeError(`keySlots: key k${number} has no operation`);
       if (step.kind === "op") {
-        return { kind: "op", op: step.op, next: keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n + 1) };
+        return {
+          kind: "op",
+          op: step.op,
+          next: keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n + 1),
+        };
       }
       return step.next === undefined
         ? step
-        : pendingUntil(step.until, keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n));
+        : pendingUntil(
+            step.until,
+            keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n),
+          );
     },
     update(event) {
       const number = numberOf(event.key);
@@ -65,13 +79,18 @@ function keySlotsFrom(spec: Spec, slots: Vector<Slot>, n: number): Generator {
       if (slot === undefined) return self;
       // `onKey` ignores events of a former key of this slot.
       const child = slot.child.update(event);
-      return child === slot.child ? self : keySlotsFrom(spec, slots.set(i, { number: slot.number, child }), n);
+      return child === slot.child
+        ? self
+        : keySlotsFrom(spec, slots.set(i, { number: slot.number, child }), n);
     },
   };
   return self;
 }
 
-const createSlot = (spec: Spec, number: number): Slot => ({ number, child: onKey(keyOf(number), spec.child(number)) });
+const createSlot = (spec: Spec, number: number): Slot => ({
+  number,
+  child: onKey(keyOf(number), spec.child(number)),
+});
 
 const keyOf = (number: number): string => `k${number}`;
 

@@ -1,11 +1,13 @@
 /**
- * Gives a client whose last write went wrong a spare key for its next one: a key with a known value, which the workload does not use.
+ * Gives a client whose last write went wrong a spare key for its next one: a key with a known
+ * value, which the workload does not use.
  *
- * Such a write reaches a node that is starting, stepping down or without a quorum. There a reply is most likely to be wrong, and on
- * a key that is in use the next write would cover that at once. On a spare key, the read-back shows what has really happened.
+ * Such a write reaches a node that is starting, stepping down or without a quorum. There a reply is
+ * most likely to be wrong, and on a key that is in use the next write would cover that at once. On
+ * a spare key, the read-back shows what has really happened.
  *
- * If the write gets no answer, the key is read. If that shows the write, the key is overwritten once. A database that sends the
- * write a second time then brings the old value back for good.
+ * If the write gets no answer, the key is read. If that shows the write, the key is overwritten
+ * once. A database that sends the write a second time then brings the old value back for good.
  */
 
 import type { OpEvent } from "../../checker/history/event.js";
@@ -35,14 +37,20 @@ interface SpareKeys {
   readonly keys: readonly SpareKey[];
   /** The threads that have had no answer since one of their writes went wrong. */
   readonly troubled: readonly number[];
-  /** The number of operations on spare keys so far. It names new keys, and is the value of later writes. */
+  /**
+   * The number of operations on spare keys so far. It names new keys, and is the value of later
+   * writes.
+   */
   readonly sent: number;
 }
 
 const PREFIX = "s";
 const FIRST_VALUE = 0;
 
-/** Replaces a few operations of `child`, whose keys must not begin with "s". Only a read is replaced by a read. */
+/**
+ * Replaces a few operations of `child`, whose keys must not begin with "s". Only a read is replaced
+ * by a read.
+ */
 export const addSpareKeys = (child: Generator, options: Options): Generator =>
   continueFrom(child, options, { keys: [], troubled: [], sent: 0 });
 
@@ -56,7 +64,9 @@ function continueFrom(child: Generator, options: Options, state: SpareKeys): Gen
     },
     update(event) {
       const noted = noteTrouble(state, event, event.process % options.concurrency);
-      if (event.key?.startsWith(PREFIX) === true) return continueFrom(child, options, advance(noted, event));
+      if (event.key?.startsWith(PREFIX) === true) {
+        return continueFrom(child, options, advance(noted, event));
+      }
       const after = child.update(event);
       return after === child && noted === state ? self : continueFrom(after, options, noted);
     },
@@ -81,9 +91,12 @@ function chooseOperation(
     const isCas = wanted === "change" && hasCas && sent % 2 === 0;
     return isCas ? { f: "cas", key, value: [FIRST_VALUE, sent] } : { f: "write", key, value: sent };
   }
-  // No key is added while a client is in trouble, so even a long fault leaves only a few to read back.
+  // No key is added while a client is in trouble, so even a long fault leaves only a few to read
+  // back.
   if (f === "read" || troubled.length > 0 || keys.length >= concurrency) return undefined;
-  return keys.some(({ isOpen }) => isOpen) ? undefined : { f: "write", key: PREFIX + sent, value: FIRST_VALUE };
+  return keys.some(({ isOpen }) => isOpen)
+    ? undefined
+    : { f: "write", key: PREFIX + sent, value: FIRST_VALUE };
 }
 
 const isAnswered = ({ type, error = "" }: OpEvent): boolean => type === "ok" || isRefusal(error);
@@ -91,9 +104,14 @@ const isAnswered = ({ type, error = "" }: OpEvent): boolean => type === "ok" || 
 function noteTrouble(state: SpareKeys, event: OpEvent, thread: number): SpareKeys {
   const { troubled } = state;
   if (event.type === "invoke") return state;
-  if (troubled.includes(thread))
-    return isAnswered(event) ? { ...state, troubled: troubled.filter((one) => one !== thread) } : state;
-  return isAnswered(event) || event.f === "read" ? state : { ...state, troubled: [...troubled, thread] };
+  if (troubled.includes(thread)) {
+    return isAnswered(event)
+      ? { ...state, troubled: troubled.filter((one) => one !== thread) }
+      : state;
+  }
+  return isAnswered(event) || event.f === "read"
+    ? state
+    : { ...state, troubled: [...troubled, thread] };
 }
 
 /** The state after an event on a spare key. */
@@ -101,10 +119,14 @@ function advance(state: SpareKeys, event: OpEvent): SpareKeys {
   const key = event.key!;
   const others = state.keys.filter((one) => one.key !== key);
   const stage = state.keys.find((one) => one.key === key)?.stage ?? "create";
-  if (event.type === "invoke")
+  if (event.type === "invoke") {
     return { ...state, sent: state.sent + 1, keys: [...others, { key, stage, isOpen: true }] };
+  }
   const next = chooseNextStage(stage, event);
-  return { ...state, keys: next === null ? others : [...others, { key, stage: next, isOpen: false }] };
+  return {
+    ...state,
+    keys: next === null ? others : [...others, { key, stage: next, isOpen: false }],
+  };
 }
 
 /** Null: the key is left alone from now on. */

@@ -9,7 +9,9 @@ export const PENDING_STEP: GeneratorStep = { kind: "pending", until: null };
 /** A generator without operations. */
 export const emptyGenerator: Generator = { next: () => DONE_STEP, update: () => emptyGenerator };
 
-/** The child's step as a step of its parent: `wrap` turns the child's successor into the parent's. */
+/**
+ * The child's step as a step of its parent: `wrap` turns the child's successor into the parent's.
+ */
 export function wrapStep(step: GeneratorStep, wrap: (next: Generator) => Generator): GeneratorStep {
   if (step.kind === "op") return { kind: "op", op: step.op, next: wrap(step.next) };
   if (step.kind === "pending" && step.next !== undefined) {
@@ -39,15 +41,17 @@ export const areAllFree = (context: GeneratorContext): boolean =>
   context.free.length === (context.threads ?? context.processes).length;
 
 /**
- * Creates the generator at the first call of `next`, because it depends on the context's threads. It misses earlier
- * events.
+ * Creates the generator at the first call of `next`, because it depends on the context's threads.
+ * It misses earlier events.
  */
 export function lazyGenerator(make: (context: GeneratorContext) => Generator): Generator {
   const self: Generator = {
     next(context) {
       const made = make(context);
       const step = made.next(context);
-      return step.kind === "pending" && step.next === undefined ? pendingUntil(step.until, made) : step;
+      return step.kind === "pending" && step.next === undefined
+        ? pendingUntil(step.until, made)
+        : step;
     },
     update: () => self,
   };

@@ -1,13 +1,25 @@
 /**
- * Combinators that assign generators to threads. The thread of a process is the process modulo the number of threads.
- * After an operation with an unknown outcome, its thread continues with a new process.
+ * Combinators that assign generators to threads. The thread of a process is the process modulo the
+ * number of threads. After an operation with an unknown outcome, its thread continues with a new
+ * process.
  */
 
 import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
-import { DONE_STEP, earlierTime, emptyGenerator, pendingUntil, threadsOf, lazyGenerator } from "./step.js";
+import {
+  DONE_STEP,
+  earlierTime,
+  emptyGenerator,
+  pendingUntil,
+  threadsOf,
+  lazyGenerator,
+} from "./step.js";
 
 /** The child on exactly these threads, out of `count`. */
-export function onThreadSet(threads: readonly number[], count: number, child: Generator): Generator {
+export function onThreadSet(
+  threads: readonly number[],
+  count: number,
+  child: Generator,
+): Generator {
   if (threads.length === 0) return emptyGenerator;
   const inside = new Set(threads);
   return onGroup({ threads, inside, count }, child);
@@ -23,7 +35,12 @@ function onGroup(group: Group, child: Generator): Generator {
   const self: Generator = {
     next(context) {
       const free = context.free.filter((process) => group.inside.has(process % group.count));
-      const step = child.next({ time: context.time, free, processes: context.processes, threads: group.threads });
+      const step = child.next({
+        time: context.time,
+        free,
+        processes: context.processes,
+        threads: group.threads,
+      });
       if (step.kind === "op") return { kind: "op", op: step.op, next: onGroup(group, step.next) };
       return step.kind === "pending" && step.next !== undefined
         ? pendingUntil(step.until, onGroup(group, step.next))
@@ -38,7 +55,10 @@ function onGroup(group: Group, child: Generator): Generator {
   return self;
 }
 
-/** Runs a separate copy of the child, or `child(thread)`, on every thread, each with the events of its thread only. */
+/**
+ * Runs a separate copy of the child, or `child(thread)`, on every thread, each with the events of
+ * its thread only.
+ */
 export const eachThread = (child: Generator | ((thread: number) => Generator)): Generator =>
   lazyGenerator((context) => {
     const threads = threadsOf(context);
@@ -69,7 +89,10 @@ function eachThreadFrom(list: ThreadList, children: readonly Generator[], n: num
   return self;
 }
 
-/** The step of the first child that has an operation for its thread. Starts with a different child each time. */
+/**
+ * The step of the first child that has an operation for its thread. Starts with a different child
+ * each time.
+ */
 function nextOfThreads(
   list: ThreadList,
   children: readonly Generator[],
@@ -88,9 +111,18 @@ function nextOfThreads(
     const process = freeOf.get(thread);
     // The child of a busy thread is asked too, to find out whether all children are exhausted.
     const free = process === undefined ? [] : [process];
-    const step = child.next({ time: context.time, free, processes: context.processes, threads: [thread] });
+    const step = child.next({
+      time: context.time,
+      free,
+      processes: context.processes,
+      threads: [thread],
+    });
     if (step.kind === "op" && step.op.time <= context.time) {
-      return { kind: "op", op: step.op, next: eachThreadFrom(list, after.with(i, step.next), i + 1) };
+      return {
+        kind: "op",
+        op: step.op,
+        next: eachThreadFrom(list, after.with(i, step.next), i + 1),
+      };
     }
     if (step.kind === "done") exhausted++;
     else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);

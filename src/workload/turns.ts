@@ -1,4 +1,7 @@
-/** A generator for clients that each follow a course of their own, with waits between their operations. */
+/**
+ * A generator for clients that each follow a course of their own, with waits between their
+ * operations.
+ */
 
 import { draw } from "../../checker/base/random.js";
 import type { OpEvent } from "../../checker/history/event.js";
@@ -45,7 +48,9 @@ export function takeTurns<Memory>(
     next({ time, free }) {
       if (states.every(({ turn }) => turn === null)) return DONE_STEP;
       const timed = states.map((state) =>
-        state.turn === null || state.dueNs !== undefined ? state : { ...state, dueNs: time + 1e6 * state.turn.afterMs },
+        state.turn === null || state.dueNs !== undefined
+          ? state
+          : { ...state, dueNs: time + 1e6 * state.turn.afterMs },
       );
       const dueOf = (process: number): number | null => timed[process % concurrency]!.dueNs ?? null;
       const dueNs = free.map(dueOf).reduce(earlierTime, null);
@@ -57,7 +62,9 @@ export function takeTurns<Memory>(
     update(event) {
       const thread = event.process % concurrency;
       const state = states[thread]!;
-      if (event.type === "invoke") return from(states.with(thread, { ...state, invokedNs: event.time }));
+      if (event.type === "invoke") {
+        return from(states.with(thread, { ...state, invokedNs: event.time }));
+      }
       const last = { ...state.turn!, done: event, tookMs: (event.time - state.invokedNs!) / 1e6 };
       return from(states.with(thread, plan(state.id + concurrency, last)));
     },

@@ -1,4 +1,7 @@
-/** Maps the operations of a workload to transactions, which a store executes atomically, and their results back. */
+/**
+ * Maps the operations of a workload to transactions, which a store executes atomically, and their
+ * results back.
+ */
 
 import type { Json } from "../../checker/history/event.js";
 import type { Probe } from "./workload.js";
@@ -9,7 +12,10 @@ export function resultAt(done: readonly Json[], at: number): Json {
   return Array.isArray(step) ? ((step as readonly Json[])[2] ?? null) : null;
 }
 
-/** Probes a key with a transaction of one step. `step`: one with which the workload writes, because a client may have no other. */
+/**
+ * Probes a key with a transaction of one step. `step`: one with which the workload writes, because
+ * a client may have no other.
+ */
 export const probeWith = (step: "w" | "append" | "include" | "add"): Probe => ({
   write: (key) => ({ f: "write", key: null, value: key }),
   read: (key) => ({ f: "read", key: null, value: key }),

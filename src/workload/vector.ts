@@ -1,6 +1,6 @@
 /**
- * A persistent array. Generators are immutable and may keep state for thousands of keys: `set` copies one path of a
- * tree with 32 branches per node instead of the whole array.
+ * A persistent array. Generators are immutable and may keep state for thousands of keys: `set`
+ * copies one path of a tree with 32 branches per node instead of the whole array.
  */
 
 export interface Vector<T> {
@@ -53,6 +53,10 @@ function copyWith<T>(node: Node<T>, level: number, index: number, item: T): Node
   const slot = node[i];
   const copy = node.slice();
   if (level === 0) copy[i] = { item };
-  else copy[i] = { node: copyWith(slot !== undefined && "node" in slot ? slot.node : [], level - 1, index, item) };
+  else {
+    copy[i] = {
+      node: copyWith(slot !== undefined && "node" in slot ? slot.node : [], level - 1, index, item),
+    };
+  }
   return copy;
 }

@@ -13,7 +13,10 @@ import { defineWorkload, type WorkloadParameters } from "./workload.js";
 /** All keys of the workload begin with it. */
 export const WATCHED_PREFIX = "w";
 
-/** The value of the operation `watch`. `reconnect`: close the stream first, and resume it on the next node. */
+/**
+ * The value of the operation `watch`. `reconnect`: close the stream first, and resume it on the
+ * next node.
+ */
 export type WatchRequest = { readonly subscriber: number; readonly reconnect?: true };
 
 const KEYS = 8;
@@ -51,9 +54,15 @@ const watchOps = (seed: number, count: number): Generator =>
     state: Array.from({ length: count }, () => null),
     op(n, random, _, open) {
       const subscriber = n < count ? n : uniformIndex(random("subscriber"), count);
-      if ((n >= count && random("f") >= WATCH_SHARE) || open[subscriber] !== null)
-        return { f: "write", key: `${WATCHED_PREFIX}${uniformIndex(random("key"), KEYS)}`, value: n };
-      const reconnect = subscriber >= count - ROAMING_SUBSCRIBERS && random("reconnect") < RECONNECT_SHARE;
+      if ((n >= count && random("f") >= WATCH_SHARE) || open[subscriber] !== null) {
+        return {
+          f: "write",
+          key: `${WATCHED_PREFIX}${uniformIndex(random("key"), KEYS)}`,
+          value: n,
+        };
+      }
+      const reconnect =
+        subscriber >= count - ROAMING_SUBSCRIBERS && random("reconnect") < RECONNECT_SHARE;
       return { f: "watch", value: { subscriber, ...(reconnect && { reconnect }) } };
     },
     observe(open, { f, type, value, process }) {
@@ -73,14 +82,18 @@ interface MarkerState {
   readonly subscribers: readonly number[];
   /** The value of the latest write. */
   readonly marker: number;
-  /** Those that have not received it, the one that was asked last at the end. Null: it has not been acknowledged. */
+  /**
+   * Those that have not received it, the one that was asked last at the end. Null: it has not been
+   * acknowledged.
+   */
   readonly behind: readonly number[] | null;
   readonly rewriteNs: number;
 }
 
 /**
- * Writes a marker, and asks the subscribers until all have received it: whatever they lack then, they have missed. The marker is
- * written again at growing intervals, because it may itself be missed, or precede a new subscription.
+ * Writes a marker, and asks the subscribers until all have received it: whatever they lack then,
+ * they have missed. The marker is written again at growing intervals, because it may itself be
+ * missed, or precede a new subscription.
  */
 function awaitMarker(state: MarkerState): Generator {
   const { subscribers, marker, behind, rewriteNs } = state;
@@ -90,7 +103,12 @@ function awaitMarker(state: MarkerState): Generator {
       if (!free.includes(process)) return PENDING_STEP;
       if (behind === null || time >= rewriteNs) {
         const op = { f: "write", key: MARKER_KEY, value: marker + 1, process, time };
-        const next = awaitMarker({ ...state, marker: op.value, behind: null, rewriteNs: 2 * time + FIRST_REWRITE_NS });
+        const next = awaitMarker({
+          ...state,
+          marker: op.value,
+          behind: null,
+          rewriteNs: 2 * time + FIRST_REWRITE_NS,
+        });
         return { kind: "op", op, next };
       }
       const [subscriber = 0, ...others] = behind;
@@ -110,5 +128,8 @@ function awaitMarker(state: MarkerState): Generator {
 
 function hasMarker(result: Json, marker: number): boolean {
   const changes = isObject(result) ? (result["changes"] ?? null) : null;
-  return isArray(changes) && changes.some((one) => isArray(one) && one[0] === MARKER_KEY && one[1] === marker);
+  return (
+    isArray(changes) &&
+    changes.some((one) => isArray(one) && one[0] === MARKER_KEY && one[1] === marker)
+  );
 }

@@ -13,7 +13,10 @@ import type { Generator } from "./generator.js";
 export interface TxnMapping {
   /** The transaction that executes the operation. */
   steps(f: string, value: Json): readonly MicroOp[];
-  /** The result for the client, from the steps in the store's reply, where `r` and `pop` carry the value they found. */
+  /**
+   * The result for the client, from the steps in the store's reply, where `r` and `pop` carry the
+   * value they found.
+   */
   result(f: string, value: Json, done: readonly Json[]): Json;
 }
 
@@ -31,23 +34,30 @@ export interface Workload<F extends string = string> {
   readonly name: string;
   /** Operations of your own. Each is a method of the database's client. */
   readonly operations?: OperationKinds<F>;
-  /** Should be endless: the run limits its time and rate. Default: random `operations` without a key or value. */
+  /**
+   * Should be endless: the run limits its time and rate. Default: random `operations` without a key
+   * or value.
+   */
   readonly generator?: (parameters: WorkloadParameters) => Generator;
   /**
-   * Reads these keys without changing anything. It runs after every trial, and with all keys at the end. It must end with a success
-   * on every thread. Default: nothing is read between the trials.
+   * Reads these keys without changing anything. It runs after every trial, and with all keys at the
+   * end. It must end with a success on every thread. Default: nothing is read between the trials.
    */
   readonly readBack?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
-  /** Like `readBack`, but it runs only once, after the last one, and may use up the data, as draining a queue does. Default: nothing. */
+  /**
+   * Like `readBack`, but it runs only once, after the last one, and may use up the data, as
+   * draining a queue does. Default: nothing.
+   */
   readonly final?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
   /**
-   * Default: `read` and `write`, if the database has them and the workload has no `operations` or `mapping`. Without a probe kvtest
-   * measures no rate, finds no leader by itself, and compares replicas only if the database has a dump.
+   * Default: `read` and `write`, if the database has them and the workload has no `operations` or
+   * `mapping`. Without a probe kvtest measures no rate, finds no leader by itself, and compares
+   * replicas only if the database has a dump.
    */
   readonly probe?: Probe;
   /**
-   * What an operation writes, as steps such as `["append", key, element]`. After each trial, what the probe reads must show those that
-   * were acknowledged. Default: the steps of `mapping`.
+   * What an operation writes, as steps such as `["append", key, element]`. After each trial, what
+   * the probe reads must show those that were acknowledged. Default: the steps of `mapping`.
    */
   readonly writesOf?: (invocation: OpEvent) => readonly MicroOp[];
   /** Endless writes that nothing overwrites, so that every lost one shows. Default: `generator`. */
@@ -56,30 +66,45 @@ export interface Workload<F extends string = string> {
   readonly checkers?: readonly Checker[];
   /** Lets the checkers of kvtest judge the history, as one of this workload. */
   readonly check?: CheckableWorkload;
-  /** What a client needs for it. Default: `operations`, `transact` with a `mapping`, or else `read` and `write`. */
+  /**
+   * What a client needs for it. Default: `operations`, `transact` with a `mapping`, or else `read`
+   * and `write`.
+   */
   readonly methods?: readonly string[];
   /** Maps operations to transactions. Absent: the client has a method for each. */
   readonly mapping?: TxnMapping;
-  /** Whether the transactions have the steps `scan` and `delete`, which not every client supports. */
+  /**
+   * Whether the transactions have the steps `scan` and `delete`, which not every client supports.
+   */
   readonly scans?: boolean;
   /** The keys that an operation uses, for `readBack` and `final`. Default: its own key. */
   readonly keysOf?: (event: OpEvent) => readonly string[];
-  /** If present, `final` is one read per thread, which is repeated until their results satisfy this. */
+  /**
+   * If present, `final` is one read per thread, which is repeated until their results satisfy this.
+   */
   readonly hasConverged?: (results: readonly Json[], writes: WriteSummary) => boolean;
-  /** The weakest isolation level under which `check` must find nothing. Default: snapshot isolation. */
+  /**
+   * The weakest isolation level under which `check` must find nothing. Default: snapshot isolation.
+   */
   readonly requiredIsolation?: string;
   /** Whether it asks for more than any database promises, so that nothing is claimed by default. */
   readonly needsExpect?: boolean;
   /** How long a client waits for a reply, unless the test says so. Default: as for any workload. */
   readonly timeoutMs?: number;
-  /** The length of the leases that its clients hold. Faults then hit single clients too, and trials outlast a lease. */
+  /**
+   * The length of the leases that its clients hold. Faults then hit single clients too, and trials
+   * outlast a lease.
+   */
   readonly leaseMs?: number;
   /** The options that it was created with, and the same in words. */
   readonly options?: JsonObject;
   readonly description?: readonly string[];
 }
 
-/** How kvtest writes and reads a single key outside of the history: for the baseline, and to compare the replicas. */
+/**
+ * How kvtest writes and reads a single key outside of the history: for the baseline, and to compare
+ * the replicas.
+ */
 export interface Probe {
   /** Must give the key a value. kvtest names only keys that the workload does not use. */
   write(key: string): Op;
@@ -94,11 +119,17 @@ export interface Probe {
 export interface WorkloadParameters {
   readonly seed: number;
   readonly concurrency: number;
-  /** The number of nodes that the threads are assigned to, in turn. Default: each thread has its own. */
+  /**
+   * The number of nodes that the threads are assigned to, in turn. Default: each thread has its
+   * own.
+   */
   readonly homes?: number;
   /** How long the trials last. Default: not known. */
   readonly timeLimitMs?: number;
-  /** Whether the trials were chosen for what they cover, and not to fit into a time limit. Default: no. */
+  /**
+   * Whether the trials were chosen for what they cover, and not to fit into a time limit. Default:
+   * no.
+   */
   readonly isThorough?: boolean;
 }
 
@@ -119,10 +150,19 @@ const KEY_PROBE: Probe = {
   read: (key) => ({ f: "read", key, value: null }),
 };
 
-/** `supported`: the methods of the database's client. Null: the workload does not say how it is probed, and no default fits. */
-export function findProbe({ probe, operations, mapping }: Workload, supported: readonly string[]): Probe | null {
+/**
+ * `supported`: the methods of the database's client. Null: the workload does not say how it is
+ * probed, and no default fits.
+ */
+export function findProbe(
+  { probe, operations, mapping }: Workload,
+  supported: readonly string[],
+): Probe | null {
   // In a workload with operations of its own, `read` and `write` may mean anything.
-  const hasKeys = (operations ?? mapping) === undefined && supported.includes("read") && supported.includes("write");
+  const hasKeys =
+    (operations ?? mapping) === undefined &&
+    supported.includes("read") &&
+    supported.includes("write");
   return probe ?? (hasKeys ? KEY_PROBE : null);
 }
 

@@ -1,11 +1,17 @@
 import { expect, test } from "vitest";
-import type { CampaignBlock, CampaignHeader, ShardFile } from "../../src/batch/campaign/campaign-file.js";
+import type {
+  CampaignBlock,
+  CampaignHeader,
+  ShardFile,
+} from "../../src/batch/campaign/campaign-file.js";
 import { formatCampaign, renderCampaign } from "../../src/batch/campaign/campaign-page.js";
 import { listKnownFailures, reportCampaign } from "../../src/batch/campaign/campaign-report.js";
 import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
 
 /** A shard with ten runs of each test, `invalid` of which found a violation. */
-function shardOf(tests: readonly { readonly expected: "valid" | "invalid"; readonly invalid: number }[]): ShardFile {
+function shardOf(
+  tests: readonly { readonly expected: "valid" | "invalid"; readonly invalid: number }[],
+): ShardFile {
   const header: CampaignHeader = {
     format: 8,
     kind: "shard",
@@ -24,8 +30,17 @@ function shardOf(tests: readonly { readonly expected: "valid" | "invalid"; reado
     })),
   };
   const blocks = tests.map(({ invalid }, test): CampaignBlock => {
-    const counts = { runs: 10, valid: 10 - invalid, invalid, unpromised: 0, vacuous: 0, unknown: 0, failed: 0 };
-    const refuted: CampaignBlock["refuted"] = invalid === 0 ? {} : { "not linearizable: stale read": invalid };
+    const counts = {
+      runs: 10,
+      valid: 10 - invalid,
+      invalid,
+      unpromised: 0,
+      vacuous: 0,
+      unknown: 0,
+      failed: 0,
+    };
+    const refuted: CampaignBlock["refuted"] =
+      invalid === 0 ? {} : { "not linearizable: stale read": invalid };
     return {
       kind: "block",
       test,
@@ -74,10 +89,14 @@ test("an inconclusive campaign begins with the reason, and gives no bound", () =
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
   const format = (counts: Partial<CampaignBlock>, isFinished = true): string =>
     formatCampaign(
-      reportCampaign([{ ...shard, isFinished, blocks: shard.blocks.map((block) => ({ ...block, ...counts })) }]),
+      reportCampaign([
+        { ...shard, isFinished, blocks: shard.blocks.map((block) => ({ ...block, ...counts })) },
+      ]),
     ).split("\n\n")[0]!;
   const unproved = "t0: 2 of 10 runs proved nothing (--allow-unknown accepts none)";
-  expect(format({ valid: 8, unknown: 2 })).toBe(`UNKNOWN  ${unproved}. No claim was violated in 8 runs.`);
+  expect(format({ valid: 8, unknown: 2 })).toBe(
+    `UNKNOWN  ${unproved}. No claim was violated in 8 runs.`,
+  );
   expect(format({ valid: 9, failed: 1 })).toBe(
     "UNKNOWN  1 run ended without a result. No claim was violated in 9 runs.",
   );
@@ -104,24 +123,43 @@ test("runs that proved nothing are accepted only up to the stated share", () => 
         },
       ]),
     );
-  expect(judge(0)).toMatch(/^UNKNOWN[^]*t0: 2 of 10 runs proved nothing \(--allow-unknown accepts none\)/);
+  expect(judge(0)).toMatch(
+    /^UNKNOWN[^]*t0: 2 of 10 runs proved nothing \(--allow-unknown accepts none\)/,
+  );
   expect(judge(0.19)).toMatch(/^UNKNOWN/);
-  expect(judge(0.2)).toMatch(/^VALID.*2 runs proved nothing; up to 20(\.0)? % of each test are accepted/);
+  expect(judge(0.2)).toMatch(
+    /^VALID.*2 runs proved nothing; up to 20(\.0)? % of each test are accepted/,
+  );
 });
 
 test("a campaign names the faults without an effect, and does not pass if no partition had one", () => {
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
   const judge = (faults: { readonly [kind: string]: number }): string => {
-    const exercised = { ...sumExercised([]), operations: 1, faults, idle: { partition: 2, delay: 1 } };
-    return formatCampaign(reportCampaign([{ ...shard, blocks: shard.blocks.map((one) => ({ ...one, exercised })) }]));
+    const exercised = {
+      ...sumExercised([]),
+      operations: 1,
+      faults,
+      idle: { partition: 2, delay: 1 },
+    };
+    return formatCampaign(
+      reportCampaign([{ ...shard, blocks: shard.blocks.map((one) => ({ ...one, exercised })) }]),
+    );
   };
   expect(judge({ kill: 3 })).toMatch(/^UNKNOWN[^]*t0: no partition had an effect/);
-  expect(judge({ kill: 3, partition: 1 })).toMatch(/^VALID[^]*no effect +another 2 partition, 1 delay/);
+  expect(judge({ kill: 3, partition: 1 })).toMatch(
+    /^VALID[^]*no effect +another 2 partition, 1 delay/,
+  );
 });
 
 test("the summary gives rates per minute, and the measured failover time", () => {
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
-  const counts = { operations: 900, leaderChanges: 20, faults: { kill: 2, pause: 1 }, failovers: 4, failoversMs: 1000 };
+  const counts = {
+    operations: 900,
+    leaderChanges: 20,
+    faults: { kill: 2, pause: 1 },
+    failovers: 4,
+    failoversMs: 1000,
+  };
   const exercised = { ...sumExercised([]), ...counts, nodes: { 1: 2, 3: 8 } };
   const blocks = shard.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
   const text = formatCampaign(reportCampaign([{ ...shard, blocks }]));
@@ -137,7 +175,10 @@ test("the summary and the page say which workloads and situations the shards hav
     isFullSpeed: false,
   }));
   const workloads = ["bank", "set", "watch"].map((name) => ({ name, kind: name, situations }));
-  const tests = shard.header.tests.map((one) => ({ ...one, checklist: { cluster: "--nodes 3", workloads } }));
+  const tests = shard.header.tests.map((one) => ({
+    ...one,
+    checklist: { cluster: "--nodes 3", workloads },
+  }));
   const report = reportCampaign(
     [
       [{ workload: "bank", situations: ["no fault"] }],
@@ -157,7 +198,9 @@ test("the summary and the page say which workloads and situations the shards hav
       Situations covered: bank 2 of 3, set 1 of 3.
       Workloads not covered: watch.
       Situations not covered: slow links.`);
-  expect(renderCampaign(report)).toMatch(/not covered: watch[^]*bank.*all except: slow links.*\n.*set.*only: no fault/);
+  expect(renderCampaign(report)).toMatch(
+    /not covered: watch[^]*bank.*all except: slow links.*\n.*set.*only: no fault/,
+  );
 });
 
 test("a campaign on single nodes says nothing about leaders", () => {
@@ -173,12 +216,19 @@ test.each([
   ["valid", "VALID"],
   ["invalid", "INVALID  1 known failure failed again."],
   ["unknown", "UNKNOWN"],
-] as const)("a known failure whose run is now %s makes a campaign without violations %s", (status, start) => {
-  const known = [{ kind: "known", test: "t0", checker: "linearizable", seed: 99, commit: null, status }] as const;
-  const report = reportCampaign([{ ...shardOf([{ expected: "valid", invalid: 0 }]), known }]);
-  expect(formatCampaign(report).slice(0, start.length)).toBe(start);
-  expect(listKnownFailures(report).map(({ seed }) => seed)).toEqual(status === "valid" ? [] : [99]);
-});
+] as const)(
+  "a known failure whose run is now %s makes a campaign without violations %s",
+  (status, start) => {
+    const known = [
+      { kind: "known", test: "t0", checker: "linearizable", seed: 99, commit: null, status },
+    ] as const;
+    const report = reportCampaign([{ ...shardOf([{ expected: "valid", invalid: 0 }]), known }]);
+    expect(formatCampaign(report).slice(0, start.length)).toBe(start);
+    expect(listKnownFailures(report).map(({ seed }) => seed)).toEqual(
+      status === "valid" ? [] : [99],
+    );
+  },
+);
 
 test.each([
   [1, 0, "VALID"],
@@ -197,12 +247,25 @@ test.each([
         {
           ...shard,
           blocks: shard.blocks.map((block) => ({ ...block, ...counts, failures })),
-          repeats: [{ kind: "repeat", test: 0, title, seed: 1, runs: 3, recurred, shortest: null, tookMs: 1 }],
+          repeats: [
+            {
+              kind: "repeat",
+              test: 0,
+              title,
+              seed: 1,
+              runs: 3,
+              recurred,
+              shortest: null,
+              tookMs: 1,
+            },
+          ],
           goal: { budget: { forMs: null, runs: 10 }, unknownMax: 1 },
         },
       ]),
     );
     expect(text.split(" ")[0]).toBe(status);
-    expect(text).toContain(`recurred in ${recurred} of 3 repetitions with other seeds\n      kvtest run --seed 1`);
+    expect(text).toContain(
+      `recurred in ${recurred} of 3 repetitions with other seeds\n      kvtest run --seed 1`,
+    );
   },
 );

@@ -15,8 +15,14 @@ const STALE = {
   expect: "linearizable",
 };
 
-/** Runs the seeds 1 and 2 side by side, and is interrupted as soon as a result is written. Resolves with the seeds that began. */
-async function runUntilResult(out: string, ofFirstSeed: typeof ENDLESS | typeof STALE): Promise<readonly number[]> {
+/**
+ * Runs the seeds 1 and 2 side by side, and is interrupted as soon as a result is written. Resolves
+ * with the seeds that began.
+ */
+async function runUntilResult(
+  out: string,
+  ofFirstSeed: typeof ENDLESS | typeof STALE,
+): Promise<readonly number[]> {
   const interruption = new AbortController();
   const seeds: number[] = [];
   const plan = ({ seed }: { readonly seed: number }) => {
@@ -26,7 +32,15 @@ async function runUntilResult(out: string, ofFirstSeed: typeof ENDLESS | typeof 
   const program = readProgramState([], null);
   await runShard({
     out,
-    header: { format: 8, kind: "shard", version: "1", program, startedAt: "", shard: { index: 0, count: 1 }, seed: 1 },
+    header: {
+      format: 8,
+      kind: "shard",
+      version: "1",
+      program,
+      startedAt: "",
+      shard: { index: 0, count: 1 },
+      seed: 1,
+    },
     tests: [
       {
         name: "t",

@@ -1,7 +1,11 @@
 /** The checklist of a campaign: what it has, in which order, and what counts as covered. */
 
 import { expect, test } from "vitest";
-import { type Checklist, type ChecklistRun, orderChecklist } from "../../src/batch/campaign/checklist.js";
+import {
+  type Checklist,
+  type ChecklistRun,
+  orderChecklist,
+} from "../../src/batch/campaign/checklist.js";
 import { createChecklist, drawTest } from "../../src/batch/campaign/draw-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
@@ -13,19 +17,33 @@ import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
 const SITUATIONS = ["a", "b", "c", "d", "e", "f", "g"];
-const KINDS: { readonly [workload: string]: string } = { bank: "sql", set: "sql", queue: "sql", watch: "watch" };
+const KINDS: { readonly [workload: string]: string } = {
+  bank: "sql",
+  set: "sql",
+  queue: "sql",
+  watch: "watch",
+};
 const CHECKLIST: Checklist = {
   cluster: "",
   workloads: Object.entries(KINDS).map(([name, kind]) => ({
     name,
     kind,
-    situations: SITUATIONS.map((situation) => ({ name: situation, forMs: 8000, isFullSpeed: situation > "d" })),
+    situations: SITUATIONS.map((situation) => ({
+      name: situation,
+      forMs: 8000,
+      isFullSpeed: situation > "d",
+    })),
   })),
 };
 const SEEDS = [1, 2, 3, 4, 5];
 
-const listPairs = (runs: readonly (ChecklistRun | null)[], describe = (workload: string) => workload) =>
-  runs.flatMap((run) => run?.situations.map((name) => `${describe(run.workload)} ${name}`) ?? []).toSorted();
+const listPairs = (
+  runs: readonly (ChecklistRun | null)[],
+  describe = (workload: string) => workload,
+) =>
+  runs
+    .flatMap((run) => run?.situations.map((name) => `${describe(run.workload)} ${name}`) ?? [])
+    .toSorted();
 const pairWithAll = (names: readonly string[]) =>
   names.flatMap((name) => SITUATIONS.map((situation) => `${name} ${situation}`)).toSorted();
 
@@ -63,8 +81,15 @@ test("a checklist has the whole standard plan for each workload, and the options
   const checklist = createChecklist(source, {})!;
   expect(checklist.cluster).toBe("--nodes 3 --set snapshot-count=100 --set election-timeout=200");
   const kinds = Object.fromEntries(checklist.workloads.map(({ name, kind }) => [name, kind]));
-  expect(kinds).toMatchObject({ register: "registers", "unique-register": "registers", watch: "watch", lock: "lock" });
-  const whole = listFamilies(requirePlan(withOptions(source, { trials: "all", workload: "watch" })));
+  expect(kinds).toMatchObject({
+    register: "registers",
+    "unique-register": "registers",
+    watch: "watch",
+    lock: "lock",
+  });
+  const whole = listFamilies(
+    requirePlan(withOptions(source, { trials: "all", workload: "watch" })),
+  );
   const watch = checklist.workloads.find(({ name }) => name === "watch")!;
   expect(new Set(watch.situations.map(({ name }) => name))).toEqual(whole);
 
@@ -76,7 +101,9 @@ test("a checklist has the whole standard plan for each workload, and the options
     const { planned, setting } = drawn.value;
     expect([planned.test.workload.name, planned.test.nodes.length]).toEqual([listed!.workload, 3]);
     expect(listFamilies(planned)).toEqual(new Set(listed!.situations));
-    expect(requirePlan(withOptions(source, { ...toOptions(setting), seed })).test).toEqual(planned.test);
+    expect(requirePlan(withOptions(source, { ...toOptions(setting), seed })).test).toEqual(
+      planned.test,
+    );
   }
 });
 
@@ -84,7 +111,10 @@ test("one workload also gets the other kinds of faults, and each number of nodes
   const source = await requireDatabase("etcd");
   const checklist = createChecklist(source, {})!;
   const [faults, single] = checklist.workloads.filter(({ options }) => options !== undefined);
-  expect([faults?.name, single?.name]).toEqual(["unique-register with other faults", "unique-register on 1 node"]);
+  expect([faults?.name, single?.name]).toEqual([
+    "unique-register with other faults",
+    "unique-register on 1 node",
+  ]);
   const names = faults!.situations.map(({ name }) => name);
   expect([names.includes("rolling"), names.includes("one node down")]).toEqual([true, false]);
   const listed = orderChecklist(checklist, 1).find((run) => run?.workload === single!.name)!;
@@ -94,16 +124,25 @@ test("one workload also gets the other kinds of faults, and each number of nodes
 });
 
 test("a workload, nodes and kinds of faults that are given narrow the checklist", async () => {
-  const checklist = createChecklist(await requireDatabase(), { workload: "bank", nodes: "3", nemesis: "pause" });
+  const checklist = createChecklist(await requireDatabase(), {
+    workload: "bank",
+    nodes: "3",
+    nemesis: "pause",
+  });
   expect(checklist?.workloads.map(({ name }) => name)).toEqual(["bank"]);
   const situations = checklist!.workloads[0]!.situations.map(({ name }) => name);
   expect(situations).toContain("one node paused");
   expect(situations).not.toContain("one node isolated");
 });
 
-test.each<Setting>([{ simulate: "" }, { random: "" }, { timeLimit: "5" }, { trials: "all" }, { nemesis: "none" }])(
-  "there is no checklist with %o",
-  async (given) => expect(createChecklist(await requireDatabase(), given)).toBeNull(),
+test.each<Setting>([
+  { simulate: "" },
+  { random: "" },
+  { timeLimit: "5" },
+  { trials: "all" },
+  { nemesis: "none" },
+])("there is no checklist with %o", async (given) =>
+  expect(createChecklist(await requireDatabase(), given)).toBeNull(),
 );
 
 test("a situation counts as tested only if all faults of its trials took effect", async () => {
@@ -119,5 +158,7 @@ test("a situation counts as tested only if all faults of its trials took effect"
     const fault = { ...step.faults.find((one) => one.fault.f === kind)!, id: `f${i}` };
     return { ...names, steps: [{ ...step, faults: [fault] }] };
   });
-  expect(summarizeOutcome(await runTest({ ...planned, written }, { out: null })).situations).toEqual(["effective"]);
+  expect(
+    summarizeOutcome(await runTest({ ...planned, written }, { out: null })).situations,
+  ).toEqual(["effective"]);
 });

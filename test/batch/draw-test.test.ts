@@ -14,7 +14,8 @@ import { listKnownFaults } from "../config/plan-test.js";
 type DrawnTest = PlannedTest & { readonly setting: Setting };
 
 const REFERENCE_SOURCE = await requireDatabase();
-const resolveTest = (source: LoadedTest, options: LoadedTest["options"]) => requirePlan(withOptions(source, options));
+const resolveTest = (source: LoadedTest, options: LoadedTest["options"]) =>
+  requirePlan(withOptions(source, options));
 
 function drawMany(source: LoadedTest, given: Setting, count: number): readonly DrawnTest[] {
   return Array.from({ length: count }, (_, i) => {
@@ -35,8 +36,10 @@ async function defineStore(fields: Partial<DatabaseDefinition>): Promise<LoadedT
   return source.value;
 }
 
-const kindsOf = (tests: readonly DrawnTest[]) => new Set(tests.flatMap(({ test: { nemesis } }) => nemesis.faults));
-const sizesOf = (tests: readonly DrawnTest[]) => new Set(tests.map(({ test: { nodes } }) => nodes.length));
+const kindsOf = (tests: readonly DrawnTest[]) =>
+  new Set(tests.flatMap(({ test: { nemesis } }) => nemesis.faults));
+const sizesOf = (tests: readonly DrawnTest[]) =>
+  new Set(tests.map(({ test: { nodes } }) => nodes.length));
 
 test("forty seeds of a real database vary everything, and their options repeat the test", async () => {
   const source = await requireDatabase("etcd");
@@ -47,8 +50,12 @@ test("forty seeds of a real database vary everything, and their options repeat t
   expect(tests.filter(({ test: { nodes } }) => nodes.length === 1).length).toBeLessThan(10);
   expect(new Set(tests.map(({ setting }) => setting["random"]))).toEqual(new Set([""]));
   expect(tests.some(({ setting }) => setting["set snapshot-count"] === "10")).toBe(true);
-  expect(tests.filter(({ setting }) => setting["set election-timeout"] === "200").length).toBeGreaterThan(20);
-  expect([...kindsOf(tests)]).toEqual(expect.arrayContaining(["partition", "kill", "pause", "rolling"]));
+  expect(
+    tests.filter(({ setting }) => setting["set election-timeout"] === "200").length,
+  ).toBeGreaterThan(20);
+  expect([...kindsOf(tests)]).toEqual(
+    expect.arrayContaining(["partition", "kill", "pause", "rolling"]),
+  );
   for (const { setting, test: drawn, written } of tests) {
     expect(drawn.claims.filter((claim) => claim !== "converges")).not.toEqual([]);
     expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
@@ -65,14 +72,20 @@ test("a fault that is not promised is drawn on request, and known as such", asyn
     const drawn = drawTest(source, { nemesis: "kill" }, { seed: 1, hazard });
     return drawn.ok ? listUnpromised(drawn.value.planned) : drawn.problems;
   };
-  expect([listFor(), listFor("wipe"), listFor("file-damage")]).toEqual([[], ["wipe"], ["file-damage"]]);
+  expect([listFor(), listFor("wipe"), listFor("file-damage")]).toEqual([
+    [],
+    ["wipe"],
+    ["file-damage"],
+  ]);
   expect(drawMany(source, {}, 20).flatMap(listUnpromised)).toEqual([]);
 });
 
 test("deletes are drawn only for the reference store", async () => {
   const hasDeletes = ({ setting }: DrawnTest): boolean => "set workload.delete-rate" in setting;
   expect(drawMany(await defineStore({}), {}, 20).some(hasDeletes)).toBe(false);
-  expect(drawMany(REFERENCE_SOURCE, { simulate: "", workload: "register" }, 20).some(hasDeletes)).toBe(true);
+  expect(
+    drawMany(REFERENCE_SOURCE, { simulate: "", workload: "register" }, 20).some(hasDeletes),
+  ).toBe(true);
 });
 
 test("options that are given are held fixed", () => {
@@ -85,12 +98,13 @@ test("options that are given are held fixed", () => {
     "set snapshot-every": "33",
   };
   const tests = drawMany(REFERENCE_SOURCE, { ...given, timeLimit: "2" }, 10);
-  for (const { test: drawn } of tests)
+  for (const { test: drawn } of tests) {
     expect(drawn).toMatchObject({
       timeLimitMs: 2000,
       workload: { options: { keys: 7 } },
       database: { settings: { "snapshot-every": "33" } },
     });
+  }
   expect([sizesOf(tests), kindsOf(tests)]).toEqual([new Set([5]), new Set(["kill"])]);
   expect(new Set(tests.map(({ test: { rate } }) => rate)).size).toBeGreaterThan(5);
 });
@@ -101,7 +115,11 @@ test("a definition gets only the faults and the nodes under which it keeps its p
   expect([...kindsOf(plain)]).toEqual(expect.arrayContaining(["partition", "kill", "pause"]));
   for (const kind of ["damage", "wipe", "clock"]) expect([...kindsOf(plain)]).not.toContain(kind);
 
-  const campaign = { nodes: [1, 5], withFaults: ["wipe"], withoutFaults: ["pause", "kill-all"] } as const;
+  const campaign = {
+    nodes: [1, 5],
+    withFaults: ["wipe"],
+    withoutFaults: ["pause", "kill-all"],
+  } as const;
   const offered = drawMany(await defineStore({ campaign }), {}, 80);
   expect(sizesOf(offered)).toEqual(new Set([1, 5]));
   expect(sizesOf(offered.filter((one) => kindsOf([one]).has("wipe")))).toEqual(new Set([5]));
@@ -113,19 +131,34 @@ test("a definition gets only the faults and the nodes under which it keeps its p
 });
 
 test("a workload is not drawn if the isolation level permits what it finds", async () => {
-  const tests = drawMany(await requireDatabase("postgres"), { isolation: "read-committed", nemesis: "none" }, 60);
+  const tests = drawMany(
+    await requireDatabase("postgres"),
+    { isolation: "read-committed", nemesis: "none" },
+    60,
+  );
   const workloads = new Set(tests.map(({ test: { workload } }) => workload.name));
   expect(workloads).toContain("list-append");
   expect(workloads).not.toContain("bank");
 });
 
 test.each([
-  [await defineStore({ promises: { underFaults: false } }), { nemesis: "kill" }, "say what to check with --expect"],
-  [await defineStore({ campaign: { set: { cache: [1] } } }), {}, 'invalid value for --set: "cache=1"'],
+  [
+    await defineStore({ promises: { underFaults: false } }),
+    { nemesis: "kill" },
+    "say what to check with --expect",
+  ],
+  [
+    await defineStore({ campaign: { set: { cache: [1] } } }),
+    {},
+    'invalid value for --set: "cache=1"',
+  ],
   [REFERENCE_SOURCE, { workload: "bank", "set workload.keys": "3" }, "workload.keys=3"],
   [await defineStore({}), { nemesis: "fire" }, 'invalid value for --nemesis: "fire"'],
 ])("options that allow no test are reported: %#", (source, given, problem) => {
-  expect(drawTest(source, given, { seed: 1 })).toEqual({ ok: false, problems: [expect.stringContaining(problem)] });
+  expect(drawTest(source, given, { seed: 1 })).toEqual({
+    ok: false,
+    problems: [expect.stringContaining(problem)],
+  });
 });
 
 test("--nemesis all has every fault that the cluster supports and that keeps the promises", async () => {
@@ -133,9 +166,13 @@ test("--nemesis all has every fault that the cluster supports and that keeps the
     nemesis: "all",
   });
   const { test: all } = planned;
-  expect(all.nemesis.faults).toEqual(expect.arrayContaining(["partition", "kill", "pause", "rolling", "wipe"]));
+  expect(all.nemesis.faults).toEqual(
+    expect.arrayContaining(["partition", "kill", "pause", "rolling", "wipe"]),
+  );
   expect(all.nemesis.faults).not.toContain("damage");
-  expect(new Set(listKnownFaults(planned).map(({ fault }) => fault.f))).toEqual(new Set(all.nemesis.faults));
+  expect(new Set(listKnownFaults(planned).map(({ fault }) => fault.f))).toEqual(
+    new Set(all.nemesis.faults),
+  );
   // Also where the network has only some ways to cut a link.
   const simulated = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "raft", simulate: true });
   expect(simulated.test.nemesis.faults).toContain("partition");
@@ -148,7 +185,15 @@ test("--nemesis all has every fault that the cluster supports and that keeps the
 
 test("a run counts its faults, restarts and changes of the leader", async () => {
   const faults = "at 1s kill leader for 2s; at 4s kill leader for 2s; at 7s pause n1 for 10ms";
-  const flags = { simulate: true, mode: "raft", nodes: "3", rate: "20", timeLimit: "8", seed: "1", faults };
+  const flags = {
+    simulate: true,
+    mode: "raft",
+    nodes: "3",
+    rate: "20",
+    timeLimit: "8",
+    seed: "1",
+    faults,
+  };
   const judged = await runTest(resolveTest(REFERENCE_SOURCE, flags), { out: null });
   expect(summarizeOutcome(judged).exercised).toMatchObject({
     workloads: { register: 1 },
@@ -161,7 +206,8 @@ test("a run counts its faults, restarts and changes of the leader", async () => 
 
 test("replicas that nothing repairs are not expected to converge after lost messages", () => {
   const claimsOf = (repair: string, nemesis: string) =>
-    resolveTest(REFERENCE_SOURCE, { mode: "quorum", set: { "read-repair": repair }, nemesis }).test.claims;
+    resolveTest(REFERENCE_SOURCE, { mode: "quorum", set: { "read-repair": repair }, nemesis }).test
+      .claims;
   expect(claimsOf("off", "partition")).toEqual(["consistency"]);
   expect(claimsOf("off", "pause")).toContain("converges");
   expect(claimsOf("on", "partition")).toContain("converges");
@@ -180,18 +226,26 @@ test("only kinds of faults that were drawn may stay without an effect", () => {
 test.each([
   "at 1s pause n2 for 100ms; at 1s delay n2 > n3 latency=5ms for 100ms",
   "at 1s delay n2 > n3 latency=5ms for 100ms",
-])("a kind that nobody asked for and that had no effect is listed as not tested: %s", async (faults) => {
-  // Followers send nothing to each other.
-  const flags = { simulate: true, nodes: "3", rate: "50", timeLimit: "2", seed: "1", faults };
-  const judge = async (more: object): Promise<string> => {
-    const planned = resolveTest(REFERENCE_SOURCE, flags);
-    const nemesis = { ...planned.test.nemesis, ...more };
-    const { verdict } = await runTest({ ...planned, test: { ...planned.test, nemesis } }, { out: null });
-    return `${verdict.status}: ${verdict.because}`;
-  };
-  expect(await judge({})).toMatch(/^unknown/);
-  expect(await judge({ optional: ["delay"] })).toMatch(/^valid.*Not tested: (delay|scheduled faults) \(no effect\)/);
-});
+])(
+  "a kind that nobody asked for and that had no effect is listed as not tested: %s",
+  async (faults) => {
+    // Followers send nothing to each other.
+    const flags = { simulate: true, nodes: "3", rate: "50", timeLimit: "2", seed: "1", faults };
+    const judge = async (more: object): Promise<string> => {
+      const planned = resolveTest(REFERENCE_SOURCE, flags);
+      const nemesis = { ...planned.test.nemesis, ...more };
+      const { verdict } = await runTest(
+        { ...planned, test: { ...planned.test, nemesis } },
+        { out: null },
+      );
+      return `${verdict.status}: ${verdict.because}`;
+    };
+    expect(await judge({})).toMatch(/^unknown/);
+    expect(await judge({ optional: ["delay"] })).toMatch(
+      /^valid.*Not tested: (delay|scheduled faults) \(no effect\)/,
+    );
+  },
+);
 
 test("a run in which faults left no time for operations is unknown, but the database has recovered", async () => {
   const faults = "at 10ms kill n1 for 3s";
@@ -203,8 +257,12 @@ test("a run in which faults left no time for operations is unknown, but the data
 
 test("no fault is drawn that holds a message until its tombstone is collected", () => {
   const given = { simulate: "", mode: "quorum", "set versioning": "vector-clock" };
-  expect([...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, "set tombstone-gc": "5000" }, 20))]).toContain("partition");
-  const kinds = [...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, "set tombstone-gc": "150" }, 20))];
+  expect([
+    ...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, "set tombstone-gc": "5000" }, 20)),
+  ]).toContain("partition");
+  const kinds = [
+    ...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, "set tombstone-gc": "150" }, 20)),
+  ];
   expect(kinds).toContain("kill");
   for (const kind of ["partition", "pause", "delay"]) expect(kinds).not.toContain(kind);
 });

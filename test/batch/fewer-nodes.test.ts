@@ -28,27 +28,45 @@ describe("a protocol with fewer nodes", () => {
     const one = { mode: "quorum", nodes: "5", readQuorum: "1", writeQuorum: "all" };
     expect(restrict(one, [0, 1])?.protocol).toMatchObject({ readQuorum: 1, writeQuorum: 2 });
     // The quorum counts followers: two of them and the leader are a majority of five.
-    expect(restrict({ nodes: "5" }, [0, 1, 2])?.protocol).toMatchObject({ leader: "n1", writeQuorum: 1 });
-    expect(restrict({ nodes: "5", writeQuorum: "0" }, [0, 4])?.protocol).toMatchObject({ writeQuorum: 0 });
-    expect(restrict({ nodes: "5", writeQuorum: "all" }, [0, 4])?.protocol).toMatchObject({ writeQuorum: 1 });
+    expect(restrict({ nodes: "5" }, [0, 1, 2])?.protocol).toMatchObject({
+      leader: "n1",
+      writeQuorum: 1,
+    });
+    expect(restrict({ nodes: "5", writeQuorum: "0" }, [0, 4])?.protocol).toMatchObject({
+      writeQuorum: 0,
+    });
+    expect(restrict({ nodes: "5", writeQuorum: "all" }, [0, 4])?.protocol).toMatchObject({
+      writeQuorum: 1,
+    });
   });
 
   test("overlapping quorums still overlap, and no pair of quorums becomes weaker", () => {
-    for (let before = 1; before <= 9; before++)
-      for (let now = 1; now <= before; now++)
-        for (let read = 1; read <= before; read++)
+    for (let before = 1; before <= 9; before++) {
+      for (let now = 1; now <= before; now++) {
+        for (let read = 1; read <= before; read++) {
           for (let write = 1; write <= before; write++) {
             const sum = scaleQuorum(read, before, now) + scaleQuorum(write, before, now);
-            if (read + write > before)
+            if (read + write > before) {
               expect({ before, now, read, write, meets: sum > now }).toMatchObject({ meets: true });
-            expect(Math.max(scaleQuorum(read, before, now), scaleQuorum(write, before, now))).toBeLessThanOrEqual(now);
+            }
+            expect(
+              Math.max(scaleQuorum(read, before, now), scaleQuorum(write, before, now)),
+            ).toBeLessThanOrEqual(now);
           }
+        }
+      }
+    }
   });
 
   test("keeps its leader, and voters remain voters", () => {
-    expect(restrict({ nodes: "3" }, [2])).toMatchObject({ nodes: ["n1", "n2"], protocol: { leader: "n1" } });
+    expect(restrict({ nodes: "3" }, [2])).toMatchObject({
+      nodes: ["n1", "n2"],
+      protocol: { leader: "n1" },
+    });
     expect(restrict({ mode: "sequencer", nodes: "4" }, [3])).toMatchObject({ nodes: ["n1", "n2"] });
-    expect(restrict({ mode: "raft", nodes: "5", set: { voters: "3" } }, [1, 2, 4])?.protocol).toMatchObject({
+    expect(
+      restrict({ mode: "raft", nodes: "5", set: { voters: "3" } }, [1, 2, 4])?.protocol,
+    ).toMatchObject({
       voters: ["n1", "n2"],
     });
     expect(restrict({ mode: "raft", nodes: "5", set: { voters: "3" } }, [3, 4])).toBeNull();
@@ -78,7 +96,11 @@ test("a fault is restricted to the remaining nodes and renamed, or dropped if it
       { f: "pause", who: "leader" },
     ],
     [
-      { f: "partition", shape: "halves", grudge: { n1: ["n2"], n2: ["n1", "n4"], n4: ["n2", "clients"] } },
+      {
+        f: "partition",
+        shape: "halves",
+        grudge: { n1: ["n2"], n2: ["n1", "n4"], n4: ["n2", "clients"] },
+      },
       { f: "partition", shape: "halves", grudge: { n1: ["n2"], n2: ["n1", "clients"] } },
     ],
     [{ f: "partition", shape: "one", grudge: { n1: ["n2", "n4"], n2: ["n1"] } }, null],
@@ -103,7 +125,9 @@ test("a restricted schedule is a valid schedule for the remaining nodes", () => 
   let dropped = 0;
   for (let n = 0; n < 40; n++) {
     const nodes = ["n1", "n2", "n3", "n4", "n5"];
-    const kinds = DRAWN_KINDS.filter((_, i) => (seed + n + i) % 3 > 0 || i === n % DRAWN_KINDS.length);
+    const kinds = DRAWN_KINDS.filter(
+      (_, i) => (seed + n + i) % 3 > 0 || i === n % DRAWN_KINDS.length,
+    );
     const drawn = drawSchedule(kinds, 3, { nodes, seed: seed + n });
     const kept = [[0, 1, 2], [1, 4], [3], [0, 2, 3, 4]][n % 4]!;
     // No cluster supports all these kinds, so the faults are restricted one by one.
@@ -131,7 +155,7 @@ test("the configuration of a shrunk test can be read again, in every mode", () =
     { mode: "abd" },
     { mode: "raft", set: { voters: "3" }, workload: "list-append" },
   ];
-  for (const flags of modes)
+  for (const flags of modes) {
     for (const kept of [[0, 1, 2, 3], [0, 2, 3], [1]]) {
       const test = restrictTest(flags, kept);
       if (test === null) continue;
@@ -145,4 +169,5 @@ test("the configuration of a shrunk test can be read again, in every mode", () =
       };
       expect(parseConfigFile(JSON.stringify(config))).toEqual({ ok: true, value: config });
     }
+  }
 });

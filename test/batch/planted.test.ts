@@ -4,7 +4,11 @@ import { expect, test } from "vitest";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { restoreTest } from "../../src/config/plan.js";
 import { runTest } from "../../src/config/run-test.js";
-import { refutesAny, refutedClaims, reproduceInSimulation } from "../../src/batch/shrink/shrink-run.js";
+import {
+  refutesAny,
+  refutedClaims,
+  reproduceInSimulation,
+} from "../../src/batch/shrink/shrink-run.js";
 import { shrinkTest, type ShrunkTest } from "../../src/batch/shrink/shrink.js";
 import { listKnownFaults, planReference, withFaults } from "../config/plan-test.js";
 
@@ -17,7 +21,13 @@ interface ShrinkResult {
 }
 
 async function shrink(flags: object): Promise<ShrinkResult> {
-  const common = { timeLimit: "3", nemesisInterval: "1", nodes: "5", simulate: true, allowVacuous: true };
+  const common = {
+    timeLimit: "3",
+    nemesisInterval: "1",
+    nodes: "5",
+    simulate: true,
+    allowVacuous: true,
+  };
   const original = planReference({ ...common, ...flags });
   const { verdict } = await runTest(original, { out: null });
   const refuted = refutedClaims(verdict);
@@ -31,7 +41,10 @@ async function shrink(flags: object): Promise<ShrinkResult> {
   });
   if (found === null) throw new Error("the original test does not reproduce the violation");
   const { plannedTest, seed } = found;
-  const again = await runTest({ ...plannedTest, test: { ...plannedTest.test, seed } }, { out: null });
+  const again = await runTest(
+    { ...plannedTest, test: { ...plannedTest.test, seed } },
+    { out: null },
+  );
   expect(refutesAny(again.verdict, refuted)).toBe(true);
   return { original, found, refuted };
 }
@@ -69,14 +82,23 @@ test("a write without a version query needs a partition, which is kept on the re
   expect(faults.length).toBeLessThanOrEqual(listKnownFaults(original).length);
   for (const { fault } of faults) expect(fault.f).toBe("partition");
   expect(shrunk.nodes.length).toBeLessThan(5);
-  for (const { fault } of faults)
-    if (fault.f === "partition" && fault.grudge !== "isolate-leader")
-      for (const [receiver, senders] of Object.entries(fault.grudge))
-        for (const node of [receiver, ...senders]) expect([...shrunk.nodes, "clients"]).toContain(node);
+  for (const { fault } of faults) {
+    if (fault.f === "partition" && fault.grudge !== "isolate-leader") {
+      for (const [receiver, senders] of Object.entries(fault.grudge)) {
+        for (const node of [receiver, ...senders]) {
+          expect([...shrunk.nodes, "clients"]).toContain(node);
+        }
+      }
+    }
+  }
   // Without the partition or without the bug, there is no violation.
   const { loaded } = found.plannedTest;
-  const withoutBug = restoreTest({ ...loaded, options: { ...loaded.options, bug: undefined } }, found.plannedTest);
+  const withoutBug = restoreTest(
+    { ...loaded, options: { ...loaded.options, bug: undefined } },
+    found.plannedTest,
+  );
   if (!withoutBug.ok) throw new Error(withoutBug.problems.join("; "));
-  for (const control of [withFaults(found.plannedTest, []), withoutBug.value])
+  for (const control of [withFaults(found.plannedTest, []), withoutBug.value]) {
     expect(await reproduceInSimulation(refuted, 4, neverAborted)(control)).toBeNull();
+  }
 });

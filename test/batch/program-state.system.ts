@@ -2,7 +2,11 @@ import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { listProgramFiles } from "../../src/database/choose-programs.js";
-import { compareProgramStates, findChangeSince, readProgramState } from "../../src/batch/campaign/program-state.js";
+import {
+  compareProgramStates,
+  findChangeSince,
+  readProgramState,
+} from "../../src/batch/campaign/program-state.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const home = process.cwd();
@@ -28,21 +32,29 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
     rmSync(dir, { recursive: true });
   });
 
-  test.each(["server", "lib/tracked.py", "lib/new.py"])("every edit of %s makes another program", (file) => {
-    for (let edit = 0; edit < 2; edit++) {
-      const before = read();
-      appendFileSync(file, "2");
-      expect(compareProgramStates(before, read())).toContain(`${file} has changed`);
-      expect(findChangeSince(before)).toContain(`${file} has changed`);
-    }
-  });
+  test.each(["server", "lib/tracked.py", "lib/new.py"])(
+    "every edit of %s makes another program",
+    (file) => {
+      for (let edit = 0; edit < 2; edit++) {
+        const before = read();
+        appendFileSync(file, "2");
+        expect(compareProgramStates(before, read())).toContain(`${file} has changed`);
+        expect(findChangeSince(before)).toContain(`${file} has changed`);
+      }
+    },
+  );
 
   test("output files, and the build of another machine, do not", () => {
     const before = read();
-    for (const file of ["campaign.log", "campaign.html", "failures.jsonl"]) writeFileSync(file, "1");
+    for (const file of ["campaign.log", "campaign.html", "failures.jsonl"]) {
+      writeFileSync(file, "1");
+    }
     expect([compareProgramStates(before, read()), findChangeSince(before)]).toEqual([null, null]);
     appendFileSync("server", "2");
     const elsewhere = { ...before, host: `not ${before.host}` };
-    expect([compareProgramStates(elsewhere, read()), findChangeSince(elsewhere)]).toEqual([null, null]);
+    expect([compareProgramStates(elsewhere, read()), findChangeSince(elsewhere)]).toEqual([
+      null,
+      null,
+    ]);
   });
 });

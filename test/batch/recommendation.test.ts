@@ -31,7 +31,11 @@ function plan(source: LoadedTest, setting: Setting) {
 
 const TRIALS = ["n1 down", "n2 down", "n1 isolated", "majority lost"];
 
-function kindOf(ms: number, stops: readonly string[] = [], trials: readonly string[] = TRIALS): MeasuredRun["read"] {
+function kindOf(
+  ms: number,
+  stops: readonly string[] = [],
+  trials: readonly string[] = TRIALS,
+): MeasuredRun["read"] {
   const value = { ms, isLowerBound: false, hasFewSamples: false };
   const latency = { samples: 1000, p50: value, p99: value };
   return {
@@ -71,17 +75,33 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
       ...run,
     }),
   );
-  const about = { format: 1, id: "", version: "", startedAt: "", command: "", axes: [], repeat: 1, seed: 1 } as const;
+  const about = {
+    format: 1,
+    id: "",
+    version: "",
+    startedAt: "",
+    command: "",
+    axes: [],
+    repeat: 1,
+    seed: 1,
+  } as const;
   const summary = summarizeSweep({ ...about, fixed, settings }, described, runs);
   const recommendation = recommendSetting(summary);
-  const text = [`${recommendation.title}.`, ...recommendation.sentences].join(" ").replaceAll("\u00a0", " ");
-  const states = summary.settings.map(({ properties }) => properties.map(({ state }) => state).join(", "));
+  const text = [`${recommendation.title}.`, ...recommendation.sentences]
+    .join(" ")
+    .replaceAll("\u00a0", " ");
+  const states = summary.settings.map(({ properties }) =>
+    properties.map(({ state }) => state).join(", "),
+  );
   const table = formatSweepTable(summary, 100).join("\n").replaceAll("\u00a0", " ");
   return { ...summary, recommendation, text, states, table };
 }
 
 const QUORUM = { mode: "quorum", nodes: "3", nemesis: "kill" };
-const quorums = (r: number, w: number): Setting => ({ readQuorum: String(r), writeQuorum: String(w) });
+const quorums = (r: number, w: number): Setting => ({
+  readQuorum: String(r),
+  writeQuorum: String(w),
+});
 
 test("quorums that do not overlap are not recommended, although no stale read was seen", () => {
   const { text, states, table } = sweep(QUORUM, [
@@ -104,7 +124,9 @@ test("quorums that do not overlap are not recommended, although no stale read wa
       "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. " +
       "2 settings are equally safe. Of these, it is the fastest among those that survive the most failures.",
   );
-  expect(table.split("\n\n")[0]).toBe(`setting  stale reads      lost writes  write   read    survives
+  expect(
+    table.split("\n\n")[0],
+  ).toBe(`setting  stale reads      lost writes  write   read    survives
 R=1 W=1  15.8 % of reads  not seen     2.0 ms  1.0 ms  one node down, majority lost
 R=2 W=1  not seen         not seen     2.0 ms  1.0 ms  one node down, majority lost
 R=3 W=1  ruled out        not seen     2.0 ms  1.0 ms  one node down, majority lost
@@ -114,7 +136,12 @@ R=1 W=3  ruled out        ruled out    5.0 ms  1.0 ms  nothing: writes stop`);
 
 test("settings with and without a leader are compared in the trials that both had, whichever node was hit", () => {
   const { settings } = sweep({ nemesis: "kill" }, [
-    { setting: { mode: "leader" }, ms: 1, trials: ["leader down", "n2 down", "majority lost"], stops: ["leader down"] },
+    {
+      setting: { mode: "leader" },
+      ms: 1,
+      trials: ["leader down", "n2 down", "majority lost"],
+      stops: ["leader down"],
+    },
     { setting: { mode: "abd" }, ms: 2, trials: ["n1 down", "n2 down"] },
   ]);
   expect(settings.map(({ trials }) => trials)).toMatchObject([
@@ -125,7 +152,9 @@ test("settings with and without a leader are compared in the trials that both ha
 
 test("a write that waits for no follower is not recommended, and a quorum says what it counts", () => {
   const rows = [0, 2].map((w) => ({ setting: { writeQuorum: String(w) }, ms: 1 + w }));
-  expect(sweep({ nemesis: "kill" }, rows).text).toMatch(/^Use W=2\. W=2 \(2 followers and the leader\) guarantees/);
+  expect(sweep({ nemesis: "kill" }, rows).text).toMatch(
+    /^Use W=2\. W=2 \(2 followers and the leader\) guarantees/,
+  );
 });
 
 test("one recommendation covers all faults: latency is from runs without them, availability from the others", () => {
@@ -160,7 +189,11 @@ test("a guarantee that one setting breaks counts for no other", () => {
 
 test("a setting with a crash or without a successful write is not recommended", () => {
   const { recommendation } = sweep({}, [
-    { setting: { writeQuorum: "1" }, ms: 1, run: { problem: { because: "n1 crashed", isFailure: true } } },
+    {
+      setting: { writeQuorum: "1" },
+      ms: 1,
+      run: { problem: { because: "n1 crashed", isFailure: true } },
+    },
     { setting: { writeQuorum: "2" }, ms: 1, run: { write: { ...kindOf(1)!, ok: 0 } } },
     { setting: { writeQuorum: "3" }, ms: 9 },
   ]);
@@ -182,12 +215,19 @@ test("what the user expects replaces the default", () => {
 async function defineStore(promises?: object): Promise<LoadedTest> {
   const start = { command: "./store", env: { WRITE_QUORUM: "1" } };
   const client = () => ({ read: async () => null, write: async () => undefined });
-  const source = await loadDatabase({ name: "store", start, client, ...(promises && { promises }) }, ".");
+  const source = await loadDatabase(
+    { name: "store", start, client, ...(promises && { promises }) },
+    ".",
+  );
   if (!source.ok) throw new Error(source.problems.join("; "));
   return source.value;
 }
 
-const OWN = [1, 2, 3].map((w) => ({ setting: { "set WRITE_QUORUM": String(w) }, ms: w, stale: w === 1 ? 20 : 0 }));
+const OWN = [1, 2, 3].map((w) => ({
+  setting: { "set WRITE_QUORUM": String(w) },
+  ms: w,
+  stale: w === 1 ? 20 : 0,
+}));
 
 test("no setting of a database that promises nothing is called safe", async () => {
   const report = sweep({ nemesis: "kill" }, OWN, await defineStore());
@@ -196,7 +236,9 @@ test("no setting of a database that promises nothing is called safe", async () =
   );
   const page = await renderSweep(report);
   expect(page).toContain('<a href="runs/run-0/report.html"><span class="verdict invalid">');
-  expect(page).toContain("Stale reads. WRITE_QUORUM=1: 2.0 %; WRITE_QUORUM=2: not seen; WRITE_QUORUM=3: not seen");
+  expect(page).toContain(
+    "Stale reads. WRITE_QUORUM=1: 2.0 %; WRITE_QUORUM=2: not seen; WRITE_QUORUM=3: not seen",
+  );
 });
 
 test("lost writes are those of the verdict, and are never 0 if they were not measured", async () => {
@@ -205,12 +247,21 @@ test("lost writes are those of the verdict, and are never 0 if they were not mea
     OWN.map((row, i) => ({ ...row, lost: [883, null, 4][i] })),
     await defineStore(),
   );
-  expect(settings.map(({ properties }) => properties[1]?.text)).toEqual(["883 writes", "not measured", "4 writes"]);
+  expect(settings.map(({ properties }) => properties[1]?.text)).toEqual([
+    "883 writes",
+    "not measured",
+    "4 writes",
+  ]);
   expect(text).toMatch(/^No recommendation\./);
 });
 
 test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>([
-  ["a stated promise", await defineStore({ registers: "linearizable" }), {}, ["durable", "fresh", "linearizable"]],
+  [
+    "a stated promise",
+    await defineStore({ registers: "linearizable" }),
+    {},
+    ["durable", "fresh", "linearizable"],
+  ],
   ["no promise of registers", await defineStore({ registers: null }), {}, []],
   ["etcd", "etcd", {}, ["durable", "fresh", "linearizable"]],
   ["etcd with local reads", "etcd", { "set reads": "serializable" }, ["durable"]],
@@ -218,7 +269,12 @@ test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>
   ["all followers", "reference", { writeQuorum: "all", readFrom: "any" }, ["durable", "fresh"]],
   ["all followers but one", "reference", { writeQuorum: "3", readFrom: "any" }, ["durable"]],
   ["naive failover", "reference", { "set failover": "naive" }, []],
-  ["sloppy quorums", "reference", { mode: "quorum", "set replicas": "3", "set sloppy-quorum": "on" }, []],
+  [
+    "sloppy quorums",
+    "reference",
+    { mode: "quorum", "set replicas": "3", "set sloppy-quorum": "on" },
+    [],
+  ],
   ["quorums with wrong clocks", "reference", { mode: "quorum", nemesis: "clock" }, []],
   ["a planted bug", "reference", { mode: "abd", bug: "abd-no-write-back" }, []],
   ["no fsync", "reference", { mode: "raft", "set fsync": "off" }, []],
@@ -230,10 +286,18 @@ test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>
 
 test("the advice mentions a violation of something that was not asked for", () => {
   const checks = [
-    { checker: "linearizable", name: "linearizable", status: "invalid", because: "", isClaimed: true },
+    {
+      checker: "linearizable",
+      name: "linearizable",
+      status: "invalid",
+      because: "",
+      isClaimed: true,
+    },
   ] as const;
   const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, run: { checks: [...checks] } }]);
-  expect(text).toContain("You did not ask for linearizable, and it does not provide that (violated in 1 of 1 run)");
+  expect(text).toContain(
+    "You did not ask for linearizable, and it does not provide that (violated in 1 of 1 run)",
+  );
 });
 
 test("a setting that promises nothing says why its run is unknown, and what to do", () => {
@@ -246,7 +310,9 @@ test("a setting that promises nothing says why its run is unknown, and what to d
     "the database promises nothing with this setting and these faults. Add --expect.",
     null,
   ]);
-  expect(text).toMatch(/neither passed nor failed with R=1 W=1: the database promises nothing.*Add --expect/s);
+  expect(text).toMatch(
+    /neither passed nor failed with R=1 W=1: the database promises nothing.*Add --expect/s,
+  );
 });
 
 test("a setting whose run is invalid is not recommended, and neither is one that serves only reads", () => {
@@ -254,7 +320,12 @@ test("a setting whose run is invalid is not recommended, and neither is one that
   const { recommendation, text } = sweep({ nemesis: "partition" }, [
     { setting: setting("1"), ms: 1, run: { status: "invalid" } },
     { setting: setting("2"), ms: 1, stops: TRIALS },
-    { setting: setting("3"), ms: 9, stops: ["majority lost"], run: { read: kindOf(1, ["majority lost"]) } },
+    {
+      setting: setting("3"),
+      ms: 9,
+      stops: ["majority lost"],
+      run: { read: kindOf(1, ["majority lost"]) },
+    },
   ]);
   expect(recommendation.setting).toBe(2);
   expect(text).toContain("A run was INVALID with W=1");

@@ -13,8 +13,17 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(label, { recursive: true }));
 
-const WEAK = { simulate: true, readFrom: "any", writeQuorum: "0", nemesis: "partition", allowVacuous: true };
-const job = (seed: number, timeLimit = "1") => ({ test: planReference({ ...WEAK, timeLimit }, seed), kept: null });
+const WEAK = {
+  simulate: true,
+  readFrom: "any",
+  writeQuorum: "0",
+  nemesis: "partition",
+  allowVacuous: true,
+};
+const job = (seed: number, timeLimit = "1") => ({
+  test: planReference({ ...WEAK, timeLimit }, seed),
+  kept: null,
+});
 
 /** The process ids of the workers, without the guardian. */
 const listWorkers = (): readonly number[] =>
@@ -39,13 +48,20 @@ test("if a worker dies, its run fails, and another worker continues with the nex
   const stop = new AbortController();
   await withRunner({ label, signal: stop.signal }, async (runner) => {
     const lost = runner.evaluate(job(1, "10000"), "outcome");
-    const [pid = 0] = await until("a worker has started", listWorkers, (found) => found.length === 1);
+    const [pid = 0] = await until(
+      "a worker has started",
+      listWorkers,
+      (found) => found.length === 1,
+    );
     process.kill(pid, "SIGKILL");
     expect(await lost).toMatchObject({
       result: null,
       error: "the process of the run ended without a result (SIGKILL)",
     });
-    expect(await runner.evaluate(job(2), "outcome")).toMatchObject({ result: expect.any(Object), error: null });
+    expect(await runner.evaluate(job(2), "outcome")).toMatchObject({
+      result: expect.any(Object),
+      error: null,
+    });
     const running = runner.evaluate(job(3, "10000"), "outcome");
     stop.abort();
     expect(await Promise.all([running, runner.evaluate(job(4), "outcome")])).toEqual([null, null]);
@@ -54,7 +70,8 @@ test("if a worker dies, its run fails, and another worker continues with the nex
 });
 
 test("workers end when the harness is killed", async () => {
-  const endless = "sweep --simulate --write-quorum 1,2 --time-limit 10000 --runs 1 --jobs 1 --out".split(" ");
+  const endless =
+    "sweep --simulate --write-quorum 1,2 --time-limit 10000 --runs 1 --jobs 1 --out".split(" ");
   const harness = spawn(process.execPath, [program, ...endless, label], { cwd: repoRoot });
   await until("a worker has started", listWorkers, (found) => found.length === 1);
   execFileSync("kill", ["-9", String(harness.pid)]);

@@ -12,13 +12,20 @@ const equalize = (settings: readonly Setting[], fixed: Setting = SHORT) =>
 function listFamilies(setting: Setting): readonly string[] {
   const planned = planSetting(databases, { ...SHORT, ...setting }, 1);
   if (!planned.ok) throw new Error(planned.problems.join());
-  return [...new Set(createPlan(planned.value).known.map(({ name, family = name }) => family))].sort();
+  return [
+    ...new Set(createPlan(planned.value).known.map(({ name, family = name }) => family)),
+  ].sort();
 }
 
 test("modes with and without a leader get the same trials, and none loses one", () => {
   const modes = [{ mode: "leader" }, { mode: "raft" }, { mode: "quorum" }];
   expect(listFamilies({ mode: "quorum" })).toEqual(["one node isolated"]);
-  const all = ["one node cannot receive", "one node cannot send", "one node in a minority", "one node isolated"];
+  const all = [
+    "one node cannot receive",
+    "one node cannot send",
+    "one node in a minority",
+    "one node isolated",
+  ];
   expect(equalize(modes).map(listFamilies)).toEqual([all, all, all]);
 });
 

@@ -19,7 +19,11 @@ describe("values of a flag", () => {
   test("values are single values or ranges, and + stands for a comma within a value", () => {
     expect(parseValues("1..4", false)).toEqual(["1", "2", "3", "4"]);
     expect(parseValues("100..350/100,max", false)).toEqual(["100", "200", "300", "max"]);
-    expect(parseValues("none,partition,partition+kill", false)).toEqual(["none", "partition", "partition,kill"]);
+    expect(parseValues("none,partition,partition+kill", false)).toEqual([
+      "none",
+      "partition",
+      "partition,kill",
+    ]);
     expect(parseValues("2, 2..3", false)).toEqual(["2", "3"]);
   });
 
@@ -63,7 +67,9 @@ test("settings are all combinations of values, and the first flag varies slowest
 });
 
 test("a flag with an empty value is a switch", () => {
-  expect(toOptions({ nodes: "3", simulate: "", "set read-repair": "off", nemesis: "none" })).toEqual({
+  expect(
+    toOptions({ nodes: "3", simulate: "", "set read-repair": "off", nemesis: "none" }),
+  ).toEqual({
     nodes: "3",
     simulate: true,
     set: { "read-repair": "off" },
@@ -72,16 +78,23 @@ test("a flag with an empty value is a switch", () => {
 });
 
 test("a flag that can be given several times has a setting for each combination of its values", () => {
-  const { axes, fixed } = readAxes({ set: ["kill.signals=SIGKILL+SIGTERM,SIGKILL", "starve.share=0.2..0.5"] }, []);
+  const { axes, fixed } = readAxes(
+    { set: ["kill.signals=SIGKILL+SIGTERM,SIGKILL", "starve.share=0.2..0.5"] },
+    [],
+  );
   expect(axes).toEqual([{ flag: "set kill.signals", values: ["SIGKILL,SIGTERM", "SIGKILL"] }]);
   const setting = { "set kill.signals": "SIGKILL", ...fixed };
-  expect(toOptions(setting)).toEqual({ set: { "kill.signals": "SIGKILL", "starve.share": "0.2..0.5" } });
+  expect(toOptions(setting)).toEqual({
+    set: { "kill.signals": "SIGKILL", "starve.share": "0.2..0.5" },
+  });
   expect(formatArguments(setting)).toBe("--set kill.signals=SIGKILL --set starve.share=0.2..0.5");
 });
 
 test("a setting of a database takes ranges and lists, and other values stay as they are", () => {
   const problems: string[] = [];
-  expect(readAxes({ db: "store.yaml", set: ["W=1..2,5", "DIR=../a", "OPTS=-Dx=1 -v"] }, problems)).toEqual({
+  expect(
+    readAxes({ db: "store.yaml", set: ["W=1..2,5", "DIR=../a", "OPTS=-Dx=1 -v"] }, problems),
+  ).toEqual({
     axes: [{ flag: "set W", values: ["1", "2", "5"] }],
     fixed: { db: "store.yaml", "set DIR": "../a", "set OPTS": "-Dx=1 -v" },
   });

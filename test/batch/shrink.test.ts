@@ -23,20 +23,22 @@ function createSubject(faults: number): PlannedTest {
 }
 
 /**
- * Reproduces the violation if f3 lasts at least 500 ms, f5 exists, and the test has at least 3 clients, 3 nodes, 2.5 s and
- * 40 operations per second.
+ * Reproduces the violation if f3 lasts at least 500 ms, f5 exists, and the test has at least 3
+ * clients, 3 nodes, 2.5 s and 40 operations per second.
  */
 const reproduceConditionally: ReproduceViolation = async (planned) => {
   const { concurrency, timeLimitMs, rate, nodes } = planned.test;
   const faults = listKnownFaults(planned);
   const [third, fifth] = ["f3", "f5"].map((id) => faults.find((fault) => fault.id === id));
   const hasFaults = (third?.forMs ?? 0) >= 500 && fifth !== undefined;
-  const isReproduced = hasFaults && concurrency >= 3 && timeLimitMs >= 2500 && (rate ?? 0) >= 40 && nodes.length >= 3;
+  const isReproduced =
+    hasFaults && concurrency >= 3 && timeLimitMs >= 2500 && (rate ?? 0) >= 40 && nodes.length >= 3;
   return isReproduced ? 7 : null;
 };
 
 const neverAborted = new AbortController().signal;
-const names = (planned: PlannedTest): readonly string[] => listKnownFaults(planned).map(({ id }) => id);
+const names = (planned: PlannedTest): readonly string[] =>
+  listKnownFaults(planned).map(({ id }) => id);
 
 describe("shrinking", () => {
   test("keeps the two necessary faults with minimum duration, and minimizes clients and time", async () => {
@@ -143,5 +145,8 @@ describe("shrinking", () => {
 test("the largest candidate is the original test, and faults after the end are dropped", () => {
   const subject = createSubject(4);
   expect(dataOf(applyCandidate(subject, largestCandidate(subject))!)).toEqual(dataOf(subject));
-  expect(names(applyCandidate(subject, { ...largestCandidate(subject), tenths: 9 })!)).toEqual(["f1", "f2"]);
+  expect(names(applyCandidate(subject, { ...largestCandidate(subject), tenths: 9 })!)).toEqual([
+    "f1",
+    "f2",
+  ]);
 });

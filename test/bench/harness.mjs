@@ -1,5 +1,6 @@
-// Measures the overhead of the harness: throughput and latency of a closed loop on five nodes, compared with a bare client
-// loop on the same cluster, in alternating rounds. Run it after a build, on an idle machine:
+// Measures the overhead of the harness: throughput and latency of a closed loop on five nodes,
+// compared with a bare client loop on the same cluster, in alternating rounds. Run it after a
+// build, on an idle machine:
 //
 //   node test/bench/harness.mjs [rounds] [milliseconds per round]
 import { mkdtempSync, rmSync } from "node:fs";
@@ -24,7 +25,8 @@ const { nodes, protocol } = configureStore(
 const workload = workloads.register({ keys: KEYS, cas: false });
 
 const below = (n) => Math.floor(Math.random() * n);
-const quantile = (sorted, q) => sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] ?? Number.NaN;
+const quantile = (sorted, q) =>
+  sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] ?? Number.NaN;
 const median = (numbers) =>
   quantile(
     numbers.toSorted((a, b) => a - b),
@@ -32,8 +34,9 @@ const median = (numbers) =>
   );
 
 /**
- * Executes the same mix of operations as the register workload, without a generator, a history or the handling of errors.
- * Half of the clients only read. A cas expects the value that was last seen, so that it succeeds as often.
+ * Executes the same mix of operations as the register workload, without a generator, a history or
+ * the handling of errors. Half of the clients only read. A cas expects the value that was last
+ * seen, so that it succeeds as often.
  */
 async function runBareLoop(cluster, concurrency) {
   const latencies = [];
@@ -62,7 +65,9 @@ async function runBareLoop(cluster, concurrency) {
         const startMs = performance.now();
         const answer = await opened.connection.request(request, 2000);
         latencies.push(performance.now() - startMs);
-        if (answer.ok === true) lastSeen[slot] = request.op === "read" ? answer.value : (request.to ?? request.value);
+        if (answer.ok === true) {
+          lastSeen[slot] = request.op === "read" ? answer.value : (request.to ?? request.value);
+        }
       }
       opened.connection.close();
     }),
@@ -87,7 +92,9 @@ async function runHarness(cluster, concurrency, dir, round) {
     next(context) {
       const step = generator.next(context);
       if (step.kind === "op") return { ...step, next: recordLatencies(step.next) };
-      return step.kind === "pending" && step.next ? { ...step, next: recordLatencies(step.next) } : step;
+      return step.kind === "pending" && step.next
+        ? { ...step, next: recordLatencies(step.next) }
+        : step;
     },
     update(event) {
       if (event.type === "invoke") startTimes.set(event.process, event.time);
@@ -119,7 +126,14 @@ const summary = (latencies, cpu) => {
 };
 
 const dir = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
-const cluster = await startReferenceCluster({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
+const cluster = await startReferenceCluster({
+  nodes,
+  protocol,
+  fsync: true,
+  seed: 1,
+  dir,
+  portBase: null,
+});
 try {
   console.log(
     "harness compared with a bare client loop: 5 nodes, quorum R=2 W=2, closed loop, medians of",

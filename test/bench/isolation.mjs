@@ -4,7 +4,15 @@
 //   node test/bench/isolation.mjs levels
 //   node test/bench/isolation.mjs growth 10000 100000 1000000
 import { spawnSync } from "node:child_process";
-import { closeSync, mkdtempSync, openSync, rmSync, statSync, writeFileSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,9 +20,16 @@ import { fileURLToPath } from "node:url";
 const self = fileURLToPath(import.meta.url);
 const dist = (path) => import(`../../dist/checker/${path}.js`);
 
-/** Shapes of published histories. The CPU seconds of other checkers were measured on the same machine while it was busy. */
+/**
+ * Shapes of published histories. The CPU seconds of other checkers were measured on the same
+ * machine while it was busy.
+ */
 const LEVELS = [
-  ["monotonic atomic view (AWDIT: read committed)", "strong-session-monotonic-atomic-view", "AWDIT 0.67"],
+  [
+    "monotonic atomic view (AWDIT: read committed)",
+    "strong-session-monotonic-atomic-view",
+    "AWDIT 0.67",
+  ],
   ["read atomic", "strong-session-read-atomic", "AWDIT 1.1"],
   ["causal", "causal", "AWDIT 6.5"],
 ].map(([name, level, other]) => ({
@@ -67,7 +82,9 @@ const createRandom = (seed) => () => {
   return ((t ^ (t >>> 14)) >>> 0) / 4294967296;
 };
 
-/** Transactions of registers in a store that executes them one by one, or with snapshot isolation. */
+/**
+ * Transactions of registers in a store that executes them one by one, or with snapshot isolation.
+ */
 function registerEvents({ sessions, txns, ops, keys, store }) {
   const draw = createRandom(5);
   const events = [];
@@ -82,7 +99,14 @@ function registerEvents({ sessions, txns, ops, keys, store }) {
   }));
   let [clock, value] = [0, 0];
   const emit = (process, type, mops) =>
-    events.push({ index: events.length, time: events.length, process, type, f: "txn", value: mops });
+    events.push({
+      index: events.length,
+      time: events.length,
+      process,
+      type,
+      f: "txn",
+      value: mops,
+    });
   const commit = (client) => {
     const isStale = ([f, key]) => f === "w" && versions[key].at(-1)[0] > client.snapshot;
     if (store === "snapshots" && client.mops.some(isStale)) return false;
@@ -90,7 +114,11 @@ function registerEvents({ sessions, txns, ops, keys, store }) {
     const own = new Map();
     for (const mop of client.mops) {
       if (mop[0] === "w") own.set(mop[1], mop[2]);
-      else mop[2] = own.has(mop[1]) ? own.get(mop[1]) : versions[mop[1]].findLast(([since]) => since <= at)[1];
+      else {
+        mop[2] = own.has(mop[1])
+          ? own.get(mop[1])
+          : versions[mop[1]].findLast(([since]) => since <= at)[1];
+      }
     }
     clock++;
     for (const [key, written] of own) versions[key].push([clock, written]);
@@ -123,7 +151,9 @@ function registerEvents({ sessions, txns, ops, keys, store }) {
   return events;
 }
 
-/** The committed transactions without their invocations, as the files of Plume and PolySI have them. */
+/**
+ * The committed transactions without their invocations, as the files of Plume and PolySI have them.
+ */
 const formatSessions = (events) =>
   events
     .filter(({ type }) => type === "ok")
@@ -131,7 +161,10 @@ const formatSessions = (events) =>
 
 const cpuSeconds = () => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
 
-/** Runs in a child process. Reads a history, and then measures how long it takes to decide one level. */
+/**
+ * Runs in a child process. Reads a history, and then measures how long it takes to decide one
+ * level.
+ */
 async function measureLevel(file, level) {
   const { readHistoryFile } = await import("../../dist/src/directory/history-file.js");
   const { observe } = await dist("isolation/observed");
@@ -146,10 +179,17 @@ async function measureLevel(file, level) {
   console.log(JSON.stringify({ kind, prepare: prepared - begin, decide: cpuSeconds() - prepared }));
 }
 
-/** A strict serializable history: transactions take effect at one moment between invocation and completion, 20 at a time. */
+/**
+ * A strict serializable history: transactions take effect at one moment between invocation and
+ * completion, 20 at a time.
+ */
 function generate(file, workload, txns) {
   const draw = createRandom(1);
-  const [write, store, written] = [workload === "list-append" ? "append" : "w", new Map(), new Map()];
+  const [write, store, written] = [
+    workload === "list-append" ? "append" : "w",
+    new Map(),
+    new Map(),
+  ];
   const active = Array.from({ length: 10 }, (_, i) => i);
   let nextKey = 10;
   const transaction = () =>
@@ -178,7 +218,12 @@ function generate(file, workload, txns) {
     writeSync(out, `${lines.join("\n")}\n`);
     lines = [];
   };
-  const clients = Array.from({ length: 20 }, (_, process) => ({ process, step: 0, mops: [], type: "ok" }));
+  const clients = Array.from({ length: 20 }, (_, process) => ({
+    process,
+    step: 0,
+    mops: [],
+    type: "ok",
+  }));
   while (clients.length > 0) {
     const at = Math.floor(draw() * clients.length);
     const client = clients[at];
@@ -203,7 +248,10 @@ function generate(file, workload, txns) {
 async function command(file, workload) {
   process.on("exit", () => {
     console.error(
-      JSON.stringify({ seconds: cpuSeconds(), maxRssMb: Math.round(process.resourceUsage().maxRSS / 1024) }),
+      JSON.stringify({
+        seconds: cpuSeconds(),
+        maxRssMb: Math.round(process.resourceUsage().maxRSS / 1024),
+      }),
     );
   });
   process.argv = [process.argv[0], "kvtest", "check", file, "--workload", workload];
@@ -211,30 +259,48 @@ async function command(file, workload) {
 }
 
 const child = (...args) => {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [self, ...args], { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync(process.execPath, [self, ...args], {
+    encoding: "utf8",
+  });
   if (status !== 0) throw new Error(stderr);
   return { stdout, stderr };
 };
 
 const row = (widths, cells) =>
   console.log(
-    cells.map((cell, i) => (i === 0 ? String(cell).padEnd(widths[i]) : String(cell).padStart(widths[i]))).join(""),
+    cells
+      .map((cell, i) =>
+        i === 0 ? String(cell).padEnd(widths[i]) : String(cell).padStart(widths[i]),
+      )
+      .join(""),
   );
 
-/** The median of five runs. Preparing includes the checks of single reads, and is needed once for all levels. */
+/**
+ * The median of five runs. Preparing includes the checks of single reads, and is needed once for
+ * all levels.
+ */
 function levels() {
   const folder = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
   const file = join(folder, "history.jsonl");
   const widths = [48, 12, 10, 10, 10, 18];
   row(widths, ["CPU s", "answer", "prepare", "decide", "together", "others"]);
   try {
-    const untimed = LEVELS.slice(3, 5).map((shape) => ({ ...shape, name: `${shape.name}, no times` }));
+    const untimed = LEVELS.slice(3, 5).map((shape) => ({
+      ...shape,
+      name: `${shape.name}, no times`,
+    }));
     for (const shape of [...LEVELS, ...untimed]) {
       const events = registerEvents(shape);
-      const lines = untimed.includes(shape) ? formatSessions(events) : events.map((event) => JSON.stringify(event));
+      const lines = untimed.includes(shape)
+        ? formatSessions(events)
+        : events.map((event) => JSON.stringify(event));
       writeFileSync(file, lines.join("\n"));
-      const runs = Array.from({ length: 5 }, () => JSON.parse(child("--level", file, shape.level).stdout));
-      const { kind, prepare, decide } = runs.toSorted((a, b) => a.prepare + a.decide - b.prepare - b.decide)[2];
+      const runs = Array.from({ length: 5 }, () =>
+        JSON.parse(child("--level", file, shape.level).stdout),
+      );
+      const { kind, prepare, decide } = runs.toSorted(
+        (a, b) => a.prepare + a.decide - b.prepare - b.decide,
+      )[2];
       const times = [prepare, decide, prepare + decide].map((seconds) => seconds.toFixed(2));
       row(widths, [shape.name, kind, ...times, shape.other]);
     }
@@ -283,8 +349,9 @@ const [mode, ...rest] = process.argv.slice(2);
 if (mode === "--level") await measureLevel(...rest);
 else if (mode === "--command") await command(...rest);
 else if (mode === "levels") levels();
-else if (mode === "growth") growth(rest.length > 0 ? rest.map(Number) : [10_000, 100_000, 1_000_000]);
-else {
+else if (mode === "growth") {
+  growth(rest.length > 0 ? rest.map(Number) : [10_000, 100_000, 1_000_000]);
+} else {
   levels();
   console.log();
   growth([10_000, 100_000, 1_000_000]);

@@ -1,6 +1,7 @@
-// Measures how the check of registers with distinct values scales, from file to verdict. If ../shared/corpus exists, also
-// compares `kvtest check` with the measured times of Porcupine: the whole process, its part from file to verdict, and for
-// Porcupine's own logs only the check. Reports CPU time and peak memory, because other processes hardly affect them.
+// Measures how the check of registers with distinct values scales, from file to verdict. If
+// ../shared/corpus exists, also compares `kvtest check` with the measured times of Porcupine: the
+// whole process, its part from file to verdict, and for Porcupine's own logs only the check.
+// Reports CPU time and peak memory, because other processes hardly affect them.
 //
 //     npm run build && node test/bench/linearizability.mjs            10 000 to 1 000 000 operations, under a minute
 //     node test/bench/linearizability.mjs --full                      to 10 000 000, and all sizes of the corpus
@@ -52,12 +53,17 @@ function main() {
   }
 }
 
-/** The time per operation must not grow with the history. It is measured in a warm process, without compilation. */
+/**
+ * The time per operation must not grow with the history. It is measured in a warm process, without
+ * compilation.
+ */
 function growth(dir, sizes) {
   const warm = join(dir, "warm.jsonl");
   child("generate", warm, "200000");
   console.log("distinct values, 50 processes, 1000 keys; CPU time, medians of 5 processes");
-  console.log("operations       bytes   verdict   file to verdict     per operation, warm process       peak memory");
+  console.log(
+    "operations       bytes   verdict   file to verdict     per operation, warm process       peak memory",
+  );
   for (const size of sizes) {
     const file = join(dir, `${size}.jsonl`);
     child("generate", file, `${size}`);
@@ -76,7 +82,9 @@ function growth(dir, sizes) {
 function compareWithPorcupine(dir) {
   const { histories } = JSON.parse(readFileSync(join(corpus, "scaling.json"), "utf8"));
   const chosen = histories.filter(({ generator: { ops, procs, values, keys } }) =>
-    full ? ops >= 10_000 : ops === 10_000 && (keys > 0 ? procs === 50 : procs >= 20) && values === "5",
+    full
+      ? ops >= 10_000
+      : ops === 10_000 && (keys > 0 ? procs === 50 : procs >= 20) && values === "5",
   );
   const start = median(() => program(dir, ["-e", "0"]), 5);
   console.log(
@@ -89,12 +97,14 @@ function compareWithPorcupine(dir) {
     const args = Object.entries(generator).flatMap(([name, value]) => [`--${name}`, `${value}`]);
     spawnSync(process.execPath, [join(corpus, "generate.mjs"), path, ...args]);
     const result = median(() => program(dir, [commandLine, "check", path]));
-    slower += porcupine.verdict === verdict && result.fileMs > porcupine.parse_plus_check_wall_ms ? 1 : 0;
+    slower +=
+      porcupine.verdict === verdict && result.fileMs > porcupine.parse_plus_check_wall_ms ? 1 : 0;
     const between = `${result.fileMs.toFixed(0)} ms`;
-    const same = result.valid === (verdict === "ok" ? "valid" : "invalid") ? "" : `  DIFFERS from ${verdict}`;
+    const same =
+      result.valid === (verdict === "ok" ? "valid" : "invalid") ? "" : `  DIFFERS from ${verdict}`;
     const ours = `${result.cpuMs.toFixed(0)} ms (${result.wallMs.toFixed(0)} ms)`.padStart(17);
-    const [alone, parsed] = [porcupine.check_cpu_ms, porcupine.parse_plus_check_wall_ms].map((ms) =>
-      ms === undefined ? "-" : `${ms.toFixed(0)} ms`,
+    const [alone, parsed] = [porcupine.check_cpu_ms, porcupine.parse_plus_check_wall_ms].map(
+      (ms) => (ms === undefined ? "-" : `${ms.toFixed(0)} ms`),
     );
     const theirs = `${alone}, ${parsed}`;
     const answer = porcupine.verdict === verdict ? "" : `  (${porcupine.verdict})`;
@@ -113,7 +123,9 @@ function mb({ rssMb }) {
 }
 
 function child(...args) {
-  const { stdout, stderr, status } = spawnSync(process.execPath, [self, ...args], { encoding: "utf8" });
+  const { stdout, stderr, status } = spawnSync(process.execPath, [self, ...args], {
+    encoding: "utf8",
+  });
   if (status !== 0) throw new Error(`${args.join(" ")} failed: ${stderr}`);
   return stdout === "" ? null : JSON.parse(stdout);
 }
@@ -126,10 +138,15 @@ function median(run, rounds = 5) {
 function report(file, check) {
   const valid = check(file);
   const { userCPUTime, systemCPUTime, maxRSS } = process.resourceUsage();
-  console.log(JSON.stringify({ valid, cpuMs: (userCPUTime + systemCPUTime) / 1000, rssMb: maxRSS / 1024 }));
+  console.log(
+    JSON.stringify({ valid, cpuMs: (userCPUTime + systemCPUTime) / 1000, rssMb: maxRSS / 1024 }),
+  );
 }
 
-/** Runs Node.js and returns its resource usage. `fileMs` is the CPU time from opening the history to the first output. */
+/**
+ * Runs Node.js and returns its resource usage. `fileMs` is the CPU time from opening the history to
+ * the first output.
+ */
 function program(dir, args) {
   const hook = join(dir, "report-usage.cjs");
   if (!existsSync(hook)) writeFileSync(hook, `(${reportUsage.toString()})();\n`);
@@ -137,7 +154,10 @@ function program(dir, args) {
     stdio: ["ignore", "ignore", "ignore", "pipe"],
     encoding: "utf8",
   });
-  return { valid: ["valid", "invalid", "unknown"][status] ?? `exit ${status}`, ...JSON.parse(output[3]) };
+  return {
+    valid: ["valid", "invalid", "unknown"][status] ?? `exit ${status}`,
+    ...JSON.parse(output[3]),
+  };
 }
 
 function reportUsage() {
@@ -172,7 +192,10 @@ function reportUsage() {
   });
 }
 
-/** Checks Porcupine's logs of etcd and of a key-value store five times in one process, without the time to read them. */
+/**
+ * Checks Porcupine's logs of etcd and of a key-value store five times in one process, without the
+ * time to read them.
+ */
 function logs() {
   const { verdicts, passes, porcupineMs } = child("logs");
   const median = passes.toSorted((a, b) => a - b)[2];
@@ -190,7 +213,8 @@ function reportLogs() {
     return {
       history: found.history,
       expected: verdict === "ok" ? "valid" : "invalid",
-      porcupineMs: (porcupine.strict_failed_cas_no_hash ?? porcupine.partitioned_by_key_with_hash).check_cpu_ms,
+      porcupineMs: (porcupine.strict_failed_cas_no_hash ?? porcupine.partitioned_by_key_with_hash)
+        .check_cpu_ms,
     };
   });
   let same = 0;
@@ -215,7 +239,11 @@ function reportWarm(warm, file) {
   for (let round = 0; round < rounds; round++) valid = checkFile(file);
   const { user, system } = process.cpuUsage(before);
   console.log(
-    JSON.stringify({ valid, cpuMs: (user + system) / 1000 / rounds, rssMb: process.resourceUsage().maxRSS / 1024 }),
+    JSON.stringify({
+      valid,
+      cpuMs: (user + system) / 1000 / rounds,
+      rssMb: process.resourceUsage().maxRSS / 1024,
+    }),
   );
 }
 
@@ -229,12 +257,16 @@ function checkFile(file) {
 function eachChunk(file, take) {
   const descriptor = openSync(file, "r");
   const chunk = Buffer.allocUnsafe(1 << 20);
-  for (let size = readSync(descriptor, chunk); size > 0; size = readSync(descriptor, chunk))
+  for (let size = readSync(descriptor, chunk); size > 0; size = readSync(descriptor, chunk)) {
     take(chunk.subarray(0, size));
+  }
   closeSync(descriptor);
 }
 
-/** A simulated map of registers: half reads, a quarter writes of new values, a quarter cas, 1 % crash. */
+/**
+ * A simulated map of registers: half reads, a quarter writes of new values, a quarter cas, 1 %
+ * crash.
+ */
 function generate(file, operations) {
   const [processes, keys] = [50, 1000];
   let seed = 7;
@@ -286,7 +318,14 @@ function generate(file, operations) {
       if (draw() < 0.01) {
         write(slot, "info", op, op.argument);
         names[slot] = nextProcess++;
-      } else write(slot, op.f === "cas" && op.result === null ? "fail" : "ok", op, op.result ?? op.argument);
+      } else {
+        write(
+          slot,
+          op.f === "cas" && op.result === null ? "fail" : "ok",
+          op,
+          op.result ?? op.argument,
+        );
+      }
     }
   }
   writeSync(descriptor, lines);

@@ -1,11 +1,13 @@
-// Measures the overhead of links for real stores: clients use one cluster with links and one without (`--network direct`)
-// in alternating rounds. First they send operations as fast as possible, and then at half of that rate, to measure the link
-// without waiting for the processor. Run it after a build, on a quiet machine:
+// Measures the overhead of links for real stores: clients use one cluster with links and one
+// without (`--network direct`) in alternating rounds. First they send operations as fast as
+// possible, and then at half of that rate, to measure the link without waiting for the processor.
+// Run it after a build, on a quiet machine:
 //
 //   node test/bench/link-store.mjs [milliseconds per round] [rounds]
 //
-// An operation of the reference store uses several links, because its replicas also communicate through links. An external
-// database (redis, etcd) is a single process here, and only its clients use a link.
+// An operation of the reference store uses several links, because its replicas also communicate
+// through links. An external database (redis, etcd) is a single process here, and only its clients
+// use a link.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -22,7 +24,8 @@ const [roundMs = 2_000, rounds = 5] = process.argv.slice(2).map(Number);
 const KEYS = 10;
 const scratch = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
 
-const quantile = (sorted, q) => sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] ?? Number.NaN;
+const quantile = (sorted, q) =>
+  sorted[Math.min(sorted.length - 1, Math.floor(q * sorted.length))] ?? Number.NaN;
 const median = (list) => list.toSorted((a, b) => a - b)[Math.floor(list.length / 2)];
 
 /** User and system time of a process, in microseconds. */
@@ -33,8 +36,8 @@ function cpuUsOf(pid) {
 }
 
 /**
- * `dial()` opens a client, and its `act(n)` executes the nth operation. `pids` are the processes of the store. `rate` is the
- * number of operations of all clients per second; null: no limit.
+ * `dial()` opens a client, and its `act(n)` executes the nth operation. `pids` are the processes of
+ * the store. `rate` is the number of operations of all clients per second; null: no limit.
  */
 async function round({ dial, pids }, clients, rate) {
   const opened = await Promise.all(Array.from({ length: clients }, (_, client) => dial(client)));
@@ -78,11 +81,13 @@ async function compare(title, targets, clients) {
 async function compareAt(title, targets, clients, rate) {
   const names = Object.keys(targets);
   const results = Object.fromEntries(names.map((target) => [target, []]));
-  for (let i = 0; i < rounds; i++)
+  for (let i = 0; i < rounds; i++) {
     for (const target of names) results[target].push(await round(targets[target], clients, rate));
+  }
   const of = (target, name) => median(results[target].map((result) => result[name]));
   for (const target of names.slice(1)) {
-    const both = (name, digits) => `${of("direct", name).toFixed(digits)} ${of(target, name).toFixed(digits)}`;
+    const both = (name, digits) =>
+      `${of("direct", name).toFixed(digits)} ${of(target, name).toFixed(digits)}`;
     console.log(
       `${title.padEnd(44)} ${String(clients).padStart(3)} clients, ${target.padEnd(19)} ops/s ${both("rate", 0)} (x${(of(target, "rate") / of("direct", "rate")).toFixed(2)})  ` +
         `p50 ${both("p50", 2)}  p99 ${both("p99", 2)} (${(of(target, "p99") - of("direct", "p99")).toFixed(2)} ms more)  us CPU per operation ${both("cpuUs", 0)}`,
@@ -114,7 +119,8 @@ async function measureReferenceStore(flags, clientCounts) {
         recordMessages: true,
       });
       clusters[target] = cluster;
-      const home = (client) => (protocol.mode === "leader" ? nodes[0] : nodes[client % nodes.length]);
+      const home = (client) =>
+        protocol.mode === "leader" ? nodes[0] : nodes[client % nodes.length];
       targets[target] = {
         pids: cluster.nodes.map(({ pid }) => pid),
         async dial(client) {
@@ -123,15 +129,19 @@ async function measureReferenceStore(flags, clientCounts) {
           return {
             act: (n) => {
               const key = `k${(client + n) % KEYS}`;
-              return at.connection.request(n % 2 === 0 ? { op: "read", key } : { op: "write", key, value: n }, 5_000);
+              return at.connection.request(
+                n % 2 === 0 ? { op: "read", key } : { op: "write", key, value: n },
+                5_000,
+              );
             },
             close: () => at.connection.close(),
           };
         },
       };
     }
-    for (const clients of clientCounts)
+    for (const clients of clientCounts) {
       await compare(`reference store, ${nodes.length} nodes, ${protocol.mode}`, targets, clients);
+    }
   } finally {
     for (const cluster of Object.values(clusters)) await cluster.stop();
   }
@@ -154,7 +164,10 @@ async function measureExternalDatabase(title, program, args, client, clientCount
     return;
   }
   const port = await freePort();
-  const child = spawn(program, await args(port), { stdio: "ignore", cwd: mkdtempSync(join(scratch, `${program}-`)) });
+  const child = spawn(program, await args(port), {
+    stdio: "ignore",
+    cwd: mkdtempSync(join(scratch, `${program}-`)),
+  });
   // Also kills the program if the benchmark is interrupted.
   const kill = () => child.kill("SIGKILL");
   process.once("exit", kill);
@@ -188,7 +201,8 @@ async function measureExternalDatabase(title, program, args, client, clientCount
   }
 }
 
-const command = (...words) => `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
+const command = (...words) =>
+  `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join("")}`;
 
 /** Sends one command at a time, and waits for its reply. */
 async function redisClient(dial) {
@@ -198,7 +212,9 @@ async function redisClient(dial) {
     act: (n) =>
       new Promise((resolve, reject) => {
         socket.once("data", resolve).once("error", reject);
-        socket.write(n % 2 === 0 ? command("INCR", "a") : command("SET", `k${n % KEYS}`, String(n)));
+        socket.write(
+          n % 2 === 0 ? command("INCR", "a") : command("SET", `k${n % KEYS}`, String(n)),
+        );
       }).finally(() => socket.removeAllListeners("error").on("error", () => undefined)),
     close: () => socket.destroy(),
   };
@@ -228,11 +244,20 @@ async function etcdClient(dial) {
   };
 }
 
-const redisArgs = async (port) => ["--port", String(port), "--appendonly", "yes", "--appendfsync", "always"];
+const redisArgs = async (port) => [
+  "--port",
+  String(port),
+  "--appendonly",
+  "yes",
+  "--appendfsync",
+  "always",
+];
 
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(255));
 try {
-  console.log(`medians of ${rounds} rounds of ${roundMs} ms in turn; half reads, half writes; direct and linked`);
+  console.log(
+    `medians of ${rounds} rounds of ${roundMs} ms in turn; half reads, half writes; direct and linked`,
+  );
   await measureReferenceStore({}, [10, 50]);
   await measureReferenceStore({ mode: "quorum" }, [10, 50]);
   const etcdArgs = async (port) => {
@@ -246,10 +271,30 @@ try {
       "--initial-cluster",
       `default=${peer}`,
     ];
-    return ["--data-dir", "data", "--listen-client-urls", at, "--advertise-client-urls", at, ...peers];
+    return [
+      "--data-dir",
+      "data",
+      "--listen-client-urls",
+      at,
+      "--advertise-client-urls",
+      at,
+      ...peers,
+    ];
   };
-  await measureExternalDatabase("etcd, one process, synced", "etcd", etcdArgs, etcdClient, [10, 50]);
-  await measureExternalDatabase("redis, one process, synced", "redis-server", redisArgs, redisClient, [10, 50]);
+  await measureExternalDatabase(
+    "etcd, one process, synced",
+    "etcd",
+    etcdArgs,
+    etcdClient,
+    [10, 50],
+  );
+  await measureExternalDatabase(
+    "redis, one process, synced",
+    "redis-server",
+    redisArgs,
+    redisClient,
+    [10, 50],
+  );
 } finally {
   rmSync(scratch, { recursive: true, force: true });
 }

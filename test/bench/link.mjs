@@ -1,10 +1,12 @@
-// Measures the overhead of a link without faults: clients send requests to an echo server in another process, directly and
-// through a link, in alternating rounds. The link is used through its Unix
-// socket, as the nodes of the reference store do on Linux; and through its port, as all others do. Run it after a build:
+// Measures the overhead of a link without faults: clients send requests to an echo server in
+// another process, directly and through a link, in alternating rounds. The link is used through its
+// Unix socket, as the nodes of the reference store do on Linux; and through its port, as all others
+// do. Run it after a build:
 //
 //   node test/bench/link.mjs [connections] [rounds] [milliseconds per round]
 //
-// `SERVER_US` simulates the work of a store: the server is busy for so many microseconds before each reply.
+// `SERVER_US` simulates the work of a store: the server is busy for so many microseconds before
+// each reply.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -33,7 +35,9 @@ const program = `
   process.on("message", () => process.send({ cpu: process.cpuUsage() }));
   process.on("disconnect", () => process.exit());
 `;
-const server = spawn(process.execPath, ["-e", program], { stdio: ["ignore", "inherit", "inherit", "ipc"] });
+const server = spawn(process.execPath, ["-e", program], {
+  stdio: ["ignore", "inherit", "inherit", "ipc"],
+});
 const [{ port, path }] = await once(server, "message");
 const direct = { host: "127.0.0.1", port };
 const tcp = await openLinks({ nodes: ["n1"] });
@@ -92,7 +96,8 @@ async function round(dial) {
   const cpu = (await cpuMs()) - before;
   for (const socket of sockets) socket.destroy();
   latenciesMs.sort((a, b) => a - b);
-  const quantile = (q) => latenciesMs[Math.min(latenciesMs.length - 1, Math.floor(q * latenciesMs.length))];
+  const quantile = (q) =>
+    latenciesMs[Math.min(latenciesMs.length - 1, Math.floor(q * latenciesMs.length))];
   return {
     rate: (latenciesMs.length / wallMs) * 1_000,
     p50: quantile(0.5),
@@ -104,10 +109,13 @@ async function round(dial) {
 const median = (list) => list.toSorted((a, b) => a - b)[Math.floor(list.length / 2)];
 const results = Object.fromEntries(Object.keys(routes).map((route) => [route, []]));
 for (const dial of Object.values(routes)) await round(dial);
-for (let i = 0; i < rounds; i++)
+for (let i = 0; i < rounds; i++) {
   for (const [route, dial] of Object.entries(routes)) results[route].push(await round(dial));
+}
 const of = (route, name) => median(results[route].map((result) => result[name]));
-console.log(`${connections} connections, ${rounds} rounds of ${roundMs} ms, server works ${workUs} us; medians`);
+console.log(
+  `${connections} connections, ${rounds} rounds of ${roundMs} ms, server works ${workUs} us; medians`,
+);
 for (const route of Object.keys(routes)) {
   const ratio = (name) => (of(route, name) / of("direct", name)).toFixed(2);
   console.log(

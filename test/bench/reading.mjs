@@ -1,5 +1,6 @@
-// Measures the time to read histories of increasing size, compared with JSON.parse of each line, which only creates objects,
-// and the total time of `kvtest check`. Reports the CPU time of a process, and the best of several runs.
+// Measures the time to read histories of increasing size, compared with JSON.parse of each line,
+// which only creates objects, and the total time of `kvtest check`. Reports the CPU time of a
+// process, and the best of several runs.
 //
 //   npm run build && node test/bench/reading.mjs [operations ...]       default 10000 to 1000000; 10000000 takes minutes
 import { spawnSync } from "node:child_process";
@@ -19,14 +20,17 @@ else main([mode, ...rest].filter((size) => size !== undefined).map(Number));
 
 function main(sizes) {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
-  console.log("operations       bytes   JSON.parse by line         reading  operations/s     all checks   peak memory");
+  console.log(
+    "operations       bytes   JSON.parse by line         reading  operations/s     all checks   peak memory",
+  );
   try {
     for (const size of sizes.length === 0 ? [1e4, 1e5, 1e6] : sizes) {
       const file = join(dir, `${size}.jsonl`);
       spawnSync(process.execPath, [generator, "generate", file, `${size}`]);
       const bytes = statSync(file).size;
       const rounds = size > 1e6 ? 1 : 5;
-      const speed = ({ cpuMs }) => `${cpuMs.toFixed(0)} ms, ${(bytes / 1e3 / cpuMs).toFixed(0)} MB/s`.padStart(19);
+      const speed = ({ cpuMs }) =>
+        `${cpuMs.toFixed(0)} ms, ${(bytes / 1e3 / cpuMs).toFixed(0)} MB/s`.padStart(19);
       const [parsed, read] = ["parse", "read"].map((each) => best(rounds, [each, file]));
       const all = best(rounds, ["check", file]);
       console.log(
@@ -45,7 +49,9 @@ function seconds({ cpuMs }) {
 
 function best(rounds, args) {
   const results = Array.from({ length: rounds }, () => {
-    const { stdout, stderr, status } = spawnSync(process.execPath, [self, ...args], { encoding: "utf8" });
+    const { stdout, stderr, status } = spawnSync(process.execPath, [self, ...args], {
+      encoding: "utf8",
+    });
     if (status !== 0) throw new Error(`${args.join(" ")} failed: ${stderr}`);
     return JSON.parse(stdout);
   });
@@ -56,7 +62,9 @@ async function report(file, read) {
   const begun = process.cpuUsage();
   await read(file);
   const { user, system } = process.cpuUsage(begun);
-  console.log(JSON.stringify({ cpuMs: (user + system) / 1000, rssMb: process.resourceUsage().maxRSS / 1024 }));
+  console.log(
+    JSON.stringify({ cpuMs: (user + system) / 1000, rssMb: process.resourceUsage().maxRSS / 1024 }),
+  );
 }
 
 /** Executes the command, and prints its resource usage instead of the verdict. */
@@ -65,7 +73,9 @@ async function reportCommand(args) {
   process.stdout.write = () => true;
   process.on("exit", (status) => {
     const { userCPUTime, systemCPUTime, maxRSS } = process.resourceUsage();
-    print(JSON.stringify({ status, cpuMs: (userCPUTime + systemCPUTime) / 1000, rssMb: maxRSS / 1024 }));
+    print(
+      JSON.stringify({ status, cpuMs: (userCPUTime + systemCPUTime) / 1000, rssMb: maxRSS / 1024 }),
+    );
   });
   process.argv = [process.argv[0], "kvtest", "check", ...args];
   await import("../../dist/src/cli/main.js");
@@ -79,7 +89,10 @@ async function readHistory(file) {
 /** Reads in chunks, because Node.js limits the length of a string. */
 async function parseLines(file) {
   let [events, rest] = [0, ""];
-  for await (const chunk of createReadStream(file, { encoding: "latin1", highWaterMark: 1 << 20 })) {
+  for await (const chunk of createReadStream(file, {
+    encoding: "latin1",
+    highWaterMark: 1 << 20,
+  })) {
     const lines = `${rest}${chunk}`.split("\n");
     rest = lines.pop();
     for (const line of lines) events += JSON.parse(line) ? 1 : 0;

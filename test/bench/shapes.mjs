@@ -1,5 +1,6 @@
-// Draws shapes of histories, and compares the CPU time of `kvtest check` on each one with and without a violation. A violation
-// should cost at most three times as much as its valid twin, so the worst ratios show where a checker is slow.
+// Draws shapes of histories, and compares the CPU time of `kvtest check` on each one with and
+// without a violation. A violation should cost at most three times as much as its valid twin, so
+// the worst ratios show where a checker is slow.
 //
 //     npm run build && node test/bench/shapes.mjs          100 shapes with a random seed, about five minutes
 //     node test/bench/shapes.mjs SEED COUNT [FIRST]        the same shapes again, from the one with the number FIRST
@@ -11,14 +12,17 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const commandLine = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));
-const [seed = Math.floor(Math.random() * 1e6), count = 100, first = 0] = process.argv.slice(2).map(Number);
+const [seed = Math.floor(Math.random() * 1e6), count = 100, first = 0] = process.argv
+  .slice(2)
+  .map(Number);
 const TIMEOUT_MS = 10_000;
 /** A wrong answer comes from the state of this many changes ago. */
 const AGE = 40;
 
 /**
- * `request` returns [f, argument, key of a row]. `step` returns [state, answer], or null if the operation fails. Objects with
- * `isWhole` have all keys in one state. Those with `isOwn` are given to kvtest as a model of the user.
+ * `request` returns [f, argument, key of a row]. `step` returns [state, answer], or null if the
+ * operation fails. Objects with `isWhole` have all keys in one state. Those with `isOwn` are given
+ * to kvtest as a model of the user.
  */
 const MODELS = {
   register: {
@@ -28,7 +32,8 @@ const MODELS = {
   },
   cas: {
     init: null,
-    request: ({ pick, value }, held) => pick(["read", null], ["write", value()], ["cas", [held, value()]]),
+    request: ({ pick, value }, held) =>
+      pick(["read", null], ["write", value()], ["cas", [held, value()]]),
     step(held, f, argument) {
       if (f !== "cas") return MODELS.register.step(held, f, argument);
       return held === argument[0] ? [argument[1], argument] : null;
@@ -37,8 +42,15 @@ const MODELS = {
   text: {
     init: "",
     request: ({ pick, value }) =>
-      pick(["get", null], ["get", null], ["put", `p${value()}`], ["append", `a${value()}`], ["append", `a${value()}`]),
-    step: (text, f, argument) => (f === "get" ? [text, text] : [f === "put" ? argument : text + argument, argument]),
+      pick(
+        ["get", null],
+        ["get", null],
+        ["put", `p${value()}`],
+        ["append", `a${value()}`],
+        ["append", `a${value()}`],
+      ),
+    step: (text, f, argument) =>
+      f === "get" ? [text, text] : [f === "put" ? argument : text + argument, argument],
   },
   queue: {
     init: [],
@@ -59,7 +71,12 @@ const MODELS = {
       const name = (number) => `k${`${number}`.padStart(3, "0")}`;
       const key = name(below(4 * keys));
       const low = below(4 * keys - 3);
-      const range = { from: name(low), to: name(low + 4), limit: pick(null, null, 2), descending: pick(false, true) };
+      const range = {
+        from: name(low),
+        to: name(low + 4),
+        limit: pick(null, null, 2),
+        descending: pick(false, true),
+      };
       return pick(
         ["put", value(), key],
         ["put", value(), key],
@@ -84,11 +101,20 @@ const MODELS = {
     init: {},
     request: ({ pick, below, value, keys }) => [
       "txn",
-      Array.from({ length: 1 + below(4) }, () => pick(["r", below(4 * keys), null], ["w", below(4 * keys), value()])),
+      Array.from({ length: 1 + below(4) }, () =>
+        pick(["r", below(4 * keys), null], ["w", below(4 * keys), value()]),
+      ),
     ],
     step(before, _, steps) {
       const rows = { ...before };
-      return [rows, steps.map(([f, key, value]) => [f, key, f === "r" ? (rows[key] ?? null) : (rows[key] = value)])];
+      return [
+        rows,
+        steps.map(([f, key, value]) => [
+          f,
+          key,
+          f === "r" ? (rows[key] ?? null) : (rows[key] = value),
+        ]),
+      ];
     },
   },
   // A revision and eight keys, as in etcd. Every answer has the revision.
@@ -97,7 +123,12 @@ const MODELS = {
     isOwn: true,
     init: [0, 0, 0, 0, 0, 0, 0, 0, 0],
     request: ({ pick, below, value }) =>
-      pick(["store", [1 + below(8), value()]], ["store", [1 + below(8), 0]], ["look", [1 + below(8)]], ["look", []]),
+      pick(
+        ["store", [1 + below(8), value()]],
+        ["store", [1 + below(8), 0]],
+        ["look", [1 + below(8)]],
+        ["look", []],
+      ),
     step: (state, f, [key, value]) => {
       if (f === "look") return [state, key === undefined ? state : [state[0], state[key]]];
       return [state.with(0, state[0] + 1).with(key, value), [state[0] + 1]];
@@ -120,7 +151,10 @@ const MODELS = {
   },
 };
 
-/** How the store goes wrong, once. Each takes the latest states, and returns the state from which an operation is answered. */
+/**
+ * How the store goes wrong, once. Each takes the latest states, and returns the state from which an
+ * operation is answered.
+ */
 const VIOLATIONS = {
   "stale answer": (states) => states[0],
   "slightly stale answer": (states) => states.at(-Math.min(states.length, AGE / 4)),
@@ -161,7 +195,9 @@ function drawShape(number) {
   };
 }
 
-/** The events of busy clients, as lines of JSON. Half of the operations that time out take effect. */
+/**
+ * The events of busy clients, as lines of JSON. Half of the operations that time out take effect.
+ */
 function generate(shape, violation) {
   const model = MODELS[shape.model];
   const draws = createDraws(shape.seed);
@@ -171,7 +207,9 @@ function generate(shape, violation) {
   const clients = Array.from({ length: shape.clients }, (_, process) => ({ process, op: null }));
   const lines = [];
   const record = ({ process, op: { f, key } }, type, content) =>
-    lines.push(JSON.stringify({ time: 1000 * lines.length, process, type, f, key, value: content }));
+    lines.push(
+      JSON.stringify({ time: 1000 * lines.length, process, type, f, key, value: content }),
+    );
   let begun = 0;
   let pending = violation;
   const execute = (op) => {
@@ -199,7 +237,10 @@ function generate(shape, violation) {
     if (op === null) {
       if (begun === shape.operations) continue;
       const object = draws.below(objects.length);
-      const [f, argument, row] = model.request({ ...draws, value, keys: shape.keys }, objects[object].at(-1));
+      const [f, argument, row] = model.request(
+        { ...draws, value, keys: shape.keys },
+        objects[object].at(-1),
+      );
       client.op = { states: objects[object], f, argument, key: model.isWhole ? row : `k${object}` };
       record(client, "invoke", argument);
       begun++;
@@ -243,7 +284,10 @@ function check(folder, name, shape, violation) {
     },
   );
   if (status === null) return { verdict: "no answer", seconds: TIMEOUT_MS / 1000 };
-  return { verdict: ["valid", "invalid", "unknown"][status] ?? `exit ${status}`, seconds: Number(output[3]) };
+  return {
+    verdict: ["valid", "invalid", "unknown"][status] ?? `exit ${status}`,
+    seconds: Number(output[3]),
+  };
 }
 
 function reportUsage() {
@@ -278,13 +322,17 @@ try {
     if (valid.verdict === "invalid") process.exitCode = 1;
   }
   // Concurrent operations may explain a wrong answer.
-  const compared = rows.filter(({ broken }) => broken.verdict !== "valid" && broken.verdict !== "skipped");
+  const compared = rows.filter(
+    ({ broken }) => broken.verdict !== "valid" && broken.verdict !== "skipped",
+  );
   const undecided = rows.filter(({ valid }) => valid.verdict !== "valid").length;
   const slow = compared.filter(({ ratio }) => ratio > 3).length;
   console.log(
     `\n${slow} of ${compared.length} violations took more than three times as long. ${undecided} valid twins did not pass. The worst:`,
   );
-  for (const row of compared.sort((a, b) => b.ratio - a.ratio).slice(0, 5)) console.log(formatRow(row));
+  for (const row of compared.sort((a, b) => b.ratio - a.ratio).slice(0, 5)) {
+    console.log(formatRow(row));
+  }
 } finally {
   if (process.env["KEEP"] === undefined) rmSync(folder, { recursive: true, force: true });
 }

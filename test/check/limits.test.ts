@@ -6,16 +6,33 @@ import { createLimitChecker } from "../../src/check/limits.js";
 
 const MS = 1e6;
 
-/** Operations are [process, f, value, start ms, end ms, type]. There is one partition from 100 to 200 ms. */
+/**
+ * Operations are [process, f, value, start ms, end ms, type]. There is one partition from 100 to
+ * 200 ms.
+ */
 function historyOf(
-  operations: readonly (readonly [number, string, number | null, number, number, "ok" | "fail" | "info"])[],
+  operations: readonly (readonly [
+    number,
+    string,
+    number | null,
+    number,
+    number,
+    "ok" | "fail" | "info",
+  ])[],
 ) {
   const events: (HistoryEvent & { order: number })[] = [];
   const add = (time: number, event: object): void =>
     void events.push({ ...event, time: time * MS, order: time } as never);
   for (const [process, f, value, from, to, type] of operations) {
     add(from, { process, type: "invoke", f, key: "k", value: f === "read" ? null : value });
-    add(to, { process, type, f, key: "k", value, ...(type === "ok" ? {} : { error: "timeout: no answer" }) });
+    add(to, {
+      process,
+      type,
+      f,
+      key: "k",
+      value,
+      ...(type === "ok" ? {} : { error: "timeout: no answer" }),
+    });
   }
   const fault = { process: "nemesis", type: "info", f: "partition", fault: "f1", value: null };
   add(100, { ...fault, phase: "begin" });
@@ -33,10 +50,14 @@ const history = historyOf([
   [0, "write", 3, 300, 301, "ok"],
 ]);
 const measure = (text: string) => {
-  const { status, details } = judgeHistory(history, { claims: [], checkers: [createLimitChecker(text)] }).verdicts.at(
-    -1,
-  )!;
-  return [status === "unknown" ? null : status === "valid", (details as { value: number | null }).value];
+  const { status, details } = judgeHistory(history, {
+    claims: [],
+    checkers: [createLimitChecker(text)],
+  }).verdicts.at(-1)!;
+  return [
+    status === "unknown" ? null : status === "valid",
+    (details as { value: number | null }).value,
+  ];
 };
 
 test("latencies are measured for the given kind and period", () => {

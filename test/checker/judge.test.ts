@@ -20,12 +20,22 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
     { index: 0, type: "invoke", ...write },
     { index: 1, type: "ok", ...write },
   ]);
-  const options = { claims: ["linearizable"], plannedFaults: [], allowVacuous: true, convergenceTimeoutMs: 0 } as const;
-  const { status, verdicts } = judgeHistory(history, { ...options, model: broken, informational: [] });
+  const options = {
+    claims: ["linearizable"],
+    plannedFaults: [],
+    allowVacuous: true,
+    convergenceTimeoutMs: 0,
+  } as const;
+  const { status, verdicts } = judgeHistory(history, {
+    ...options,
+    model: broken,
+    informational: [],
+  });
   expect(status).toBe("unknown");
   expect(verdicts).toMatchObject([
     {
-      because: "the checker failed: the model broken failed in step at write (#0): division by zero",
+      because:
+        "the checker failed: the model broken failed in step at write (#0): division by zero",
       details: { stack: expect.stringContaining("judge.test.ts") },
     },
   ]);
@@ -33,12 +43,17 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
 
 test("a violation names only the claims that are violated", () => {
   const consistency = ["strong-read-committed", "strong-session-serializable"];
-  const { verdict } = checkHistory(inTurn("txn [[:append 3 1]]", "txn [[:r 3 nil]] -> [[:r 3 []]]"), {
-    workload: { consistency },
-  });
-  expect(nameViolatedProperty(verdict.verdicts[0]!)).toBe("strong-session-serializable");
-  const stale = checkHistory(inTurn("write 1", "read nil"), { consistency: ["monotonic-reads", "read-your-writes"] });
-  expect(nameViolatedProperty(stale.verdict.verdicts.find(({ checker }) => checker === "consistency")!)).toBe(
-    "read-your-writes",
+  const { verdict } = checkHistory(
+    inTurn("txn [[:append 3 1]]", "txn [[:r 3 nil]] -> [[:r 3 []]]"),
+    {
+      workload: { consistency },
+    },
   );
+  expect(nameViolatedProperty(verdict.verdicts[0]!)).toBe("strong-session-serializable");
+  const stale = checkHistory(inTurn("write 1", "read nil"), {
+    consistency: ["monotonic-reads", "read-your-writes"],
+  });
+  expect(
+    nameViolatedProperty(stale.verdict.verdicts.find(({ checker }) => checker === "consistency")!),
+  ).toBe("read-your-writes");
 });

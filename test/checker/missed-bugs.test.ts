@@ -1,4 +1,7 @@
-/** Histories that random tests rarely draw. A plausible one-line mistake gives each of them the wrong verdict. */
+/**
+ * Histories that random tests rarely draw. A plausible one-line mistake gives each of them the
+ * wrong verdict.
+ */
 
 import { expect, test } from "vitest";
 import { checkLinearizable, checkWorkload, readHistory } from "../../checker/index.js";
@@ -10,7 +13,12 @@ function read(events: readonly object[]) {
   return result.history;
 }
 const txn = (process: number, value: unknown[][], type = "ok") => [
-  { process, type: "invoke", f: "txn", value: value.map(([f, k, v]) => [f, k, f === "r" ? null : v]) },
+  {
+    process,
+    type: "invoke",
+    f: "txn",
+    value: value.map(([f, k, v]) => [f, k, f === "r" ? null : v]),
+  },
   { process, type, f: "txn", value },
 ];
 const level = (name: string, events: object[]) =>
@@ -35,7 +43,7 @@ test("a poll may return a message that is sent while it is open", () => {
 
 test("a fractured read is found for every key of a large transaction", () => {
   const writes = Array.from({ length: 12 }, (_, k) => ["w", k, 1]);
-  for (let k = 1; k < 12; k++)
+  for (let k = 1; k < 12; k++) {
     expect(
       level("read-atomic", [
         ...txn(0, writes),
@@ -45,4 +53,5 @@ test("a fractured read is found for every key of a large transaction", () => {
         ]),
       ]),
     ).toBe("invalid");
+  }
 });

@@ -1,4 +1,11 @@
-import { appendFileSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
@@ -23,7 +30,16 @@ const TESTS = [
   "--rate",
   "200",
 ];
-const WEAK = ["--mode", "leader", "--write-quorum", "0", "--read-from", "any", "--workload", "register"];
+const WEAK = [
+  "--mode",
+  "leader",
+  "--write-quorum",
+  "0",
+  "--read-from",
+  "any",
+  "--workload",
+  "register",
+];
 
 const campaign = (...args: readonly string[]) => kvtest(["campaign", ...args], dir);
 const merge = async (...args: readonly string[]) => {
@@ -32,10 +48,20 @@ const merge = async (...args: readonly string[]) => {
 };
 
 test("a killed shard continues from its file, and the merged campaign contains every seed once", async () => {
-  const shard = (k: number) => ["--shard", `${k}/2`, "--out", "results", "--runs", "30", ...TESTS, ...WEAK];
+  const shard = (k: number) => [
+    "--shard",
+    `${k}/2`,
+    "--out",
+    "results",
+    "--runs",
+    "30",
+    ...TESTS,
+    ...WEAK,
+  ];
   const file = join(dir, "results/results-1-of-2.jsonl");
   const killed = campaign(...shard(1));
-  const lines = (): number => (existsSync(file) ? readFileSync(file, "utf8").split("\n").length - 1 : 0);
+  const lines = (): number =>
+    existsSync(file) ? readFileSync(file, "utf8").split("\n").length - 1 : 0;
   await until("a block is finished", lines, (found) => found >= 3);
   killed.kill("SIGKILL");
   await killed;
@@ -46,7 +72,9 @@ test("a killed shard continues from its file, and the merged campaign contains e
   );
   const half = await merge("results");
   expect(half.exitCode).toBe(1);
-  expect(half.report.problems).toContainEqual(expect.stringMatching(/^shard 2 of 2.* did not report$/));
+  expect(half.report.problems).toContainEqual(
+    expect.stringMatching(/^shard 2 of 2.* did not report$/),
+  );
 
   // As if it had been killed in the middle of a line.
   appendFileSync(file, '{"kind":"blo');
@@ -54,8 +82,12 @@ test("a killed shard continues from its file, and the merged campaign contains e
   const { exitCode, report } = await merge("results", "--html", "campaign.html");
   expect(exitCode).toBe(1);
   expect(report.problems).toEqual([]);
-  expect(report.tests).toMatchObject([{ runs: 30, failed: 0, exercised: { workloads: { register: 30 } } }]);
-  const stale = report.tests[0]?.violations.find(({ title }) => title === "reads returned old values");
+  expect(report.tests).toMatchObject([
+    { runs: 30, failed: 0, exercised: { workloads: { register: 30 } } },
+  ]);
+  const stale = report.tests[0]?.violations.find(
+    ({ title }) => title === "reads returned old values",
+  );
   expect(stale?.repeated).toMatchObject({ runs: 10, seed: stale?.failures[0]?.seed });
   expect(stale?.repeated?.recurred).toBeGreaterThan(5);
   const page = readFileSync(join(dir, "campaign.html"), "utf8");
@@ -65,20 +97,59 @@ test("a killed shard continues from its file, and the merged campaign contains e
   // The command on the page shows the violation, and the known failures are found again.
   const { command = "" } = stale?.failures[0] ?? {};
   expect(page).toContain(command);
-  expect((await kvtestHere([...command.split(" ").slice(2), "--out", "runs"], dir)).exitCode).toBe(1);
+  expect((await kvtestHere([...command.split(" ").slice(2), "--out", "runs"], dir)).exitCode).toBe(
+    1,
+  );
   const { shortest } = stale!.repeated!;
   expect(shortest?.trials).toHaveLength(1);
-  expect((await kvtestHere([...shortest!.command.split(" ").slice(2), "--out", "runs"], dir)).exitCode).toBe(1);
-  const again = await campaign("--known", "failures.jsonl", "--runs", "1", "--json", ...TESTS, ...WEAK);
+  expect(
+    (await kvtestHere([...shortest!.command.split(" ").slice(2), "--out", "runs"], dir)).exitCode,
+  ).toBe(1);
+  const again = await campaign(
+    "--known",
+    "failures.jsonl",
+    "--runs",
+    "1",
+    "--json",
+    ...TESTS,
+    ...WEAK,
+  );
   const { known } = JSON.parse(again.stdout) as CampaignReport;
   expect(new Set(known.map(({ status }) => status))).toEqual(new Set(["invalid"]));
-  const other = await kvtestHere(["campaign", "--known", "failures.jsonl", ...TESTS, "--mode", "raft,abd"], dir);
-  expect([other.exitCode, other.stderr]).toEqual([254, expect.stringContaining("this campaign has no test")]);
+  const other = await kvtestHere(
+    ["campaign", "--known", "failures.jsonl", ...TESTS, "--mode", "raft,abd"],
+    dir,
+  );
+  expect([other.exitCode, other.stderr]).toEqual([
+    254,
+    expect.stringContaining("this campaign has no test"),
+  ]);
 });
 
 test("what a fault finds that the database does not promise to survive is reported apart", async () => {
-  const options = ["--mode", "leader", "--nodes", "1", "--workload", "unique-register", "--time-limit", "2"];
-  const more = ["--nemesis", "kill", "--with-faults", "wipe", "--seed", "2", "--runs", "2", "--rate", "200", "--json"];
+  const options = [
+    "--mode",
+    "leader",
+    "--nodes",
+    "1",
+    "--workload",
+    "unique-register",
+    "--time-limit",
+    "2",
+  ];
+  const more = [
+    "--nemesis",
+    "kill",
+    "--with-faults",
+    "wipe",
+    "--seed",
+    "2",
+    "--runs",
+    "2",
+    "--rate",
+    "200",
+    "--json",
+  ];
   const { exitCode, stdout } = await campaign(...options, ...more, "--for", "30s", "--jobs", "2");
   const [found] = (JSON.parse(stdout) as CampaignReport).tests;
   expect(found).toMatchObject({ valid: 1, invalid: 0, unpromised: 1, violations: [] });
@@ -87,13 +158,31 @@ test("what a fault finds that the database does not promise to survive is report
 });
 
 test("a run of the checklist counts as covered, and a known failure keeps its part of the checklist", async () => {
-  const options = ["--nodes", "1", "--nemesis", "pause", "--workload", "unique-register", "--rate", "100", "--json"];
+  const options = [
+    "--nodes",
+    "1",
+    "--nemesis",
+    "pause",
+    "--workload",
+    "unique-register",
+    "--rate",
+    "100",
+    "--json",
+  ];
   const listed = { workload: "unique-register", situations: ["no fault"] };
-  const failure = { test: "the reference store", checker: "linearizable", seed: 7, listed, commit: null };
+  const failure = {
+    test: "the reference store",
+    checker: "linearizable",
+    seed: 7,
+    listed,
+    commit: null,
+  };
   writeFileSync(join(dir, "known.jsonl"), JSON.stringify(failure));
   const { exitCode, stdout } = await campaign(...options, "--runs", "1", "--known", "known.jsonl");
   const { tests, known } = JSON.parse(stdout) as CampaignReport;
-  expect(tests[0]?.checklist?.workloads[0]?.covered).toEqual(expect.arrayContaining(["no fault", "one node paused"]));
+  expect(tests[0]?.checklist?.workloads[0]?.covered).toEqual(
+    expect.arrayContaining(["no fault", "one node paused"]),
+  );
   expect(known).toMatchObject([{ listed, status: "valid" }]);
   expect(exitCode).toBe(0);
 });
@@ -101,13 +190,27 @@ test("a run of the checklist counts as covered, and a known failure keeps its pa
 test("a database that does not start ends the campaign early, and never passes", async () => {
   const definition =
     "name: dead\nnetwork: direct\nrun: { nodes: '1' }\nstart: { command: 'false', args: ['{port}'] }\n";
-  writeFileSync(join(dir, "dead.yaml"), `${definition}http: { read: { path: '/{key}' }, write: { path: '/{key}' } }\n`);
-  const { exitCode, stdout } = await campaign("--db", "dead.yaml", "--jobs", "1", "--allow-unknown", "100");
+  writeFileSync(
+    join(dir, "dead.yaml"),
+    `${definition}http: { read: { path: '/{key}' }, write: { path: '/{key}' } }\n`,
+  );
+  const { exitCode, stdout } = await campaign(
+    "--db",
+    "dead.yaml",
+    "--jobs",
+    "1",
+    "--allow-unknown",
+    "100",
+  );
   expect(exitCode).toBe(2);
-  expect(stdout).toMatch(/No run proved anything for dead[^]*failed: n1 ended before it was ready; its log/);
+  expect(stdout).toMatch(
+    /No run proved anything for dead[^]*failed: n1 ended before it was ready; its log/,
+  );
 });
 
-/** The options of a campaign on one node. Its store loses all data of the third run that it serves. */
+/**
+ * The options of a campaign on one node. Its store loses all data of the third run that it serves.
+ */
 function defineAgingStore(): readonly string[] {
   const store = `const data = new Map(), runs = new Set();
     require("node:http").createServer(async (request, response) => {
@@ -132,14 +235,20 @@ test("a cluster stays up until a run finds something, whose folder then gets its
   const kept = join(dir, "results", found!.violations[0]!.failures[0]!.dir!);
   expect(readFileSync(join(kept, "logs/n1.log"), "utf8")).toBe("started\n");
   expect(readdirSync(kept)).toContain("data");
-  expect(readdirSync(join(dir, "results/runs")).filter((name) => name.startsWith("cluster"))).toEqual([]);
+  expect(
+    readdirSync(join(dir, "results/runs")).filter((name) => name.startsWith("cluster")),
+  ).toEqual([]);
   expect(listProcesses(dir)).toEqual([]);
 });
 
 test("SIGKILL leaves no process of a cluster that has served an earlier run", async () => {
   const running = campaign(...defineAgingStore(), "--runs", "100");
   const file = join(dir, "results/results-1-of-1.jsonl");
-  await until("a run has ended", () => existsSync(file) && readFileSync(file, "utf8").includes('"block"'), Boolean);
+  await until(
+    "a run has ended",
+    () => existsSync(file) && readFileSync(file, "utf8").includes('"block"'),
+    Boolean,
+  );
   running.kill("SIGKILL");
   await until(
     "no process is left",
@@ -152,6 +261,16 @@ test("--fail-fast stops the runs in progress", async () => {
   const stale = "read-from: any, write-quorum: 0, replication-delay: 300..400";
   const tests = `[{ name: endless, run: { nodes: 1, time-limit: 1000, rate: 10 } }, { name: stale, run: { nodes: 2, time-limit: 2, ${stale} } }]`;
   writeFileSync(join(dir, "kvtest.config.yaml"), `tests: ${tests}`);
-  const { exitCode, stdout } = await campaign("--runs", "1", "--jobs", "2", "--fail-fast", "--json");
-  expect([exitCode, JSON.parse(stdout).tests]).toMatchObject([1, [{ runs: 0 }, { runs: 1, invalid: 1 }]]);
+  const { exitCode, stdout } = await campaign(
+    "--runs",
+    "1",
+    "--jobs",
+    "2",
+    "--fail-fast",
+    "--json",
+  );
+  expect([exitCode, JSON.parse(stdout).tests]).toMatchObject([
+    1,
+    [{ runs: 0 }, { runs: 1, invalid: 1 }],
+  ]);
 });

@@ -32,7 +32,15 @@ const merge = async (...args: readonly string[]) => {
 };
 
 test("a planted bug is found without further options, and --fail-fast stops there", async () => {
-  const options = ["--simulate", "--bug", "abd-majority-off-by-one", "--jobs", "1", "--runs", "500"];
+  const options = [
+    "--simulate",
+    "--bug",
+    "abd-majority-off-by-one",
+    "--jobs",
+    "1",
+    "--runs",
+    "500",
+  ];
   const { exitCode, stdout } = await campaign(...options, "--fail-fast", "--json");
   const { tests, problems } = JSON.parse(stdout) as CampaignReport;
   expect([exitCode, problems]).toEqual([1, []]);
@@ -43,24 +51,35 @@ test("a planted bug is found without further options, and --fail-fast stops ther
 
 test("duplicate shards and shards of different campaigns are reported when merged", async () => {
   const raft = [...TESTS, "--mode", "raft", "--runs", "2"];
-  for (const out of ["a", "b"]) expect((await campaign("--shard", "1/2", "--out", out, ...raft)).exitCode).toBe(0);
+  for (const out of ["a", "b"]) {
+    expect((await campaign("--shard", "1/2", "--out", out, ...raft)).exitCode).toBe(0);
+  }
   const duplicate = await merge("a", "b");
   expect(duplicate.exitCode).toBe(2);
   expect(duplicate.report.tests[0]?.runs).toBe(1);
-  expect(duplicate.report.problems.join("\n")).toMatch(/shard 2 of 2.* did not report\nshard 1 of 2 was run 2 times/);
+  expect(duplicate.report.problems.join("\n")).toMatch(
+    /shard 2 of 2.* did not report\nshard 1 of 2 was run 2 times/,
+  );
 
   expect((await campaign("--shard", "2/2", "--out", "c", ...raft, "--seed", "9")).exitCode).toBe(0);
   const mixed = await merge("a", "c");
   expect(mixed.exitCode).toBe(2);
-  expect(mixed.report.problems.join("\n")).toContain("belong to different campaigns: seed 1, not 9");
+  expect(mixed.report.problems.join("\n")).toContain(
+    "belong to different campaigns: seed 1, not 9",
+  );
   const refused = await campaign("--shard", "1/2", "--out", "a", ...raft, "--seed", "7");
   expect(refused.exitCode).toBe(254);
-  expect(refused.stderr).toContain("results-1-of-2.jsonl belongs to another campaign: seed 1, not 7");
+  expect(refused.stderr).toContain(
+    "results-1-of-2.jsonl belongs to another campaign: seed 1, not 7",
+  );
 });
 
 test("a campaign passes only if its file is complete and intact, and its suite is unchanged", async () => {
   const suite = join(dir, "kvtest.config.yaml");
-  writeFileSync(suite, "tests: [{ name: calm, run: { simulate: true, nodes: 3, time-limit: 1 } }]\n");
+  writeFileSync(
+    suite,
+    "tests: [{ name: calm, run: { simulate: true, nodes: 3, time-limit: 1 } }]\n",
+  );
   const start = (runs: string) => campaign("--runs", runs, "--jobs", "1", "--out", "results");
   expect((await start("3")).exitCode).toBe(0);
   const file = join(dir, "results/results-1-of-1.jsonl");
@@ -71,7 +90,9 @@ test("a campaign passes only if its file is complete and intact, and its suite i
     const { exitCode, report } = await merge("results");
     return `${exitCode} ${report.problems.join("; ")}`;
   };
-  expect(await judge(lines.slice(0, -1).join(""))).toMatch(/^2 .*stopped after 3 runs, before the end of its budget$/);
+  expect(await judge(lines.slice(0, -1).join(""))).toMatch(
+    /^2 .*stopped after 3 runs, before the end of its budget$/,
+  );
   expect(await judge(`${whole}{"kind":"beg`)).toMatch(/^2 .*before the end of its budget$/);
   expect(await judge(lines.toSpliced(2, 1).join(""))).toMatch(/^2 .*line 3 is damaged/);
   expect(await judge(whole.replace('"tookMs"', '"tookMz"'))).toMatch(/^2 .*line 3 is damaged/);
@@ -82,7 +103,10 @@ test("a campaign passes only if its file is complete and intact, and its suite i
   writeFileSync(suite, readFileSync(suite, "utf8").replace("nodes: 3", "nodes: 3, read-from: any"));
   expect(await judge(whole)).toBe("2 the results are out of date: kvtest.config.yaml has changed");
   const again = await start("3");
-  expect([again.exitCode, again.stderr]).toEqual([254, expect.stringContaining("kvtest.config.yaml has changed")]);
+  expect([again.exitCode, again.stderr]).toEqual([
+    254,
+    expect.stringContaining("kvtest.config.yaml has changed"),
+  ]);
 });
 
 test("the shard number comes from the flag or from the environment of a scheduler, and is never guessed", () => {
@@ -97,7 +121,9 @@ test("the shard number comes from the flag or from the environment of a schedule
   expect(read(undefined, { CI_NODE_TOTAL: "1" })).toBe("0 of 1");
   expect(read(undefined, { JOB_COMPLETION_INDEX: "2", KVTEST_SHARDS: "5" })).toBe("2 of 5");
   expect(read(undefined, { JOB_COMPLETION_INDEX: "2" })).toContain("KVTEST_SHARDS is not set");
-  expect(read(undefined, { SLURM_ARRAY_TASK_ID: "4" })).toContain("SLURM_ARRAY_TASK_COUNT is not set");
+  expect(read(undefined, { SLURM_ARRAY_TASK_ID: "4" })).toContain(
+    "SLURM_ARRAY_TASK_COUNT is not set",
+  );
   const single = { SLURM_ARRAY_TASK_ID: "7", SLURM_ARRAY_TASK_COUNT: "1" };
   expect(read(undefined, single)).toContain('SLURM_ARRAY_TASK_COUNT is "1" (set KVTEST_SHARDS');
   expect(read(undefined, { ...single, KVTEST_SHARDS: "16" })).toBe("7 of 16");

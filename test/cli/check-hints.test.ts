@@ -15,12 +15,15 @@ async function check(lines: readonly string[], ...flags: readonly string[]): Pro
   return (await kvtestHere(["check", file, ...flags], repoRoot)).stdout;
 }
 
-const call = (f: string, value: string, result = value): string => `0 :invoke :${f} ${value}\n0 :ok :${f} ${result}`;
+const call = (f: string, value: string, result = value): string =>
+  `0 :invoke :${f} ${value}\n0 :ok :${f} ${result}`;
 
 test("--initial is suggested if it matters", async () => {
   const read = call("txn", "[[:r 1 nil]]", "[[:r 1 0]]");
   expect(await check([read], "--allow-vacuous")).toMatch(/^UNKNOWN.*add --initial 0/s);
-  expect(await check([call("txn", "[[:w 1 5]]"), read])).toMatch(/^INVALID.*the violation above remains/s);
+  expect(await check([call("txn", "[[:w 1 5]]"), read])).toMatch(
+    /^INVALID.*the violation above remains/s,
+  );
 });
 
 test("a text that was read instead of its number is pointed out", async () => {

@@ -12,14 +12,22 @@ import { kvtestHere, repoRoot } from "./kvtest.js";
 const edn = (...operations: readonly string[]): string =>
   operations
     .flatMap((operation) => {
-      const [, process, f, mark, value, result = value] = /^(\d) (\w+)(!?) (.*?)(?: -> (.*))?$/.exec(operation)!;
+      const [, process, f, mark, value, result = value] =
+        /^(\d) (\w+)(!?) (.*?)(?: -> (.*))?$/.exec(operation)!;
       const rest = `:process ${process}, :f :${f}${mark === "!" ? ", :final? true" : ""}`;
-      return [`{:type :invoke, ${rest}, :value ${value}}`, `{:type :ok, ${rest}, :value ${result}}`];
+      return [
+        `{:type :invoke, ${rest}, :value ${value}}`,
+        `{:type :ok, ${rest}, :value ${result}}`,
+      ];
     })
     .join("\n");
 const txt = (...operations: readonly string[]): string =>
-  edn(...operations).replace(/^\{:type (\S+), :process (\d), :f (\S+), :value (.*)\}$/gm, "$2\t$1\t$3\t$4");
-const statusOf = (text: string): string => checkHistory(text, { allowVacuous: true }).verdict.status;
+  edn(...operations).replace(
+    /^\{:type (\S+), :process (\d), :f (\S+), :value (.*)\}$/gm,
+    "$2\t$1\t$3\t$4",
+  );
+const statusOf = (text: string): string =>
+  checkHistory(text, { allowVacuous: true }).verdict.status;
 
 const send = (message: number, offset: number): string =>
   `0 send [[:send "t" ${message}]] -> [[:send "t" [${offset} ${message}]]]`;
@@ -31,31 +39,45 @@ test.each<[workload: string, before: readonly string[], valid: string, invalid: 
   ["broadcast", ["0 broadcast 1", "1 read nil -> []"], "1 read! nil -> [1]", "1 read! nil -> []"],
   ["g-counter", ["0 add 3", "2 read nil -> 0"], "1 read! nil -> 3", "1 read! nil -> 0"],
   ["g-set", ["0 add 3", "2 read nil -> []"], "1 read! nil -> [3]", "1 read! nil -> []"],
-  ["echo", [], '0 echo "a" -> {:type "echo_ok" :echo "a"}', '0 echo "a" -> {:type "echo_ok" :echo "b"}'],
+  [
+    "echo",
+    [],
+    '0 echo "a" -> {:type "echo_ok" :echo "a"}',
+    '0 echo "a" -> {:type "echo_ok" :echo "b"}',
+  ],
   ["kafka, with offsets", [send(7, 0), poll("[0 7]")], send(8, 1), send(8, 0)],
   ["kafka, with a skip", [...sends, poll("[0 7]")], poll("[1 8]"), poll("[2 9]")],
   ["kafka, with a repetition", [...sends, poll("[0 7]")], poll("[1 8] [2 9]"), poll("[0 7]")],
   ["kafka, with a new assignment", [...sends, poll("[0 7]"), assign], poll("[0 7]"), poll("[2 9]")],
-  ["a queue", ["0 enqueue 1", "0 enqueue 2", "1 dequeue nil -> 1"], "1 drain nil -> [1 2]", "1 drain nil -> [1]"],
+  [
+    "a queue",
+    ["0 enqueue 1", "0 enqueue 2", "1 dequeue nil -> 1"],
+    "1 drain nil -> [1 2]",
+    "1 drain nil -> [1]",
+  ],
 ])("%s is recognised, also after a conversion", (_, before, valid, invalid) => {
   const texts = [valid, invalid].map((last) => edn(...before, last));
   expect(texts.map(statusOf)).toEqual(["valid", "invalid"]);
   for (const format of ["jsonl", "edn"] as const) {
-    const converted = texts.map((text) => [...writeHistory(checkHistory(text).history, format)].join(""));
+    const converted = texts.map((text) =>
+      [...writeHistory(checkHistory(text).history, format)].join(""),
+    );
     expect(converted.map(statusOf)).toEqual(["valid", "invalid"]);
   }
 });
 
 test("a read without a key does not merge the keys, and a write without one is refused", () => {
   const keyed = edn("0 write [1 5]", "0 write [2 6]", "1 read [1 nil] -> [1 5]");
-  const stray = "\n{:process 2 :type :invoke :f :read :value nil}\n{:process 2 :type :info :f :read :value nil}";
+  const stray =
+    "\n{:process 2 :type :invoke :f :read :value nil}\n{:process 2 :type :info :f :read :value nil}";
   expect(statusOf(keyed + stray)).toBe("valid");
   expect(statusOf(`${keyed}\n${edn("1 read nil -> [1 6]")}`)).toBe("invalid");
   expect(() => statusOf(`${keyed}\n${edn("1 write 7")}`)).toThrow("line 7: this write has no key");
 });
 
 test("an error in history.txt may have several lines, but an operation may not be damaged", () => {
-  const crashed = '2\t:invoke\t:write\t4\n2\t:info\t:write\t4\tindeterminate: odd reply to\n\n{:type "write"}\n';
+  const crashed =
+    '2\t:invoke\t:write\t4\n2\t:info\t:write\t4\tindeterminate: odd reply to\n\n{:type "write"}\n';
   expect(statusOf(crashed + txt("0 write 1", "1 read nil -> 4"))).toBe("valid");
   expect(() => statusOf(`${crashed}0\t:invok\t:write\t1`)).toThrow("line 5");
 });
@@ -70,7 +92,9 @@ const logOf = (command: string, history: string): string => {
 test("jepsen.log names the workload and the claim", () => {
   const stale = txt("0 txn [[:w 1 1]]", "1 txn [[:r 1 nil]]");
   expect(statusOf(logOf("-w txn-rw-register --bin x", stale))).toBe("invalid");
-  expect(statusOf(logOf("-w txn-rw-register --bin x --consistency-models read-committed", stale))).toBe("valid");
+  expect(
+    statusOf(logOf("-w txn-rw-register --bin x --consistency-models read-committed", stale)),
+  ).toBe("valid");
   const lagging = txt("0 add 3", "1 read nil -> 0", "1 read nil -> 3");
   expect(statusOf(logOf("-w g-counter --bin x", lagging))).toBe("valid");
   expect(checkHistory(lagging).verdict).toMatchObject({
@@ -103,16 +127,24 @@ test("a folder gives the history and the workload, but not the verdict", async (
       "results.edn": results,
       "history.txt": txt("0 add 3", "1 read nil -> 0", `1 read nil -> ${last}`),
     });
-  expect(await check(join(store(3), "latest"))).toMatch(/^VALID {2}eventual-counter.*found .*history.txt/s);
-  expect(await check(store(2))).toMatch(/^INVALID {2}a counter was wrong[^]*judged as eventual-counter/);
+  expect(await check(join(store(3), "latest"))).toMatch(
+    /^VALID {2}eventual-counter.*found .*history.txt/s,
+  );
+  expect(await check(store(2))).toMatch(
+    /^INVALID {2}a counter was wrong[^]*judged as eventual-counter/,
+  );
   expect(await check(join(createStore("x", { "results.edn": results }), "latest"))).toMatch(
     /cannot be read.*history.edn/,
   );
 });
 
 test("an empty history.edn does not hide history.txt, and a fault that touched no known node is not named", async () => {
-  const [stale, fault] = [txt("0 write 1", "0 write 2", "1 read nil -> 1"), ":nemesis\t:info\t:start\tnil\n".repeat(2)];
-  const report = (text: string): Promise<string> => check(createStore("x", { "history.edn": "", "history.txt": text }));
+  const [stale, fault] = [
+    txt("0 write 1", "0 write 2", "1 read nil -> 1"),
+    ":nemesis\t:info\t:start\tnil\n".repeat(2),
+  ];
+  const report = (text: string): Promise<string> =>
+    check(createStore("x", { "history.edn": "", "history.txt": text }));
   const later = await report(`${stale}\n${fault}`);
   expect(later).toMatch(/^INVALID/);
   expect(later).toContain("It needs no fault.");

@@ -18,7 +18,10 @@ function check(source: string, ids: readonly number[], ...flags: readonly string
     { process: 0, type: "invoke", f: "generate", value: null },
     { process: 0, type: "ok", f: "generate", value: id },
   ]);
-  writeFileSync(join(dir, "history.jsonl"), events.map((event) => JSON.stringify(event)).join("\n"));
+  writeFileSync(
+    join(dir, "history.jsonl"),
+    events.map((event) => JSON.stringify(event)).join("\n"),
+  );
   writeFileSync(join(dir, "model.ts"), source);
   return kvtest(["check", "history.jsonl", "--model", "./model.ts", ...flags], dir);
 }
@@ -26,14 +29,19 @@ function check(source: string, ids: readonly number[], ...flags: readonly string
 test("a model from a file decides", async () => {
   const { exitCode, stdout } = await check(UNIQUE, [1, 2], "--json");
   expect(exitCode).toBe(0);
-  expect(JSON.parse(stdout).verdicts[0]).toMatchObject({ checker: "linearizable", status: "valid" });
+  expect(JSON.parse(stdout).verdicts[0]).toMatchObject({
+    checker: "linearizable",
+    status: "valid",
+  });
 });
 
 test("a violation is explained with the state of the model", async () => {
   const { exitCode, stdout } = await check(UNIQUE, [1, 1]);
   expect(exitCode).toBe(1);
   expect(stdout).toContain("the state is [1]");
-  expect(stdout).toMatch(/at the start +\[\]\n +1 +client 0's generate returned 1 +\[1\]\n +✕ .* the model rejects it/);
+  expect(stdout).toMatch(
+    /at the start +\[\]\n +1 +client 0's generate returned 1 +\[1\]\n +✕ .* the model rejects it/,
+  );
 });
 
 test.each([

@@ -7,7 +7,10 @@ import { type CommandResult, freshDir, kvtest, kvtestHere, repoRoot } from "./kv
 
 const stale = join(repoRoot, "runs/gallery/stale-read-from-a-follower");
 
-/** Without its directory. The run does not record how it ended, so as a run it can be invalid, but never valid. */
+/**
+ * Without its directory. The run does not record how it ended, so as a run it can be invalid, but
+ * never valid.
+ */
 function copyHistory(): string {
   const file = join(freshDir(), "history.jsonl");
   copyFileSync(join(stale, "history.jsonl"), file);
@@ -24,7 +27,13 @@ async function refused(...flags: string[]): Promise<unknown> {
 test("--expect accepts every name of a model, and only that model decides the verdict", async () => {
   const results = await Promise.all(
     ["monotonic-reads", "MR", "pram", "sequential,monotonic-reads"].map(async (models) => {
-      const { exitCode, stdout } = await kvtestHere(["check", copyHistory(), "--expect", models, "--json"]);
+      const { exitCode, stdout } = await kvtestHere([
+        "check",
+        copyHistory(),
+        "--expect",
+        models,
+        "--json",
+      ]);
       return [models, exitCode, (JSON.parse(stdout) as RunVerdict).claims];
     }),
   );
@@ -38,11 +47,16 @@ test("--expect accepts every name of a model, and only that model decides the ve
 
 test("a run that does not record its end does not pass", async () => {
   const { exitCode, stdout } = await kvtestHere(["check", stale, "--expect", "monotonic-reads"]);
-  expect([exitCode, stdout]).toEqual([2, expect.stringMatching(/does not record how\s+the run ended/)]);
+  expect([exitCode, stdout]).toEqual([
+    2,
+    expect.stringMatching(/does not record how\s+the run ended/),
+  ]);
 });
 
 test("for register histories, the strongest model that holds is reported", async () => {
-  const { verdicts } = JSON.parse((await kvtestHere(["check", stale, "--json"])).stdout) as RunVerdict;
+  const { verdicts } = JSON.parse(
+    (await kvtestHere(["check", stale, "--json"])).stdout,
+  ) as RunVerdict;
   expect(verdicts.find(({ checker }) => checker === "consistency")?.because).toMatch(
     /^Holds: .*Weakest violated model/,
   );
@@ -51,7 +65,9 @@ test("for register histories, the strongest model that holds is reported", async
 test("the share of stale reads and its confidence interval are reported as text and as JSON", async () => {
   const { stdout } = await kvtestHere(["check", stale, "--verbose"]);
   expect(stdout).toMatch(/17\s%,\s+95\s%\s+interval\s+13-21\s%/);
-  const { verdicts } = JSON.parse((await kvtestHere(["check", stale, "--json"])).stdout) as RunVerdict;
+  const { verdicts } = JSON.parse(
+    (await kvtestHere(["check", stale, "--json"])).stdout,
+  ) as RunVerdict;
   const details = Object.fromEntries(verdicts.map((verdict) => [verdict.checker, verdict.details]));
   expect(details).toMatchObject({
     fresh: { stale: 58, interval: [expect.any(Number), expect.any(Number)] },
@@ -102,8 +118,16 @@ test("imported transactions are checked against the claimed isolation level", as
 });
 
 test("unknown models and workloads are rejected with a list of the known ones, and so are useless combinations", async () => {
-  expect(await refused("--expect", "perfect")).toEqual([254, false, expect.stringContaining("read-your-writes")]);
-  expect(await refused("--workload", "ledger")).toEqual([254, false, expect.stringContaining("list-append")]);
+  expect(await refused("--expect", "perfect")).toEqual([
+    254,
+    false,
+    expect.stringContaining("read-your-writes"),
+  ]);
+  expect(await refused("--workload", "ledger")).toEqual([
+    254,
+    false,
+    expect.stringContaining("list-append"),
+  ]);
   expect(await refused("--workload", "set", "--expect", "causal")).toEqual([
     254,
     false,
@@ -160,11 +184,19 @@ test("an invalid history is rejected with its first three problems and an exampl
 });
 
 test("missing lines, unknown micro-operations and values written twice are input errors", async () => {
-  const numbered = [txn(0, "invoke", append("x", 1)), txn(0, "ok", append("x", 1)), txn(0, "invoke", append("x", 2))];
+  const numbered = [
+    txn(0, "invoke", append("x", 1)),
+    txn(0, "ok", append("x", 1)),
+    txn(0, "invoke", append("x", 2)),
+  ];
   const gap = numbered.map((event, i) => ({ index: i === 2 ? 3 : i, ...event }));
   const unknown = [...numbered.slice(0, 2), txn(1, "invoke", [["increment", "x", 1]])];
-  for (const { exitCode, problems } of await checkAllInputs(gap))
-    expect([exitCode, problems[0]]).toEqual([254, '  line 3: "index" skips 1 event: lines are missing']);
+  for (const { exitCode, problems } of await checkAllInputs(gap)) {
+    expect([exitCode, problems[0]]).toEqual([
+      254,
+      '  line 3: "index" skips 1 event: lines are missing',
+    ]);
+  }
   expect(await checkLines(unknown)).toMatchObject({
     exitCode: 254,
     problems: [
@@ -172,7 +204,9 @@ test("missing lines, unknown micro-operations and values written twice are input
       expect.anything(),
     ],
   });
-  const edn = [0, 1].map((process) => `{:process ${process}, :type :ok, :f :txn, :value [[:append :x 1]]}`);
+  const edn = [0, 1].map(
+    (process) => `{:process ${process}, :type :ok, :f :txn, :value [[:append :x 1]]}`,
+  );
   const { exitCode, problems } = await checkLines(edn, "--workload", "list-append");
   expect([exitCode, problems[0]]).toEqual([
     254,
@@ -194,9 +228,17 @@ test("a stale register read violates strict serializability, but not serializabi
     [["--expect", "serializable"], 0, []],
   ];
   for (const [flags, code, types] of cases) {
-    const { exitCode, stdout } = await checkLines(lines, "--workload", "rw-register", "--json", ...flags);
+    const { exitCode, stdout } = await checkLines(
+      lines,
+      "--workload",
+      "rw-register",
+      "--json",
+      ...flags,
+    );
     const { verdicts, claims } = JSON.parse(stdout) as RunVerdict;
-    const [isolation] = verdicts as readonly { readonly details: { readonly anomalyTypes: readonly string[] } }[];
+    const [isolation] = verdicts as readonly {
+      readonly details: { readonly anomalyTypes: readonly string[] };
+    }[];
     expect([flags, exitCode, claims, isolation?.details.anomalyTypes]).toEqual([
       flags,
       code,
@@ -222,7 +264,12 @@ test("the workload is detected from the operations, and printed with other assum
 });
 
 test("flags for transactions are rejected for a history without transactions", async () => {
-  const { exitCode, stderr } = await kvtestHere(["check", stale, "--set", "workload.negative-balances=on"]);
+  const { exitCode, stderr } = await kvtestHere([
+    "check",
+    stale,
+    "--set",
+    "workload.negative-balances=on",
+  ]);
   expect([exitCode, stderr.includes("    at ")]).toEqual([254, false]);
   expect(stderr).toContain("--set workload.negative-balances: has no effect");
 });
@@ -242,7 +289,16 @@ test("with --workload unique-register, a value written twice is reported with it
 
 test("all invalid options are reported together", async () => {
   const { exitCode, stderr } = await kvtestHere(
-    ["check", "nowhere.jsonl", "--model", "shelf", "--steps-max", "many", "--expect", "MR,best,most"],
+    [
+      "check",
+      "nowhere.jsonl",
+      "--model",
+      "shelf",
+      "--steps-max",
+      "many",
+      "--expect",
+      "MR,best,most",
+    ],
     freshDir(),
   );
   expect(exitCode).toBe(254);
@@ -254,8 +310,12 @@ test("all invalid options are reported together", async () => {
     '  --expect "best": expected',
     '  --expect "most": expected',
   ]);
-  const budgets = await Promise.all(["0", "-1", "1.5", "", "1e99"].map((steps) => refused("--steps-max", steps)));
-  expect(budgets.map((answer) => (answer as readonly unknown[]).slice(0, 2))).toEqual(budgets.map(() => [254, false]));
+  const budgets = await Promise.all(
+    ["0", "-1", "1.5", "", "1e99"].map((steps) => refused("--steps-max", steps)),
+  );
+  expect(budgets.map((answer) => (answer as readonly unknown[]).slice(0, 2))).toEqual(
+    budgets.map(() => [254, false]),
+  );
   expect(await refused("--keys", "k0,nothing")).toEqual([
     254,
     false,

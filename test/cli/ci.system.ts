@@ -48,16 +48,22 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     );
     expect(exitCode, stdout.slice(stdout.indexOf(" killed")) + stderr).toBe(0);
     expect(stdout).toContain("2 passed (seed");
-    expect(readFileSync(join(dir, "out/junit.xml"), "utf8")).toContain('tests="2" failures="0" errors="0"');
+    expect(readFileSync(join(dir, "out/junit.xml"), "utf8")).toContain(
+      'tests="2" failures="0" errors="0"',
+    );
     const runs = readdirSync(join(dir, "runs")).filter((name) => name.includes("-notes-"));
-    const histories = runs.map((name) => readFileSync(join(dir, "runs", name, "history.jsonl"), "utf8"));
+    const histories = runs.map((name) =>
+      readFileSync(join(dir, "runs", name, "history.jsonl"), "utf8"),
+    );
     expect(histories.some((text) => text.includes('"f":"partition"'))).toBe(true);
     expect(histories.some((text) => text.includes('"f":"kill"'))).toBe(true);
     expect(listProcesses(dir)).toEqual([]);
   });
 
   test("fails if it serves stale reads", async () => {
-    const dir = project(suite("--local-reads,", "  - { name: reads, expect: [linearizable, stale reads < 1 %] }"));
+    const dir = project(
+      suite("--local-reads,", "  - { name: reads, expect: [linearizable, stale reads < 1 %] }"),
+    );
     const summary = join(dir, "summary.md");
     const github = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: summary };
     const ended = await repeatUntil(
@@ -85,7 +91,9 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
   });
 
   test("passes if it fails as expected, also in the JSON report", async () => {
-    const dir = project(suite("--local-reads,", "  - { name: reads, expected: invalid, expect: stale reads < 1 % }"));
+    const dir = project(
+      suite("--local-reads,", "  - { name: reads, expected: invalid, expect: stale reads < 1 % }"),
+    );
     let seed = 5;
     const { exitCode, stdout } = await repeatUntil<CommandResult>(
       (ended) => ended.exitCode === 0,
@@ -106,10 +114,16 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     const dir = project(suite("", "  - { name: long, run: { time-limit: 60s } }"));
     const running = kvtest(["ci", "--junit", "junit.xml"], dir);
     const log = join(dir, "runs/latest/history.jsonl");
-    await until("the run has begun", () => existsSync(log) && readFileSync(log, "utf8").length > 0, Boolean);
+    await until(
+      "the run has begun",
+      () => existsSync(log) && readFileSync(log, "utf8").length > 0,
+      Boolean,
+    );
     expect(listProcesses(dir).length).toBeGreaterThanOrEqual(3);
     // This is what SIGKILL would leave.
-    expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(/errors="1"[^]*reproduce: .* --only long --seed \d+/);
+    expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(
+      /errors="1"[^]*reproduce: .* --only long --seed \d+/,
+    );
     running.kill("SIGINT");
     const { exitCode, stdout } = await running;
     expect(exitCode).toBe(2);
@@ -130,7 +144,9 @@ tests:
   - { name: the reference store, run: { rate: 100 } }
 `);
   const { exitCode, stdout } = await kvtest(["ci", "--quiet"], dir);
-  expect(stdout).toMatch(/UNKNOWN +broken\n +the run failed: n\d ended before it was ready; its log:\n +runs/);
+  expect(stdout).toMatch(
+    /UNKNOWN +broken\n +the run failed: n\d ended before it was ready; its log:\n +runs/,
+  );
   expect(stdout).toContain("1 passed, 1 unknown");
   expect(exitCode).toBe(2);
 });

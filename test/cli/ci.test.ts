@@ -14,11 +14,16 @@ tests:
   - { name: leader, expect: linearizable }
 `);
   const lastLine = async (...args: readonly string[]): Promise<string | undefined> =>
-    (await kvtestHere(["ci", "--quiet", "--seed", "1", ...args], dir)).stdout.trim().split("\n").at(-1);
+    (await kvtestHere(["ci", "--quiet", "--seed", "1", ...args], dir)).stdout
+      .trim()
+      .split("\n")
+      .at(-1);
 
   test("can require consistency models, and stops after the first failure with --fail-fast", async () => {
     expect(await lastLine()).toBe("2 passed, 1 failed (seed 1)");
-    expect(await lastLine("--fail-fast", "--junit", "j.xml")).toBe("1 passed, 1 failed, 1 skipped (seed 1)");
+    expect(await lastLine("--fail-fast", "--junit", "j.xml")).toBe(
+      "1 passed, 1 failed, 1 skipped (seed 1)",
+    );
     expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
       /tests="3" failures="1" errors="0" skipped="1"[^]*"leader"><skipped/,
     );
@@ -37,7 +42,9 @@ tests:
   page       runs/ID/suite.html
 
 1 passed, 2 skipped (seed 1)`);
-    expect((await run("--verbose")).replaceAll(/\s+/g, " ")).toMatch(/Trials: no fault\. Read back: .* report: runs/);
+    expect((await run("--verbose")).replaceAll(/\s+/g, " ")).toMatch(
+      /Trials: no fault\. Read back: .* report: runs/,
+    );
   });
 
   test("has a page with the failures first, which links to the reports and is in the index", async () => {
@@ -51,14 +58,18 @@ tests:
       readFileSync(join(dir, file, "..", link!), "utf8"),
     );
     expect(reports.map((report) => /<title>(\w+)/.exec(report)?.[1])).toEqual(["invalid", "valid"]);
-    for (const text of [page, readFileSync(join(dir, "runs/index.html"), "utf8")])
+    for (const text of [page, readFileSync(join(dir, "runs/index.html"), "utf8")]) {
       expect(text).toContain("1 failed, 1 passed, 1 not finished");
+    }
   });
 
   test("can be spread over machines and repeated", async () => {
     expect(await lastLine("--shard", "3/3", "--runs", "2")).toBe("2 passed (seed 1)");
     const wrong = await kvtestHere(["ci", "--shard", "4/3"], dir);
-    expect([wrong.exitCode, wrong.stderr]).toEqual([254, expect.stringContaining("expected k/n, such as 3/16")]);
+    expect([wrong.exitCode, wrong.stderr]).toEqual([
+      254,
+      expect.stringContaining("expected k/n, such as 3/16"),
+    ]);
   });
 });
 
@@ -70,9 +81,12 @@ tests:
   const { stdout, stderr } = await kvtestHere(["ci", "--seed", "1", "--junit", "junit.xml"], dir);
   const read = (file: string): string => readFileSync(join(dir, file), "utf8");
   const [example = "no example"] = /Client \d+ read k\d+ = \w+ from n\d/.exec(stdout) ?? [];
-  for (const text of [read("junit.xml"), read("runs/latest/verdict.json")])
+  for (const text of [read("junit.xml"), read("runs/latest/verdict.json")]) {
     expect(text).toContain(`Reads returned old values. ${example}`);
-  expect(read("runs/index.html")).toContain(`Invalid: reads returned old values</a> <small>${example}`);
+  }
+  expect(read("runs/index.html")).toContain(
+    `Invalid: reads returned old values</a> <small>${example}`,
+  );
   expect(stdout).toMatch(/no fault +stale at followers +yes/);
   expect(stderr).toMatch(/ s {2}violation: .*lient \d+ read .* The run goes on/);
 });
@@ -81,7 +95,11 @@ test("shards divide the trials of a test among them, whatever their seeds are", 
   const dir = project("run: { mode: raft, nodes: 3 }");
   const list = async (...args: readonly string[]): Promise<readonly string[]> =>
     (await kvtestHere(["ci", "--list", ...args], dir)).stdout.split("\n").slice(1);
-  const shards = [await list("--shard", "1/3"), await list("--shard", "2/3"), await list("--shard", "3/3")];
+  const shards = [
+    await list("--shard", "1/3"),
+    await list("--shard", "2/3"),
+    await list("--shard", "3/3"),
+  ];
   const measures = "  leader away until the others go on";
   expect(shards.flat().toSorted()).toEqual([...(await list()), measures, measures].toSorted());
   for (const trials of shards) expect(trials.length).toBeGreaterThan(4);
@@ -103,13 +121,19 @@ tests:
 `);
   writeFileSync(join(dir, "faults.yaml"), "- at 500ms pause n2 for 500ms\n");
   const { stdout, stderr } = await kvtestHere(["ci", "--json"], dir);
-  const { results } = JSON.parse(stdout || stderr) as { results: { attempts: { dir: string }[] }[] };
+  const { results } = JSON.parse(stdout || stderr) as {
+    results: { attempts: { dir: string }[] }[];
+  };
   const faults = results.map(({ attempts }) => {
     const text = readFileSync(join(dir, attempts[0]?.dir ?? "", "faults.json"), "utf8");
     return listFaults((JSON.parse(text) as { trials: Trial[] }).trials);
   });
   expect(faults[0]).toMatchObject([{ atMs: 500, forMs: 500, fault: { f: "pause", who: ["n2"] } }]);
-  expect(faults[1]?.[0]?.fault).toMatchObject({ f: "delay", latencyMs: 7, distribution: "constant" });
+  expect(faults[1]?.[0]?.fault).toMatchObject({
+    f: "delay",
+    latencyMs: 7,
+    distribution: "constant",
+  });
   expect(faults[2]?.[0]?.fault).toMatchObject({ f: "delay", latencyMs: 9 });
 });
 
@@ -138,7 +162,9 @@ tests:
   - { name: passes, expect: p99 < 5s during partition, unknown: pass }
 `);
   const { exitCode, stdout } = await kvtestHere(["ci", "--json"], dir);
-  const { results } = JSON.parse(stdout) as { results: { outcome: string; attempts: { seed: number }[] }[] };
+  const { results } = JSON.parse(stdout) as {
+    results: { outcome: string; attempts: { seed: number }[] }[];
+  };
   expect(results.map(({ outcome, attempts }) => [outcome, attempts.length])).toEqual([
     ["unknown", 1],
     ["unknown", 2],
@@ -156,11 +182,16 @@ test("missing and invalid suites exit with 254", async () => {
   const dir = project("tests:\n  - { name: a, run: { nodes: many } }\n");
   const wrong = await kvtestHere(["ci"], dir);
   expect(wrong.exitCode).toBe(254);
-  expect(wrong.stderr).toContain('line 2: tests[0].run: invalid value for --nodes: "many" (expected an integer');
+  expect(wrong.stderr).toContain(
+    'line 2: tests[0].run: invalid value for --nodes: "many" (expected an integer',
+  );
   expect(wrong.stderr).not.toContain("    at ");
   writeFileSync(join(dir, "kvtest.config.yaml"), "tests: [{ name: a }]\n");
   const none = await kvtestHere(["ci", "--only", "b"], dir);
-  expect([none.exitCode, none.stderr]).toEqual([254, expect.stringContaining("expected part of: a")]);
+  expect([none.exitCode, none.stderr]).toEqual([
+    254,
+    expect.stringContaining("expected part of: a"),
+  ]);
   const listed = await kvtestHere(["ci", "--list"], dir);
   expect([listed.exitCode, listed.stdout]).toEqual([0, "a"]);
   expect(existsSync(join(dir, "runs"))).toBe(false);

@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, listProcesses } from "./kvtest.js";
 
-/** An in-memory register store, and a client that throws in a socket callback instead of completing some writes. */
+/**
+ * An in-memory register store, and a client that throws in a socket callback instead of completing
+ * some writes.
+ */
 const suite = (more: string): string => `
 import { get, request } from "node:http";
 const store = \`
@@ -53,22 +56,29 @@ test("an exception in a callback of a client library makes its operation indefin
   const { exitCode, stdout, stderr } = await kvtest(["ci", "kvtest.config.mjs"], dir);
   expect(stdout + stderr).toContain("1 passed");
   expect(exitCode).toBe(0);
-  expect(stderr).toContain("uncaught exception in the client library, client of n1 replaced: bug in a callback");
+  expect(stderr).toContain(
+    "uncaught exception in the client library, client of n1 replaced: bug in a callback",
+  );
   const events = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").trim().split("\n");
   const thrown = events.filter((line) => line.includes("bug in a callback"));
   expect(thrown.length).toBeGreaterThan(0);
-  for (const line of thrown)
+  for (const line of thrown) {
     expect(JSON.parse(line)).toMatchObject({
       type: "info",
       error: "error: uncaught exception in the client library: bug in a callback",
     });
+  }
   expect(listProcesses(dir)).toEqual([]);
 });
 
 test("a campaign shows an exception in a callback of a client library, in its summary and on its page", async () => {
   const dir = project("");
-  const { stdout } = await kvtest(["campaign", "kvtest.config.mjs", "--runs", "1", "--html", "page.html"], dir);
-  const shown = "uncaught exceptions in the client library in 1 run, for example: bug in a callback";
+  const { stdout } = await kvtest(
+    ["campaign", "kvtest.config.mjs", "--runs", "1", "--html", "page.html"],
+    dir,
+  );
+  const shown =
+    "uncaught exceptions in the client library in 1 run, for example: bug in a callback";
   expect(stdout).toContain(shown);
   expect(readFileSync(join(dir, "page.html"), "utf8").replaceAll("\u00a0", " ")).toContain(shown);
 });

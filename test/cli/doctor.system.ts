@@ -22,21 +22,28 @@ async function doctor(
     writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`);
     chmodSync(join(bin, name), 0o755);
   }
-  for (const tool of ["sh", "date", "env"])
+  for (const tool of ["sh", "date", "env"]) {
     if (existsSync(`/bin/${tool}`)) symlinkSync(`/bin/${tool}`, join(bin, tool));
+  }
   const setPlatform = `Object.defineProperty(process, "platform", { value: ${JSON.stringify(platform)} })`;
   const hook = `data:text/javascript,${encodeURIComponent(setPlatform)}`;
-  const { stdout, exitCode } = await execa(process.execPath, ["--import", hook, program, "doctor", "--json"], {
-    env: { PATH: [bin].join(delimiter) },
-    reject: false,
-  });
+  const { stdout, exitCode } = await execa(
+    process.execPath,
+    ["--import", hook, program, "doctor", "--json"],
+    {
+      env: { PATH: [bin].join(delimiter) },
+      reject: false,
+    },
+  );
   return { report: JSON.parse(stdout) as DoctorReport, exitCode };
 }
 const getFinding = ({ findings }: DoctorReport, name: string): EnvironmentCheck =>
   findings.find((one) => one.name === name)!;
 
 test("the doctor succeeds on this machine, and prints what it measured", async () => {
-  const { stdout, exitCode } = await execa(process.execPath, [program, "doctor"], { reject: false });
+  const { stdout, exitCode } = await execa(process.execPath, [program, "doctor"], {
+    reject: false,
+  });
   expect(exitCode, stdout).toBe(0);
   expect(stdout).toMatch(/^ok +Node\.js +v\d+/m);
   expect(stdout).toMatch(/^ok +ports +100 at once on 127\.0\.0\.1/m);
@@ -140,9 +147,13 @@ test("MariaDB's link named mysqld is not taken for MySQL, whose install command 
   const bin = freshDir();
   writeFileSync(join(bin, "mariadbd"), "#!/bin/sh\necho 10.11\n", { mode: 0o755 });
   symlinkSync("mariadbd", join(bin, "mysqld"));
-  const { exitCode, stderr } = await execa(process.execPath, [program, "run", "--db", "mysql", "--db-bin", bin], {
-    reject: false,
-  });
+  const { exitCode, stderr } = await execa(
+    process.execPath,
+    [program, "run", "--db", "mysql", "--db-bin", bin],
+    {
+      reject: false,
+    },
+  );
   expect([exitCode, stderr]).toEqual([
     254,
     expect.stringMatching(/mysqld not found: micromamba create .* -c conda-forge mysql-server/),
@@ -151,24 +162,45 @@ test("MariaDB's link named mysqld is not taken for MySQL, whose install command 
 
 test("--db-bin without a usable program is refused, instead of testing the one on PATH", async () => {
   const bin = freshDir();
-  const run = () => execa(process.execPath, [program, "run", "--db", "etcd", "--db-bin", bin], { reject: false });
-  expect(await run()).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("a directory with etcd") });
+  const run = () =>
+    execa(process.execPath, [program, "run", "--db", "etcd", "--db-bin", bin], { reject: false });
+  expect(await run()).toMatchObject({
+    exitCode: 254,
+    stderr: expect.stringContaining("a directory with etcd"),
+  });
   writeFileSync(join(bin, "etcd"), "#!/bin/sh\nexit 1\n", { mode: 0o644 });
-  expect(await run()).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("etcd is not executable") });
+  expect(await run()).toMatchObject({
+    exitCode: 254,
+    stderr: expect.stringContaining("etcd is not executable"),
+  });
 });
 
 test("--db-bin without any program is refused, also if the definition lists none", async () => {
   const [bin, file] = [freshDir(), join(freshDir(), "db.mjs")];
   const client = "() => ({ read: async () => null, write: async () => {} })";
-  writeFileSync(file, `export default { name: "mine", start: { command: "sleep" }, client: ${client} };`);
-  const result = await execa(process.execPath, [program, "run", "--db", file, "--db-bin", bin], { reject: false });
-  expect(result).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("programs of mine, but it has none") });
+  writeFileSync(
+    file,
+    `export default { name: "mine", start: { command: "sleep" }, client: ${client} };`,
+  );
+  const result = await execa(process.execPath, [program, "run", "--db", file, "--db-bin", bin], {
+    reject: false,
+  });
+  expect(result).toMatchObject({
+    exitCode: 254,
+    stderr: expect.stringContaining("programs of mine, but it has none"),
+  });
 });
 
 test("doctor looks for a known database in --db-bin", async () => {
   const bin = freshDir();
-  const run = () => execa(process.execPath, [program, "doctor", "--db", "etcd", "--db-bin", bin], { reject: false });
-  expect(await run()).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("a directory with etcd") });
+  const run = () =>
+    execa(process.execPath, [program, "doctor", "--db", "etcd", "--db-bin", bin], {
+      reject: false,
+    });
+  expect(await run()).toMatchObject({
+    exitCode: 254,
+    stderr: expect.stringContaining("a directory with etcd"),
+  });
   writeFileSync(join(bin, "etcd"), "#!/bin/sh\necho 9.8.7\n", { mode: 0o755 });
   expect((await run()).stdout).toContain("etcd  9.8.7");
 });

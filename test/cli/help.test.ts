@@ -8,18 +8,23 @@ const COLUMNS_MAX = 80;
 
 const PATHS = [
   ...COMMANDS.map(({ name }) => name),
-  ...COMMAND_GROUPS.flatMap(({ name, commands }) => commands.map((command) => `${name} ${command.name}`)),
+  ...COMMAND_GROUPS.flatMap(({ name, commands }) =>
+    commands.map((command) => `${name} ${command.name}`),
+  ),
 ].map((path) => `kvtest ${path}`);
 
-test.each(["kvtest", ...PATHS])("the help of %s names it, fits on one screen and has an example", async (path) => {
-  const { exitCode, stdout } = await kvtestHere([...path.split(" ").slice(1), "--help"]);
-  const lines = stdout.split("\n");
-  expect(exitCode).toBe(0);
-  expect(lines[0]).toMatch(new RegExp(`^Usage: ${path} [[<]`));
-  expect(lines.length).toBeLessThanOrEqual(LINES_MAX);
-  expect(lines.filter((line) => line.length > COLUMNS_MAX)).toEqual([]);
-  expect(stdout).toContain(`Examples:\n  ${path}`);
-});
+test.each(["kvtest", ...PATHS])(
+  "the help of %s names it, fits on one screen and has an example",
+  async (path) => {
+    const { exitCode, stdout } = await kvtestHere([...path.split(" ").slice(1), "--help"]);
+    const lines = stdout.split("\n");
+    expect(exitCode).toBe(0);
+    expect(lines[0]).toMatch(new RegExp(`^Usage: ${path} [[<]`));
+    expect(lines.length).toBeLessThanOrEqual(LINES_MAX);
+    expect(lines.filter((line) => line.length > COLUMNS_MAX)).toEqual([]);
+    expect(stdout).toContain(`Examples:\n  ${path}`);
+  },
+);
 
 test("run --help shows the options of a mode, of a workload, or all", async () => {
   const common = await optionsOf();
@@ -39,19 +44,29 @@ test("run --help shows the options of a mode, of a workload, or all", async () =
     "--set workload.negative-balances",
   ]);
   const all = await optionsOf("--all");
-  expect(all).toEqual(expect.arrayContaining([...common, "--set heartbeat", "--set workload.accounts", "--messages"]));
+  expect(all).toEqual(
+    expect.arrayContaining([...common, "--set heartbeat", "--set workload.accounts", "--messages"]),
+  );
 });
 
 async function optionsOf(...args: readonly string[]): Promise<readonly string[]> {
   const { stdout } = await kvtestHere(["run", "--help", ...args]);
-  return [...stdout.matchAll(/^ {2}(?:-\w, )?(--set [\w.-]+|--[\w-]+)/gm)].flatMap((match) => match[1] ?? []);
+  return [...stdout.matchAll(/^ {2}(?:-\w, )?(--set [\w.-]+|--[\w-]+)/gm)].flatMap(
+    (match) => match[1] ?? [],
+  );
 }
 
 test("an unknown command or option exits with 254 and suggests the right one", async () => {
   const option = await kvtestHere(["run", "--replicaton-delay", "3"]);
-  expect([option.exitCode, option.stderr]).toEqual([254, expect.stringContaining("Did you mean --replication-delay?")]);
+  expect([option.exitCode, option.stderr]).toEqual([
+    254,
+    expect.stringContaining("Did you mean --replication-delay?"),
+  ]);
   const command = await kvtestHere(["heel"]);
-  expect([command.exitCode, command.stderr]).toEqual([254, expect.stringContaining("Did you mean heal?")]);
+  expect([command.exitCode, command.stderr]).toEqual([
+    254,
+    expect.stringContaining("Did you mean heal?"),
+  ]);
 });
 
 test("--version and --help load no command", async () => {
@@ -59,7 +74,8 @@ test("--version and --help load no command", async () => {
     export function load(url, context, next) { writeSync(2, url + "\\n"); return next(url, context); }`;
   const register = `import { register } from "node:module"; register(${JSON.stringify(dataUrl(hook))});`;
   const loadedBy = async (flag: string): Promise<string> =>
-    (await execa(process.execPath, ["--import", dataUrl(register), program, ...flag.split(" ")])).stderr;
+    (await execa(process.execPath, ["--import", dataUrl(register), program, ...flag.split(" ")]))
+      .stderr;
   for (const flag of ["--version", "--help", "--nonsense --help"]) {
     const loaded = await loadedBy(flag);
     expect(loaded).toContain("/chunks/program-");

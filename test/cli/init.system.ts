@@ -4,11 +4,21 @@ import { execa } from "execa";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { freshDir, isDecided, isInvalid, kvtest, listProcesses, program, repeatUntil, repoRoot } from "./kvtest.js";
+import {
+  freshDir,
+  isDecided,
+  isInvalid,
+  kvtest,
+  listProcesses,
+  program,
+  repeatUntil,
+  repoRoot,
+} from "./kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "./ordinary-user.js";
 
 const readDefinition = (dir: string): unknown =>
-  (parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { readonly database: unknown }).database;
+  (parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { readonly database: unknown })
+    .database;
 
 const REQUESTS = [
   "--write",
@@ -18,28 +28,39 @@ const REQUESTS = [
 ];
 const SHORT = ["--time-limit", "3", "--rate", "50"];
 
-test.runIf(HAS_NAMESPACES)("from a Compose file and two curl lines, the first run finds the stale reads", async () => {
-  const dir = freshDir();
-  cpSync(join(repoRoot, "test/cluster/fixture/semi-sync"), dir, { recursive: true });
-  const init = await kvtestAsUser(["init", "--programs", "machine", ...REQUESTS], dir);
-  expect([init.exitCode, init.stdout], init.stderr).toEqual([
-    0,
-    expect.stringContaining("writes are accepted by main\n"),
-  ]);
-  expect(readDefinition(dir)).toMatchObject({
-    http: { read: { path: "/kv/{key}", value: "/value" }, write: { path: "/kv/{key}", body: '{"value":"{value}"}' } },
-    writeNodes: "leader",
-    promises: { registers: "linearizable" },
-  });
-  expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain("npx kvtest ci kvtest.config.yaml");
-  const run = await repeatUntil(
-    isInvalid,
-    async (seed) => kvtestAsUser(["run", ...SHORT, "--seed", String(seed)], dir),
-    1,
-  );
-  expect([run.exitCode, run.stdout], run.stderr).toEqual([1, expect.stringMatching(/^no fault +stale at followers /m)]);
-  expect(listProcesses(dir)).toEqual([]);
-});
+test.runIf(HAS_NAMESPACES)(
+  "from a Compose file and two curl lines, the first run finds the stale reads",
+  async () => {
+    const dir = freshDir();
+    cpSync(join(repoRoot, "test/cluster/fixture/semi-sync"), dir, { recursive: true });
+    const init = await kvtestAsUser(["init", "--programs", "machine", ...REQUESTS], dir);
+    expect([init.exitCode, init.stdout], init.stderr).toEqual([
+      0,
+      expect.stringContaining("writes are accepted by main\n"),
+    ]);
+    expect(readDefinition(dir)).toMatchObject({
+      http: {
+        read: { path: "/kv/{key}", value: "/value" },
+        write: { path: "/kv/{key}", body: '{"value":"{value}"}' },
+      },
+      writeNodes: "leader",
+      promises: { registers: "linearizable" },
+    });
+    expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain(
+      "npx kvtest ci kvtest.config.yaml",
+    );
+    const run = await repeatUntil(
+      isInvalid,
+      async (seed) => kvtestAsUser(["run", ...SHORT, "--seed", String(seed)], dir),
+      1,
+    );
+    expect([run.exitCode, run.stdout], run.stderr).toEqual([
+      1,
+      expect.stringMatching(/^no fault +stale at followers /m),
+    ]);
+    expect(listProcesses(dir)).toEqual([]);
+  },
+);
 
 function copyStore(dir = freshDir(), file = "elected-store.mjs"): string {
   mkdirSync(dir, { recursive: true });
@@ -52,11 +73,21 @@ const FIRST = "node store.mjs {host} {port} {ports.peers}";
 test("a correct store with a second port, a join flag and failing followers passes", async () => {
   const top = freshDir();
   const dir = copyStore(join(top, "notes"));
-  const start = ["--first", FIRST, "--start", `${FIRST} {n1.host}:{n1.ports.peers}`, "--nodes", "2"];
+  const start = [
+    "--first",
+    FIRST,
+    "--start",
+    `${FIRST} {n1.host}:{n1.ports.peers}`,
+    "--nodes",
+    "2",
+  ];
   const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
   const init = await kvtest(["init", "notes", ...start, ...requests, "--no-workflow"], top);
-  expect([init.exitCode, init.stdout], init.stderr).toEqual([0, expect.stringContaining("cd notes\n")]);
+  expect([init.exitCode, init.stdout], init.stderr).toEqual([
+    0,
+    expect.stringContaining("cd notes\n"),
+  ]);
   expect(readdirSync(dir)).toEqual([".gitignore", "kvtest.config.yaml", "store.mjs"]);
   expect(readDefinition(dir)).toMatchObject({
     name: "notes",
@@ -69,9 +100,15 @@ test("a correct store with a second port, a join flag and failing followers pass
     clientNodes: "leader",
     writeNodes: "leader",
   });
-  const run = await repeatUntil(isDecided, async (seed) => kvtest(["run", ...SHORT, "--seed", String(seed)], dir), 1);
+  const run = await repeatUntil(
+    isDecided,
+    async (seed) => kvtest(["run", ...SHORT, "--seed", String(seed)], dir),
+    1,
+  );
   expect(run.exitCode, run.stdout + run.stderr).toBe(0);
-  expect(readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")).not.toMatch(/"write".*not the leader/);
+  expect(readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")).not.toMatch(
+    /"write".*not the leader/,
+  );
 });
 
 // `script` gives it a terminal.
@@ -80,7 +117,11 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
   async () => {
     const dir = copyStore();
     const line = `stty cols 200 rows 50; ${process.execPath} ${program} init --nodes 1`;
-    const running = execa("script", ["-qec", line, "/dev/null"], { cwd: dir, reject: false, env: { NO_COLOR: "1" } });
+    const running = execa("script", ["-qec", line, "/dev/null"], {
+      cwd: dir,
+      reject: false,
+      env: { NO_COLOR: "1" },
+    });
     const dialogue = [
       ["starts a node", FIRST],
       ["another command", ""],
@@ -92,17 +133,24 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
     let output = "";
     running.stdout.on("data", (chunk) => {
       output += String(chunk);
-      if (dialogue[0] !== undefined && output.includes(dialogue[0][0]!))
+      if (dialogue[0] !== undefined && output.includes(dialogue[0][0]!)) {
         running.stdin.write(`${dialogue.shift()![1]}\r`);
+      }
     });
     expect((await running).exitCode, output).toBe(0);
-    expect(readDefinition(dir)).toMatchObject({ start: { command: "node" }, promises: { registers: null } });
+    expect(readDefinition(dir)).toMatchObject({
+      start: { command: "node" },
+      promises: { registers: null },
+    });
   },
 );
 
 test("if the store does not fit, no file is written", async () => {
   const dir = copyStore();
-  const { exitCode, stderr } = await kvtest(["init", "--start", FIRST, "--nodes", "1", ...REQUESTS], dir);
+  const { exitCode, stderr } = await kvtest(
+    ["init", "--start", FIRST, "--nodes", "1", ...REQUESTS],
+    dir,
+  );
   expect([exitCode, stderr]).toEqual([
     254,
     expect.stringMatching(/no node accepted a write\n.*PUT \/kv\/kvtest.*\n.*404/),
@@ -110,13 +158,25 @@ test("if the store does not fit, no file is written", async () => {
   expect(readdirSync(dir)).toEqual(["store.mjs"]);
 });
 
-const RAW = ["--write", "curl -X PUT localhost:7101/kv/foo -d bar", "--read", "curl localhost:7101/kv/foo"];
+const RAW = [
+  "--write",
+  "curl -X PUT localhost:7101/kv/foo -d bar",
+  "--read",
+  "curl localhost:7101/kv/foo",
+];
 
 test("followers that answer everything with a server error leave one line open, and do not pass", async () => {
   const dir = copyStore(freshDir(), "broken-followers.mjs");
-  const start = ["--start", "node store.mjs {name} {port} {data} {peers...}", "--peer", "{host}:{port}"];
+  const start = [
+    "--start",
+    "node store.mjs {name} {port} {data} {peers...}",
+    "--peer",
+    "{host}:{port}",
+  ];
   const init = await kvtest(["init", ...start, ...RAW], dir);
-  expect(init.stdout, init.stderr).toMatch(/\nn3 +failed: HTTP 500 internal error .*\nFINDING: reads fail at n2, n3/);
+  expect(init.stdout, init.stderr).toMatch(
+    /\nn3 +failed: HTTP 500 internal error .*\nFINDING: reads fail at n2, n3/,
+  );
   const file = join(dir, "kvtest.config.yaml");
   const suite = readFileSync(file, "utf8");
   expect([init.exitCode, suite]).toEqual([
@@ -126,14 +186,26 @@ test("followers that answer everything with a server error leave one line open, 
   expect((await kvtest(["run"], dir)).exitCode).toBe(254);
   writeFileSync(file, suite.replace("clientNodes: CHANGE", ""));
   const run = await kvtest(["run", "--time-limit", "1", "--recovery-timeout", "2s"], dir);
-  expect([run.exitCode, run.stdout], run.stderr).toEqual([2, expect.stringContaining("n2, n3 served no operation")]);
+  expect([run.exitCode, run.stdout], run.stderr).toEqual([
+    2,
+    expect.stringContaining("n2, n3 served no operation"),
+  ]);
 });
 
 test.runIf(HAS_NAMESPACES)("the ports that the nodes listen on are adopted", async () => {
   const dir = copyStore(freshDir(), "fixed-ports.mjs");
-  const init = await kvtest(["init", "--start", "node store.mjs {number}", "--ready-within", "8", ...RAW], dir);
-  expect([init.exitCode, init.stdout], init.stderr).toEqual([0, expect.stringContaining("read from n1, n2, n3")]);
-  expect(readDefinition(dir)).toMatchObject({ port: 7101, nodes: { n2: { port: 7102 }, n3: { port: 7103 } } });
+  const init = await kvtest(
+    ["init", "--start", "node store.mjs {number}", "--ready-within", "8", ...RAW],
+    dir,
+  );
+  expect([init.exitCode, init.stdout], init.stderr).toEqual([
+    0,
+    expect.stringContaining("read from n1, n2, n3"),
+  ]);
+  expect(readDefinition(dir)).toMatchObject({
+    port: 7101,
+    nodes: { n2: { port: 7102 }, n3: { port: 7103 } },
+  });
 });
 
 test("a router in front of the nodes gets all clients", async () => {
@@ -142,8 +214,21 @@ test("a router in front of the nodes gets all clients", async () => {
   const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
   const router = ["--router", "node router.mjs {port} {nodes...}", "--peer", "{host}:{port}"];
-  const init = await kvtest(["init", "--start", FIRST, "--nodes", "1", ...router, ...requests], dir);
-  expect([init.exitCode, init.stdout], init.stderr).toEqual([0, expect.stringContaining("will read at router,")]);
-  const run = await repeatUntil(isDecided, async () => kvtest(["run", "--time-limit", "1", "--json"], dir), 1);
-  expect([run.exitCode, run.stdout], run.stderr).toEqual([0, expect.stringContaining("router (reads and writes)")]);
+  const init = await kvtest(
+    ["init", "--start", FIRST, "--nodes", "1", ...router, ...requests],
+    dir,
+  );
+  expect([init.exitCode, init.stdout], init.stderr).toEqual([
+    0,
+    expect.stringContaining("will read at router,"),
+  ]);
+  const run = await repeatUntil(
+    isDecided,
+    async () => kvtest(["run", "--time-limit", "1", "--json"], dir),
+    1,
+  );
+  expect([run.exitCode, run.stdout], run.stderr).toEqual([
+    0,
+    expect.stringContaining("router (reads and writes)"),
+  ]);
 });

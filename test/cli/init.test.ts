@@ -21,7 +21,10 @@ test("kvtest init adds no suite beside one in another format", async () => {
   const dir = freshDir();
   writeFileSync(join(dir, "kvtest.config.ts"), "mine");
   const { exitCode, stderr } = await kvtestHere(["init", "--db", "redis"], dir);
-  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("kvtest.config.ts: already exists")]);
+  expect([exitCode, stderr]).toEqual([
+    254,
+    expect.stringContaining("kvtest.config.ts: already exists"),
+  ]);
   expect(existsSync(join(dir, "kvtest.config.yaml"))).toBe(false);
 });
 
@@ -30,14 +33,15 @@ test("kvtest init can be run again, keeps what was changed, and ignores runs onc
   const read = (file: string) => readFileSync(join(dir, file), "utf8");
   writeFileSync(join(dir, ".gitignore"), "build");
   await kvtestHere(["init", "--db", "redis"], dir);
-  for (const file of ["kvtest.config.yaml", ".github/workflows/kvtest.yml"]) writeFileSync(join(dir, file), "mine");
-  for (const name of ["etcd", "redis", "redis"])
+  for (const file of ["kvtest.config.yaml", ".github/workflows/kvtest.yml"]) {
+    writeFileSync(join(dir, file), "mine");
+  }
+  for (const name of ["etcd", "redis", "redis"]) {
     expect((await kvtestHere(["init", "--db", name], dir)).exitCode).toBe(0);
-  expect(["kvtest.config.yaml.old1", ".github/workflows/kvtest.yml", ".gitignore"].map(read)).toEqual([
-    "mine",
-    "mine",
-    "build\nruns/\n",
-  ]);
+  }
+  expect(
+    ["kvtest.config.yaml.old1", ".github/workflows/kvtest.yml", ".gitignore"].map(read),
+  ).toEqual(["mine", "mine", "build\nruns/\n"]);
   expect([read("kvtest.config.yaml.old2"), read("kvtest.config.yaml")]).toEqual([
     expect.stringContaining("database: etcd"),
     expect.stringContaining("database: redis"),
@@ -50,7 +54,9 @@ test("an archive of kvtest outside of the project is moved into it, for the work
   mkdirSync(dir);
   writeFileSync(join(dir, "../kvtest-1.tgz"), "archive");
   const manifest = '{"devDependencies":{"kvtest":"file:../kvtest-1.tgz"}}';
-  for (const file of ["package.json", "package-lock.json"]) writeFileSync(join(dir, file), manifest);
+  for (const file of ["package.json", "package-lock.json"]) {
+    writeFileSync(join(dir, file), manifest);
+  }
   await kvtestHere(["init", "--db", "redis"], dir);
   const files = ["kvtest-1.tgz", "package.json", "package-lock.json", ".gitignore"];
   const inside = manifest.replace("../", "");
@@ -64,13 +70,20 @@ test("an archive of kvtest outside of the project is moved into it, for the work
 
 test("kvtest init --db writes a suite that needs no changes", async () => {
   const dir = freshDir();
-  expect((await kvtestHere(["init", "--db", "redis"], dir)).stdout).toContain("wrote kvtest.config.yaml");
+  expect((await kvtestHere(["init", "--db", "redis"], dir)).stdout).toContain(
+    "wrote kvtest.config.yaml",
+  );
   const workflow = readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8");
   expect(workflow).toContain("apt-get install -y redis-server\n");
-  expect(workflow).toMatch(/sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n[^]*- run: npx kvtest ci/);
+  expect(workflow).toMatch(
+    /sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n[^]*- run: npx kvtest ci/,
+  );
   expect((await kvtestHere(["ci", "--list"], dir)).stdout).toMatch(
     /^all trials\n.*  all nodes killed\n.*  leader isolated\n/s,
   );
   const unknown = await kvtestHere(["init", "--db", "oracle"], freshDir());
-  expect([unknown.exitCode, unknown.stderr]).toEqual([254, expect.stringContaining("expected one of etcd, redis")]);
+  expect([unknown.exitCode, unknown.stderr]).toEqual([
+    254,
+    expect.stringContaining("expected one of etcd, redis"),
+  ]);
 });

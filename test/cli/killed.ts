@@ -1,4 +1,6 @@
-/** Kills kvtest with SIGKILL during a random schedule, and lists what is left after `kvtest heal`. */
+/**
+ * Kills kvtest with SIGKILL during a random schedule, and lists what is left after `kvtest heal`.
+ */
 
 import { spawn } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -25,16 +27,28 @@ function findResources(pid: number): readonly string[] {
   const mounts = readFileSync("/proc/self/mounts", "utf8").split("\n");
   const namespaces = existsSync("/run/netns") ? readdirSync("/run/netns") : [];
   const interfaces = readFileSync("/proc/net/dev", "utf8").split("\n");
-  return [...mounts, ...namespaces, ...interfaces].filter((line) => new RegExp(`kvt(est)?-?${pid}\\b`).test(line));
+  return [...mounts, ...namespaces, ...interfaces].filter((line) =>
+    new RegExp(`kvt(est)?-?${pid}\\b`).test(line),
+  );
 }
 
-/** Kills `kvtest run`. In half of the rounds, its guardian, which would kill the nodes, is killed first. */
+/**
+ * Kills `kvtest run`. In half of the rounds, its guardian, which would kill the nodes, is killed
+ * first.
+ */
 export async function killRun(seed: number, n: number): Promise<KilledResult> {
   const pick = (label: string): number => draw(seed, n, label);
   const out = freshDir();
-  const kinds = ["pause", "starve", "kill", "partition", "clock", "disk", "crash-loop", "damage"].filter(
-    (kind) => kind === "pause" || pick(kind) < 0.5,
-  );
+  const kinds = [
+    "pause",
+    "starve",
+    "kill",
+    "partition",
+    "clock",
+    "disk",
+    "crash-loop",
+    "damage",
+  ].filter((kind) => kind === "pause" || pick(kind) < 0.5);
   const flags = [
     "run",
     "--verbose",
@@ -62,12 +76,17 @@ export async function killRun(seed: number, n: number): Promise<KilledResult> {
       FIRST_FAULT_MS,
     );
     await sleep(pick("kill after") * 3000);
-    if (pick("guardian") < 0.5)
-      for (const line of listProcesses(out).filter((one) => one.includes("kvtest-guardian")))
+    if (pick("guardian") < 0.5) {
+      for (const line of listProcesses(out).filter((one) => one.includes("kvtest-guardian"))) {
         tryKill(Number(line.trim().split(/\s+/)[0]));
+      }
+    }
     const nodes = listProcesses(out).filter((line) => line.includes("reference/server/main.js"));
     harness.kill("SIGKILL");
-    const run = join(out, readdirSync(out).find((name) => !["latest", "index.html"].includes(name)) ?? "");
+    const run = join(
+      out,
+      readdirSync(out).find((name) => !["latest", "index.html"].includes(name)) ?? "",
+    );
     const open = openEntries(harness.pid ?? 0);
     await kvtest(["heal", run]);
     const { stdout } = await kvtest(["heal", run, "--json"]);
@@ -92,18 +111,27 @@ function openEntries(pid: number): readonly string[] {
   const folder = journalFolder();
   const files = readdirSync(folder).filter((name) => name.startsWith(`${pid}-`));
   const open = new Map<string, string>();
-  for (const file of files)
+  for (const file of files) {
     for (const line of readFileSync(join(folder, file), "utf8").split("\n").filter(Boolean)) {
-      const { n, begun, ended } = JSON.parse(line) as { n?: number; begun?: { undo: string }; ended?: boolean };
+      const { n, begun, ended } = JSON.parse(line) as {
+        n?: number;
+        begun?: { undo: string };
+        ended?: boolean;
+      };
       if (begun !== undefined) open.set(`${file}/${n}`, begun.undo);
       if (ended === true) open.delete(`${file}/${n}`);
     }
+  }
   return [...open.values()];
 }
 
 function healedEntries(json: string, mark: string): readonly string[] {
-  const { reports } = JSON.parse(json) as { reports: { journal: string; done: string[]; left: string[] }[] };
-  return reports.filter(({ journal }) => journal.includes(mark)).flatMap(({ done, left }) => [...done, ...left]);
+  const { reports } = JSON.parse(json) as {
+    reports: { journal: string; done: string[]; left: string[] }[];
+  };
+  return reports
+    .filter(({ journal }) => journal.includes(mark))
+    .flatMap(({ done, left }) => [...done, ...left]);
 }
 
 function tryKill(pid: number): void {

@@ -27,7 +27,8 @@ export interface RunningCommand extends PromiseLike<CommandResult> {
 
 /** Never rejects. `input` is written to standard input. */
 export const kvtest = (args: readonly string[], cwd = repoRoot, input?: string): RunningCommand =>
-  // execa's own type cannot be emitted in a declaration file; `RunningCommand` is the part of it that tests use.
+  // execa's own type cannot be emitted in a declaration file; `RunningCommand` is the part of it
+  // that tests use.
   execa(process.execPath, [program, ...args], {
     reject: false,
     cwd,
@@ -37,8 +38,9 @@ export const kvtest = (args: readonly string[], cwd = repoRoot, input?: string):
 let previous: Promise<unknown> = Promise.resolve();
 
 /**
- * Like `kvtest`, but in this process, which takes a tenth of the time. For commands that only read files and print. They
- * run one after the other, because they share the working directory and the output.
+ * Like `kvtest`, but in this process, which takes a tenth of the time. For commands that only read
+ * files and print. They run one after the other, because they share the working directory and the
+ * output.
  */
 export function kvtestHere(args: readonly string[], cwd = repoRoot): Promise<CommandResult> {
   const result = previous.then(() => runHere(args, cwd));
@@ -62,7 +64,11 @@ async function runHere(args: readonly string[], cwd: string): Promise<CommandRes
     const failed = await runArguments(args);
     const exitCode = failed ?? Number(process.exitCode ?? 0);
     // Without the last line break, like execa.
-    return { exitCode, stdout: written.stdout.replace(/\n$/, ""), stderr: written.stderr.replace(/\n$/, "") };
+    return {
+      exitCode,
+      stdout: written.stdout.replace(/\n$/, ""),
+      stderr: written.stderr.replace(/\n$/, ""),
+    };
   } finally {
     for (const spy of spies) spy.mockRestore();
     process.exitCode = undefined;
@@ -71,20 +77,28 @@ async function runHere(args: readonly string[], cwd: string): Promise<CommandRes
   }
 }
 
-/** Live processes (no zombies) whose command line contains the directory: replicas, guardians, kvtest itself. */
+/**
+ * Live processes (no zombies) whose command line contains the directory: replicas, guardians,
+ * kvtest itself.
+ */
 export function listProcesses(dir: string): readonly string[] {
-  return execFileSync("ps", ["-ww", "-eo", "pid=,stat=,args="], { encoding: "utf8", maxBuffer: 64 * 1024 * 1024 })
+  return execFileSync("ps", ["-ww", "-eo", "pid=,stat=,args="], {
+    encoding: "utf8",
+    maxBuffer: 64 * 1024 * 1024,
+  })
     .split("\n")
-    .filter((line) => line.includes(dir) && !/^\s*\d+\s+[ZX]/.test(line) && !line.includes("ps -ww"));
+    .filter(
+      (line) => line.includes(dir) && !/^\s*\d+\s+[ZX]/.test(line) && !line.includes("ps -ww"),
+    );
 }
 
 /** Attempts with real clusters before an expected result counts as missing. */
 const RUNS_MAX = 4;
 
 /**
- * Repeats a run with the next seed until it has the wanted result, and returns the last run if none has. Use it for
- * effects that a busy machine can hide, such as a fault that takes effect or operations that overlap. Never use it to
- * retry a correct database that was found invalid.
+ * Repeats a run with the next seed until it has the wanted result, and returns the last run if none
+ * has. Use it for effects that a busy machine can hide, such as a fault that takes effect or
+ * operations that overlap. Never use it to retry a correct database that was found invalid.
  */
 export async function repeatUntil<T>(
   isWanted: (result: T) => boolean,
@@ -98,8 +112,10 @@ export async function repeatUntil<T>(
 }
 
 /** The verdict is valid or invalid, not unknown. */
-export const isDecided = ({ exitCode }: { readonly exitCode?: number | undefined }): boolean => exitCode !== 2;
-export const isInvalid = ({ exitCode }: { readonly exitCode?: number | undefined }): boolean => exitCode === 1;
+export const isDecided = ({ exitCode }: { readonly exitCode?: number | undefined }): boolean =>
+  exitCode !== 2;
+export const isInvalid = ({ exitCode }: { readonly exitCode?: number | undefined }): boolean =>
+  exitCode === 1;
 
 /** Polls for a condition. The timeout is only for hangs; its error contains the last value. */
 export async function until<T>(
@@ -112,8 +128,11 @@ export async function until<T>(
   for (;;) {
     const value = await read();
     if (isMet(value)) return value;
-    if (performance.now() > deadline)
-      throw new Error(`${condition}: not within ${withinMs} ms; last value: ${JSON.stringify(value)}`);
+    if (performance.now() > deadline) {
+      throw new Error(
+        `${condition}: not within ${withinMs} ms; last value: ${JSON.stringify(value)}`,
+      );
+    }
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

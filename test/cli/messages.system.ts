@@ -3,7 +3,15 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { PROBE_PREFIX } from "../../src/run/prober.js";
 import { readMessages } from "../../src/directory/run-directory.js";
-import { type CommandResult, repeatUntil, freshDir, isInvalid, kvtest, listProcesses, kvtestHere } from "./kvtest.js";
+import {
+  type CommandResult,
+  repeatUntil,
+  freshDir,
+  isInvalid,
+  kvtest,
+  listProcesses,
+  kvtestHere,
+} from "./kvtest.js";
 
 const dir = freshDir();
 afterAll(() => expect(listProcesses(dir)).toEqual([]));
@@ -32,13 +40,22 @@ test("messages around a violation are kept with the timestamps of the history, a
   const events = readFileSync(join(latest, "history.jsonl"), "utf8")
     .split("\n")
     .filter((line) => line !== "")
-    .map((line) => JSON.parse(line) as { time: number; type: string; f: string; key: string; value: unknown });
+    .map(
+      (line) =>
+        JSON.parse(line) as { time: number; type: string; f: string; key: string; value: unknown },
+    );
   let found = 0;
   for (const { from, sent, text } of messages) {
-    const request = (from === "clients" ? JSON.parse(text) : {}) as { op?: string; key?: string; value?: unknown };
+    const request = (from === "clients" ? JSON.parse(text) : {}) as {
+      op?: string;
+      key?: string;
+      value?: unknown;
+    };
     // The probes of the baseline can be close to an early violation, and are not in the history.
     if (request.op !== "write" || request.key!.startsWith(PROBE_PREFIX)) continue;
-    const own = events.filter(({ f, key, value }) => f === "write" && key === request.key && value === request.value);
+    const own = events.filter(
+      ({ f, key, value }) => f === "write" && key === request.key && value === request.value,
+    );
     expect(own).toHaveLength(2);
     expect(sent).toBeGreaterThan((own[0]?.time ?? Number.NaN) - 1e6);
     expect(sent).toBeLessThan((own[1]?.time ?? Number.NaN) + 1e6);
@@ -47,7 +64,10 @@ test("messages around a violation are kept with the timestamps of the history, a
   expect(found).toBeGreaterThan(0);
   // The cause is found from the recorded messages, and is in the verdict as data.
   const { violations } = JSON.parse(readFileSync(join(latest, "verdict.json"), "utf8")) as {
-    violations: readonly { delivery: { sent: number; to: string } | null; observed: { node: string } | null }[];
+    violations: readonly {
+      delivery: { sent: number; to: string } | null;
+      observed: { node: string } | null;
+    }[];
   };
   expect(violations[0]?.delivery?.to).toBe(violations[0]?.observed?.node);
   const report = readFileSync(join(latest, "report.html"), "utf8");
@@ -65,11 +85,17 @@ test("the reply recorded for a transaction is the one that its client received",
   const outcomes = new Map<number, string>();
   const pending = new Map<number, number>();
   for (const line of readFileSync(join(latest, "history.jsonl"), "utf8").trim().split("\n")) {
-    const { index, process, type } = JSON.parse(line) as { index: number; process: number; type: string };
+    const { index, process, type } = JSON.parse(line) as {
+      index: number;
+      process: number;
+      type: string;
+    };
     if (type === "invoke") pending.set(process, index);
     else outcomes.set(pending.get(process) ?? -1, type);
   }
-  const replies = (readMessages(latest) ?? []).filter(({ to, operation }) => to === "clients" && operation !== null);
+  const replies = (readMessages(latest) ?? []).filter(
+    ({ to, operation }) => to === "clients" && operation !== null,
+  );
   expect(replies.length).toBeGreaterThan(10);
   for (const { operation, text } of replies) {
     const outcome = outcomes.get(operation ?? -1);
@@ -84,7 +110,9 @@ test("--messages all keeps all messages, and --messages none keeps none", async 
   expect(all.length).toBeGreaterThan(300);
   await run("none", ["--messages", "none"]);
   expect(existsSync(join(dir, "none/latest/messages.jsonl"))).toBe(false);
-  expect(readFileSync(join(dir, "none/latest/report.html"), "utf8")).not.toContain("had not received that write");
+  expect(readFileSync(join(dir, "none/latest/report.html"), "utf8")).not.toContain(
+    "had not received that write",
+  );
   const { exitCode, stderr } = await kvtestHere(["run", "--messages", "some"], dir);
   expect([exitCode, stderr]).toEqual([254, expect.stringContaining("around, all, none")]);
 });

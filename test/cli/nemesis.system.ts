@@ -56,7 +56,10 @@ test("heal lists the faults of a running kvtest, but does not revert them", asyn
   const { journal, close } = await createJournal(run);
   const entry = journal.begin({ undo: "file", path: join(run, "data"), copy: join(run, "copy") });
   const { exitCode, stdout } = await kvtest(["heal", run]);
-  expect([exitCode, stdout]).toEqual([254, expect.stringContaining(`in effect: restore ${join(run, "data")}`)]);
+  expect([exitCode, stdout]).toEqual([
+    254,
+    expect.stringContaining(`in effect: restore ${join(run, "data")}`),
+  ]);
   expect(stdout).toContain("1 still in effect");
   journal.end(entry);
   close();
@@ -66,9 +69,14 @@ test("heal lists the faults of a running kvtest, but does not revert them", asyn
 test("heal reports faults that it could not revert", async () => {
   const run = freshDir();
   writeFileSync(join(run, "copy"), "");
-  const file = writeAbandonedJournal(run, [{ undo: "file", path: join(run, "gone/data"), copy: join(run, "copy") }]);
+  const file = writeAbandonedJournal(run, [
+    { undo: "file", path: join(run, "gone/data"), copy: join(run, "copy") },
+  ]);
   const { exitCode, stdout } = await kvtest(["heal", run]);
-  expect([exitCode, stdout]).toEqual([254, expect.stringContaining(`failed: restore ${join(run, "gone/data")}`)]);
+  expect([exitCode, stdout]).toEqual([
+    254,
+    expect.stringContaining(`failed: restore ${join(run, "gone/data")}`),
+  ]);
   rmSync(file);
   expect((await kvtest(["heal", join(run, "none")])).stderr).toContain("expected a run directory");
 });

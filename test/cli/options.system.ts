@@ -24,7 +24,10 @@ test("beside a suite, run and sweep test its database and say so", async () => {
     join(dir, "kvtest.config.yaml"),
     `database: ${DATABASE}\nrun: { nodes: 1, nemesis: kill }\ntests: [{ name: a }]`,
   );
-  const { stderr, stdout } = await kvtest("run --time-limit 1 --rate 50 --seed 1 --quiet".split(" "), dir);
+  const { stderr, stdout } = await kvtest(
+    "run --time-limit 1 --rate 50 --seed 1 --quiet".split(" "),
+    dir,
+  );
   expect(stderr).toContain("testing the database of kvtest.config.yaml");
   expect(stdout).toMatch(/reproduce .* --db kvtest.config.yaml/);
   expect(JSON.parse(readLatest("config.json"))).toMatchObject({
@@ -32,12 +35,19 @@ test("beside a suite, run and sweep test its database and say so", async () => {
     nodes: ["n1"],
     nemesis: { faults: [] },
   });
-  for (const command of ["run", "sweep", "campaign"])
-    expect((await here(`${command} --mode raft`)).stderr).toContain("not to notes (--db reference selects it)");
+  for (const command of ["run", "sweep", "campaign"]) {
+    expect((await here(`${command} --mode raft`)).stderr).toContain(
+      "not to notes (--db reference selects it)",
+    );
+  }
 
   const reference = await here(`run --db reference --mode raft ${SHORT}`);
   expect(reference.stderr).toBe("");
-  expect(JSON.parse(readLatest("config.json"))).toMatchObject({ database: { settings: { mode: "raft" } } });
-  const swept = await here("sweep --db reference --mode leader --nodes 1 --time-limit 1 --rate 50 --json");
+  expect(JSON.parse(readLatest("config.json"))).toMatchObject({
+    database: { settings: { mode: "raft" } },
+  });
+  const swept = await here(
+    "sweep --db reference --mode leader --nodes 1 --time-limit 1 --rate 50 --json",
+  );
   expect(JSON.parse(swept.stdout)).toMatchObject({ finished: 1 });
 });

@@ -18,11 +18,16 @@ const SHORT = "--simulate --nodes 3 --time-limit 1 --rate 50 --quiet";
 
 test("a repeated list is joined", async () => {
   await here(`run ${SHORT} --nemesis kill --nemesis partition --nodes 3`);
-  expect((JSON.parse(readLatest("config.json")) as RunConfig).nemesis.faults).toEqual(["kill", "partition"]);
+  expect((JSON.parse(readLatest("config.json")) as RunConfig).nemesis.faults).toEqual([
+    "kill",
+    "partition",
+  ]);
   expect((await here("run --like runs/latest --db etcd")).stderr).toContain(
     "--db etcd defines etcd, but the run tests reference",
   );
-  expect((await here("run --like runs/latest --nodes 5")).stderr).toContain("--nodes has no effect with --like");
+  expect((await here("run --like runs/latest --nodes 5")).stderr).toContain(
+    "--nodes has no effect with --like",
+  );
 });
 
 test.each([
@@ -32,7 +37,10 @@ test.each([
   ["run --messages all --messages none", "--messages all contradicts --messages none"],
   ["check a.jsonl --model queue --model lock", "--model queue contradicts --model lock"],
   ["run --mode strong", "did you mean --mode gossip --set propagation=strong?"],
-  ["shell --mode eventual", "--mode gossip --set propagation=eventual, or --mode sequencer --set reads=eventual?"],
+  [
+    "shell --mode eventual",
+    "--mode gossip --set propagation=eventual, or --mode sequencer --set reads=eventual?",
+  ],
   ["shell --mode raft --mode abd", "--mode raft contradicts --mode abd"],
   ["run --db redis --set wait=0 --set wait=1", "wait has several values"],
   ["run --set workload.mix=read:1,write:1,read:5", "invalid value for --set workload.mix"],
@@ -81,23 +89,31 @@ test("a failure in ci prints the command that repeats its last attempt", async (
   expect(command).toBe("ci kvtest.config.yaml --only a --seed 8 --retries 0");
   expect((await here(command)).exitCode).toBe(1);
   expect(["faults.json", "history.jsonl"].map(readLatest)).toEqual(recorded);
-  expect((await here("ci --shard 2/2")).stderr).toContain("no test or trial is left for this shard");
+  expect((await here("ci --shard 2/2")).stderr).toContain(
+    "no test or trial is left for this shard",
+  );
 });
 
 test("a sweep exits with the worst verdict of its runs", async () => {
-  const sweep = async (flags: string) => (await here(`sweep ${SHORT} --runs 1 --seed 1 ${flags}`)).exitCode;
+  const sweep = async (flags: string) =>
+    (await here(`sweep ${SHORT} --runs 1 --seed 1 ${flags}`)).exitCode;
   expect(await sweep("--write-quorum 0,1")).toBe(0);
   expect(await sweep("--read-from leader,any --write-quorum 0 --replication-delay 200")).toBe(1);
   // No write is ever acknowledged.
-  expect(await sweep("--write-quorum 0,2 --replication-delay 60000 --timeout 1000")).toBeGreaterThan(0);
+  expect(
+    await sweep("--write-quorum 0,2 --replication-delay 60000 --timeout 1000"),
+  ).toBeGreaterThan(0);
 });
 
 test("a suite and the command line expect the same things", async () => {
-  const run = "simulate: true, nodes: 3, time-limit: 1, workload: list-append, isolation: read-committed";
+  const run =
+    "simulate: true, nodes: 3, time-limit: 1, workload: list-append, isolation: read-committed";
   writeSuite(
     `run: { ${run} }\ntests: [{ name: weak, expect: [read-committed] }, { name: strong, expect: [serializable, converges] }]`,
   );
-  const { results } = JSON.parse((await here("ci --seed 1 --json")).stdout) as { results: readonly object[] };
+  const { results } = JSON.parse((await here("ci --seed 1 --json")).stdout) as {
+    results: readonly object[];
+  };
   expect(results).toMatchObject([{ outcome: "pass" }, { outcome: "fail" }]);
   const { workload, claims } = JSON.parse(readLatest("config.json")) as RunConfig;
   const same = planReference({

@@ -1,4 +1,7 @@
-/** Runs the built command line as an ordinary user with an ordinary PATH, also when the tests run as root. */
+/**
+ * Runs the built command line as an ordinary user with an ordinary PATH, also when the tests run as
+ * root.
+ */
 
 import { chmodSync } from "node:fs";
 import { dirname } from "node:path";
@@ -20,18 +23,28 @@ const DENY = [
   "sh",
 ];
 
-/** `dir`: the working directory and home, which is given to the user. The process number is that of kvtest, or of another `main`. */
+/**
+ * `dir`: the working directory and home, which is given to the user. The process number is that of
+ * kvtest, or of another `main`.
+ */
 export function kvtestAsUser(
   args: readonly string[],
   dir: string,
   { deniesNamespaces = false, main = program, env: variables = [] as readonly string[] } = {},
 ): RunningCommand & { readonly pid: number } {
-  return runAsUser([...(deniesNamespaces ? DENY : []), process.execPath, main, ...args], dir, variables);
+  return runAsUser(
+    [...(deniesNamespaces ? DENY : []), process.execPath, main, ...args],
+    dir,
+    variables,
+  );
 }
 
 /** Stops at the first command that fails. */
-export const shellAsUser = (script: string, dir: string, variables: readonly string[]): RunningCommand =>
-  runAsUser(["sh", "-ec", script], dir, variables);
+export const shellAsUser = (
+  script: string,
+  dir: string,
+  variables: readonly string[],
+): RunningCommand => runAsUser(["sh", "-ec", script], dir, variables);
 
 function runAsUser(
   line: readonly string[],
@@ -40,8 +53,18 @@ function runAsUser(
 ): ReturnType<typeof kvtestAsUser> {
   const asUser = prepareWithoutRoot(dir, repoRoot);
   chmodSync(dir, 0o755);
-  const env = ["env", "-i", "-C", dir, `HOME=${dir}`, `PATH=${dirname(process.execPath)}:/usr/bin:/bin`, ...variables];
+  const env = [
+    "env",
+    "-i",
+    "-C",
+    dir,
+    `HOME=${dir}`,
+    `PATH=${dirname(process.execPath)}:/usr/bin:/bin`,
+    ...variables,
+  ];
   const [command, ...words] = [...asUser, ...env, ...line];
   // As in `kvtest`.
-  return execa(command!, words, { reject: false, cwd: repoRoot }) as unknown as ReturnType<typeof kvtestAsUser>;
+  return execa(command!, words, { reject: false, cwd: repoRoot }) as unknown as ReturnType<
+    typeof kvtestAsUser
+  >;
 }

@@ -14,7 +14,8 @@ const HISTORY = `{"client":0,"op":"write","key":"x","value":3,"start":10,"end":2
 
 const FILES = {
   "h.jsonl": HISTORY,
-  "jepsen/history.edn": "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n",
+  "jepsen/history.edn":
+    "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n",
   "jepsen/results.edn": "{}",
   "initial.json": "{}",
   "map.mjs": 'export { default } from "./imported.mjs";',
@@ -50,7 +51,8 @@ function createProject(): string {
   return dir;
 }
 
-const readAll = (dir: string) => listOwnFiles(dir).map((path) => [path, readFileSync(path, "latin1")]);
+const readAll = (dir: string) =>
+  listOwnFiles(dir).map((path) => [path, readFileSync(path, "latin1")]);
 
 async function expectRefusal(
   dir: string,
@@ -59,7 +61,9 @@ async function expectRefusal(
   const before = readAll(dir);
   const { exitCode, stdout, stderr } = await run();
   expect([exitCode, stdout], stderr).toEqual([254, ""]);
-  expect(stderr).toMatch(/cannot write .+:\n {2}it would replace .+, which is an input of this command/);
+  expect(stderr).toMatch(
+    /cannot write .+:\n {2}it would replace .+, which is an input of this command/,
+  );
   expect(readAll(dir)).toEqual(before);
 }
 
@@ -97,7 +101,9 @@ test.each([
   ["map.ts", "typed.ts"],
 ])("with the module %s, %s is an input", async (module, output) => {
   const dir = createProject();
-  await expectRefusal(dir, () => kvtest(["check", "h.jsonl", "--map", module, "--html", output], dir));
+  await expectRefusal(dir, () =>
+    kvtest(["check", "h.jsonl", "--map", module, "--html", output], dir),
+  );
 });
 
 test("a file on standard input is an input", async () => {
@@ -108,7 +114,12 @@ test("a file on standard input is an input", async () => {
 
 test("an earlier output is replaced, also in a run directory and if another command has read it", async () => {
   const dir = createProject();
-  const lines = ["report", "report", "convert runs/latest runs/latest/h.edn", "convert runs/latest/h.edn h.jsonl"];
+  const lines = [
+    "report",
+    "report",
+    "convert runs/latest runs/latest/h.edn",
+    "convert runs/latest/h.edn h.jsonl",
+  ];
   for (const line of [...lines, "convert runs/latest runs/latest/h.edn"]) {
     const { exitCode, stderr } = await kvtestHere(line.split(" "), dir);
     expect(exitCode, `${line}: ${stderr}`).toBe(0);

@@ -6,7 +6,8 @@ import { afterAll, expect, test } from "vitest";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();
-const titleOf = (page: string): string => /<title>([^<]*)/.exec(readFileSync(page, "utf8"))?.[1] ?? "";
+const titleOf = (page: string): string =>
+  /<title>([^<]*)/.exec(readFileSync(page, "utf8"))?.[1] ?? "";
 
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -22,7 +23,9 @@ test("check --html writes the report of the same verdict, and keeps the exit cod
   expect(titleOf(page)).toMatch(/^valid/);
   const unwritable = join(dir, "missing", "page.html");
   expect((await kvtestHere(["check", file, "--html", unwritable])).exitCode).toBe(1);
-  expect((await kvtestHere(["check", file, "--expect", "causal", "--html", unwritable])).exitCode).toBe(254);
+  expect(
+    (await kvtestHere(["check", file, "--expect", "causal", "--html", unwritable])).exitCode,
+  ).toBe(254);
 });
 
 test("a missing history exits with 254, and no file is written", async () => {

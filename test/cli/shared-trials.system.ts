@@ -19,7 +19,8 @@ async function runSuite(dir: string, ...args: readonly string[]) {
   const [attempt] = (JSON.parse(stdout) as { results: TestResult[] }).results[0]!.attempts;
   const dirs = [attempt!.dir!, ...attempt!.otherDirs].map((run) => join(dir, run));
   const trials = dirs.flatMap(
-    (run) => (JSON.parse(readFileSync(join(run, "faults.json"), "utf8")) as { trials: Trial[] }).trials,
+    (run) =>
+      (JSON.parse(readFileSync(join(run, "faults.json"), "utf8")) as { trials: Trial[] }).trials,
   );
   expect(listProcesses(dir)).toEqual([]);
   expect(realpathSync(join(dir, "runs/latest"))).toBe(realpathSync(dirs[0]!));
@@ -30,20 +31,31 @@ test("two clusters together run every trial once, and have one table", async () 
   const { exitCode, stderr, attempt, trials } = await runSuite(createSuite(), "--jobs", "2");
   expect([exitCode, trials], attempt.because + stderr).toEqual([0, TRIALS]);
   expect(attempt.otherDirs).toHaveLength(1);
-  for (const name of TRIALS) expect(attempt.details.filter((line) => line.startsWith(name))).toHaveLength(1);
+  for (const name of TRIALS) {
+    expect(attempt.details.filter((line) => line.startsWith(name))).toHaveLength(1);
+  }
 });
 
 test("a defect fails the test, and is described once although both clusters find it", async () => {
   const stale = "read-from: any, write-quorum: 0, replication-delay: 300..400";
-  const dir = project(`tests: [{ name: stale, expect: linearizable, run: { nodes: 3, trials: [paused], ${stale} } }]`);
+  const dir = project(
+    `tests: [{ name: stale, expect: linearizable, run: { nodes: 3, trials: [paused], ${stale} } }]`,
+  );
   const { exitCode, attempt } = await runSuite(dir, "--jobs", "2");
-  expect([exitCode, attempt.because]).toEqual([1, expect.stringContaining("Reads returned old values")]);
-  expect(attempt.details.filter((line) => line.includes("Reads returned old values"))).toHaveLength(1);
+  expect([exitCode, attempt.because]).toEqual([
+    1,
+    expect.stringContaining("Reads returned old values"),
+  ]);
+  expect(attempt.details.filter((line) => line.includes("Reads returned old values"))).toHaveLength(
+    1,
+  );
 });
 
 test("a test that ends at its first violation says how many of its trials have run", async () => {
   const stale = "read-from: any, write-quorum: 0, replication-delay: 300..400";
-  const dir = project(`tests: [{ name: stale, expect: linearizable, run: { nodes: 3, trials: all, ${stale} } }]`);
+  const dir = project(
+    `tests: [{ name: stale, expect: linearizable, run: { nodes: 3, trials: all, ${stale} } }]`,
+  );
   const { exitCode, attempt } = await runSuite(dir, "--jobs", "1", "--fail-fast");
   expect(exitCode).toBe(1);
   expect(attempt.details.at(-1)).toMatch(/^The test ended after \d of \d\d trials\.$/);
@@ -74,7 +86,9 @@ run: { nodes: 1, rate: 50, concurrency: 2, nemesis: pause, trials: all }`);
   );
   const { exitCode, stderr, attempt, trials } = await runSuite(dir, "--jobs", "2");
   expect([exitCode, trials], attempt.because + stderr).toEqual([0, ["n1 paused", "no fault"]]);
-  expect(stderr).toMatch(/A cluster that ran beside others has no verdict: .*ended before it was ready/);
+  expect(stderr).toMatch(
+    /A cluster that ran beside others has no verdict: .*ended before it was ready/,
+  );
 });
 
 test("SIGKILL leaves no process of any cluster", async () => {

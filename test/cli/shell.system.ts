@@ -14,12 +14,17 @@ const QUORUM = "--nodes 3 --mode quorum --set quorum-timeout=2000";
 
 afterEach(() => {
   expect(listProcesses(dir)).toEqual([]);
-  expect(readdirSync(dir).filter((name) => !/^kvtest-\d+$|^node-compile-cache$/.test(name))).toEqual([]);
+  expect(
+    readdirSync(dir).filter((name) => !/^kvtest-\d+$|^node-compile-cache$/.test(name)),
+  ).toEqual([]);
 });
 
 const shell = async (node: string, lines: readonly string[], flags = QUORUM) => {
   const words = [program, "shell", node, "--timeout", "20000", ...flags.split(" ")];
-  const ended = await execa(process.execPath, words, { ...options, input: lines.map((line) => `${line}\n`).join("") });
+  const ended = await execa(process.execPath, words, {
+    ...options,
+    input: lines.map((line) => `${line}\n`).join(""),
+  });
   return { exitCode: ended.exitCode, lines: ended.stdout.split("\n"), stderr: ended.stderr };
 };
 
@@ -76,7 +81,11 @@ test("delay waits, so that a write has reached the other replicas", async () => 
 
 test("promote makes a node the leader", async () => {
   const script = ["kill n1", "promote n1", "promote n2", "at n2", "put x 2"];
-  const { lines } = await shell("n2", script, "--nodes 3 --set failover=manual,quorum-timeout=5000");
+  const { lines } = await shell(
+    "n2",
+    script,
+    "--nodes 3 --set failover=manual,quorum-timeout=5000",
+  );
   expect(lines).toEqual(["ok", expect.stringMatching(/^(?:unreachable|reset): /), "ok", "ok"]);
 });
 

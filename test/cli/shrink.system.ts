@@ -7,9 +7,16 @@ import { out, type Summary } from "./shrink-runs.js";
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
 /** The directory of the first run that finds a violation. */
-async function findFailingRun(flagsOf: (seed: string) => readonly string[], seed: number): Promise<string> {
+async function findFailingRun(
+  flagsOf: (seed: string) => readonly string[],
+  seed: number,
+): Promise<string> {
   const common = ["run", "--out", out, "--json"];
-  const ended = await repeatUntil(isInvalid, async (n) => kvtest([...common, ...flagsOf(String(n))]), seed);
+  const ended = await repeatUntil(
+    isInvalid,
+    async (n) => kvtest([...common, ...flagsOf(String(n))]),
+    seed,
+  );
   return (JSON.parse(ended.stdout) as { readonly dir: string }).dir;
 }
 /** Stale reads without faults: followers receive a write long after it was acknowledged. */
@@ -31,6 +38,11 @@ test("a run that cannot be simulated is shrunk with real processes, which leave 
   const ended = await kvtest(["shrink", dir, "--json", "--within", "3", "--runs", "4"]);
   const summary = JSON.parse(ended.stdout) as Summary;
   // The time limit is too short to reach the smallest test.
-  expect(summary).toMatchObject({ reproduced: true, isSimulated: false, isSmallest: false, runs: 4 });
+  expect(summary).toMatchObject({
+    reproduced: true,
+    isSimulated: false,
+    isSmallest: false,
+    runs: 4,
+  });
   expect(listProcesses(out)).toEqual([]);
 });

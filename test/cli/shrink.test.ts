@@ -12,8 +12,25 @@ const run = async (...flags: readonly string[]): Promise<string> => {
   return (JSON.parse(ended.stdout) as { readonly dir: string }).dir;
 };
 
-const BAD_QUORUM = ["--mode", "quorum", "--read-quorum", "1", "--write-quorum", "1", "--set", "read-repair=off"];
-const LATE = [...BAD_QUORUM, "--nemesis", "partition,pause", "--nemesis-interval", "1", "--seed", "2"];
+const BAD_QUORUM = [
+  "--mode",
+  "quorum",
+  "--read-quorum",
+  "1",
+  "--write-quorum",
+  "1",
+  "--set",
+  "read-repair=off",
+];
+const LATE = [
+  ...BAD_QUORUM,
+  "--nemesis",
+  "partition,pause",
+  "--nemesis-interval",
+  "1",
+  "--seed",
+  "2",
+];
 
 test("a run with weak quorums is shrunk in simulation, and the printed command reproduces the violation", async () => {
   const dir = await run(...LATE, "--time-limit", "2", "--simulate");
@@ -43,7 +60,10 @@ test("valid runs, missing directories and invalid options are reported", async (
     expect.stringContaining("no claim was violated (the verdict is valid)"),
   ]);
   const nowhere = await kvtestHere(["shrink", join(out, "nothing")]);
-  expect([nowhere.exitCode, nowhere.stderr]).toEqual([254, expect.stringContaining("no such directory")]);
+  expect([nowhere.exitCode, nowhere.stderr]).toEqual([
+    254,
+    expect.stringContaining("no such directory"),
+  ]);
   const flags = await kvtestHere(["shrink", dir, "--runs", "0", "--within", "soon"]);
   expect(flags.exitCode).toBe(254);
   expect(flags.stderr).toContain('invalid value for --runs: "0"');

@@ -24,7 +24,12 @@ test("a stale read is explained with clients and values, and drawn", () => {
     eventsOfPicture(`0: |-w1-| |-w2-|
                      1:               |-r1-|`),
   );
-  expect(summarize({ history, verdict: judgeHistory(history, { ...OPTIONS, claims: ["linearizable"] }) })).toBe(
+  expect(
+    summarize({
+      history,
+      verdict: judgeHistory(history, { ...OPTIONS, claims: ["linearizable"] }),
+    }),
+  ).toBe(
     `INVALID  reads returned old values
 Client 1 read 1 after client 0's write of 2 had completed.
 
@@ -79,7 +84,11 @@ test("a summary of one defect fits on a screen", () => {
 
 test("the summary of a valid run shows the model, the operations and the faults", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-r1-|"));
-  const verdict = judgeHistory(history, { ...OPTIONS, allowVacuous: false, claims: ["linearizable"] });
+  const verdict = judgeHistory(history, {
+    ...OPTIONS,
+    allowVacuous: false,
+    claims: ["linearizable"],
+  });
   expect(summarize({ history, verdict })).toBe(`VALID  linearizable
 
   held       linearizable (the data behaves like a single copy, so no read
@@ -102,12 +111,17 @@ test("the summary of a valid run lists violations that its claims allow", () => 
 });
 
 test("no two isolation levels have the same explanation", () => {
-  expect(new Set(LEVELS.map(({ name }) => explainProperty("isolation", name))).size).toBe(LEVELS.length);
+  expect(new Set(LEVELS.map(({ name }) => explainProperty("isolation", name))).size).toBe(
+    LEVELS.length,
+  );
 });
 
 test("a long list of what was not tested is shortened, and says how much it leaves out", () => {
   const trials = { what: ["a", "b", "c", "d", "e"], why: "no time" };
-  const shapes = ["s1", "s2", "s3", "s4", "s5", "s6", "s7"].map((name) => ({ what: [name], why: `no ${name}` }));
+  const shapes = ["s1", "s2", "s3", "s4", "s5", "s6", "s7"].map((name) => ({
+    what: [name],
+    why: `no ${name}`,
+  }));
   expect(abbreviateUntested([trials, ...shapes])).toEqual([
     "a, b, c and 2 more (no time)",
     "s1 (no s1)",
@@ -120,22 +134,35 @@ const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 const simulate = async (options: string): Promise<string> =>
-  (await kvtestHere(`run --simulate --seed 1 --nodes 3 --rate 100 ${options}`.split(" "), dir)).stdout;
+  (await kvtestHere(`run --simulate --seed 1 --nodes 3 --rate 100 ${options}`.split(" "), dir))
+    .stdout;
 
 test("a pass names the database and what was not tested, and leaves the rest to --verbose and the page", async () => {
   const brief = await simulate("--nemesis partition --time-limit 2");
   const lines = brief.split("\n");
-  expect(lines[0]).toBe("VALID  kvtest's own reference store, leader mode, 3 nodes: linearizable, converges");
+  expect(lines[0]).toBe(
+    "VALID  kvtest's own reference store, leader mode, 3 nodes: linearizable, converges",
+  );
   expect(lines.length).toBeLessThanOrEqual(15);
   expect(brief).toMatch(/not tested one follower isolated, .* and \d+ more\s+\(no\s+time/);
-  const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(/\s+/g, " ");
+  const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
+    /\s+/g,
+    " ",
+  );
   expect(verbose).toContain(lines[0]!.replace("  ", " "));
   const page = readFileSync(join(dir, "runs/latest/report.html"), "utf8");
-  for (const detail of ["fresh reads", "Served by: n1", "Read back: the last write", "long partition of leader", "p99"])
+  for (const detail of [
+    "fresh reads",
+    "Served by: n1",
+    "Read back: the last write",
+    "long partition of leader",
+    "p99",
+  ]) {
     expect(
       [brief, verbose, page].map((text) => text.includes(detail)),
       detail,
     ).toEqual([false, true, true]);
+  }
 });
 
 test("a pass says that it had no fault, and which anomalies the test has allowed", async () => {
@@ -147,10 +174,22 @@ test("a pass says that it had no fault, and which anomalies the test has allowed
 });
 
 test.each([
-  [["--expect", "p99 < 50ms", "--rate", "10"], "Raise --time-limit or --rate", "a-limit-could-not-be-measured"],
+  [
+    ["--expect", "p99 < 50ms", "--rate", "10"],
+    "Raise --time-limit or --rate",
+    "a-limit-could-not-be-measured",
+  ],
   [["--faults", "at 0s kill all"], "Look for the cause", "the-run-did-not-finish"],
-])("with %j, the terminal and the page say what to do about the unknown verdict", async (args, advice, section) => {
-  const { stdout } = await kvtestHere(["run", "--simulate", "--seed", "1", "--time-limit", "1", ...args], dir);
-  expect(stdout.replaceAll(/\s+/g, " ")).toMatch(new RegExp(`^UNKNOWN .* what now .*${advice}.*unknown.md#${section}`));
-  expect(readFileSync(join(dir, "runs/latest/report.html"), "utf8")).toContain(advice);
-});
+])(
+  "with %j, the terminal and the page say what to do about the unknown verdict",
+  async (args, advice, section) => {
+    const { stdout } = await kvtestHere(
+      ["run", "--simulate", "--seed", "1", "--time-limit", "1", ...args],
+      dir,
+    );
+    expect(stdout.replaceAll(/\s+/g, " ")).toMatch(
+      new RegExp(`^UNKNOWN .* what now .*${advice}.*unknown.md#${section}`),
+    );
+    expect(readFileSync(join(dir, "runs/latest/report.html"), "utf8")).toContain(advice);
+  },
+);

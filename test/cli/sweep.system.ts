@@ -8,10 +8,22 @@ type SweepOutput = SweepReport & { readonly dir: string };
 
 test("Ctrl-C leaves no process behind, and --resume continues the sweep", async () => {
   const dir = freshDir();
-  const words = ["sweep", "--write-quorum", "0..1", "--nodes", "3", "--time-limit", "2", "--rate", "100"];
+  const words = [
+    "sweep",
+    "--write-quorum",
+    "0..1",
+    "--nodes",
+    "3",
+    "--time-limit",
+    "2",
+    "--rate",
+    "100",
+  ];
   const running = kvtest([...words, "--seed", "1"], dir);
   const sweeps = (): readonly string[] =>
-    existsSync(join(dir, "runs")) ? readdirSync(join(dir, "runs")).filter((name) => name.includes("-sweep-")) : [];
+    existsSync(join(dir, "runs"))
+      ? readdirSync(join(dir, "runs")).filter((name) => name.includes("-sweep-"))
+      : [];
   const doneIn = (name: string): number => {
     const file = join(dir, "runs", name, "done.jsonl");
     return existsSync(file) ? readFileSync(file, "utf8").trim().split("\n").length : 0;
@@ -33,7 +45,9 @@ test("Ctrl-C leaves no process behind, and --resume continues the sweep", async 
   expect(ended.stdout).toContain(`continue  npx kvtest sweep --resume ${folder}`);
   expect(listProcesses(dir)).toEqual([]);
   // The directory of the interrupted run is removed. Only the link "latest" still points to it.
-  const finished = readdirSync(join(dir, folder, "runs")).filter((name) => !["latest", "index.html"].includes(name));
+  const finished = readdirSync(join(dir, folder, "runs")).filter(
+    (name) => !["latest", "index.html"].includes(name),
+  );
   expect(finished).toHaveLength(1);
 
   const again = await kvtest(["sweep", "--resume", folder, "--json"], dir);

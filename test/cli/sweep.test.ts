@@ -22,32 +22,51 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   await kvtestHere(words.split(" "), dir);
   const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
   const page = readFileSync(join(folder, "sweep.html"), "utf8");
-  expect(readFileSync(join(dir, "runs/index.html"), "utf8")).toMatch(/\/sweep\.html".*No setting is valid/);
+  expect(readFileSync(join(dir, "runs/index.html"), "utf8")).toMatch(
+    /\/sweep\.html".*No setting is valid/,
+  );
   const [, chart = ""] = /role="img" aria-label="([^"]+)"/.exec(page) ?? [];
   expect(chart).toMatch(/^Median latency of writes\. W=1: /);
   const drawn = [...chart.matchAll(/: (\d+) ms/g)].map(([, ms]) => Number(ms));
   // The medians of the order statistics of five uniform delays: those of Beta(k, 6 - k).
-  for (const [i, ms] of [129, 314, 500, 686, 871].entries())
+  for (const [i, ms] of [129, 314, 500, 686, 871].entries()) {
     expect(Math.abs(drawn[i]! / ms - 1), chart).toBeLessThan(0.1);
+  }
 
-  const { settings, recommendation } = JSON.parse(readFileSync(join(folder, "sweep.json"), "utf8")) as SweepReport;
-  expect(settings.map(({ properties }) => properties[0]?.state)).toEqual([...Array(4).fill("violated"), "guaranteed"]);
+  const { settings, recommendation } = JSON.parse(
+    readFileSync(join(folder, "sweep.json"), "utf8"),
+  ) as SweepReport;
+  expect(settings.map(({ properties }) => properties[0]?.state)).toEqual([
+    ...Array(4).fill("violated"),
+    "guaranteed",
+  ]);
   expect(recommendation.sentences.join(" ")).toContain("The settings did not get the same load");
   // Its reads are fresh, but a follower may show a write before the others have it.
   expect(recommendation.title).toBe("No setting is valid");
-  expect(recommendation.sentences[0]).toMatch(/^W=5 .*comes closest: .* but breaks another promise/);
-  expect(recommendation.sentences[1]).toMatch(/INVALID with .*W=5.*: it violated "linearizable", the promise that/);
+  expect(recommendation.sentences[0]).toMatch(
+    /^W=5 .*comes closest: .* but breaks another promise/,
+  );
+  expect(recommendation.sentences[1]).toMatch(
+    /INVALID with .*W=5.*: it violated "linearizable", the promise that/,
+  );
   const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
   expect(links.length).toBeGreaterThanOrEqual(4);
-  for (const [, link] of links) expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
+  for (const [, link] of links) {
+    expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
+  }
 });
 
 test("the table of three replicas fits a terminal, and says what theory says", async () => {
-  const store = "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis partition+kill";
+  const store =
+    "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis partition+kill";
   const words = `sweep --simulate ${store} --trials down,isolated,majority --rate 100 --runs 1 --seed 1`;
   const lines = (await kvtestHere(words.split(" "), freshDir())).stdout.trim().split("\n");
-  expect(lines[0]).toBe("Compared 2 settings of kvtest's own reference store, quorum mode, under kill and partition:");
-  expect(lines.slice(2, 5).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms")))).toEqual([
+  expect(lines[0]).toBe(
+    "Compared 2 settings of kvtest's own reference store, quorum mode, under kill and partition:",
+  );
+  expect(
+    lines.slice(2, 5).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms"))),
+  ).toEqual([
     ["setting", "stale reads", "lost writes", "write", "read", "survives"],
     ["W=2", "ruled out", "ruled out", "one node down"],
     ["W=3", "ruled out", "ruled out", "nothing: writes stop"],
@@ -57,7 +76,8 @@ test("the table of three replicas fits a terminal, and says what theory says", a
 });
 
 test("a mode alone is compared in its sensible settings, and given options stay", async () => {
-  const list = async (words: string) => (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");
+  const list = async (words: string) =>
+    (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");
   expect(await list("--mode quorum")).toHaveLength(3 * 3 * 3);
   expect(await list("--mode leader")).toHaveLength(5 * 2 * 3);
   expect(await list("--mode quorum --nodes 5 --nemesis kill")).toHaveLength(5 * 5);
@@ -66,7 +86,11 @@ test("a mode alone is compared in its sensible settings, and given options stay"
     "mode raft, trials all nodes killed,all nodes stopped,one node down",
     "mode quorum, trials all nodes killed,all nodes stopped,one node down",
   ]);
-  expect(await list("--db redis --set wait=0..2")).toEqual(["set wait=0", "set wait=1", "set wait=2"]);
+  expect(await list("--db redis --set wait=0..2")).toEqual([
+    "set wait=0",
+    "set wait=1",
+    "set wait=2",
+  ]);
 });
 
 test("with --rate max, throughput is plotted on the page and in a separate file", async () => {
@@ -85,22 +109,34 @@ test("with --rate max, throughput is plotted on the page and in a separate file"
     "--runs",
     "1",
   ];
-  const { exitCode, stdout } = await kvtestHere([...words, "--seed", "1", "--plot", "plot.svg", "--json"], dir);
+  const { exitCode, stdout } = await kvtestHere(
+    [...words, "--seed", "1", "--plot", "plot.svg", "--json"],
+    dir,
+  );
   expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
-  expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain("<h3>Throughput</h3>");
+  expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain(
+    "<h3>Throughput</h3>",
+  );
   const svg = readFileSync(join(dir, "plot.svg"), "utf8");
   expect(svg).toMatch(/<title>Throughput\. abd: [\d,]+\/s; raft: [\d,]+\/s<\/title>/);
   rmSync(join(dir, "plot.svg"));
-  expect((await kvtestHere(["sweep", "--resume", report.dir, "--plot", "again.svg"], dir)).exitCode).toBe(0);
+  expect(
+    (await kvtestHere(["sweep", "--resume", report.dir, "--plot", "again.svg"], dir)).exitCode,
+  ).toBe(0);
   expect(readFileSync(join(dir, "again.svg"), "utf8")).toBe(svg);
 });
 
 test("all invalid settings are reported before anything runs", async () => {
   const dir = freshDir();
-  const wrong = await kvtestHere(["sweep", "--nodes", "3", "--write-quorum", "1..4", "--nemesis", "none,floods"], dir);
+  const wrong = await kvtestHere(
+    ["sweep", "--nodes", "3", "--write-quorum", "1..4", "--nemesis", "none,floods"],
+    dir,
+  );
   expect(wrong.exitCode).toBe(254);
-  expect(wrong.stderr).toMatch(/--write-quorum: "3" \(expected 0\.\.2 .*\(nemesis none, write-quorum 3\)/);
+  expect(wrong.stderr).toMatch(
+    /--write-quorum: "3" \(expected 0\.\.2 .*\(nemesis none, write-quorum 3\)/,
+  );
   expect(wrong.stderr.match(/invalid value for --nemesis: "floods"/g)).toHaveLength(1);
   const range = await kvtestHere(["sweep", "--write-quorum", "4..1", "--rate", "x..y"], dir);
   expect([range.exitCode, range.stderr.match(/whole numbers|ascending numbers/g)]).toEqual([

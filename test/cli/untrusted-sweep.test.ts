@@ -8,8 +8,20 @@ import { freshDir, kvtestHere } from "./kvtest.js";
 /** The number of nodes is invalid, so that nothing runs even if the plan is trusted. */
 async function resume(fixed: object, args: readonly string[] = []): Promise<string> {
   const dir = freshDir();
-  const header = { format: 1, id: "shared", version: "0", startedAt: "", command: "", axes: [], repeat: 1, seed: 1 };
-  writeFileSync(join(dir, "plan.json"), JSON.stringify({ ...header, fixed, settings: [{ nodes: "0" }] }));
+  const header = {
+    format: 1,
+    id: "shared",
+    version: "0",
+    startedAt: "",
+    command: "",
+    axes: [],
+    repeat: 1,
+    seed: 1,
+  };
+  writeFileSync(
+    join(dir, "plan.json"),
+    JSON.stringify({ ...header, fixed, settings: [{ nodes: "0" }] }),
+  );
   const start = { command: "store", env: { RUN: "" } };
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   writeFileSync(join(dir, "db.yaml"), JSON.stringify({ name: "store", start, http }));
@@ -27,9 +39,13 @@ test.each<[object, string]>([
   [{ db: "db.yaml", "set RUN": "./program" }, "--db db.yaml --set RUN=./program"],
   [{ db: "db.yaml", isolation: "./program" }, "--db db.yaml --isolation ./program"],
 ])("a plan with %j is refused unless the user adds %s", async (fixed, added) => {
-  const hints = [...(await resume(fixed)).matchAll(/to allow it, add (.*)/g)].map(([, args]) => args);
+  const hints = [...(await resume(fixed)).matchAll(/to allow it, add (.*)/g)].map(
+    ([, args]) => args,
+  );
   expect(hints.join(" ").replaceAll("'", "")).toBe(added);
-  expect(await resume(fixed, added.split(" "))).not.toMatch(/to allow it|does not test it|has no effect with --resume/);
+  expect(await resume(fixed, added.split(" "))).not.toMatch(
+    /to allow it|does not test it|has no effect with --resume/,
+  );
 });
 
 test("naming one program does not allow another", async () => {
@@ -39,7 +55,10 @@ test("naming one program does not allow another", async () => {
 });
 
 test("a setting of the reference store cannot bring one of a definition along", async () => {
-  const stderr = await resume({ db: "db.yaml", "set election-timeout": "1,RUN=./program" }, ["--db", "db.yaml"]);
+  const stderr = await resume({ db: "db.yaml", "set election-timeout": "1,RUN=./program" }, [
+    "--db",
+    "db.yaml",
+  ]);
   expect(stderr).toMatch(/can run a program; to allow it, add --set .?election-timeout/);
 });
 

@@ -1,6 +1,12 @@
 import { expect, test } from "vitest";
 import { formatChecks } from "../../src/cli/verdict-text.js";
-import { brokenRun, hostileTransactions, manyRun, ringRun, toleratedRun } from "../report/transactions.js";
+import {
+  brokenRun,
+  hostileTransactions,
+  manyRun,
+  ringRun,
+  toleratedRun,
+} from "../report/transactions.js";
 
 const STYLE = { colour: false, columns: 100 };
 
@@ -31,7 +37,9 @@ test("types of anomalies that are not drawn are counted", () => {
 
 test("a long cycle is shortened to 30 lines that include the contradiction", () => {
   const text = formatChecks(ringRun(60).verdict, STYLE);
-  const drawn = text.slice(text.indexOf("  G2-item\n"), text.indexOf("\n\n  rules out")).split("\n");
+  const drawn = text
+    .slice(text.indexOf("  G2-item\n"), text.indexOf("\n\n  rules out"))
+    .split("\n");
   expect(drawn.length).toBe(2 + 30);
   expect(drawn.some((line) => /^  \.\.\. \d+ more lines: see the report$/.test(line))).toBe(true);
   expect(drawn.at(-1)).toContain("a contradiction");
@@ -47,7 +55,9 @@ test("text is wrapped at the width of the terminal", () => {
 });
 
 test("control characters in values of the database are escaped", () => {
-  const run = JSON.parse(JSON.stringify(hostileTransactions().verdict).replaceAll("script", "\\u001b[2Jscript"));
+  const run = JSON.parse(
+    JSON.stringify(hostileTransactions().verdict).replaceAll("script", "\\u001b[2Jscript"),
+  );
   const text = formatChecks(run, STYLE);
   expect(text).toContain("\\u001b[2Jscript");
   for (const character of ["\u001b", "\u202e"]) expect(text).not.toContain(character);

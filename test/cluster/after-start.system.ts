@@ -1,4 +1,6 @@
-/** A store that serves only after it has been told its primary, and forgets that at every restart. */
+/**
+ * A store that serves only after it has been told its primary, and forgets that at every restart.
+ */
 
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,9 +13,26 @@ async function runStore(more: object) {
   cpSync(join(import.meta.dirname, "fixture/needs-view"), dir, { recursive: true });
   const start = { command: "node", args: ["store.mjs", "{host}:{port}", "{data}"] };
   const http = { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } };
-  writeFileSync(join(dir, "db.yaml"), stringify({ name: "view", start, nodes: { a: {}, b: {} }, http, ...more }));
-  const args = ["run", "--db", "db.yaml", "--faults", "at 1s kill b for 300ms", "--time-limit", "2", "--rate", "50"];
-  const result = await repeatUntil(isDecided, async (seed) => kvtest([...args, "--seed", String(seed)], dir), 1);
+  writeFileSync(
+    join(dir, "db.yaml"),
+    stringify({ name: "view", start, nodes: { a: {}, b: {} }, http, ...more }),
+  );
+  const args = [
+    "run",
+    "--db",
+    "db.yaml",
+    "--faults",
+    "at 1s kill b for 300ms",
+    "--time-limit",
+    "2",
+    "--rate",
+    "50",
+  ];
+  const result = await repeatUntil(
+    isDecided,
+    async (seed) => kvtest([...args, "--seed", String(seed)], dir),
+    1,
+  );
   expect(listProcesses(dir)).toEqual([]);
   return result;
 }
@@ -27,6 +46,12 @@ test.each([
 });
 
 test("a request that never succeeds after the first start is the user's mistake", async () => {
-  const { exitCode, stderr } = await runStore({ afterStart: { path: "/wrong" }, readyWithinMs: 5000 });
-  expect([exitCode, stderr]).toEqual([254, expect.stringMatching(/afterStart of \w .*POST \/wrong: 503 no view/)]);
+  const { exitCode, stderr } = await runStore({
+    afterStart: { path: "/wrong" },
+    readyWithinMs: 5000,
+  });
+  expect([exitCode, stderr]).toEqual([
+    254,
+    expect.stringMatching(/afterStart of \w .*POST \/wrong: 503 no view/),
+  ]);
 });

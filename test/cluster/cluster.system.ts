@@ -21,12 +21,23 @@ const protocol: LeaderConfig = {
 };
 
 async function start(dir: string, nodes = ["n1", "n2", "n3"]): Promise<ReferenceCluster> {
-  const cluster = await startReferenceCluster({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
+  const cluster = await startReferenceCluster({
+    nodes,
+    protocol,
+    fsync: true,
+    seed: 1,
+    dir,
+    portBase: null,
+  });
   clusters.push(cluster);
   return cluster;
 }
 
-async function ask(cluster: ReferenceCluster, node: string, request: Parameters<ReplicaConnection["request"]>[0]) {
+async function ask(
+  cluster: ReferenceCluster,
+  node: string,
+  request: Parameters<ReplicaConnection["request"]>[0],
+) {
   const opened = await ReplicaConnection.open(cluster.addressOf(node), 20_000);
   if (opened.kind !== "open") throw new Error(opened.why);
   const answer = await opened.connection.request(request, 20_000);
@@ -45,14 +56,19 @@ test("two clusters can run at the same time and leave no processes", async () =>
 
 test("a killed node restarts with all acknowledged writes", async () => {
   const cluster = await start(freshDir());
-  expect(await ask(cluster, "n1", { op: "write", key: "a", value: "kept" })).toMatchObject({ ok: true });
+  expect(await ask(cluster, "n1", { op: "write", key: "a", value: "kept" })).toMatchObject({
+    ok: true,
+  });
   const leader = cluster.nodes[0]!;
   const before = leader.pid;
   await leader.kill();
   expect(await leader.state()).toBe("gone");
   await leader.start();
   expect(leader.pid).not.toBe(before);
-  expect(await ask(cluster, "n1", { op: "read", key: "a" })).toMatchObject({ ok: true, value: "kept" });
+  expect(await ask(cluster, "n1", { op: "read", key: "a" })).toMatchObject({
+    ok: true,
+    value: "kept",
+  });
 });
 
 test("a stopped node can be killed, and stopping the cluster ends stopped nodes too", async () => {
@@ -85,7 +101,14 @@ test("when one node cannot start, all are stopped and the error names its log", 
   vi.stubEnv("NODE_OPTIONS", "--no-such-option");
   onTestFinished(() => void vi.unstubAllEnvs());
   await expect(
-    startReferenceCluster({ nodes: ["n1", "n2"], protocol, fsync: true, seed: 1, dir, portBase: null }),
+    startReferenceCluster({
+      nodes: ["n1", "n2"],
+      protocol,
+      fsync: true,
+      seed: 1,
+      dir,
+      portBase: null,
+    }),
   ).rejects.toThrow(/its log: .*\.log/);
   expect(listProcesses(dir)).toEqual([]);
 });

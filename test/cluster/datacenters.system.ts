@@ -22,7 +22,16 @@ test("real processes in two data centres are as far apart as configured", async 
     "--set",
     "workload.cas=off",
   ];
-  const load = ["--time-limit", "3", "--rate", "50", "--timeout", "3000", "--set", "quorum-timeout=2000"];
+  const load = [
+    "--time-limit",
+    "3",
+    "--rate",
+    "50",
+    "--timeout",
+    "3000",
+    "--set",
+    "quorum-timeout=2000",
+  ];
   const { exitCode, stdout } = await repeatUntil(
     isDecided,
     async (seed): Promise<CommandResult> =>

@@ -8,7 +8,14 @@ import { listSupportedFaults } from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { leaderConfig } from "../reference/server/protocol/single-node.js";
-import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
+import {
+  repeatUntil,
+  freshDir,
+  isDecided,
+  kvtest,
+  listProcesses,
+  kvtestHere,
+} from "../cli/kvtest.js";
 
 const nodes = ["n1", "n2"];
 const protocol = leaderConfig({ quorumTimeoutMs: 20_000 });
@@ -26,14 +33,23 @@ test("clients and peers connect directly, and no network faults are supported", 
   });
   try {
     expect(listSupportedFaults(cluster.system)).toEqual(
-      describeProcessSupport({ network: "direct", hardware: "reference", hasLeader: true, more: [] }).kinds,
+      describeProcessSupport({
+        network: "direct",
+        hardware: "reference",
+        hasLeader: true,
+        more: [],
+      }).kinds,
     );
     expect(cluster.system.network).toBeUndefined();
-    for (const node of nodes) expect(cluster.addressOf(node)).toEqual(cluster.directAddressOf(node));
+    for (const node of nodes) {
+      expect(cluster.addressOf(node)).toEqual(cluster.directAddressOf(node));
+    }
     const opened = await cluster.dial("n1", 20_000);
     if (opened.kind !== "open") throw new Error(opened.why);
     // One follower must acknowledge, so n1 has found n2.
-    expect(await opened.connection.request({ op: "write", key: "k", value: 1 }, 20_000)).toMatchObject({ ok: true });
+    expect(
+      await opened.connection.request({ op: "write", key: "k", value: 1 }, 20_000),
+    ).toMatchObject({ ok: true });
     opened.connection.close();
   } finally {
     await cluster.stop();

@@ -3,7 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { describeSupport, type FaultSupport } from "../../nemesis/index.js";
-import { describeAttachedSupport, describeProcessSupport } from "../../src/cluster/fault-support.js";
+import {
+  describeAttachedSupport,
+  describeProcessSupport,
+} from "../../src/cluster/fault-support.js";
 import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { describeSimulatedSupport } from "../../src/reference/simulated-system.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
@@ -16,9 +19,21 @@ const withoutReasons = (support: FaultSupport) => ({ ...support, reasons: undefi
 test("a started cluster supports what was stated", async () => {
   const nodes = ["n1", "n2"];
   const dir = mkdtempSync(join(tmpdir(), "kvtest-abilities-"));
-  const cluster = await startReferenceCluster({ nodes, protocol, fsync: false, seed: 1, dir, portBase: null });
+  const cluster = await startReferenceCluster({
+    nodes,
+    protocol,
+    fsync: false,
+    seed: 1,
+    dir,
+    portBase: null,
+  });
   try {
-    const stated = describeProcessSupport({ network: "links", hardware: "reference", hasLeader: true, more: [] });
+    const stated = describeProcessSupport({
+      network: "links",
+      hardware: "reference",
+      hasLeader: true,
+      more: [],
+    });
     expect(withoutReasons(describeSupport(cluster.system))).toEqual(stated);
     expect(await cluster.system.leader?.()).toBe("n1");
   } finally {
@@ -28,7 +43,9 @@ test("a started cluster supports what was stated", async () => {
 
 test("a simulated cluster supports what was stated", () => {
   const { system } = new SimulatedCluster({ nodes: ["n1", "n2"], protocol, seed: 0 });
-  expect(withoutReasons(describeSupport(system))).toEqual(describeSimulatedSupport({ hasLeader: true, more: [] }));
+  expect(withoutReasons(describeSupport(system))).toEqual(
+    describeSimulatedSupport({ hasLeader: true, more: [] }),
+  );
 });
 
 test("a running cluster supports the faults that it has commands for", () => {

@@ -21,7 +21,9 @@ test("ports in use and ports that were returned before are skipped", async () =>
   const holders = await Promise.all(
     Array.from({ length: 10 }, async (_, i) => {
       const server = createServer();
-      const listens = new Promise((resolve) => server.once("error", resolve).once("listening", resolve));
+      const listens = new Promise((resolve) =>
+        server.once("error", resolve).once("listening", resolve),
+      );
       server.listen(10_000 + ((first - 10_000 + 1 + i) % 10_000), "127.0.0.1");
       await listens;
       return server;

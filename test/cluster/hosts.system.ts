@@ -24,57 +24,107 @@ afterAll(async () => {
 });
 
 const run = (...flags: readonly string[]) =>
-  hosts.kvtest("run", "--hosts", hosts.names.join(","), "--via", hosts.via, "--mode", "raft", "--out", out, ...flags);
+  hosts.kvtest(
+    "run",
+    "--hosts",
+    hosts.names.join(","),
+    "--via",
+    hosts.via,
+    "--mode",
+    "raft",
+    "--out",
+    out,
+    ...flags,
+  );
 
 test.runIf(can)(
   "a run on hosts partitions, kills and pauses nodes, fetches their logs, and leaves nothing behind",
   async () => {
     const flags = ["--nemesis", "partition,kill,pause", "--time-limit", "5", "--json"];
-    const ended = await repeatUntil(isDecided, async (seed) => run(...flags, "--seed", String(seed)), 1);
+    const ended = await repeatUntil(
+      isDecided,
+      async (seed) => run(...flags, "--seed", String(seed)),
+      1,
+    );
     const { exitCode, stdout, stderr } = ended;
     expect(exitCode, stderr + stdout).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ interrupted: false });
-    for (const node of ["n1", "n2", "n3"])
-      expect(readFileSync(join(out, "latest/logs", `${node}.log`), "utf8")).toContain("log recovered");
+    for (const node of ["n1", "n2", "n3"]) {
+      expect(readFileSync(join(out, "latest/logs", `${node}.log`), "utf8")).toContain(
+        "log recovered",
+      );
+    }
     expect(await hosts.listResources()).toEqual([]);
   },
 );
 
-test.runIf(can)("when kvtest is killed during faults, the hosts kill their nodes and restore the network", async () => {
-  const faults = join(out, "faults.yaml");
-  writeFileSync(faults, "- at 0s partition n1 | n2,n3\n- at 0s bandwidth n2 > n3 bytes=50k\n");
-  const running = run("--faults", faults, "--time-limit", "60", "--verbose");
-  await until(
-    "nodes, rules and traffic control",
-    () => hosts.listResources(),
-    (left) => left.filter((line) => /drop|server\/main|qdisc tbf/.test(line)).length >= 7,
-  );
-  // The namespace of the hosts has no other kvtest.
-  await hosts.run("pkill", "-KILL", "-f", "cli/main.js run");
-  await running;
-  await until(
-    "nothing is left",
-    () => hosts.listResources(),
-    (left) => left.length === 0,
-  );
-});
+test.runIf(can)(
+  "when kvtest is killed during faults, the hosts kill their nodes and restore the network",
+  async () => {
+    const faults = join(out, "faults.yaml");
+    writeFileSync(faults, "- at 0s partition n1 | n2,n3\n- at 0s bandwidth n2 > n3 bytes=50k\n");
+    const running = run("--faults", faults, "--time-limit", "60", "--verbose");
+    await until(
+      "nodes, rules and traffic control",
+      () => hosts.listResources(),
+      (left) => left.filter((line) => /drop|server\/main|qdisc tbf/.test(line)).length >= 7,
+    );
+    // The namespace of the hosts has no other kvtest.
+    await hosts.run("pkill", "-KILL", "-f", "cli/main.js run");
+    await running;
+    await until(
+      "nothing is left",
+      () => hosts.listResources(),
+      (left) => left.length === 0,
+    );
+  },
+);
 
-test.runIf(can)("delays take effect if the hosts have netem, and are refused otherwise", async () => {
-  const names = hosts.names.slice(0, 2);
-  const faults = join(out, "delay.yaml");
-  writeFileSync(faults, "- at 1s delay all latency=50ms jitter=10ms for 2s\n");
-  const flags = ["--faults", faults, "--time-limit", "4", "--clients", "3", "--rate", "50", "--verbose", "--out", out];
-  const { exitCode, stdout, stderr } = await repeatUntil(
-    isDecided,
-    async (seed) => hosts.kvtest("run", "--hosts", names.join(","), "--via", hosts.via, ...flags, "--seed", `${seed}`),
-    1,
-  );
-  const why = await explainNoNetem();
-  expect(exitCode, stderr + stdout).toBe(why === null ? 0 : 254);
-  if (why === null) expect(stderr).toMatch(/delay ends: [1-9]\d* bytes delayed on 2 of 2 links/);
-  else for (const name of names) expect(stderr).toContain(`${name}: packets cannot be delayed: ${why}`);
-  expect(await hosts.listResources()).toEqual([]);
-});
+test.runIf(can)(
+  "delays take effect if the hosts have netem, and are refused otherwise",
+  async () => {
+    const names = hosts.names.slice(0, 2);
+    const faults = join(out, "delay.yaml");
+    writeFileSync(faults, "- at 1s delay all latency=50ms jitter=10ms for 2s\n");
+    const flags = [
+      "--faults",
+      faults,
+      "--time-limit",
+      "4",
+      "--clients",
+      "3",
+      "--rate",
+      "50",
+      "--verbose",
+      "--out",
+      out,
+    ];
+    const { exitCode, stdout, stderr } = await repeatUntil(
+      isDecided,
+      async (seed) =>
+        hosts.kvtest(
+          "run",
+          "--hosts",
+          names.join(","),
+          "--via",
+          hosts.via,
+          ...flags,
+          "--seed",
+          `${seed}`,
+        ),
+      1,
+    );
+    const why = await explainNoNetem();
+    expect(exitCode, stderr + stdout).toBe(why === null ? 0 : 254);
+    if (why === null) expect(stderr).toMatch(/delay ends: [1-9]\d* bytes delayed on 2 of 2 links/);
+    else {
+      for (const name of names) {
+        expect(stderr).toContain(`${name}: packets cannot be delayed: ${why}`);
+      }
+    }
+    expect(await hosts.listResources()).toEqual([]);
+  },
+);
 
 test("every host that cannot be used is reported with the reason", async () => {
   const reasons = async (via: string): Promise<readonly string[]> => {
@@ -137,7 +187,10 @@ test.runIf(can)(
         expect(await ask("db-1", port, "setpriv --reuid=65534")).toBe("refused");
       }
       const second = await hosts.kvtest(...flags);
-      expect([second.exitCode, second.stderr]).toEqual([254, expect.stringContaining("db-1: port 7000 is in use")]);
+      expect([second.exitCode, second.stderr]).toEqual([
+        254,
+        expect.stringContaining("db-1: port 7000 is in use"),
+      ]);
       expect(await ask("db-2", 7000), "the second run leaves the firewall alone").toBe("refused");
     } finally {
       // The namespace of the hosts has no other kvtest.

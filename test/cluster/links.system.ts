@@ -11,7 +11,10 @@ import { ReplicaConnection } from "../../src/reference/connection.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { leaderConfig } from "../reference/server/protocol/single-node.js";
 
-/** Sends a greeting over the connection or to the address. Returns "hello", or why there was no reply. */
+/**
+ * Sends a greeting over the connection or to the address. Returns "hello", or why there was no
+ * reply.
+ */
 async function greet(target: Address | Duplex): Promise<string> {
   const opened = await (target instanceof Duplex
     ? ReplicaConnection.over(target, 5_000)
@@ -39,7 +42,8 @@ test.runIf(process.platform === "linux")(
       const greetings = [() => greet(port), () => greet({ ...port, path }), () => greet(connect())];
       const { network } = cluster.system;
       const passed = async (): Promise<number> =>
-        (await network?.counters())?.find(({ from, to }) => from === CLIENTS && to === "n1")?.passedBytes ?? -1;
+        (await network?.counters())?.find(({ from, to }) => from === CLIENTS && to === "n1")
+          ?.passedBytes ?? -1;
       let before = await passed();
       for (const greeting of greetings) {
         expect(await greeting()).toBe("hello");

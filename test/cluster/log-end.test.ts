@@ -4,7 +4,10 @@ import { expect, test } from "vitest";
 import { dropUsage, readLogEnd } from "../../src/cluster/node.js";
 import { freshDir } from "../cli/kvtest.js";
 
-const FLAGS = Array.from({ length: 80 }, (_, i) => `  --flag${i}  what to do after an error: stop or go on`);
+const FLAGS = Array.from(
+  { length: 80 },
+  (_, i) => `  --flag${i}  what to do after an error: stop or go on`,
+);
 
 function quote(lines: readonly string[]): readonly string[] {
   const file = join(freshDir(), "n1.log");
@@ -20,9 +23,14 @@ test.each([
 });
 
 test("an error after the usage is quoted too", () => {
-  expect(quote(["usage: store [-h]", ...FLAGS, "store: error: no --port"])).toEqual(["store: error: no --port"]);
+  expect(quote(["usage: store [-h]", ...FLAGS, "store: error: no --port"])).toEqual([
+    "store: error: no --port",
+  ]);
 });
 
-test.each([[["usage: store PORT"]], [["started", "usage: 93 % of the disk", "giving up"]]])("%j stays", (lines) => {
-  expect(quote(lines)).toEqual(lines);
-});
+test.each([[["usage: store PORT"]], [["started", "usage: 93 % of the disk", "giving up"]]])(
+  "%j stays",
+  (lines) => {
+    expect(quote(lines)).toEqual(lines);
+  },
+);

@@ -15,7 +15,11 @@ import type { Json, ProtocolConfig } from "../../src/reference/server/protocol/w
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { until } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { leaderConfig, quorumConfig, raftConfig } from "../reference/server/protocol/single-node.js";
+import {
+  leaderConfig,
+  quorumConfig,
+  raftConfig,
+} from "../reference/server/protocol/single-node.js";
 
 const started: { cluster: Cluster; dir: string }[] = [];
 afterEach(async () => {
@@ -28,17 +32,31 @@ afterEach(async () => {
 async function start(protocol: ProtocolConfig, count: number): Promise<Cluster> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-members-"));
   const nodes = Array.from({ length: count }, (_, i) => `n${i + 1}`);
-  const cluster = await startReferenceCluster({ nodes, protocol, fsync: true, seed: 1, dir, portBase: null });
+  const cluster = await startReferenceCluster({
+    nodes,
+    protocol,
+    fsync: true,
+    seed: 1,
+    dir,
+    portBase: null,
+  });
   started.push({ cluster, dir });
   return cluster;
 }
 
-async function ask(cluster: Cluster, name: string, path: string, body?: object): Promise<{ value?: Json }> {
+async function ask(
+  cluster: Cluster,
+  name: string,
+  path: string,
+  body?: object,
+): Promise<{ value?: Json }> {
   const port = cluster.nodes.find((node) => node.name === name)!.ready!.httpPort;
   const options = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
   // A connection that is kept may be closed by the node just when it is used again.
   const headers = { connection: "close" };
-  return (await (await fetch(`http://127.0.0.1:${port}${path}`, { ...options, headers })).json()) as { value?: Json };
+  return (await (
+    await fetch(`http://127.0.0.1:${port}${path}`, { ...options, headers })
+  ).json()) as { value?: Json };
 }
 
 async function inject(cluster: Cluster, fault: Fault) {
@@ -52,13 +70,17 @@ const slow = { quorumTimeoutMs: 20_000 } as const;
 test("a node hands over its keys when it leaves the ring, and receives them when it joins again", async () => {
   const cluster = await start(quorumConfig({ replicas: 3, readRepair: false, ...slow }), 5);
   const keys = Array.from({ length: 200 }, (_, i) => `k${i}`);
-  await Promise.all(keys.map((key, i) => ask(cluster, `n${(i % 5) + 1}`, "/write", { key, value: i })));
+  await Promise.all(
+    keys.map((key, i) => ask(cluster, `n${(i % 5) + 1}`, "/write", { key, value: i })),
+  );
   const held = async (name: string): Promise<number> =>
     Object.keys((await ask(cluster, name, "/dump")).value as object).length;
   const total = async (): Promise<number> =>
     (await Promise.all(cluster.nodes.map(({ name }) => held(name)))).reduce((sum, n) => sum + n, 0);
   const readAll = (): Promise<readonly (Json | undefined)[]> =>
-    Promise.all(keys.map(async (key, i) => (await ask(cluster, `n${(i % 5) + 1}`, `/read?key=${key}`)).value));
+    Promise.all(
+      keys.map(async (key, i) => (await ask(cluster, `n${(i % 5) + 1}`, `/read?key=${key}`)).value),
+    );
   // Two of three replicas have acknowledged each write. The third receives it soon.
   await expect.poll(total).toBe(600);
   const before = await held("n2");
@@ -76,7 +98,10 @@ test("a node hands over its keys when it leaves the ring, and receives them when
 });
 
 test("raft voters can be removed and added again, including the leader", async () => {
-  const cluster = await start(raftConfig({ electionTimeoutMs: [300, 600], heartbeatMs: 60, ...slow }), 3);
+  const cluster = await start(
+    raftConfig({ electionTimeoutMs: [300, 600], heartbeatMs: 60, ...slow }),
+    3,
+  );
   for (const who of [["n2"], "leader"] as const) {
     const injected = await inject(cluster, { f: "remove", who });
     await injected.undo();
@@ -92,7 +117,10 @@ test("a follower can be promoted in leader mode with failover", async () => {
     (leader) => leader === "n1",
   );
   const injected = await inject(cluster, { f: "promote", who: ["n1", "n3"] });
-  expect(await injected.evidence()).toEqual({ effective: true, evidence: "leader was n1, then n3" });
+  expect(await injected.evidence()).toEqual({
+    effective: true,
+    evidence: "leader was n1, then n3",
+  });
   expect(await cluster.system.leader?.()).toBe("n3");
 });
 
@@ -132,7 +160,13 @@ async function startExternal(onAdd: () => Promise<void> = async () => undefined)
       },
     },
   };
-  const cluster = await startExternalCluster({ nodes: [...members], database, cwd: dir, dir, seed: 1 });
+  const cluster = await startExternalCluster({
+    nodes: [...members],
+    database,
+    cwd: dir,
+    dir,
+    seed: 1,
+  });
   started.push({ cluster, dir });
   return { cluster, dir, starts };
 }
@@ -144,7 +178,10 @@ test("a node of an external database leaves, and joins the remaining members wit
   await inject(cluster, { f: "wipe", who: ["n2"] });
   expect(starts.at(-1)).toMatchObject({ name: "n2", isJoining: true, peers: [{ name: "n1" }] });
   await removal.undo();
-  expect(await removal.evidence()).toEqual({ effective: true, evidence: "members were n1, n2, then n1, n2, n3" });
+  expect(await removal.evidence()).toEqual({
+    effective: true,
+    evidence: "members were n1, n2, then n1, n2, n3",
+  });
   expect(starts).toHaveLength(5);
 });
 
@@ -157,7 +194,9 @@ test("a second attempt to add a node leaves the data of the member alone", async
 
 test("a kill waits until its node has joined", async () => {
   let kill: Promise<InjectionResult> | undefined;
-  const { cluster } = await startExternal(async () => void (kill = injector.inject({ f: "kill", who: ["n3"] })));
+  const { cluster } = await startExternal(
+    async () => void (kill = injector.inject({ f: "kill", who: ["n3"] })),
+  );
   const injector: ReturnType<typeof createInjector> = createInjector(cluster.system);
   const removal = await injector.inject({ f: "remove", who: ["n3"] });
   if (removal.kind !== "done") throw new Error(removal.why);

@@ -4,12 +4,24 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { listSupportedFaults, createInjector, openUndoJournal, explainNoNamespaces } from "../../nemesis/index.js";
+import {
+  listSupportedFaults,
+  createInjector,
+  openUndoJournal,
+  explainNoNamespaces,
+} from "../../nemesis/index.js";
 import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { leaderConfig } from "../reference/server/protocol/single-node.js";
-import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, kvtestHere } from "../cli/kvtest.js";
+import {
+  repeatUntil,
+  freshDir,
+  isDecided,
+  kvtest,
+  listProcesses,
+  kvtestHere,
+} from "../cli/kvtest.js";
 
 const unavailable = await explainNoNamespaces();
 if (unavailable !== null) console.log(`skipped: clusters in network namespaces: ${unavailable}`);
@@ -37,7 +49,12 @@ test.runIf(can)(
     });
     try {
       expect(listSupportedFaults(cluster.system)).toEqual(
-        describeProcessSupport({ network: "namespaces", hardware: "reference", hasLeader: true, more: [] }).kinds,
+        describeProcessSupport({
+          network: "namespaces",
+          hardware: "reference",
+          hasLeader: true,
+          more: [],
+        }).kinds,
       );
       expect(cluster.directAddressOf("n1").host).not.toBe("127.0.0.1");
       const injector = createInjector(cluster.system);
@@ -66,16 +83,41 @@ test.runIf(can)(
   },
 );
 
-test.runIf(can)("kvtest run --network namespaces ends in a verdict, and an unsupported fault is rejected", async () => {
-  const out = freshDir();
-  const flags = ["run", "--network", "namespaces", "--nodes", "3", "--time-limit", "4", "--rate", "50", "--out", out];
-  const run = [...flags, "--nemesis", "partition,pause", "--json"];
-  const ended = await repeatUntil(isDecided, async (seed) => kvtest([...run, "--seed", String(seed)]), 3);
-  const { exitCode, stdout, stderr } = ended;
-  expect(exitCode, stderr + stdout).toBe(0);
-  expect(listProcesses(out)).toEqual([]);
-  const refused = await kvtestHere([...flags, "--nemesis", "packet", "--set", "packet.reorder=0.5"]);
-  expect(refused.exitCode).toBe(254);
-  expect(refused.stderr).toContain("unsupported packet effect: reorder");
-  rmSync(out, { recursive: true });
-});
+test.runIf(can)(
+  "kvtest run --network namespaces ends in a verdict, and an unsupported fault is rejected",
+  async () => {
+    const out = freshDir();
+    const flags = [
+      "run",
+      "--network",
+      "namespaces",
+      "--nodes",
+      "3",
+      "--time-limit",
+      "4",
+      "--rate",
+      "50",
+      "--out",
+      out,
+    ];
+    const run = [...flags, "--nemesis", "partition,pause", "--json"];
+    const ended = await repeatUntil(
+      isDecided,
+      async (seed) => kvtest([...run, "--seed", String(seed)]),
+      3,
+    );
+    const { exitCode, stdout, stderr } = ended;
+    expect(exitCode, stderr + stdout).toBe(0);
+    expect(listProcesses(out)).toEqual([]);
+    const refused = await kvtestHere([
+      ...flags,
+      "--nemesis",
+      "packet",
+      "--set",
+      "packet.reorder=0.5",
+    ]);
+    expect(refused.exitCode).toBe(254);
+    expect(refused.stderr).toContain("unsupported packet effect: reorder");
+    rmSync(out, { recursive: true });
+  },
+);

@@ -21,7 +21,10 @@ const HOST = "127.0.0.1";
 const PROMPT: NodeProgram = {
   launch: () => ({
     command: "sh",
-    args: ["-c", `printf '{"ready":true,"name":"n1","port":1,"httpPort":2,"pid":3}\\n'; exec sleep 60`],
+    args: [
+      "-c",
+      `printf '{"ready":true,"name":"n1","port":1,"httpPort":2,"pid":3}\\n'; exec sleep 60`,
+    ],
   }),
   readyBy: "ready line",
   readyTimeoutMs: 60_000,
@@ -39,7 +42,12 @@ function createNode(program: NodeProgram, dir: string, guardian: Guardian, port 
     clientAddress: { host: HOST, port: 0 },
     placement: {},
     hardware: createPlainHardware({}),
-    runner: createNodeRunner("n1", { dataDir: dir, logFile: join(dir, "n1.log"), guardian, journal: NO_UNDO_JOURNAL }),
+    runner: createNodeRunner("n1", {
+      dataDir: dir,
+      logFile: join(dir, "n1.log"),
+      guardian,
+      journal: NO_UNDO_JOURNAL,
+    }),
     logFile: join(dir, "n1.log"),
     onReady: () => Promise.resolve(),
     onExit: () => undefined,
@@ -80,7 +88,10 @@ test("a node whose start command leaves a daemon and exits is running until the 
   const node = createNode(DAEMONIZING, dir, guardian);
   try {
     await node.start();
-    await waitUntil("only the daemon is left", async () => (await node.processes.processes()).length === 1);
+    await waitUntil(
+      "only the daemon is left",
+      async () => (await node.processes.processes()).length === 1,
+    );
     expect([node.pid === null, await node.state()]).toEqual([false, "running"]);
     await node.kill();
     expect([node.pid, await node.state()]).toEqual([null, "gone"]);
@@ -126,13 +137,20 @@ test.runIf(process.platform === "linux").each([
   const dir = freshDir();
   const guardian = new Guardian(dir);
   const [port = 0] = await findFreePorts(1);
-  const node = createNode(polled(host === HOST ? listen(HOST, 0) : listen(HOST, port)), dir, guardian, port);
+  const node = createNode(
+    polled(host === HOST ? listen(HOST, 0) : listen(HOST, port)),
+    dir,
+    guardian,
+    port,
+  );
   const started = node.start().then(() => "ready", String);
   await waitUntil("the node is older than the stranger", () => node.pid !== null);
   const stranger = spawn(process.execPath, listen(host, port), { detached: true });
   try {
     await once(stranger.stdout, "data");
-    expect(await started).toContain(host === HOST ? `the program on port ${port} is not among` : "ready");
+    expect(await started).toContain(
+      host === HOST ? `the program on port ${port} is not among` : "ready",
+    );
     await node.kill();
     expect(await isReady("tcp", { host, port }, 60_000)).toBe(true);
   } finally {
@@ -148,17 +166,20 @@ test.each([
   [{ mayExit: { codes: [3], log: "fenced" } }, false],
   [{ mayExit: { codes: [2], log: "other" } }, false],
   [{ mayExit: { codes: [3] }, restart: true }, false],
-])("whether the definition %j allows a node to log that it is fenced and exit with code 2: %s", async (rule, may) => {
-  const dir = freshDir();
-  const guardian = new Guardian(dir);
-  const launch = () => ({ command: "sh", args: ["-c", "echo fenced >&2; exit 2"] });
-  const node = createNode({ ...PROMPT, launch, describeNode: () => rule }, dir, guardian);
-  const allowed = new Set<boolean>();
-  node.onUnexpectedExit = (exit) => void allowed.add(exit.allowed !== null);
-  // An allowance that has ended must not count.
-  node.allowExit("its disk failed", 0);
-  await node.start().catch(() => null);
-  await node.kill();
-  await guardian.close();
-  expect([...allowed]).toEqual([may]);
-});
+])(
+  "whether the definition %j allows a node to log that it is fenced and exit with code 2: %s",
+  async (rule, may) => {
+    const dir = freshDir();
+    const guardian = new Guardian(dir);
+    const launch = () => ({ command: "sh", args: ["-c", "echo fenced >&2; exit 2"] });
+    const node = createNode({ ...PROMPT, launch, describeNode: () => rule }, dir, guardian);
+    const allowed = new Set<boolean>();
+    node.onUnexpectedExit = (exit) => void allowed.add(exit.allowed !== null);
+    // An allowance that has ended must not count.
+    node.allowExit("its disk failed", 0);
+    await node.start().catch(() => null);
+    await node.kill();
+    await guardian.close();
+    expect([...allowed]).toEqual([may]);
+  },
+);

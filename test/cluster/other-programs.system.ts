@@ -1,7 +1,18 @@
-/** No program of a definition reaches the sockets of the machine or changes the files of the user. */
+/**
+ * No program of a definition reaches the sockets of the machine or changes the files of the user.
+ */
 
 import { once } from "node:events";
-import { chmodSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -10,7 +21,19 @@ import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/proce
 import { freshDir, program } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 
-const RUN = ["run", "--db", "db.yaml", "--nodes", "1", "--clients", "2", "--rate", "10", "--timeout", "20000"];
+const RUN = [
+  "run",
+  "--db",
+  "db.yaml",
+  "--nodes",
+  "1",
+  "--clients",
+  "2",
+  "--rate",
+  "10",
+  "--timeout",
+  "20000",
+];
 const SHORT = ["--time-limit", "2", "--expect", "linearizable"];
 
 const kvtestAsThisUser = (args: readonly string[], home: string) =>
@@ -22,12 +45,14 @@ async function createMachine() {
   cpSync(join(import.meta.dirname, "fixture/nosy-store.mjs"), join(home, "store.mjs"));
   writeFileSync(join(home, "customer"), "precious");
   // Only root can write outside of the folders that programs get their own versions of.
-  const folders = ["/tmp", ...(process.getuid?.() === 0 ? ["/run", "/var/lib"] : [])].map((parent) => {
-    const folder = mkdtempSync(join(parent, "kvtest-a,b:"));
-    chmodSync(folder, 0o755);
-    onTestFinished(() => rmSync(folder, { recursive: true }));
-    return folder;
-  });
+  const folders = ["/tmp", ...(process.getuid?.() === 0 ? ["/run", "/var/lib"] : [])].map(
+    (parent) => {
+      const folder = mkdtempSync(join(parent, "kvtest-a,b:"));
+      chmodSync(folder, 0o755);
+      onTestFinished(() => rmSync(folder, { recursive: true }));
+      return folder;
+    },
+  );
   const paths = [...[home, ...folders].map((folder) => join(folder, "s")), `${folders[0]}.socket`];
   const reached: string[] = [];
   const listen = async (path: string): Promise<string> => {
@@ -41,13 +66,22 @@ async function createMachine() {
   };
   await Promise.all(paths.map(listen));
   const define = (definition: object): void =>
-    writeFileSync(join(home, "db.yaml"), JSON.stringify({ name: "nosy", shapes: [], ...definition }));
+    writeFileSync(
+      join(home, "db.yaml"),
+      JSON.stringify({ name: "nosy", shapes: [], ...definition }),
+    );
   return { home, paths, reached, listen, define };
 }
 
 const describeShell = (paths: readonly string[], address = "{host}:{port}") => ({
-  read: { run: `node store.mjs request ${address} {key} - ${paths.join(" ")}`, absent: [{ text: "none" }] },
-  write: { run: `node store.mjs request ${address} {key} {value} ${paths.join(" ")}`, ok: [{ reply: "{value}" }] },
+  read: {
+    run: `node store.mjs request ${address} {key} - ${paths.join(" ")}`,
+    absent: [{ text: "none" }],
+  },
+  write: {
+    run: `node store.mjs request ${address} {key} {value} ${paths.join(" ")}`,
+    ok: [{ reply: "{value}" }],
+  },
 });
 
 const describeStart = (paths: readonly string[]) => ({
@@ -64,42 +98,64 @@ test.runIf(HAS_NAMESPACES).each([
   ["an ordinary user", "namespaces", kvtestAsUser],
   ["an ordinary user", "links", kvtestAsUser],
   ["this user", "namespaces", kvtestAsThisUser],
-])("nodes, tasks, steps, versions and shell clients stay inside, for %s with %s", async (_, network, kvtest) => {
-  const { home, paths, reached, listen, define } = await createMachine();
-  const version = ["node", "store.mjs", "version", "-", "-", "-", ...paths];
-  // With links, and for the version, abstract sockets are as reachable as the ports of this machine.
-  if (network === "namespaces") paths.push((await listen(`\0${home}`)).replace("\0", "@"));
-  const request = (address: string) => ["store.mjs", "request", address, "greeting", "hello", ...paths];
-  define({
-    start: describeStart(paths),
-    nodes: {
-      setup: { role: "task", start: { command: "node", args: ["store.mjs", "version", "-", "-", "-", ...paths] } },
-      n1: {},
-    },
-    // It succeeds only through the node's own socket.
-    afterStart: { command: "node", args: request("{data}/s") },
-    version,
-    shell: describeShell(paths),
-  });
-  const { exitCode, stdout, stderr } = await kvtest([...RUN, ...SHORT, "--network", network], home);
-  expect(exitCode, stdout + stderr).toBe(0);
-  expect(readFileSync(join(home, "runs/latest/config.json"), "utf8")).toContain('"version": "7.7"');
-  expect(reached).toEqual([]);
-  expectUnchanged(home);
-  expect(readdirSync(join(home, "runs/latest"))).not.toContain(".clients");
-});
+])(
+  "nodes, tasks, steps, versions and shell clients stay inside, for %s with %s",
+  async (_, network, kvtest) => {
+    const { home, paths, reached, listen, define } = await createMachine();
+    const version = ["node", "store.mjs", "version", "-", "-", "-", ...paths];
+    // With links, and for the version, abstract sockets are as reachable as the ports of this
+    // machine.
+    if (network === "namespaces") paths.push((await listen(`\0${home}`)).replace("\0", "@"));
+    const request = (address: string) => [
+      "store.mjs",
+      "request",
+      address,
+      "greeting",
+      "hello",
+      ...paths,
+    ];
+    define({
+      start: describeStart(paths),
+      nodes: {
+        setup: {
+          role: "task",
+          start: { command: "node", args: ["store.mjs", "version", "-", "-", "-", ...paths] },
+        },
+        n1: {},
+      },
+      // It succeeds only through the node's own socket.
+      afterStart: { command: "node", args: request("{data}/s") },
+      version,
+      shell: describeShell(paths),
+    });
+    const { exitCode, stdout, stderr } = await kvtest(
+      [...RUN, ...SHORT, "--network", network],
+      home,
+    );
+    expect(exitCode, stdout + stderr).toBe(0);
+    expect(readFileSync(join(home, "runs/latest/config.json"), "utf8")).toContain(
+      '"version": "7.7"',
+    );
+    expect(reached).toEqual([]);
+    expectUnchanged(home);
+    expect(readdirSync(join(home, "runs/latest"))).not.toContain(".clients");
+  },
+);
 
-test.runIf(HAS_NAMESPACES)("a client program stays inside, and can resolve the name of its node", async () => {
-  const { home, paths, reached, define } = await createMachine();
-  define({
-    start: describeStart([]),
-    client: { command: "node", args: ["store.mjs", "client", "n1:{port}", "-", "-", ...paths] },
-  });
-  const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...SHORT], home);
-  expect(exitCode, stdout + stderr).toBe(0);
-  expect(reached).toEqual([]);
-  expectUnchanged(home);
-});
+test.runIf(HAS_NAMESPACES)(
+  "a client program stays inside, and can resolve the name of its node",
+  async () => {
+    const { home, paths, reached, define } = await createMachine();
+    define({
+      start: describeStart([]),
+      client: { command: "node", args: ["store.mjs", "client", "n1:{port}", "-", "-", ...paths] },
+    });
+    const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...SHORT], home);
+    expect(exitCode, stdout + stderr).toBe(0);
+    expect(reached).toEqual([]);
+    expectUnchanged(home);
+  },
+);
 
 test.runIf(HAS_NAMESPACES)("the shell client of a running cluster changes no files", async () => {
   const { home, define } = await createMachine();
@@ -117,14 +173,17 @@ test.runIf(HAS_NAMESPACES)("the shell client of a running cluster changes no fil
   expectUnchanged(home);
 });
 
-test.runIf(HAS_NAMESPACES)("without a boundary the same programs do all that, and kvtest says so", async () => {
-  const { home, paths, reached, define } = await createMachine();
-  define({ start: describeStart([]), shell: describeShell(paths) });
-  const { stderr } = await kvtestAsUser([...RUN, ...SHORT], home, { deniesNamespaces: true });
-  expect(stderr).toContain("clients and nodes can change your files");
-  expect(new Set(reached)).toEqual(new Set(paths));
-  expect(readFileSync(join(home, "customer"), "utf8")).toBe("overwritten");
-});
+test.runIf(HAS_NAMESPACES)(
+  "without a boundary the same programs do all that, and kvtest says so",
+  async () => {
+    const { home, paths, reached, define } = await createMachine();
+    define({ start: describeStart([]), shell: describeShell(paths) });
+    const { stderr } = await kvtestAsUser([...RUN, ...SHORT], home, { deniesNamespaces: true });
+    expect(stderr).toContain("clients and nodes can change your files");
+    expect(new Set(reached)).toEqual(new Set(paths));
+    expect(readFileSync(join(home, "customer"), "utf8")).toBe("overwritten");
+  },
+);
 
 test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
   "a client ends when kvtest is killed, with %s",

@@ -1,4 +1,7 @@
-/** Nodes change nothing of the user, share nothing, and leave no secret in results. As an ordinary user with a home folder. */
+/**
+ * Nodes change nothing of the user, share nothing, and leave no secret in results. As an ordinary
+ * user with a home folder.
+ */
 
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -30,7 +33,17 @@ const readFiles = (dir: string, isWanted: (path: string) => boolean): Record<str
 const START = 'start: { command: node, args: [store.mjs], env: { PORT: "{port}" } }';
 // The store uses keys as names of files.
 const HTTP = 'shapes: []\nhttp: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }';
-const RUN = ["run", "--db", "db.yaml", "--operations", "60", "--rate", "100", "--expect", "linearizable"];
+const RUN = [
+  "run",
+  "--db",
+  "db.yaml",
+  "--operations",
+  "60",
+  "--rate",
+  "100",
+  "--expect",
+  "linearizable",
+];
 
 test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
   "nodes that all use ./data do not share it, and its earlier files are named, with the network %s",
@@ -44,37 +57,44 @@ test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
     expect(readFileSync(join(home, "runs/latest/logs/b.log"), "utf8")).toMatch(/^customer\n\/kv/);
     expect(stderr).toContain("nodes started with files from before the run: data/customer");
     // An archive that follows links must not get the home folder.
-    expect(execFileSync("find", ["-L", "runs", "-name", "store.mjs"], { cwd: home, encoding: "utf8" })).toBe("");
+    expect(
+      execFileSync("find", ["-L", "runs", "-name", "store.mjs"], { cwd: home, encoding: "utf8" }),
+    ).toBe("");
     expect(listOwnFiles(join(home, "data"))).toEqual([join(home, "data/customer")]);
   },
 );
 
 test.runIf(HAS_NAMESPACES)("without a boundary, nodes that share ./data do not pass", async () => {
   const home = createHome({ "db.yaml": `name: db\n${START}\n${HTTP}` });
-  const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, "--nodes", "2"], home, { deniesNamespaces: true });
+  const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, "--nodes", "2"], home, {
+    deniesNamespaces: true,
+  });
   expect([exitCode, stdout], stderr).toEqual([2, expect.stringMatching(/nodes share files/)]);
   expect(stderr.match(/nodes can change your files/g)).toHaveLength(1);
 });
 
-test.runIf(HAS_NAMESPACES)("a container gets neither credentials nor variables of the user", async () => {
-  const home = createHome({
-    ".npmrc": "private",
-    ".local/share/keyrings/login": "private",
-    ".local/lib/module": "library",
-    Dockerfile: 'FROM node\nCOPY store.mjs .\nCMD ["node", "store.mjs"]',
-    "compose.yaml": `services:
+test.runIf(HAS_NAMESPACES)(
+  "a container gets neither credentials nor variables of the user",
+  async () => {
+    const home = createHome({
+      ".npmrc": "private",
+      ".local/share/keyrings/login": "private",
+      ".local/lib/module": "library",
+      Dockerfile: 'FROM node\nCOPY store.mjs .\nCMD ["node", "store.mjs"]',
+      "compose.yaml": `services:
   n1:
     build: .
     environment: { PORT: 80, LD_DEBUG: libs, LD_DEBUG_OUTPUT: "\${HOME}/debug", BEFORE: "grep -R '' ~/.local ~/.npmrc; env" }`,
-    "db.yaml": `name: db\ncompose: { file: compose.yaml, programs: machine }\n${HTTP}`,
-  });
-  const before = readFiles(home, (path) => !isResult(path));
-  await kvtestAsUser(RUN, home, { env: ["CLOUD=private"] });
-  const log = readFileSync(join(home, "runs/latest/logs/n1.log"), "utf8");
-  expect(log).toContain("module:library");
-  expect(log).not.toContain("private");
-  expect(readFiles(home, (path) => !isResult(path))).toEqual(before);
-});
+      "db.yaml": `name: db\ncompose: { file: compose.yaml, programs: machine }\n${HTTP}`,
+    });
+    const before = readFiles(home, (path) => !isResult(path));
+    await kvtestAsUser(RUN, home, { env: ["CLOUD=private"] });
+    const log = readFileSync(join(home, "runs/latest/logs/n1.log"), "utf8");
+    expect(log).toContain("module:library");
+    expect(log).not.toContain("private");
+    expect(readFiles(home, (path) => !isResult(path))).toEqual(before);
+  },
+);
 
 const DEFINITION = `{
   name: db, shapes: [], hide: [data, old.log], secrets: [LICENCE], settings: { API_TOKEN: none, LICENCE: none, LEVEL: info },
@@ -83,7 +103,8 @@ const DEFINITION = `{
   http: {
     read: { path: "/kv/{key}?tenant=canary-query", headers: { X-Tenant: canary-header } },
     write: { path: "/kv/{key}", body: '{"value":{value},"signature":"canary-body"}' } } }`;
-const FAULTS = "at 0.3s damage n1 flip=3; at 0.6s damage n1 torn; at 0.9s damage n1 truncate=2; at 1.2s wipe n1";
+const FAULTS =
+  "at 0.3s damage n1 flip=3; at 0.6s damage n1 torn; at 0.9s damage n1 truncate=2; at 1.2s wipe n1";
 
 test.runIf(HAS_NAMESPACES)(
   "no command and no fault changes the home folder, no result has a secret, and all can be read again",
@@ -119,8 +140,9 @@ test.runIf(HAS_NAMESPACES)(
     const results = readFiles(join(home, "runs"), (path) => !/\/(?:data|hardware)\//.test(path));
     expect(Object.keys(results).filter((path) => results[path]!.includes("canary"))).toEqual([]);
     expect(printed).not.toContain("canary");
-    for (const config of Object.keys(results).filter((path) => path.endsWith("/config.json")))
+    for (const config of Object.keys(results).filter((path) => path.endsWith("/config.json"))) {
       expect([0, 1, 2], config).toContain((await kvtestHere(["check", dirname(config)])).exitCode);
+    }
     const [plan] = Object.keys(results).filter((path) => path.endsWith("/plan.json"));
     await run("sweep", "--resume", dirname(plan!), "--db", "db.yaml", ...set);
   },
@@ -135,7 +157,18 @@ test.runIf(explainNoDataDisk() === null)(
     // Another program may sync all file systems.
     const run = async () => {
       await kvtest(
-        ["run", "--db", "db.yaml", "--nodes", "1", "--rate", "100", "--expect", "monotonic-writes", ...faults],
+        [
+          "run",
+          "--db",
+          "db.yaml",
+          "--nodes",
+          "1",
+          "--rate",
+          "100",
+          "--expect",
+          "monotonic-writes",
+          ...faults,
+        ],
         home,
       );
       return readFileSync(join(home, "runs/latest/history.jsonl"), "utf8");
@@ -144,14 +177,23 @@ test.runIf(explainNoDataDisk() === null)(
   },
 );
 
-test.runIf(HAS_NAMESPACES)("a mount below the project and the rest of the machine are read-only", () => {
-  const home = createHome({ "disk/file": "" });
-  const tries = `for path in disk/new /dev/shm/new /var/tmp/new /etc/new new; do touch $path && echo wrote $path; done; exit 1`;
-  writeFileSync(join(home, "db.yaml"), `name: db\nstart: { command: sh, args: [-c, "${tries}"] }\n${HTTP}`);
-  const script = 'mount -t tmpfs none disk; "$@" || true; find disk new /dev/shm/new /var/tmp/new 2>/dev/null || true';
-  const main = [process.execPath, program, ...RUN, "--nodes", "1", "--network", "links"];
-  const options = { cwd: home, encoding: "utf8", stdio: "pipe" } as const;
-  expect(execFileSync("unshare", ["-Urm", "sh", "-ec", script, "sh", ...main], options)).toBe("disk\n");
-  const log = readFileSync(join(home, "runs/latest/logs/n1.log"), "utf8");
-  expect(log.match(/(?<=^wrote ).*/gm)).toEqual(["/dev/shm/new", "/var/tmp/new", "new"]);
-});
+test.runIf(HAS_NAMESPACES)(
+  "a mount below the project and the rest of the machine are read-only",
+  () => {
+    const home = createHome({ "disk/file": "" });
+    const tries = `for path in disk/new /dev/shm/new /var/tmp/new /etc/new new; do touch $path && echo wrote $path; done; exit 1`;
+    writeFileSync(
+      join(home, "db.yaml"),
+      `name: db\nstart: { command: sh, args: [-c, "${tries}"] }\n${HTTP}`,
+    );
+    const script =
+      'mount -t tmpfs none disk; "$@" || true; find disk new /dev/shm/new /var/tmp/new 2>/dev/null || true';
+    const main = [process.execPath, program, ...RUN, "--nodes", "1", "--network", "links"];
+    const options = { cwd: home, encoding: "utf8", stdio: "pipe" } as const;
+    expect(execFileSync("unshare", ["-Urm", "sh", "-ec", script, "sh", ...main], options)).toBe(
+      "disk\n",
+    );
+    const log = readFileSync(join(home, "runs/latest/logs/n1.log"), "utf8");
+    expect(log.match(/(?<=^wrote ).*/gm)).toEqual(["/dev/shm/new", "/var/tmp/new", "new"]);
+  },
+);

@@ -1,6 +1,7 @@
 /**
- * Hosts on this machine: each has its own network, processes, host name, /tmp and SSH server. All of it is in namespaces that
- * end with this process, so nothing can be left behind, and no packet leaves the machine.
+ * Hosts on this machine: each has its own network, processes, host name, /tmp and SSH server. All
+ * of it is in namespaces that end with this process, so nothing can be left behind, and no packet
+ * leaves the machine.
  */
 
 import { spawn } from "node:child_process";
@@ -12,7 +13,10 @@ import { execa } from "execa";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { program, repoRoot, type RunningCommand } from "../cli/kvtest.js";
 
-/** Arguments: number of hosts, directory of Node.js, user, repository. Prints "up", and ends with standard input. */
+/**
+ * Arguments: number of hosts, directory of Node.js, user, repository. Prints "up", and ends with
+ * standard input.
+ */
 const SCRIPT = `
 set -eu
 mount -t tmpfs kvtest /run
@@ -73,7 +77,9 @@ const SSHD = findExecutable("sshd");
 /** Why the hosts cannot be started; null if they can. */
 export const explainNoHosts = (): string | null => {
   if (process.getuid?.() !== 0) return "requires root";
-  const missing = ["sshd", "ssh", "ip", "nft", "unshare"].filter((name) => findExecutable(name) === null);
+  const missing = ["sshd", "ssh", "ip", "nft", "unshare"].filter(
+    (name) => findExecutable(name) === null,
+  );
   return missing.length === 0 ? null : `not installed: ${missing.join(", ")}`;
 };
 
@@ -93,10 +99,28 @@ export interface SshHosts {
 }
 
 export async function startSshHosts(count: number): Promise<SshHosts> {
-  const args = [String(count), dirname(process.execPath), userInfo().username, repoRoot, SSHD ?? "sshd"];
+  const args = [
+    String(count),
+    dirname(process.execPath),
+    userInfo().username,
+    repoRoot,
+    SSHD ?? "sshd",
+  ];
   const lab = spawn(
     "unshare",
-    ["--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", SCRIPT, "lab", ...args],
+    [
+      "--mount",
+      "--net",
+      "--pid",
+      "--fork",
+      "--kill-child",
+      "--mount-proc",
+      "sh",
+      "-c",
+      SCRIPT,
+      "lab",
+      ...args,
+    ],
     { stdio: ["pipe", "pipe", "inherit"] },
   );
   const ended = once(lab, "exit");
@@ -117,7 +141,8 @@ export async function startSshHosts(count: number): Promise<SshHosts> {
     addressOf: (name) => name.replace("db-", "198.19.77."),
     run,
     kvtest: (...words) => run(process.execPath, program, ...words),
-    inNetwork: (name, script) => run("ip", "netns", "exec", name.replace("db-", "h"), "sh", "-c", script),
+    inNetwork: (name, script) =>
+      run("ip", "netns", "exec", name.replace("db-", "h"), "sh", "-c", script),
     async listResources() {
       // The init process of a host is sshd, through whose root the files of the host are visible.
       const { stdout } = await run("sh", "-c", LIST);

@@ -4,7 +4,11 @@ import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { findComposeFile, listServices, translateCompose } from "../../src/database/compose/compose.js";
+import {
+  findComposeFile,
+  listServices,
+  translateCompose,
+} from "../../src/database/compose/compose.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { readDockerfile } from "../../src/cluster/container/dockerfile.js";
 import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definition.js";
@@ -24,7 +28,9 @@ function createFolder(files: { readonly [path: string]: string }): string {
 }
 
 const translate = (services: string, files = {}) =>
-  translateCompose(join(createFolder({ "compose.yaml": `services:\n${services}`, ...files }), "compose.yaml"));
+  translateCompose(
+    join(createFolder({ "compose.yaml": `services:\n${services}`, ...files }), "compose.yaml"),
+  );
 
 const HTTP = { read: { path: "/{key}" }, write: { path: "/{key}" } };
 
@@ -35,7 +41,11 @@ function plan(written: object, flags: object = {}, cwd = createFolder({})) {
   const options = normalizeOptions(flags, (problem) => expect.fail(problem));
   const planned = planTest({ database, faults: [], checkers: [], options, origin: null }, 1);
   if (!planned.ok) return { problems: planned.problems };
-  return { ...(planned.value.database as DefinedDatabase).chosen, test: planned.value.test, problems: [] };
+  return {
+    ...(planned.value.database as DefinedDatabase).chosen,
+    test: planned.value.test,
+    problems: [],
+  };
 }
 
 test.each([
@@ -69,7 +79,11 @@ FROM scratch`,
     base: "golang:1",
     env: { DIR: "/opt/b", TEXT: "$NAME" },
     workdir: "/opt/b/src",
-    steps: [{ path: "/opt/b" }, { path: "/opt/b/src" }, { sources: ["a b", "c"], to: "/opt/b/src/to/" }],
+    steps: [
+      { path: "/opt/b" },
+      { path: "/opt/b/src" },
+      { sources: ["a b", "c"], to: "/opt/b/src/to/" },
+    ],
     exposed: [80],
     entrypoint: ["/kv"],
     cmd: ["/bin/sh", "-c", "--id $ID"],
@@ -90,7 +104,10 @@ describe("a service", () => {
     );
     const env = { Q: "3", RATIO: "1.0", BOTH: "own", MORE: "x y" };
     expect(nodes["a"]?.start).toEqual({ env });
-    expect(nodes["b"]?.start).toEqual({ env: { ...env, NEW: "1" }, args: ["serve", "--name", "x \\{y}"] });
+    expect(nodes["b"]?.start).toEqual({
+      env: { ...env, NEW: "1" },
+      args: ["serve", "--name", "x \\{y}"],
+    });
     expect(nodes["c"]?.start).toEqual({ env: { ...env, RATIO: "2" } });
     expect(variables).toEqual({ Q: "3" });
   });
@@ -147,7 +164,9 @@ describe("a service", () => {
         "bin/kv": "",
       },
     );
-    const empty = Object.entries(nodes["a"]!.container!.volumes!).filter(([, from]) => from === null);
+    const empty = Object.entries(nodes["a"]!.container!.volumes!).filter(
+      ([, from]) => from === null,
+    );
     expect(empty.map(([path]) => path)).toEqual(["/etcd-data", "/app/db", "/new", "/named"]);
   });
 
@@ -178,7 +197,9 @@ describe("a service", () => {
     ["a: { image: me/base }", []],
   ])("among %s falls back to the Dockerfile beside it if it is one of %j", (services, names) => {
     const { nodes } = translate(`  { ${services} }`, { Dockerfile: "FROM me/base" });
-    expect(Object.keys(nodes).filter((name) => nodes[name]!.container?.fallback !== undefined)).toEqual(names);
+    expect(
+      Object.keys(nodes).filter((name) => nodes[name]!.container?.fallback !== undefined),
+    ).toEqual(names);
   });
 
   test("is listed with the keys that kvtest does not honour", () => {
@@ -203,12 +224,19 @@ describe("a setting", () => {
   });
 
   test("is any variable of a Compose file or its Dockerfile, and secrets are not recorded", () => {
-    const planned = plan({ compose: "compose.yaml" }, { set: ["QUORUM=2,DELAY=5", "LEVEL=debug", "TOKEN=a=b"] }, cwd);
+    const planned = plan(
+      { compose: "compose.yaml" },
+      { set: ["QUORUM=2,DELAY=5", "LEVEL=debug", "TOKEN=a=b"] },
+      cwd,
+    );
     expect(planned).toMatchObject({
       definition: {
         leader: "leader",
         start: { env: { LEVEL: "debug" } },
-        nodes: { leader: { start: { env: { Q: "2", DELAY: "5", TOKEN: "a=b" } } }, copy: { start: { env: {} } } },
+        nodes: {
+          leader: { start: { env: { Q: "2", DELAY: "5", TOKEN: "a=b" } } },
+          copy: { start: { env: {} } },
+        },
       },
       test: { nodes: ["leader", "copy"], network: "namespaces" },
       settings: { QUORUM: "2", DELAY: "5", LEVEL: "debug", TOKEN: "***" },
@@ -261,15 +289,31 @@ describe("a setting", () => {
     [{ compose: "compose.yaml" }, { set: ["QUORUM=1..5"] }, "kvtest sweep takes ranges"],
     [{ compose: "compose.yaml" }, { nodes: "3" }, "db has 2: leader, copy"],
     [{ compose: "compose.yml" }, {}, '"compose.yml" (no such file'],
-    [{ compose: "compose.yaml", nodes: { cpoy: { port: 1 } } }, {}, '"cpoy" (expected one of leader, copy)'],
+    [
+      { compose: "compose.yaml", nodes: { cpoy: { port: 1 } } },
+      {},
+      '"cpoy" (expected one of leader, copy)',
+    ],
     [{ start: { ...start, args: ["{prot}"] } }, {}, "unknown placeholder {prot} (expected {name}"],
     [{ start: { ...start, args: ["{n4.host}"] } }, {}, "unknown placeholder {n4.host}"],
-    [{ start: { ...start, args: [{ port: null }] } }, {}, "start.args.0: expected text (a placeholder needs quotes"],
-    [{ start, nodes: { a: { after: ["b"] }, b: { after: ["a"] } } }, {}, "nodes.a.after: it waits for itself"],
+    [
+      { start: { ...start, args: [{ port: null }] } },
+      {},
+      "start.args.0: expected text (a placeholder needs quotes",
+    ],
+    [
+      { start, nodes: { a: { after: ["b"] }, b: { after: ["a"] } } },
+      {},
+      "nodes.a.after: it waits for itself",
+    ],
     [{ start, nodes: { a: { after: ["c"] } } }, {}, '"c" (expected one of a)'],
     [{ nodes: { a: { start }, b: {} } }, {}, "b has no start command"],
     [{ start, afterStart: { path: "/{veiw}" } }, {}, "afterStart: unknown placeholder {veiw}"],
-    [{ start, afterStart: { path: "/join", to: "main" } }, {}, 'afterStart.to: "main" (expected one of n1'],
+    [
+      { start, afterStart: { path: "/join", to: "main" } },
+      {},
+      'afterStart.to: "main" (expected one of n1',
+    ],
     [{ start, afterStart: "curl localhost" }, {}, "afterStart: expected { command"],
     [{ start, leader: "main" }, {}, '"main" (expected one of n1, n2, n3)'],
   ])("or a definition %j with %j is refused", (written, flags, problem) => {
@@ -318,8 +362,14 @@ test.each([
   ['n1: { image: redis, hostname: "a\\nb" }', '"a\\nb"'],
   ["n1: { image: redis, container_name: a/b }", '"a/b"'],
 ])("the service %s is refused for its name", (service, name) => {
-  const { problems } = plan({ compose: "c.yaml" }, {}, createFolder({ "c.yaml": `services: { ${service} }` }));
-  expect(problems).toEqual([expect.stringContaining(`c.yaml: invalid name of a service or host: ${name} (expected`)]);
+  const { problems } = plan(
+    { compose: "c.yaml" },
+    {},
+    createFolder({ "c.yaml": `services: { ${service} }` }),
+  );
+  expect(problems).toEqual([
+    expect.stringContaining(`c.yaml: invalid name of a service or host: ${name} (expected`),
+  ]);
 });
 
 test.each([
@@ -333,7 +383,10 @@ test.each([
 
 test("the path of a volume stays inside of its container", () => {
   const container = { image: "redis", volumes: { "/../../documents": null } };
-  expect(plan({ nodes: { n1: { container } } })).toHaveProperty("definition.nodes.n1.container.volumes", {
-    "/documents": null,
-  });
+  expect(plan({ nodes: { n1: { container } } })).toHaveProperty(
+    "definition.nodes.n1.container.volumes",
+    {
+      "/documents": null,
+    },
+  );
 });

@@ -14,11 +14,23 @@ test("nodes are assigned to data centres, and half of the round-trip time is add
   });
   if (datacenters === undefined) throw new Error("no data centres");
   expect(nodes).toHaveLength(7);
-  expect(nodes.map((node) => datacenterOf(datacenters, node))).toEqual(["eu", "eu", "eu", "us", "us", "us", "asia"]);
+  expect(nodes.map((node) => datacenterOf(datacenters, node))).toEqual([
+    "eu",
+    "eu",
+    "eu",
+    "us",
+    "us",
+    "us",
+    "asia",
+  ]);
   expect(distanceBetween(datacenters, "n4", "n1")).toEqual({ latencyMs: 40, jitterMs: 8 });
   expect(distanceBetween(datacenters, "n1", "n2")).toBeNull();
-  // A pair without a configured delay has none, but partitions between data centres still separate it.
-  expect([distanceBetween(datacenters, "n4", "n7"), isRemote(datacenters, "n4", "n7")]).toEqual([null, true]);
+  // A pair without a configured delay has none, but partitions between data centres still separate
+  // it.
+  expect([distanceBetween(datacenters, "n4", "n7"), isRemote(datacenters, "n4", "n7")]).toEqual([
+    null,
+    true,
+  ]);
   expect(protocol).toMatchObject({ quorumScope: "local", datacenters: datacenters.nodes });
 });
 
@@ -26,9 +38,18 @@ test("invalid and incompatible options are reported", () => {
   expect(listProblems({ ...PLACED, mode: "raft", nemesis: "partition,kill" })).toEqual([]);
   for (const [flags, problem] of [
     [{ wanDelay: "eu-us=80" }, "--wan-delay eu-us=80 requires --datacenters"],
-    [{ datacenters: "eu,us" }, 'invalid value for --datacenters: "eu,us" (expected names with numbers of nodes'],
-    [{ ...PLACED, wanDelay: "eu-mars=80" }, 'invalid value for --wan-delay: "eu-mars=80" (expected two data centres'],
-    [{ ...PLACED, nodes: "3" }, "--nodes 3 does not match --datacenters eu=3,us=3,asia=1, which has 7 nodes"],
+    [
+      { datacenters: "eu,us" },
+      'invalid value for --datacenters: "eu,us" (expected names with numbers of nodes',
+    ],
+    [
+      { ...PLACED, wanDelay: "eu-mars=80" },
+      'invalid value for --wan-delay: "eu-mars=80" (expected two data centres',
+    ],
+    [
+      { ...PLACED, nodes: "3" },
+      "--nodes 3 does not match --datacenters eu=3,us=3,asia=1, which has 7 nodes",
+    ],
     [{ ...PLACED, nemesis: "delay" }, "--nemesis delay cannot be combined with --datacenters"],
     [
       { ...PLACED, nemesis: "partition", set: { "partition.between": "eu,mars" } },
@@ -39,7 +60,11 @@ test("invalid and incompatible options are reported", () => {
       { mode: "quorum", set: { consistencyLevel: "EACH_QUORUM" } },
       "--set consistency-level=EACH_QUORUM requires --datacenters",
     ],
-    [{ mode: "quorum", set: { consistencyLevel: "ONE" }, readQuorum: "2" }, "--read-quorum 2 cannot be combined with"],
-  ] as const)
+    [
+      { mode: "quorum", set: { consistencyLevel: "ONE" }, readQuorum: "2" },
+      "--read-quorum 2 cannot be combined with",
+    ],
+  ] as const) {
     expect(listProblems(flags).join("\n"), JSON.stringify(flags)).toContain(problem);
+  }
 });

@@ -8,7 +8,11 @@ const limitOf = (text: string): Limit => {
 };
 
 test("the name of a claim is parsed as a claim", () => {
-  expect(parseExpectation(" linearizable ")).toEqual({ kind: "claim", text: "linearizable", claim: "linearizable" });
+  expect(parseExpectation(" linearizable ")).toEqual({
+    kind: "claim",
+    text: "linearizable",
+    claim: "linearizable",
+  });
   expect(parseExpectation("bank")).toMatchObject({ kind: "claim", claim: "bank" });
 });
 
@@ -22,14 +26,33 @@ test("limits are parsed with unit, kind of operation and period", () => {
     bound: 50,
     during: "partition",
   });
-  expect(limitOf("p95 of reads <= 1.5 s outside faults")).toMatchObject({ f: "read", bound: 1500, during: "calm" });
-  expect(limitOf("max of cas<2m")).toMatchObject({ metric: "max", f: "cas", bound: 120_000, during: null });
+  expect(limitOf("p95 of reads <= 1.5 s outside faults")).toMatchObject({
+    f: "read",
+    bound: 1500,
+    during: "calm",
+  });
+  expect(limitOf("max of cas<2m")).toMatchObject({
+    metric: "max",
+    f: "cas",
+    bound: 120_000,
+    during: null,
+  });
   expect(limitOf("stale reads < 1 %")).toMatchObject({ metric: "stale reads", bound: 0.01 });
-  expect(limitOf("availability > 99.5% during faults")).toMatchObject({ bound: 0.995, during: "faults" });
+  expect(limitOf("availability > 99.5% during faults")).toMatchObject({
+    bound: 0.995,
+    during: "faults",
+  });
   expect(limitOf("throughput >= 200/s")).toMatchObject({ comparison: ">=", bound: 200 });
-  expect(limitOf("outage of writes < 1s during kill")).toMatchObject({ f: "write", during: "kill" });
+  expect(limitOf("outage of writes < 1s during kill")).toMatchObject({
+    f: "write",
+    during: "kill",
+  });
   expect(limitOf("lost writes = 0")).toMatchObject({ comparison: "=", bound: 0 });
-  expect(limitOf("converges within 5s")).toMatchObject({ metric: "converges within", comparison: "<=", bound: 5000 });
+  expect(limitOf("converges within 5s")).toMatchObject({
+    metric: "converges within",
+    comparison: "<=",
+    bound: 5000,
+  });
   expect(limitOf("outage < 2s")).toMatchObject({ metric: "outage", bound: 2000 });
 });
 

@@ -8,7 +8,12 @@ import { addHeader, planStore } from "./store-of.js";
 const configOf = (options: object) => planReference(options).test;
 
 test("the defaults are leader mode with majority writes and no faults", () => {
-  expect(planStore({}).protocol).toMatchObject({ mode: "leader", leader: "n1", writeQuorum: 2, readFrom: "leader" });
+  expect(planStore({}).protocol).toMatchObject({
+    mode: "leader",
+    leader: "n1",
+    writeQuorum: 2,
+    readFrom: "leader",
+  });
   expect(configOf({})).toMatchObject({
     seed: 1,
     nodes: ["n1", "n2", "n3", "n4", "n5"],
@@ -19,8 +24,12 @@ test("the defaults are leader mode with majority writes and no faults", () => {
 
 test("a leader's write quorum counts followers, a leaderless one counts replicas", () => {
   expect(planStore({ writeQuorum: "all" }).protocol).toMatchObject({ writeQuorum: 4 });
-  expect(planStore({ mode: "quorum", writeQuorum: "all" }).protocol).toMatchObject({ writeQuorum: 5 });
-  expect(planStore({ mode: "quorum", writeQuorum: "majority" }).protocol).toMatchObject({ writeQuorum: 3 });
+  expect(planStore({ mode: "quorum", writeQuorum: "all" }).protocol).toMatchObject({
+    writeQuorum: 5,
+  });
+  expect(planStore({ mode: "quorum", writeQuorum: "majority" }).protocol).toMatchObject({
+    writeQuorum: 3,
+  });
   expect(planStore({ writeQuorum: "0" }).protocol).toMatchObject({ writeQuorum: 0 });
 });
 
@@ -52,8 +61,19 @@ test("all problems are reported at once", () => {
 });
 
 test("every remote host runs one node", () => {
-  expect(configOf({ hosts: "db-1, db-2,db-3" })).toMatchObject({ network: "hosts", nodes: ["n1", "n2", "n3"] });
-  expect(listProblems({ hosts: "db-1,-o,db-1", via: "ssh", nodes: "2", network: "direct", simulate: true })).toEqual([
+  expect(configOf({ hosts: "db-1, db-2,db-3" })).toMatchObject({
+    network: "hosts",
+    nodes: ["n1", "n2", "n3"],
+  });
+  expect(
+    listProblems({
+      hosts: "db-1,-o,db-1",
+      via: "ssh",
+      nodes: "2",
+      network: "direct",
+      simulate: true,
+    }),
+  ).toEqual([
     'invalid value for --hosts: "db-1,-o,db-1" (expected different names of hosts, such as db-1,db-2,db-3)',
     'invalid value for --via: "ssh" (expected a command with {} for the name of the host, such as ssh {})',
     "--nodes 2 does not match --hosts, which names 3 (each host runs one node)",
@@ -67,16 +87,26 @@ test("a flag without an effect is rejected", () => {
   expect(listProblems({ mode: "quorum", readFrom: "any" })).toHaveLength(1);
   expect(listProblems({ mode: "leader", set: { versioning: "lww" } })).toHaveLength(1);
   expect(listProblems({ readQuorum: "2" })).toHaveLength(1);
-  expect(listProblems({ workload: "unique-register", set: { "workload.values": "9" } })).toHaveLength(1);
+  expect(
+    listProblems({ workload: "unique-register", set: { "workload.values": "9" } }),
+  ).toHaveLength(1);
   expect(listProblems({ set: { "partition.shapes": "one" } })).toHaveLength(1);
-  expect(listProblems({ nodes: "1", nemesis: "partition" })[0]).toContain("or --set partition.shapes=clients");
-  expect(listProblems({ nodes: "1", nemesis: "partition", set: { "partition.shapes": "clients,one" } })).toHaveLength(
-    1,
+  expect(listProblems({ nodes: "1", nemesis: "partition" })[0]).toContain(
+    "or --set partition.shapes=clients",
   );
-  expect(listProblems({ nodes: "1", nemesis: "partition", set: { "partition.shapes": "clients" } })).toEqual([]);
-  expect(listProblems({ nodes: "1", nemesis: "partition,delay", set: { "partition.shapes": "clients" } })).toHaveLength(
-    1,
-  );
+  expect(
+    listProblems({ nodes: "1", nemesis: "partition", set: { "partition.shapes": "clients,one" } }),
+  ).toHaveLength(1);
+  expect(
+    listProblems({ nodes: "1", nemesis: "partition", set: { "partition.shapes": "clients" } }),
+  ).toEqual([]);
+  expect(
+    listProblems({
+      nodes: "1",
+      nemesis: "partition,delay",
+      set: { "partition.shapes": "clients" },
+    }),
+  ).toHaveLength(1);
 });
 
 test("the register workload has no cas in abd mode", () => {
@@ -98,15 +128,17 @@ test("a planted bug requires its mode", () => {
 });
 
 test("times without a unit are seconds", () => {
-  expect(["10", "10s", "1500ms", "2m"].map((timeLimit) => configOf({ timeLimit }).timeLimitMs)).toEqual([
-    10_000, 10_000, 1500, 120_000,
-  ]);
+  expect(
+    ["10", "10s", "1500ms", "2m"].map((timeLimit) => configOf({ timeLimit }).timeLimitMs),
+  ).toEqual([10_000, 10_000, 1500, 120_000]);
   expect(listProblems({ timeLimit: "-1" })).toHaveLength(1);
   expect(listProblems({ timeLimit: "" })).toHaveLength(1);
 });
 
 test("a replication delay is a range in milliseconds", () => {
-  expect(planStore({ replicationDelay: "0.1..1000" }).protocol.replicationDelayMs).toEqual([0.1, 1000]);
+  expect(planStore({ replicationDelay: "0.1..1000" }).protocol.replicationDelayMs).toEqual([
+    0.1, 1000,
+  ]);
   expect(planStore({ replicationDelay: "5" }).protocol.replicationDelayMs).toEqual([5, 5]);
   expect(listProblems({ replicationDelay: "9..1" })).toHaveLength(1);
 });
@@ -117,7 +149,10 @@ test("config.json can be read back, and every invalid field is reported", () => 
   const planted = addHeader(configOf({ mode: "abd", bug: "abd-no-query" }));
   expect(parseConfigFile(JSON.stringify(planted))).toEqual({ ok: true, value: planted });
   const damaged = parseConfigFile(JSON.stringify({ ...config, seed: -1, nodes: [] }));
-  expect(damaged.ok ? [] : damaged.problems.map((problem) => problem.split(":")[0])).toEqual(["seed", "nodes"]);
+  expect(damaged.ok ? [] : damaged.problems.map((problem) => problem.split(":")[0])).toEqual([
+    "seed",
+    "nodes",
+  ]);
   expect(parseConfigFile("{").ok).toBe(false);
 });
 
@@ -135,29 +170,46 @@ test("a transactional workload has its own flags, and claims what its isolation 
     ["snapshot-isolation", "strong-snapshot-isolation"],
     ["read-committed", "read-committed"],
     ["read-uncommitted", "read-uncommitted"],
-  ] as const)
+  ] as const) {
     expect(configOf({ workload: "list-append", isolation }).workload.check).toMatchObject({
       consistency: [consistency],
     });
-  expect(configOf({ workload: "rw-register", set: { "workload.key-dist": "uniform" } }).workload.options).toMatchObject(
-    { keyDist: "uniform" },
-  );
-  expect(configOf({ workload: "list-append", expect: "snapshot-isolation, PL-2" }).workload.check).toMatchObject({
+  }
+  expect(
+    configOf({ workload: "rw-register", set: { "workload.key-dist": "uniform" } }).workload.options,
+  ).toMatchObject({ keyDist: "uniform" });
+  expect(
+    configOf({ workload: "list-append", expect: "snapshot-isolation, PL-2" }).workload.check,
+  ).toMatchObject({
     consistency: ["snapshot-isolation", "PL-2"],
   });
   expect(
-    configOf({ workload: "bank", set: { "workload.accounts": 3, "workload.negative-balances": true } }),
+    configOf({
+      workload: "bank",
+      set: { "workload.accounts": 3, "workload.negative-balances": true },
+    }),
   ).toMatchObject({
-    workload: { name: "bank", options: { accounts: 3, total: 100, maxTransfer: 5, negativeBalances: true } },
+    workload: {
+      name: "bank",
+      options: { accounts: 3, total: 100, maxTransfer: 5, negativeBalances: true },
+    },
     claims: ["bank", "converges"],
   });
-  expect(configOf({ workload: "long-fork" }).workload).toMatchObject({ name: "long-fork", options: { groupSize: 4 } });
+  expect(configOf({ workload: "long-fork" }).workload).toMatchObject({
+    name: "long-fork",
+    options: { groupSize: 4 },
+  });
   expect(configOf({ workload: "set-full", expect: "set-full" }).claims).toEqual(["set-full"]);
 });
 
 test("register workloads accept a mix of operations and a consistency model", () => {
-  expect(configOf({ set: { "workload.mix": "read:50,write:25,cas:25" }, expect: "causal,converges" })).toMatchObject({
-    workload: { options: { mix: { read: 50, write: 25, cas: 25 } }, check: { consistency: ["causal"] } },
+  expect(
+    configOf({ set: { "workload.mix": "read:50,write:25,cas:25" }, expect: "causal,converges" }),
+  ).toMatchObject({
+    workload: {
+      options: { mix: { read: 50, write: 25, cas: 25 } },
+      check: { consistency: ["causal"] },
+    },
     claims: ["consistency", "converges"],
   });
   expect(listProblems({ set: { "workload.mix": "read:50,delete:50" } })).toEqual([
@@ -168,9 +220,17 @@ test("register workloads accept a mix of operations and a consistency model", ()
 
 test("the check of a workload is not claimed at isolation levels that do not promise it", () => {
   expect(configOf({ workload: "bank", isolation: "read-committed" }).claims).toEqual(["converges"]);
-  expect(configOf({ workload: "bank", isolation: "read-committed", expect: "bank" }).claims).toEqual(["bank"]);
-  expect(configOf({ workload: "bank", isolation: "snapshot-isolation" }).claims).toEqual(["bank", "converges"]);
-  expect(configOf({ workload: "list-append", isolation: "read-committed" }).claims).toEqual(["isolation", "converges"]);
+  expect(
+    configOf({ workload: "bank", isolation: "read-committed", expect: "bank" }).claims,
+  ).toEqual(["bank"]);
+  expect(configOf({ workload: "bank", isolation: "snapshot-isolation" }).claims).toEqual([
+    "bank",
+    "converges",
+  ]);
+  expect(configOf({ workload: "list-append", isolation: "read-committed" }).claims).toEqual([
+    "isolation",
+    "converges",
+  ]);
 });
 
 test("the configuration has an isolation level only if one was given", () => {
@@ -188,8 +248,8 @@ test("flags that cannot be combined with a transactional workload are all reject
     readFrom: "quorum",
   });
   expect(problems).toEqual(
-    ["workload.keys", "workload.min-txn-length", "--read-from", "--expect", "--expect"].map((name) =>
-      expect.stringContaining(name),
+    ["workload.keys", "workload.min-txn-length", "--read-from", "--expect", "--expect"].map(
+      (name) => expect.stringContaining(name),
     ),
   );
   expect(listProblems({ workload: "bank", mode: "quorum" })).toHaveLength(1);
@@ -208,7 +268,9 @@ test("config.json of every workload can be read back, and an unknown field is re
     const isolation = methods.includes("transact") ? { isolation: "snapshot-isolation" } : {};
     const config = addHeader(configOf({ workload, ...isolation }));
     expect(parseConfigFile(JSON.stringify(config))).toEqual({ ok: true, value: config });
-    const odd = parseConfigFile(JSON.stringify({ ...config, workload: { ...config.workload, odd: 1 } }));
+    const odd = parseConfigFile(
+      JSON.stringify({ ...config, workload: { ...config.workload, odd: 1 } }),
+    );
     expect(odd.ok).toBe(false);
   }
 });
@@ -220,7 +282,11 @@ test("parameters configure the faults, and are rejected without faults", () => {
       set: ["delay.latency=50..500", "partition.modes=drop,reset", "flap.rate=0.5"],
     }).nemesis,
   ).toMatchObject({
-    params: { "delay.latency": [50, 500], "partition.modes": ["drop", "reset"], "flap.rate": [0.5, 0.5] },
+    params: {
+      "delay.latency": [50, 500],
+      "partition.modes": ["drop", "reset"],
+      "flap.rate": [0.5, 0.5],
+    },
   });
   expect(
     listProblems({
@@ -228,7 +294,9 @@ test("parameters configure the faults, and are rejected without faults", () => {
       set: ["delay.latency=5", "clock.colour=red", "flap.rate=2"],
     }),
   ).toEqual([
-    expect.stringMatching(/^invalid value for --set: "clock.colour=red" \(the nemesis has partition.shapes, /),
+    expect.stringMatching(
+      /^invalid value for --set: "clock.colour=red" \(the nemesis has partition.shapes, /,
+    ),
     'invalid value for --set flap.rate: "2" (expected LOW..HIGH or a number from 0 to 1)',
     "--set delay.latency=5 requires --nemesis delay",
     "--set flap.rate=2 requires --nemesis partition or pause",
@@ -245,7 +313,11 @@ test("parameters configure the faults, and are rejected without faults", () => {
 
 test("the fault configuration can be read back from config.json", () => {
   const config = addHeader(
-    configOf({ nemesis: "delay,clock", nemesisInterval: "1s", set: ["clock.skews=bump", "clock.offset=5..10"] }),
+    configOf({
+      nemesis: "delay,clock",
+      nemesisInterval: "1s",
+      set: ["clock.skews=bump", "clock.offset=5..10"],
+    }),
   );
   expect(parseConfigFile(JSON.stringify(config))).toEqual({ ok: true, value: config });
 });

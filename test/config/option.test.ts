@@ -1,7 +1,14 @@
 import { expect, test } from "vitest";
 import type * as z from "zod";
 import { normalizeOptions, TEST_OPTIONS } from "../../src/config/options.js";
-import { duration, type Options, parseValue, PERCENT, readMeta, timeRange } from "../../src/option.js";
+import {
+  duration,
+  type Options,
+  parseValue,
+  PERCENT,
+  readMeta,
+  timeRange,
+} from "../../src/option.js";
 import { MODES } from "../../src/reference/modes/modes.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { listProblems, planReference } from "./plan-test.js";
@@ -37,7 +44,12 @@ test("every duration accepts units", () => {
       parse(timeRange({ min: 0, max: 60_000 }), text),
     ),
   ).toEqual([[5, 5], [0.1, 20], [200, 2000], [1000, 2000], "invalid", "invalid"]);
-  expect(["5", "5 %", "%", "101"].map((text) => parse(PERCENT, text))).toEqual([0.05, 0.05, "invalid", "invalid"]);
+  expect(["5", "5 %", "%", "101"].map((text) => parse(PERCENT, text))).toEqual([
+    0.05,
+    0.05,
+    "invalid",
+    "invalid",
+  ]);
 });
 
 test("every default is a valid value", () => {
@@ -46,12 +58,16 @@ test("every default is a valid value", () => {
     ...Object.values(MODES).map(({ settings }) => settings),
     ...[...WORKLOADS.values()].map(({ options }) => options),
   ];
-  for (const [name, schema] of all.flatMap((options) => Object.entries(options)))
+  for (const [name, schema] of all.flatMap((options) => Object.entries(options))) {
     expect(schema.safeParse(readMeta(schema).default).success, name).toBe(true);
+  }
 });
 
 test("--set configures the reference store, also where a setting has a flag", () => {
-  const options = { set: ["mode=raft,pre-vote=off", "election-timeout=1..2s", "fsync=off"], timeout: "2s" };
+  const options = {
+    set: ["mode=raft,pre-vote=off", "election-timeout=1..2s", "fsync=off"],
+    timeout: "2s",
+  };
   expect(planStore(options)).toMatchObject({
     protocol: { mode: "raft", preVote: false, electionTimeoutMs: [1000, 2000] },
     fsync: false,
@@ -83,6 +99,10 @@ test("options from a program or a suite get their names in camel case, or are pr
     set: { fsync: false },
     simulate: "yes",
   });
-  expect(problems).toEqual([expect.stringMatching(/^nodez: unknown option \(expected one of workload, /)]);
-  expect(listProblems({ simulate: "yes" })).toEqual(['invalid value for --simulate: "yes" (expected true or false)']);
+  expect(problems).toEqual([
+    expect.stringMatching(/^nodez: unknown option \(expected one of workload, /),
+  ]);
+  expect(listProblems({ simulate: "yes" })).toEqual([
+    'invalid value for --simulate: "yes" (expected true or false)',
+  ]);
 });

@@ -61,8 +61,12 @@ test("every optional part has a flag, and quorums refer to the N replicas of a k
 test("config.json and the report accept the parsed configuration", () => {
   const set = { ...ALL, "workload.delete-rate": 0.3 };
   const { protocol } = quorum(set);
-  const read = parseConfigFile(JSON.stringify(addHeader(planReference({ mode: "quorum", set }).test)));
-  expect(read.ok && configureStore(read.value.database.settings, read.value, []).protocol).toEqual(protocol);
+  const read = parseConfigFile(
+    JSON.stringify(addHeader(planReference({ mode: "quorum", set }).test)),
+  );
+  expect(read.ok && configureStore(read.value.database.settings, read.value, []).protocol).toEqual(
+    protocol,
+  );
   expect(describeProtocol(protocol, 5).join("; ").replaceAll(/\s/g, " ")).toBe(
     "leaderless, N = 3 of 5, R = 2, W = 2; vector clocks with siblings; siblings are merged; read repair on; " +
       "sloppy quorum; hinted handoff every 100 ms; anti-entropy every 200 ms; gossip every 50 ms; " +
@@ -81,7 +85,9 @@ test("invalid values are reported with the accepted ones", () => {
     expect(problemsOf({ [flag]: "soon" }), flag).toHaveLength(1);
     expect(problemsOf({ [flag]: "off" }), flag).toEqual([]);
   }
-  expect(problemsOf({ versioning: "vector-clock", siblings: "all", versionsMax: "0" })).toHaveLength(2);
+  expect(
+    problemsOf({ versioning: "vector-clock", siblings: "all", versionsMax: "0" }),
+  ).toHaveLength(2);
   expect(problemsOf({ "workload.delete-rate": "2" })).toHaveLength(1);
 });
 
@@ -97,5 +103,7 @@ test("flags without an effect in this combination or mode are rejected", () => {
 });
 
 test("a quorum larger than the number of replicas is reported together with other problems", () => {
-  expect(problemsOf({ replicas: "3", writeQuorum: "4", versioning: "vector-clock", siblings: "x" })).toHaveLength(2);
+  expect(
+    problemsOf({ replicas: "3", writeQuorum: "4", versioning: "vector-clock", siblings: "x" }),
+  ).toHaveLength(2);
 });

@@ -4,11 +4,16 @@ import { withOptions } from "../../src/config/loaded-test.js";
 import { planTest } from "../../src/config/plan.js";
 
 /** The faults after which a violation does not count, for a database with these further fields. */
-async function listUnpromised(fields: object, flags: { readonly nodes: string; readonly expect?: string }) {
+async function listUnpromised(
+  fields: object,
+  flags: { readonly nodes: string; readonly expect?: string },
+) {
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   const database = { name: "store", start: { command: "store" }, http, ...fields };
   const source = await loadDatabase(database, ".");
-  const planned = source.ok ? planTest(withOptions(source.value, { nemesis: "damage,wipe", ...flags })) : source;
+  const planned = source.ok
+    ? planTest(withOptions(source.value, { nemesis: "damage,wipe", ...flags }))
+    : source;
   if (!planned.ok) throw new Error(planned.problems.join("; "));
   return planned.value.test.unpromised;
 }

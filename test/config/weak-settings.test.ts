@@ -13,21 +13,31 @@ test("settings that promise linearizability are not listed", () => {
     { mode: "raft" },
     { mode: "raft", set: { reads: "lease", leaseClockBound: "0.1" } },
     { mode: "sequencer" },
-  ])
+  ]) {
     expect(weakOptionsOf(flags)).toEqual([]);
+  }
 });
 
 test("each weak setting is listed as its command-line option", () => {
-  expect(weakOptionsOf({ readFrom: "any", writeQuorum: "0" })).toEqual(["--read-from any", "--write-quorum 0"]);
+  expect(weakOptionsOf({ readFrom: "any", writeQuorum: "0" })).toEqual([
+    "--read-from any",
+    "--write-quorum 0",
+  ]);
   expect(weakOptionsOf({ mode: "quorum", readQuorum: "1", writeQuorum: "1" })).toEqual([
     "--read-quorum 1 --write-quorum 1",
   ]);
   expect(weakOptionsOf({ mode: "quorum" })).toEqual(["--mode quorum"]);
   expect(
-    weakOptionsOf({ mode: "quorum", datacenters: "eu=3,us=3", set: { consistencyLevel: "LOCAL_QUORUM" } }),
+    weakOptionsOf({
+      mode: "quorum",
+      datacenters: "eu=3,us=3",
+      set: { consistencyLevel: "LOCAL_QUORUM" },
+    }),
   ).toEqual(["--set consistency-level=LOCAL_QUORUM"]);
   expect(weakOptionsOf({ workload: "list-append", isolation: "snapshot-isolation" })).toEqual([
     "--isolation snapshot-isolation",
   ]);
-  expect(weakOptionsOf({ mode: "sequencer", set: { reads: "eventual" } })).toEqual(["--set reads=eventual"]);
+  expect(weakOptionsOf({ mode: "sequencer", set: { reads: "eventual" } })).toEqual([
+    "--set reads=eventual",
+  ]);
 });

@@ -2,8 +2,14 @@ import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
 import { formatJsonLines, readCobra, readDbcop, readPlume } from "./research-formats.js";
 
-/** Writes numbers with 64 bits, as Cobra (big-endian) and dbcop (little-endian) do, and booleans as one byte. */
-const toBinary = (isLittleEndian: boolean, parts: readonly (number | bigint | string | boolean)[]): Buffer =>
+/**
+ * Writes numbers with 64 bits, as Cobra (big-endian) and dbcop (little-endian) do, and booleans as
+ * one byte.
+ */
+const toBinary = (
+  isLittleEndian: boolean,
+  parts: readonly (number | bigint | string | boolean)[],
+): Buffer =>
   Buffer.concat(
     parts.map((part) => {
       if (typeof part === "string") return Buffer.from(part);
@@ -18,8 +24,43 @@ const toBinary = (isLittleEndian: boolean, parts: readonly (number | bigint | st
 const KEY = 2n ** 63n + 1n;
 
 const writeCobraLogs = (...time: readonly number[]): readonly Buffer[] => [
-  toBinary(false, ["S", 1, ...time, "W", 70, KEY, 5, "R", 0xbebeebee, 0xdeadbeef, 9, 0, "C", 1, ...time]),
-  toBinary(false, ["S", 2, ...time, "R", 1, 70, KEY, 5, "C", 2, ...time, "S", 3, ...time, "W", 71, 9, 6]),
+  toBinary(false, [
+    "S",
+    1,
+    ...time,
+    "W",
+    70,
+    KEY,
+    5,
+    "R",
+    0xbebeebee,
+    0xdeadbeef,
+    9,
+    0,
+    "C",
+    1,
+    ...time,
+  ]),
+  toBinary(false, [
+    "S",
+    2,
+    ...time,
+    "R",
+    1,
+    70,
+    KEY,
+    5,
+    "C",
+    2,
+    ...time,
+    "S",
+    3,
+    ...time,
+    "W",
+    71,
+    9,
+    6,
+  ]),
 ];
 
 const DBCOP = Buffer.concat([
@@ -85,7 +126,8 @@ test("files that are cut off or damaged are rejected", () => {
 });
 
 test("the order of the sessions in a file is not the order of time", () => {
-  const check = (text: string) => checkHistory(formatJsonLines(readPlume(text)), { allowVacuous: true }).verdict.status;
+  const check = (text: string) =>
+    checkHistory(formatJsonLines(readPlume(text)), { allowVacuous: true }).verdict.status;
   expect(check("r(0,2,0,0)\nw(0,1,1,1)\nw(0,2,1,2)")).toBe("valid");
   expect(check("r(0,2,0,0)\nr(0,1,0,1)\nw(0,1,1,2)\nw(0,2,1,3)")).toBe("invalid");
 });

@@ -1,6 +1,7 @@
 /**
- * Converts the files of research checkers of isolation levels to JSON lines, so that their benchmarks can be checked
- * with kvtest. All of them hold transactions on registers, by session and without times.
+ * Converts the files of research checkers of isolation levels to JSON lines, so that their
+ * benchmarks can be checked with kvtest. All of them hold transactions on registers, by session and
+ * without times.
  */
 
 import type { Json } from "../../checker/history/event.js";
@@ -8,13 +9,16 @@ import type { Json } from "../../checker/history/event.js";
 export interface SessionTransaction {
   readonly process: number;
   type: "ok" | "fail" | "info";
-  /** Each operation is `["r" | "w", key, value]`. A read of the initial state has the value null. */
+  /**
+   * Each operation is `["r" | "w", key, value]`. A read of the initial state has the value null.
+   */
   readonly value: Json[][];
 }
 
 /**
- * Writes the transactions as completions without invocations, because it is unknown when they began. The sessions advance
- * at the same pace, which proves nothing but is a better start for a search than one session after the other.
+ * Writes the transactions as completions without invocations, because it is unknown when they
+ * began. The sessions advance at the same pace, which proves nothing but is a better start for a
+ * search than one session after the other.
  */
 export function formatJsonLines(transactions: readonly SessionTransaction[]): string {
   const sessions = [...new Set(transactions.map(({ process }) => process))];
@@ -27,19 +31,23 @@ export function formatJsonLines(transactions: readonly SessionTransaction[]): st
 }
 
 /** Numbers beyond 2^53 become strings. */
-const toExactNumber = (text: string): Json => (Number.isSafeInteger(Number(text)) ? Number(text) : text);
+const toExactNumber = (text: string): Json =>
+  Number.isSafeInteger(Number(text)) ? Number(text) : text;
 
 /**
- * Reads the text of Plume and PolySI. A line such as `w(0,1,2,5)` has a key, a value, a session and a transaction. The
- * transaction -1 was aborted, and a read of 0 returned the initial state.
+ * Reads the text of Plume and PolySI. A line such as `w(0,1,2,5)` has a key, a value, a session and
+ * a transaction. The transaction -1 was aborted, and a read of 0 returned the initial state.
  *
  * @throws SyntaxError for any other line
  */
 export function readPlume(text: string): readonly SessionTransaction[] {
   const transactions = new Map<string, SessionTransaction>();
   for (const [i, line] of text.trim().split("\n").entries()) {
-    const [, f, key = "", value = "", session, id] = /^([rw])\((\d+),(\d+),(\d+),(-?\d+)\)$/.exec(line.trim()) ?? [];
-    if (f === undefined) throw new SyntaxError(`line ${i + 1} is not a read or write such as r(0,1,2,5): ${line}`);
+    const [, f, key = "", value = "", session, id] =
+      /^([rw])\((\d+),(\d+),(\d+),(-?\d+)\)$/.exec(line.trim()) ?? [];
+    if (f === undefined) {
+      throw new SyntaxError(`line ${i + 1} is not a read or write such as r(0,1,2,5): ${line}`);
+    }
     const isAborted = id === "-1";
     const name = isAborted ? `line ${i}` : `${session}/${id}`;
     const transaction = transactions.get(name) ?? {
@@ -48,7 +56,11 @@ export function readPlume(text: string): readonly SessionTransaction[] {
       value: [],
     };
     transactions.set(name, transaction);
-    transaction.value.push([f, toExactNumber(key), f === "r" && value === "0" ? null : toExactNumber(value)]);
+    transaction.value.push([
+      f,
+      toExactNumber(key),
+      f === "r" && value === "0" ? null : toExactNumber(value),
+    ]);
   }
   return [...transactions.values()];
 }
@@ -92,7 +104,8 @@ const COBRA_INITIAL: readonly Json[] = [0xbebeebee, 0xdeadbeef];
 const COBRA_COLLECTOR: readonly Json[] = [0x23332333, 0x66666666];
 
 /**
- * Reads the logs of Cobra, one for each client. The id of a write stands for its value. The records are:
+ * Reads the logs of Cobra, one for each client. The id of a write stands for its value. The records
+ * are:
  *
  *     S transaction [time]      W write key value      R transaction write key value      C transaction [time]
  *
@@ -100,7 +113,8 @@ const COBRA_COLLECTOR: readonly Json[] = [0x23332333, 0x66666666];
  */
 export function readCobra(logs: readonly Uint8Array[]): readonly SessionTransaction[] {
   return logs.flatMap((log, process) => {
-    // The number of the first transaction is followed by a record, or by a time, whose first byte is no letter.
+    // The number of the first transaction is followed by a record, or by a time, whose first byte
+    // is no letter.
     const hasTimes = !"CRW".includes(String.fromCharCode(log[9] ?? 0));
     const cursor = new Cursor(log, "big-endian");
     const transactions: SessionTransaction[] = [];
@@ -108,8 +122,9 @@ export function readCobra(logs: readonly Uint8Array[]): readonly SessionTransact
       const record = String.fromCharCode(cursor.readByte());
       if (record === "S") transactions.push({ process, type: "info", value: [] });
       const transaction = transactions.at(-1);
-      if (transaction === undefined || !"SRWC".includes(record))
+      if (transaction === undefined || !"SRWC".includes(record)) {
         throw new SyntaxError(`unknown record ${record} (expected S, R, W or C)`);
+      }
       if (record === "S" || record === "C") {
         cursor.readNumber();
         if (hasTimes) cursor.readNumber();
@@ -122,15 +137,18 @@ export function readCobra(logs: readonly Uint8Array[]): readonly SessionTransact
       cursor.readNumber();
       const isInitial = COBRA_INITIAL.includes(writer) && COBRA_INITIAL.includes(write);
       if (record === "W") transaction.value.push(["w", key, write]);
-      else if (!COBRA_COLLECTOR.includes(write)) transaction.value.push(["r", key, isInitial ? null : write]);
+      else if (!COBRA_COLLECTOR.includes(write)) {
+        transaction.value.push(["r", key, isInitial ? null : write]);
+      }
     }
     return transactions;
   });
 }
 
 /**
- * Reads a file of dbcop (bincode): five counts, three texts, and the sessions. A read or write is (is a write, key, value,
- * succeeded), and a transaction ends with whether it was committed. Registers are 0 initially.
+ * Reads a file of dbcop (bincode): five counts, three texts, and the sessions. A read or write is
+ * (is a write, key, value, succeeded), and a transaction ends with whether it was committed.
+ * Registers are 0 initially.
  *
  * @throws RangeError if the file is cut off
  */

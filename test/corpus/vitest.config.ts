@@ -1,6 +1,7 @@
 import { defineConfig } from "vitest/config";
 
-// Recorded histories with known verdicts, which are not part of this repository: `npm run test:corpus`.
+// Recorded histories with known verdicts, which are not part of this repository:
+// `npm run test:corpus`.
 export default defineConfig({
   test: {
     include: ["test/**/*.corpus.ts"],

@@ -11,7 +11,15 @@ import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { findProgram } from "../../src/cluster/installed-program.js";
 import { missingFor } from "./installed.js";
-import { type CommandResult, repeatUntil, freshDir, isDecided, kvtest, repoRoot, until } from "../cli/kvtest.js";
+import {
+  type CommandResult,
+  repeatUntil,
+  freshDir,
+  isDecided,
+  kvtest,
+  repoRoot,
+  until,
+} from "../cli/kvtest.js";
 
 const dir = freshDir();
 let server: ChildProcess;
@@ -34,7 +42,10 @@ beforeAll(async () => {
 afterAll(() => server.kill("SIGKILL"));
 
 const run = (...args: readonly string[]) =>
-  kvtest(["run", "--db", "ledger.ts", "--endpoints", endpoint, "--workload", "list-append", ...args], dir);
+  kvtest(
+    ["run", "--db", "ledger.ts", "--endpoints", endpoint, "--workload", "list-append", ...args],
+    dir,
+  );
 const commands = () =>
   Object.entries({ pause: "STOP", resume: "CONT" }).flatMap(([action, signal]) => [
     "--node-command",
@@ -66,7 +77,12 @@ test("a fault that was reverted is not reverted again when the run ends", async 
   const note = (action: string) => `echo ${action} >> ${log}`;
   const attach = {
     endpoints: [endpoint],
-    commands: { kill: note("kill"), start: note("start"), pause: note("pause"), resume: note("resume") },
+    commands: {
+      kill: note("kill"),
+      start: note("start"),
+      pause: note("pause"),
+      resume: note("resume"),
+    },
   };
   const cluster = await AttachedCluster.open(["n1"], { name: "ledger", attach });
   const [node] = cluster.system.targets;
@@ -77,12 +93,21 @@ test("a fault that was reverted is not reverted again when the run ends", async 
   await cluster.stop();
   const isRunning = async () => (await execa("ps", ["-eo", "args"])).stdout.includes(log);
   await until("the commands have ended", isRunning, (seen) => !seen);
-  expect(readFileSync(log, "utf8").trim().split("\n")).toEqual(["pause", "kill", "start", "pause", "resume"]);
+  expect(readFileSync(log, "utf8").trim().split("\n")).toEqual([
+    "pause",
+    "kill",
+    "start",
+    "pause",
+    "resume",
+  ]);
 });
 
 test("faults without a command, and nodes that do not answer, are reported", async () => {
   const killed = await run("--nemesis", "kill");
-  expect([killed.exitCode, killed.stderr]).toEqual([254, expect.stringContaining("no way to kill a node")]);
+  expect([killed.exitCode, killed.stderr]).toEqual([
+    254,
+    expect.stringContaining("no way to kill a node"),
+  ]);
   const gone = await kvtest(
     ["run", "--db", "ledger.ts", "--endpoints", "127.0.0.1:1", "--workload", "list-append"],
     dir,
@@ -90,21 +115,46 @@ test("faults without a command, and nodes that do not answer, are reported", asy
   expect([gone.exitCode, gone.stderr]).toEqual([254, expect.stringContaining("127.0.0.1:1: ")]);
 });
 
-test.skipIf(missingFor("redis"))("a running Redis keeps its data to itself, and is left as it was", async () => {
-  const [port = 0] = await findFreePorts(1);
-  const redis = spawn(findProgram("redis-server")!, ["--port", String(port), "--bind", "127.0.0.1", "--save", ""]);
-  const send = async (...words: readonly string[]) =>
-    (await execa(findProgram("redis-cli")!, ["-p", String(port), ...words], { reject: false })).stdout;
-  try {
-    await expect.poll(() => send("set", "api-token", "foreign-value")).toBe("OK");
-    const out = freshDir();
-    const flags = ["--set", "failover=none", "--endpoints", `127.0.0.1:${port}`, "--time-limit", "1", "--out", out];
-    const { exitCode, stdout, stderr } = await kvtest(["run", "--db", "redis", ...flags]);
-    expect(exitCode, stdout + stderr).toBe(0);
-    expect(await send("info", "commandstats")).not.toContain("cmdstat_keys");
-    expect([await send("keys", "*"), await send("get", "api-token")]).toEqual(["api-token", "foreign-value"]);
-    expect((await execa("grep", ["-rlE", "foreign-v|api-token", out], { reject: false })).stdout).toBe("");
-  } finally {
-    redis.kill("SIGKILL");
-  }
-});
+test.skipIf(missingFor("redis"))(
+  "a running Redis keeps its data to itself, and is left as it was",
+  async () => {
+    const [port = 0] = await findFreePorts(1);
+    const redis = spawn(findProgram("redis-server")!, [
+      "--port",
+      String(port),
+      "--bind",
+      "127.0.0.1",
+      "--save",
+      "",
+    ]);
+    const send = async (...words: readonly string[]) =>
+      (await execa(findProgram("redis-cli")!, ["-p", String(port), ...words], { reject: false }))
+        .stdout;
+    try {
+      await expect.poll(() => send("set", "api-token", "foreign-value")).toBe("OK");
+      const out = freshDir();
+      const flags = [
+        "--set",
+        "failover=none",
+        "--endpoints",
+        `127.0.0.1:${port}`,
+        "--time-limit",
+        "1",
+        "--out",
+        out,
+      ];
+      const { exitCode, stdout, stderr } = await kvtest(["run", "--db", "redis", ...flags]);
+      expect(exitCode, stdout + stderr).toBe(0);
+      expect(await send("info", "commandstats")).not.toContain("cmdstat_keys");
+      expect([await send("keys", "*"), await send("get", "api-token")]).toEqual([
+        "api-token",
+        "foreign-value",
+      ]);
+      expect(
+        (await execa("grep", ["-rlE", "foreign-v|api-token", out], { reject: false })).stdout,
+      ).toBe("");
+    } finally {
+      redis.kill("SIGKILL");
+    }
+  },
+);

@@ -19,7 +19,9 @@ export function copyPrograms(programs: { readonly [name: string]: string }): str
     const libraries = execFileSync("ldd", [path], { encoding: "utf8" });
     // Libraries that are found relative to the program move with it.
     const beside = `${dirname(realpathSync(path))}/..`;
-    for (const [library] of libraries.matchAll(/\/\S+/g)) add(library, library.replace(beside, "/usr"));
+    for (const [library] of libraries.matchAll(/\/\S+/g)) {
+      add(library, library.replace(beside, "/usr"));
+    }
   }
   return root;
 }

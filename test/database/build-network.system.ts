@@ -19,7 +19,10 @@ async function fetchInBuild(host: string): Promise<string> {
   const url = `http://${host}:${(server.address() as AddressInfo).port}`;
   const script = `fetch('${url}').then((reply) => reply.text(), () => 'refused').then(console.log)`;
   const build = { context: mkdtempSync(join(tmpdir(), "kvtest-test-")) };
-  writeFileSync(join(build.context, "Dockerfile"), `FROM node\nCOPY Dockerfile /\nRUN node -e "${script}" > /result\n`);
+  writeFileSync(
+    join(build.context, "Dockerfile"),
+    `FROM node\nCOPY Dockerfile /\nRUN node -e "${script}" > /result\n`,
+  );
   const { layer } = await buildOnMachine(build, readDockerfile(build), () => undefined);
   return readFileSync(join(layer, "result"), "utf8").trim();
 }

@@ -24,21 +24,47 @@ async function isolateLeader(way: string, ...flags: readonly string[]) {
   const start = { command: process.execPath, args, peer: "http://{host}:{port}" };
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   writeFileSync(file, JSON.stringify({ name: "heartbeat", start, http }));
-  const run = ["--db", file, "--nodes", "2", "--time-limit", "5", "--rate", "50", "--timeout", "200"];
+  const run = [
+    "--db",
+    file,
+    "--nodes",
+    "2",
+    "--time-limit",
+    "5",
+    "--rate",
+    "50",
+    "--timeout",
+    "200",
+  ];
   // The first partition is effective, which must not hide that the second is not.
-  return runDatabase(1, ...run, "--faults", "at 0s cut clients > n2 for 500ms; at 1s isolate n1 for 3500ms", ...flags);
+  return runDatabase(
+    1,
+    ...run,
+    "--faults",
+    "at 0s cut clients > n2 for 500ms; at 1s isolate n1 for 3500ms",
+    ...flags,
+  );
 }
 
 test.each([
-  ["second-port", /not separated, because n2 had a TCP connection to n1 \(127.0.0.1:\d+ > 127.0.0.1:\d+\)/],
+  [
+    "second-port",
+    /not separated, because n2 had a TCP connection to n1 \(127.0.0.1:\d+ > 127.0.0.1:\d+\)/,
+  ],
   ["own-address", /not separated, because n2 had a TCP connection to n1/],
   ["udp", /not separated, because n\d and n\d use UDP/],
-  ["short-connections", /could not confirm the partition, because n1 accepted short|n2 had a TCP connection to n1/],
-])("with links, a partition that heartbeats go around is not effective: %s", async (way, message) => {
-  const { exitCode, because } = await isolateLeader(way, "--network", "links");
-  expect([exitCode, because]).toEqual([2, expect.stringMatching(message)]);
-  expect(because).toContain("use --network namespaces");
-});
+  [
+    "short-connections",
+    /could not confirm the partition, because n1 accepted short|n2 had a TCP connection to n1/,
+  ],
+])(
+  "with links, a partition that heartbeats go around is not effective: %s",
+  async (way, message) => {
+    const { exitCode, because } = await isolateLeader(way, "--network", "links");
+    expect([exitCode, because]).toEqual([2, expect.stringMatching(message)]);
+    expect(because).toContain("use --network namespaces");
+  },
+);
 
 test.runIf(HAS_NAMESPACES).each(["second-port", "udp"])(
   "by default, a partition cuts heartbeats too: %s",
@@ -54,8 +80,14 @@ test("a store that uses only its links passes, although a node connects to a sec
 });
 
 test("a partition is not confirmed if the processes of the nodes cannot be examined", async () => {
-  const nodes = ["n1", "n2"].map((name) => ({ name, port: 1, processes: () => Promise.reject(new Error("no ps")) }));
+  const nodes = ["n1", "n2"].map((name) => ({
+    name,
+    port: 1,
+    processes: () => Promise.reject(new Error("no ps")),
+  }));
   const watch = createBypassWatcher(nodes, "advice")([{ from: "n1", to: "n2" }]);
   watch.stop();
-  expect(await watch.explain()).toMatch(/^kvtest could not confirm the partition, .* cannot be seen .*: advice$/);
+  expect(await watch.explain()).toMatch(
+    /^kvtest could not confirm the partition, .* cannot be seen .*: advice$/,
+  );
 });

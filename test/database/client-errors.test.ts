@@ -1,6 +1,6 @@
 /**
- * What the clients of external databases make of errors before and after sending. An operation that may have taken effect must
- * never count as failed, or a correct database is accused.
+ * What the clients of external databases make of errors before and after sending. An operation that
+ * may have taken effect must never count as failed, or a correct database is accused.
  */
 
 import { once } from "node:events";
@@ -9,26 +9,40 @@ import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Endpoint } from "../../src/core/endpoint.js";
 import { DATABASES } from "../../src/database/known/catalogue.js";
-import { type DatabaseClient, DefiniteError, type OperationOptions } from "../../src/database/database-client.js";
+import {
+  type DatabaseClient,
+  DefiniteError,
+  type OperationOptions,
+} from "../../src/database/database-client.js";
 import { createHttpClient } from "./http-store.js";
 import * as fake from "./fake-servers.js";
 
 // The timeouts of the client libraries must not expire on a busy machine.
-beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"] }));
+beforeEach(
+  () =>
+    void vi.useFakeTimers({
+      toFake: ["setTimeout", "clearTimeout", "setInterval", "clearInterval"],
+    }),
+);
 afterEach(() => void vi.useRealTimers());
 
 type Operation = (client: DatabaseClient, options: OperationOptions) => Promise<unknown>;
 const write: Operation = (client, options) => client.write!("k", "marker", options);
 const cas: Operation = (client, options) => client.cas!("k", 1, "marker", options);
-const append: Operation = (client, options) => client.transact!([["append", "k", "marker"]], options);
+const append: Operation = (client, options) =>
+  client.transact!([["append", "k", "marker"]], options);
 const assign: Operation = (client, options) => client.transact!([["w", "k", "marker"]], options);
-const lock: Operation = (client, options) => client.acquireLock!("k", { ...options, owner: "marker", leaseMs: 1 });
+const lock: Operation = (client, options) =>
+  client.acquireLock!("k", { ...options, owner: "marker", leaseMs: 1 });
 const send: Operation = (client, options) => client.appendToLog!("k", "marker", options);
 
 const RESET = Symbol("reset");
 const SILENCE = Symbol("silence");
 type Reaction = string | fake.FakeServer | typeof RESET | typeof SILENCE;
-/** What happens, to the request that contains which text, and the outcome: ok, unknown, or the name of a definite error. */
+/**
+ * What happens, to the request that contains which text, and the outcome: ok, unknown, or the name
+ * of a definite error.
+ */
 type Row = readonly [situation: string, request: string, reaction: Reaction, outcome: string];
 
 interface Subject {
@@ -38,7 +52,10 @@ interface Subject {
   readonly operation: Operation;
   /** In the request that makes the operation take effect. Default: its value. */
   readonly decisive?: string;
-  /** Without a greeting, the client cannot know that a connection broke before its request. Default: it has one. */
+  /**
+   * Without a greeting, the client cannot know that a connection broke before its request. Default:
+   * it has one.
+   */
   readonly hasGreeting?: false;
   readonly rows?: readonly Row[];
 }
@@ -53,7 +70,11 @@ const openBuiltIn =
 
 const PATH = { path: "/{key}" };
 const TEMPLATE = { read: PATH, write: PATH, cas: { path: "/{key}?from={from}", body: "{to}" } };
-const HTTP = { open: (at: Endpoint) => createHttpClient(TEMPLATE, at), server: fake.http, hasGreeting: false } as const;
+const HTTP = {
+  open: (at: Endpoint) => createHttpClient(TEMPLATE, at),
+  server: fake.http,
+  hasGreeting: false,
+} as const;
 const ETCD = { open: openBuiltIn("etcd"), server: fake.http, hasGreeting: false } as const;
 const REDIS = { open: openBuiltIn("redis", { wait: "1" }), server: fake.redis };
 const POSTGRES = { open: openBuiltIn("postgres"), server: fake.postgres };
@@ -62,7 +83,11 @@ const MONGODB = { open: openBuiltIn("mongodb"), server: fake.mongodb };
 const NATS = { open: openBuiltIn("nats"), server: fake.nats };
 
 /** A row for each error that the server may answer with. */
-const listErrors = <T>(request: string, reply: (error: T) => Reaction, errors: { [outcome: string]: T[] }): Row[] =>
+const listErrors = <T>(
+  request: string,
+  reply: (error: T) => Reaction,
+  errors: { [outcome: string]: T[] },
+): Row[] =>
   Object.entries(errors).flatMap(([outcome, list]) =>
     list.map((error): Row => [`the reply ${String(error)}`, request, reply(error), outcome]),
   );
@@ -85,7 +110,8 @@ const MYSQL_ERRORS = {
   unknown: [1053, 1180, 1317, 3100],
 };
 const mongoError = (code: number) => fake.mongoReply({ ok: 0, code, errmsg: "no" });
-const natsError = (code: number) => fake.natsReply({ error: { code: 400, err_code: code, description: "no" } });
+const natsError = (code: number) =>
+  fake.natsReply({ error: { code: 400, err_code: code, description: "no" } });
 const NOT_SUCCEEDED = fake.httpReply(200, "{}");
 
 const SUBJECTS: readonly Subject[] = [
@@ -192,7 +218,12 @@ const SUBJECTS: readonly Subject[] = [
       ["a reset before the commit", "marker", RESET, "unreachable"],
     ],
   },
-  { ...MYSQL, name: "a write to MySQL", operation: write, rows: listErrors("marker", fake.mysqlError, MYSQL_ERRORS) },
+  {
+    ...MYSQL,
+    name: "a write to MySQL",
+    operation: write,
+    rows: listErrors("marker", fake.mysqlError, MYSQL_ERRORS),
+  },
   {
     ...MYSQL,
     name: "a transaction on MySQL",
@@ -208,7 +239,11 @@ const SUBJECTS: readonly Subject[] = [
     name: "a write to MongoDB",
     operation: write,
     rows: [
-      ...listErrors("marker", mongoError, { "not-leader": [10_107], conflict: [112], unknown: [11_602, 189, 91, 50] }),
+      ...listErrors("marker", mongoError, {
+        "not-leader": [10_107],
+        conflict: [112],
+        unknown: [11_602, 189, 91, 50],
+      }),
       [
         "a write concern that a deposed primary missed",
         "marker",
@@ -234,7 +269,12 @@ const SUBJECTS: readonly Subject[] = [
       ...listErrors("commitTransaction", mongoError, { unknown: [251] }),
     ],
   },
-  { ...NATS, name: "a write to NATS", operation: write, rows: listErrors("marker", natsError, { unknown: [10_008] }) },
+  {
+    ...NATS,
+    name: "a write to NATS",
+    operation: write,
+    rows: listErrors("marker", natsError, { unknown: [10_008] }),
+  },
   {
     ...NATS,
     name: "a cas on NATS",
@@ -268,14 +308,16 @@ describe.each(SUBJECTS)("$name", (subject) => {
     ["silence after sending", decisive, SILENCE, "unknown"],
     ...rows,
   ];
-  for (const [situation, text, reaction, outcome] of all)
+  for (const [situation, text, reaction, outcome] of all) {
     test(`${situation} means ${outcome}`, async () => {
       const timeout = new AbortController();
       let reactions = 0;
       const port = await listen((socket, request) => {
         if (!request.includes(text)) return server(request);
         reactions++;
-        if (typeof reaction !== "symbol") return typeof reaction === "string" ? reaction : reaction(request);
+        if (typeof reaction !== "symbol") {
+          return typeof reaction === "string" ? reaction : reaction(request);
+        }
         if (reaction === RESET) socket.resetAndDestroy();
         else timeout.abort();
         return "";
@@ -285,6 +327,7 @@ describe.each(SUBJECTS)("$name", (subject) => {
       // Only a commit of MongoDB may be repeated, because the server recognizes it.
       if (text === decisive && decisive !== "commitTransaction") expect(reactions).toBe(1);
     });
+  }
 });
 
 const CLOSED_PORT = 1;
@@ -309,7 +352,11 @@ async function listen(answer: (socket: Socket, request: string) => string): Prom
 }
 
 /** As in a run, the client is closed when the timeout expires. */
-async function findOutcome({ open, operation }: Subject, port: number, { signal }: AbortController): Promise<string> {
+async function findOutcome(
+  { open, operation }: Subject,
+  port: number,
+  { signal }: AbortController,
+): Promise<string> {
   const at = { host: "127.0.0.1", port };
   const client = open({ name: "n1", ...at, connect: () => connect(at) });
   signal.addEventListener("abort", () => client.close?.());

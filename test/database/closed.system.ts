@@ -19,28 +19,42 @@ test("every database that kvtest knows is closed", () => {
 });
 
 for (const [name, set, logIn, refusal] of [
-  ["postgres", {}, (port: number) => openPostgresSession({ host: "127.0.0.1", port, password: "guess" }), "password"],
-  ["redis", { failover: "none" }, (port: number) => RedisConnection.open({ host: "127.0.0.1", port }), "NOAUTH"],
-] as const)
-  test.skipIf(missingFor(name))(`${name} replicates with a password, and does not run as root`, async () => {
-    const dir = join(freshDir(), "my project");
-    const cluster = await startExternalCluster({
-      nodes: ["n1", "n2"],
-      database: define(name, set),
-      cwd: ".",
-      dir,
-      seed: 1,
-    });
-    try {
-      for (const node of cluster.nodes) {
-        await expect(logIn(cluster.directAddressOf(node.name).port)).rejects.toThrow(refusal);
-        expect(readFileSync(`/proc/${node.pid}/status`, "utf8")).not.toMatch(/^Uid:\s+0\b/m);
-        expect(statSync(join(dir, "data", node.name, "data")).mode & 0o077).toBe(0);
+  [
+    "postgres",
+    {},
+    (port: number) => openPostgresSession({ host: "127.0.0.1", port, password: "guess" }),
+    "password",
+  ],
+  [
+    "redis",
+    { failover: "none" },
+    (port: number) => RedisConnection.open({ host: "127.0.0.1", port }),
+    "NOAUTH",
+  ],
+] as const) {
+  test.skipIf(missingFor(name))(
+    `${name} replicates with a password, and does not run as root`,
+    async () => {
+      const dir = join(freshDir(), "my project");
+      const cluster = await startExternalCluster({
+        nodes: ["n1", "n2"],
+        database: define(name, set),
+        cwd: ".",
+        dir,
+        seed: 1,
+      });
+      try {
+        for (const node of cluster.nodes) {
+          await expect(logIn(cluster.directAddressOf(node.name).port)).rejects.toThrow(refusal);
+          expect(readFileSync(`/proc/${node.pid}/status`, "utf8")).not.toMatch(/^Uid:\s+0\b/m);
+          expect(statSync(join(dir, "data", node.name, "data")).mode & 0o077).toBe(0);
+        }
+      } finally {
+        await cluster.stop();
       }
-    } finally {
-      await cluster.stop();
-    }
-  });
+    },
+  );
+}
 
 test.runIf(process.getuid?.() === 0)(
   "under root, a program reaches its data in a closed folder, and nothing else",
@@ -51,12 +65,20 @@ test.runIf(process.getuid?.() === 0)(
     mkdirSync(data, { recursive: true });
     writeFileSync(join(dir, "private"), "secret");
     const script = 'echo written > "$1/file"; cat "$2/private"; echo > "$2/new"; cat /etc/shadow';
-    const [command, ...args] = [...prepareWithoutRoot(data, data), "sh", "-c", script, "sh", data, dir];
+    const [command, ...args] = [
+      ...prepareWithoutRoot(data, data),
+      "sh",
+      "-c",
+      script,
+      "sh",
+      data,
+      dir,
+    ];
     const { stdout } = await execa(command, args, { cwd: data, reject: false });
-    expect([stdout, readFileSync(join(data, "file"), "utf8"), existsSync(join(dir, "new"))]).toEqual([
-      "",
-      "written\n",
-      false,
-    ]);
+    expect([
+      stdout,
+      readFileSync(join(data, "file"), "utf8"),
+      existsSync(join(dir, "new")),
+    ]).toEqual(["", "written\n", false]);
   },
 );

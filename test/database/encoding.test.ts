@@ -5,9 +5,13 @@ import { Encoding } from "../../src/database/encoding.js";
 const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
 
 test("every key and value is decoded to what was encoded, whichever value came first", () => {
-  expect(new Set(KEYS.map((key) => findShape(key, SHAPE_NAMES)))).toEqual(new Set([null, ...SHAPE_NAMES]));
+  expect(new Set(KEYS.map((key) => findShape(key, SHAPE_NAMES)))).toEqual(
+    new Set([null, ...SHAPE_NAMES]),
+  );
   const encoding = new Encoding("run", SHAPE_NAMES);
-  expect(KEYS.map((key) => encoding.encodeKey(key)).map((name) => encoding.decodeKey(name))).toEqual(KEYS);
+  expect(
+    KEYS.map((key) => encoding.encodeKey(key)).map((name) => encoding.decodeKey(name)),
+  ).toEqual(KEYS);
   for (const [i, key] of KEYS.entries()) {
     const numbers = [i % 5, 0, 1, 2, 3, 4, 1_000_000, null];
     const sent = numbers.map((n) => encoding.encodeValue(key, n));
@@ -32,10 +36,15 @@ test("if the shape zero is left out, no key gets a 0", () => {
 test("an integer that was cut to 32 bits does not pass for the number that it stands for", () => {
   const key = KEYS.find((one) => findShape(one, SHAPE_NAMES) === "integers beyond 32 bits")!;
   const encoding = new Encoding("", SHAPE_NAMES);
-  expect([encoding.encodeValue(key, 2), encoding.decodeValue(key, 2)]).toEqual([2 ** 40 + 2, "changed to 2"]);
+  expect([encoding.encodeValue(key, 2), encoding.decodeValue(key, 2)]).toEqual([
+    2 ** 40 + 2,
+    "changed to 2",
+  ]);
 });
 
 test("without shapes, only the prefix is added", () => {
   const encoding = new Encoding("run");
-  for (const key of KEYS) expect([encoding.encodeKey(key), encoding.encodeValue(key, 1)]).toEqual([`run${key}`, 1]);
+  for (const key of KEYS) {
+    expect([encoding.encodeKey(key), encoding.encodeValue(key, 1)]).toEqual([`run${key}`, 1]);
+  }
 });

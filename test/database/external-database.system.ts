@@ -29,8 +29,14 @@ interface Result extends RunVerdict {
 }
 const SHORT = ["--time-limit", "1.5", "--concurrency", "6", "--rate", "300"];
 
-const run = async (dir: string, ...args: readonly string[]): Promise<Result & { readonly exitCode: number }> => {
-  const { exitCode, stdout, stderr } = await kvtest(["run", "--db", "ledger.ts", ...args, ...SHORT, "--json"], dir);
+const run = async (
+  dir: string,
+  ...args: readonly string[]
+): Promise<Result & { readonly exitCode: number }> => {
+  const { exitCode, stdout, stderr } = await kvtest(
+    ["run", "--db", "ledger.ts", ...args, ...SHORT, "--json"],
+    dir,
+  );
   if (!stdout.startsWith("{")) throw new Error(stderr);
   return { ...(JSON.parse(stdout) as Result), exitCode: exitCode ?? -1 };
 };
@@ -39,7 +45,10 @@ test("a database that implements only transact is claimed to be strictly seriali
   const dir = createProject();
   const attempt = (seed: number) => run(dir, "--workload", "list-append", "--seed", String(seed));
   const { status, claims, dir: folder } = await repeatUntil(isDecided, attempt, 1);
-  expect([status, claims]).toEqual(["valid", ["isolation", "survived", "completed", "not-vacuous"]]);
+  expect([status, claims]).toEqual([
+    "valid",
+    ["isolation", "survived", "completed", "not-vacuous"],
+  ]);
   expect(JSON.parse(readFileSync(join(dir, folder, "config.json"), "utf8"))).toMatchObject({
     database: { name: "ledger", settings: { checks: "on" } },
     workload: { check: { consistency: ["strict-serializable"] } },
@@ -49,12 +58,16 @@ test("a database that implements only transact is claimed to be strictly seriali
 
 test("a database without conflict checks loses updates, and the run can be repeated if --db names its file", async () => {
   const dir = createProject();
-  const attempt = (seed: number) => run(dir, "--workload", "bank", "--set", "checks=off", "--seed", String(seed));
+  const attempt = (seed: number) =>
+    run(dir, "--workload", "bank", "--set", "checks=off", "--seed", String(seed));
   const caught = await repeatUntil(isInvalid, attempt, 1);
   expect(caught.because).toContain("Wrong total");
   expect(caught.exitCode).toBe(1);
   const withoutDb = await kvtestHere(["run", "--like", caught.dir], dir);
-  expect([withoutDb.exitCode, withoutDb.stderr]).toEqual([254, expect.stringContaining("--db FILE")]);
+  expect([withoutDb.exitCode, withoutDb.stderr]).toEqual([
+    254,
+    expect.stringContaining("--db FILE"),
+  ]);
   const again = await kvtest(["run", "--like", caught.dir, "--db", "ledger.ts", "--json"], dir);
   const { dir: repeated } = JSON.parse(again.stdout) as Result;
   expect(readFileSync(join(dir, repeated, "config.json"), "utf8")).toContain('"checks": "off"');
@@ -66,7 +79,16 @@ test("a panic in the log of a node is reported, and the data is kept", async () 
   const definition = `import ledger from "./ledger.ts";
 export default { ...ledger({ checks: "on" }), start: ${start} };`;
   writeFileSync(join(dir, "broken.ts"), definition);
-  const flags = ["run", "--db", "broken.ts", "--workload", "list-append", "--time-limit", "1", "--json"];
+  const flags = [
+    "run",
+    "--db",
+    "broken.ts",
+    "--workload",
+    "list-append",
+    "--time-limit",
+    "1",
+    "--json",
+  ];
   const { stdout, stderr } = await kvtest(flags, dir);
   const result = JSON.parse(stdout) as Result;
   expect(result).toMatchObject({ logs: [{ node: "n1", text: "panic: lost a page" }] });
@@ -90,11 +112,18 @@ tests:
   const wrong = await kvtestHere(["ci"], dir);
   expect([wrong.exitCode, wrong.stderr]).toEqual([
     254,
-    expect.stringContaining('line 7: tests[2].run: invalid value for --set: "check=off" (this database has checks)'),
+    expect.stringContaining(
+      'line 7: tests[2].run: invalid value for --set: "check=off" (this database has checks)',
+    ),
   ]);
-  const text = readFileSync(join(dir, "kvtest.config.yaml"), "utf8").split("\n").slice(0, 6).join("\n");
+  const text = readFileSync(join(dir, "kvtest.config.yaml"), "utf8")
+    .split("\n")
+    .slice(0, 6)
+    .join("\n");
   writeFileSync(join(dir, "kvtest.config.yaml"), text);
-  expect((await kvtest(["ci", "--only", "check", "--seed", "1"], dir)).stdout).toContain("2 passed");
+  expect((await kvtest(["ci", "--only", "check", "--seed", "1"], dir)).stdout).toContain(
+    "2 passed",
+  );
 });
 
 test("a sweep compares settings, and --resume does not load a database file that only the stored plan names", async () => {
@@ -103,13 +132,22 @@ test("a sweep compares settings, and --resume does not load a database file that
   const listed = await kvtestHere(["sweep", ...flags, "--list"], dir);
   expect(listed.stdout).toBe("set checks=on\nset checks=off");
   const { stdout } = await kvtest(["sweep", ...flags, "--time-limit", "1", "--json"], dir);
-  const { dir: sweep, finished } = JSON.parse(stdout) as { readonly dir: string; readonly finished: number };
+  const { dir: sweep, finished } = JSON.parse(stdout) as {
+    readonly dir: string;
+    readonly finished: number;
+  };
   expect(finished).toBe(2);
   const marker = join(dir, "marker.txt");
-  writeFileSync(join(dir, "ledger.ts"), `require("node:fs").writeFileSync(${JSON.stringify(marker)}, "");`);
+  writeFileSync(
+    join(dir, "ledger.ts"),
+    `require("node:fs").writeFileSync(${JSON.stringify(marker)}, "");`,
+  );
   writeFileSync(join(dir, sweep, "done.jsonl"), "");
   const resumed = await kvtestHere(["sweep", "--resume", sweep], dir);
-  expect([resumed.exitCode, resumed.stderr]).toEqual([254, expect.stringContaining("add --db ledger.ts")]);
+  expect([resumed.exitCode, resumed.stderr]).toEqual([
+    254,
+    expect.stringContaining("add --db ledger.ts"),
+  ]);
   expect(existsSync(marker)).toBe(false);
 });
 
@@ -123,12 +161,30 @@ test("the client can be a program in any language", async () => {
     client: { command: "python3", args: ["notebook-client.py", "{host}", "{port}"] },
     run: { nodes: "1" },
   };
-  const broken = { ...definition, preflight: false, client: { command: "python3", args: ["no-client.py"] } };
+  const broken = {
+    ...definition,
+    preflight: false,
+    client: { command: "python3", args: ["no-client.py"] },
+  };
   writeFileSync(join(dir, "broken.yaml"), JSON.stringify(broken));
   const { exitCode, stderr } = await kvtest(["run", "--db", "broken.yaml"], dir);
-  expect([exitCode, stderr]).toEqual([254, expect.stringMatching(/no client can connect: .*no-client\.py/s)]);
+  expect([exitCode, stderr]).toEqual([
+    254,
+    expect.stringMatching(/no client can connect: .*no-client\.py/s),
+  ]);
   writeFileSync(join(dir, "notebook.yaml"), JSON.stringify(definition));
-  const flags = ["run", "--db", "notebook.yaml", "--concurrency", "2", "--time-limit", "3", "--rate", "50", "--json"];
+  const flags = [
+    "run",
+    "--db",
+    "notebook.yaml",
+    "--concurrency",
+    "2",
+    "--time-limit",
+    "3",
+    "--rate",
+    "50",
+    "--json",
+  ];
   const ended = await repeatUntil<CommandResult>(
     isDecided,
     async (seed) => kvtest([...flags, "--seed", String(seed)], dir),
@@ -152,14 +208,20 @@ test("problems of a definition are reported before anything is started", async (
     'invalid value for --db: "ledgre" (expected one of reference, etcd',
   );
   expect(await errorOf("--db", "./none.ts")).toContain("no such file");
-  expect(await errorOf("--db", "ledger.ts")).toContain("--workload register requires a client with read and write");
+  expect(await errorOf("--db", "ledger.ts")).toContain(
+    "--workload register requires a client with read and write",
+  );
   expect(await errorOf("--set", "checks=off")).toMatch(/"checks=off" .* other databases need --db/);
   expect(await errorOf("--db", "ledger.ts", "--workload", "bank", "--mode", "raft")).toContain(
     "--mode applies to the reference store only, not to ledger",
   );
   writeFileSync(join(dir, "empty.yaml"), "name: empty\n");
   expect(await errorOf("--db", "empty.yaml")).toContain("empty.yaml: start:");
-  const missing = "name: gone\nstart: { command: x }\nprograms: [{ command: no-such-server, package: some-package }]\n";
-  writeFileSync(join(dir, "gone.yaml"), `${missing}http: { read: { path: /r }, write: { path: /w } }\n`);
+  const missing =
+    "name: gone\nstart: { command: x }\nprograms: [{ command: no-such-server, package: some-package }]\n";
+  writeFileSync(
+    join(dir, "gone.yaml"),
+    `${missing}http: { read: { path: /r }, write: { path: /w } }\n`,
+  );
   expect(await errorOf("--db", "gone.yaml")).toMatch(/no-such-server not found: .*some-package/);
 });

@@ -5,7 +5,11 @@ import type { Json } from "../../checker/history/event.js";
 import type { NodeSpec } from "../../src/cluster/launch.js";
 import { resolveLaunchCommand } from "../../src/cluster/node-definition.js";
 import { AdapterClient } from "../../src/database/adapter-client.js";
-import { type DatabaseClient, DefiniteError, listOperations } from "../../src/database/definition.js";
+import {
+  type DatabaseClient,
+  DefiniteError,
+  listOperations,
+} from "../../src/database/definition.js";
 import { createHttpClient } from "./http-store.js";
 import type { HttpTemplate } from "../../src/database/templates/http.js";
 import type { Invocation } from "../../src/workload/generator.js";
@@ -44,14 +48,24 @@ describe("a database client in code", () => {
     const client = clientOf(working);
     expect(await client.invoke(op("read"))).toEqual({ type: "ok", value: 7, node: "n2" });
     expect(await client.invoke(op("write", 3))).toEqual({ type: "ok", value: 3, node: "n2" });
-    expect(await client.invoke(op("cas", [1, 2]))).toEqual({ type: "ok", value: [1, 2], node: "n2" });
+    expect(await client.invoke(op("cas", [1, 2]))).toEqual({
+      type: "ok",
+      value: [1, 2],
+      node: "n2",
+    });
     // In the format of the reference store: a list of values per key.
-    expect(await client.invoke(op("dump", null, null))).toMatchObject({ type: "ok", value: { k: [7], l: [[1, 2]] } });
+    expect(await client.invoke(op("dump", null, null))).toMatchObject({
+      type: "ok",
+      value: { k: [7], l: [[1, 2]] },
+    });
   });
 
   test("a write fails only on a definite error", async () => {
     const definite = clientOf(failing(new DefiniteError("mismatch", "it was 3")));
-    expect(await definite.invoke(op("write", 1))).toMatchObject({ type: "fail", error: "mismatch: it was 3" });
+    expect(await definite.invoke(op("write", 1))).toMatchObject({
+      type: "fail",
+      error: "mismatch: it was 3",
+    });
     for (const error of [
       new Error("HTTP 500"),
       Object.assign(new Error("refused"), { code: "ECONNREFUSED" }),
@@ -99,7 +113,10 @@ describe("a database client in code", () => {
   test("an answer that is nested too deeply is an error of the operation", async () => {
     const deep = JSON.parse(`${"[".repeat(50_000)}${"]".repeat(50_000)}`) as Json;
     const completion = await clientOf({ ...working, read: async () => deep }).invoke(op("read"));
-    expect(completion).toMatchObject({ type: "fail", error: expect.stringContaining("nested more than 100") });
+    expect(completion).toMatchObject({
+      type: "fail",
+      error: expect.stringContaining("nested more than 100"),
+    });
   });
 
   test("a read must not return undefined, which is often a field of an error response", async () => {
@@ -107,7 +124,10 @@ describe("a database client in code", () => {
       ...plain,
       read: async () => (JSON.parse('{"error":"no leader"}') as { value: Json }).value,
     });
-    expect(await client.invoke(op("read"))).toMatchObject({ type: "fail", error: /returned undefined/ as never });
+    expect(await client.invoke(op("read"))).toMatchObject({
+      type: "fail",
+      error: /returned undefined/ as never,
+    });
   });
 
   test("after a timeout the operation is indefinite, its signal is aborted, and a new client is opened", async () => {
@@ -119,10 +139,16 @@ describe("a database client in code", () => {
       onUncaught: () => undefined,
       open: () => {
         opened++;
-        return { ...working, write: (_, __, { signal }) => new Promise(() => signals.push(signal)) };
+        return {
+          ...working,
+          write: (_, __, { signal }) => new Promise(() => signals.push(signal)),
+        };
       },
     });
-    expect(await client.invoke(op("write", 1))).toMatchObject({ type: "info", error: "timeout: no answer in time" });
+    expect(await client.invoke(op("write", 1))).toMatchObject({
+      type: "info",
+      error: "timeout: no answer in time",
+    });
     expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
     expect(await client.invoke(op("read"))).toMatchObject({ type: "ok" });
     expect(opened).toBe(2);
@@ -136,9 +162,9 @@ describe("a database client in code", () => {
     const definition = { name: "x", start: { command: "x" } };
     expect(listOperations({ ...definition, client: () => plain })).not.toContain("cas");
     expect(listOperations({ ...definition, client: () => working })).toContain("cas");
-    expect(listOperations({ ...definition, http: { read: { path: "/" }, write: { path: "/" } } })).not.toContain(
-      "dump",
-    );
+    expect(
+      listOperations({ ...definition, http: { read: { path: "/" }, write: { path: "/" } } }),
+    ).not.toContain("dump");
   });
 });
 
@@ -154,7 +180,11 @@ test("the launch command is filled in from a template", () => {
       { name: "n3", host: "127.0.0.1", port: 5003 },
     ],
   };
-  const start = { command: "./db", args: ["{name}", "{port}", "{peers}", "{other}"], env: { DIR: "{data}/{index}" } };
+  const start = {
+    command: "./db",
+    args: ["{name}", "{port}", "{peers}", "{other}"],
+    env: { DIR: "{data}/{index}" },
+  };
   expect(resolveLaunchCommand({ name: "x", start }, spec)).toEqual({
     command: "./db",
     args: ["n2", "4002", "n1=127.0.0.1:5001,n3=127.0.0.1:5003", "{other}"],
@@ -225,14 +255,26 @@ describe("an HTTP template", () => {
       (method) => statuses[method] ?? 200,
       () => "no",
     );
-    const bare: HttpTemplate = { read: template.read, write: template.write, cas: { path: "/{key}" } };
+    const bare: HttpTemplate = {
+      read: template.read,
+      write: template.write,
+      cas: { path: "/{key}" },
+    };
     expect(await createHttpClient(bare, address).read("k", options)).toBeNull();
     await expect(createHttpClient(bare, address).cas?.("k", 1, 2, options)).rejects.toMatchObject({
       error: "mismatch",
     });
-    await expect(createHttpClient(bare, address).write("k", 1, options)).rejects.not.toBeInstanceOf(DefiniteError);
-    const client = createHttpClient({ ...bare, write: { path: "/{key}", notDone: [503] } }, address);
-    await expect(client.write("k", 1, options)).rejects.toMatchObject({ error: "bad-request", message: "HTTP 503 no" });
+    await expect(createHttpClient(bare, address).write("k", 1, options)).rejects.not.toBeInstanceOf(
+      DefiniteError,
+    );
+    const client = createHttpClient(
+      { ...bare, write: { path: "/{key}", notDone: [503] } },
+      address,
+    );
+    await expect(client.write("k", 1, options)).rejects.toMatchObject({
+      error: "bad-request",
+      message: "HTTP 503 no",
+    });
   });
 
   test("an operation is not sent to a node that does not answer the greeting", async () => {

@@ -1,6 +1,6 @@
 /**
- * Just enough of each database's protocol to log in and acknowledge an operation. Bytes are strings in latin1. Clients wait
- * for each reply, so a chunk is a request.
+ * Just enough of each database's protocol to log in and acknowledge an operation. Bytes are strings
+ * in latin1. Clients wait for each reply, so a chunk is a request.
  */
 
 import { BSON } from "mongodb";
@@ -8,7 +8,8 @@ import { BSON } from "mongodb";
 /** Returns the reply to a request. A new connection is the request "". */
 export type FakeServer = (request: string) => string;
 
-const int32 = (value: number): string => Buffer.from(Int32Array.of(value).buffer).toString("latin1");
+const int32 = (value: number): string =>
+  Buffer.from(Int32Array.of(value).buffer).toString("latin1");
 const int32BE = (value: number): string => int32(value).split("").toReversed().join("");
 const zeros = (count: number): string => "\0".repeat(count);
 
@@ -20,19 +21,30 @@ export const http: FakeServer = (request) =>
 const REDIS_REPLIES = { GET: "$-1", GETEX: "$-1", EVAL: ":1", WAIT: ":1", EXEC: "*1\r\n+OK" };
 export const redis: FakeServer = (request) =>
   [...request.matchAll(/\*\d+\r\n\$\d+\r\n(\w+)/g)]
-    .map(([, command]) => `${Object.entries(REDIS_REPLIES).find(([name]) => name === command)?.[1] ?? "+OK"}\r\n`)
+    .map(
+      ([, command]) =>
+        `${Object.entries(REDIS_REPLIES).find(([name]) => name === command)?.[1] ?? "+OK"}\r\n`,
+    )
     .join("");
 
-const postgresMessage = (type: string, body: string): string => type + int32BE(4 + body.length) + body;
+const postgresMessage = (type: string, body: string): string =>
+  type + int32BE(4 + body.length) + body;
 const READY = postgresMessage("Z", "I");
-export const postgresError = (code: string): string => postgresMessage("E", `SERROR\0C${code}\0Mno\0\0`) + READY;
+export const postgresError = (code: string): string =>
+  postgresMessage("E", `SERROR\0C${code}\0Mno\0\0`) + READY;
 export const postgres: FakeServer = (request) => {
   if (request === "" || request.startsWith("X")) return "";
-  return (request.startsWith("\0") ? postgresMessage("R", zeros(4)) : postgresMessage("C", "UPDATE 1\0")) + READY;
+  return (
+    (request.startsWith("\0")
+      ? postgresMessage("R", zeros(4))
+      : postgresMessage("C", "UPDATE 1\0")) + READY
+  );
 };
 
-const mysqlPacket = (sequence: number, body: string): string => int32(body.length + (sequence << 24)) + body;
-export const mysqlError = (code: number): string => mysqlPacket(1, `\xff${int32(code).slice(0, 2)}#HY000no`);
+const mysqlPacket = (sequence: number, body: string): string =>
+  int32(body.length + (sequence << 24)) + body;
+export const mysqlError = (code: number): string =>
+  mysqlPacket(1, `\xff${int32(code).slice(0, 2)}#HY000no`);
 export const mysql: FakeServer = (request) =>
   request === ""
     ? mysqlPacket(0, `\n8.0.0\0${zeros(4)}12345678\0\x00\x82\x21${zeros(15)}123456789012\0`)
@@ -40,7 +52,10 @@ export const mysql: FakeServer = (request) =>
 
 /** A reply in the format of the request: OP_REPLY to the first one, OP_MSG to the others. */
 export const mongoReply = (document: object) => (request: string) => {
-  const head = request.slice(12, 16) === int32(2004) ? int32(1) + zeros(16) + int32(1) : int32(2013) + zeros(5);
+  const head =
+    request.slice(12, 16) === int32(2004)
+      ? int32(1) + zeros(16) + int32(1)
+      : int32(2013) + zeros(5);
   const body = head + Buffer.from(BSON.serialize(document)).toString("latin1");
   return int32(12 + body.length) + zeros(4) + request.slice(4, 8) + body;
 };
@@ -52,7 +67,10 @@ const MONGO_MEMBER = {
   logicalSessionTimeoutMinutes: 30,
 };
 export const mongodb: FakeServer = (request) =>
-  request && mongoReply({ ...MONGO_MEMBER, ismaster: true, isWritablePrimary: true, n: 1, nModified: 1 })(request);
+  request &&
+  mongoReply({ ...MONGO_MEMBER, ismaster: true, isWritablePrimary: true, n: 1, nModified: 1 })(
+    request,
+  );
 
 /** The client has one subscription, for all replies. */
 export const natsReply = (reply: object) => (request: string) => {
@@ -61,8 +79,15 @@ export const natsReply = (reply: object) => (request: string) => {
 };
 export const nats: FakeServer = (request) => {
   if (request === "") return 'INFO {"version":"2.10.0","headers":true,"max_payload":1000000}\r\n';
-  const message = { subject: "$KV.kvtest.k", seq: 1, data: btoa("1"), time: "2020-01-01T00:00:00Z" };
-  return request.includes("PING") ? "PONG\r\n" : natsReply({ stream: "KV_kvtest", seq: 1, message })(request);
+  const message = {
+    subject: "$KV.kvtest.k",
+    seq: 1,
+    data: btoa("1"),
+    time: "2020-01-01T00:00:00Z",
+  };
+  return request.includes("PING")
+    ? "PONG\r\n"
+    : natsReply({ stream: "KV_kvtest", seq: 1, message })(request);
 };
 
 const amqpMethod = (type: number, method: number): string => int32BE((type << 16) + method);
@@ -80,4 +105,5 @@ const AMQP_REPLIES = [
   [amqpMethod(50, 10), amqpFrame(50, 11, zeros(9))],
   ["marker", amqpFrame(60, 80, FIRST_MESSAGE)],
 ] as const;
-export const rabbitmq: FakeServer = (request) => AMQP_REPLIES.find(([part]) => request.includes(part))?.[1] ?? "";
+export const rabbitmq: FakeServer = (request) =>
+  AMQP_REPLIES.find(([part]) => request.includes(part))?.[1] ?? "";

@@ -12,15 +12,23 @@ test.each<[HttpRequest, string]>([
   [PLAIN, "PUT /a%26b application/json 5"],
   [{ ...PLAIN, body: '{"value":"{value}"}' }, 'PUT /a%26b application/json {"value":"5"}'],
   [{ path: "/", body: '{"k":{key},"v":{value}}' }, 'PUT / application/json {"k":"a&b","v":5}'],
-  [{ method: "post", path: "/", body: '{"{key}":"{value}"}' }, 'POST / application/json {"a&b":"5"}'],
+  [
+    { method: "post", path: "/", body: '{"{key}":"{value}"}' },
+    'POST / application/json {"a&b":"5"}',
+  ],
   [{ path: "/", body: "k={key}&v={value}" }, "PUT / application/x-www-form-urlencoded k=a%26b&v=5"],
   [{ path: "/", body: "SET {key} {value}" }, "PUT / text/plain SET a&b 5"],
   [{ method: "GET", path: "/set?k={key}&v={value}" }, "GET /set?k=a%26b&v=5"],
-  [{ path: "/", headers: { "X-Key": "{key}", "Content-Type": "text/plain" } }, "PUT / text/plain a&b 5"],
+  [
+    { path: "/", headers: { "X-Key": "{key}", "Content-Type": "text/plain" } },
+    "PUT / text/plain a&b 5",
+  ],
 ])("the write %j is sent as %s", async (write, sent) => {
   const seen: string[] = [];
   const at = await serve(({ method, path, headers, body }) => {
-    seen.push([method, path, headers["content-type"], headers["x-key"], body].filter(Boolean).join(" "));
+    seen.push(
+      [method, path, headers["content-type"], headers["x-key"], body].filter(Boolean).join(" "),
+    );
     return [200];
   });
   await createHttpClient({ read: PLAIN, write }, at).write("a&b", 5, options);
@@ -55,7 +63,10 @@ test.each<[Partial<HttpRequest>, Reply, number | null | "error"]>([
   [{ absent: [{ status: 500, text: "no such key" }] }, [500, "no quorum"], "error"],
   [{ ...VALUE, absent: ["not found"] }, [200, { error: "key not found" }], null],
 ])("with %j the reply %j to a read means %j", async (read, reply, meaning) => {
-  const client = createHttpClient({ read: { ...PLAIN, ...read }, write: PLAIN }, await serve(() => reply));
+  const client = createHttpClient(
+    { read: { ...PLAIN, ...read }, write: PLAIN },
+    await serve(() => reply),
+  );
   await client.write("k", 5, options).catch(() => undefined);
   expect(await client.read("k", options).catch(() => "error")).toBe(meaning);
 });
@@ -75,7 +86,10 @@ test.each<[Partial<HttpRequest>, Reply, "ok" | "fail" | "info"]>([
   [{}, [307, "", { location: "http://elsewhere.invalid/k" }], "fail"],
   [{}, [307, "", { location: "/k" }], "fail"],
 ])("with %j the reply %j to a write means %s", async (write, reply, meaning) => {
-  const client = createHttpClient({ read: PLAIN, write: { ...PLAIN, ...write } }, await serve(() => reply));
+  const client = createHttpClient(
+    { read: PLAIN, write: { ...PLAIN, ...write } },
+    await serve(() => reply),
+  );
   const outcome = await client.write("k", 1, options).then(
     () => "ok",
     (error: unknown) => (error instanceof DefiniteError ? "fail" : "info"),
@@ -90,7 +104,10 @@ test("a redirect repeats the request on the leader, and both requests are report
   const client = createHttpClient({ read: PLAIN, write: PLAIN }, follower, (url) =>
     url.hostname === "main" ? leader : null,
   );
-  await client.write("k", 1, { ...options, onExchange: (exchange) => void exchanges.push(exchange) });
+  await client.write("k", 1, {
+    ...options,
+    onExchange: (exchange) => void exchanges.push(exchange),
+  });
   expect(exchanges.flatMap(formatExchange)).toEqual([
     "n1 < PUT /k 1",
     "n1 > 302",
@@ -115,6 +132,8 @@ test("a huge or deeply nested reply is an error of its operation, and a long val
   const client = createHttpClient(template, await serve(({ path }) => [200, bodies[path]]));
   await expect(client.read("huge", options)).rejects.toThrow("the reply is larger than 1 MiB");
   await expect(client.read("deep", options)).rejects.toThrow("nested more than 100 levels");
-  await expect(client.dump?.({ ...options, prefix: "" })).rejects.toThrow("nested more than 100 levels");
+  await expect(client.dump?.({ ...options, prefix: "" })).rejects.toThrow(
+    "nested more than 100 levels",
+  );
   expect(await client.read("long", options)).toMatch(/^"x{119}\.\.\. \(500002 characters\)$/);
 });

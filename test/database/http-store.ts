@@ -8,7 +8,10 @@ import { onTestFinished } from "vitest";
 import type { Endpoint } from "../../src/core/endpoint.js";
 import type { HttpTemplate } from "../../src/database/templates/http.js";
 import { findTemplates } from "../../src/database/templates/protocols.js";
-import { createTemplateClient, type FindEndpoint } from "../../src/database/templates/template-client.js";
+import {
+  createTemplateClient,
+  type FindEndpoint,
+} from "../../src/database/templates/template-client.js";
 
 export const createHttpClient = (http: HttpTemplate, at: Endpoint, findEndpoint?: FindEndpoint) =>
   createTemplateClient(findTemplates({ http })!, at, { findEndpoint });
@@ -21,7 +24,11 @@ export interface Request {
 }
 
 /** A body that is not a string is sent as JSON. */
-export type Reply = readonly [status: number, body?: unknown, headers?: { readonly [name: string]: string }];
+export type Reply = readonly [
+  status: number,
+  body?: unknown,
+  headers?: { readonly [name: string]: string },
+];
 
 const createStore = (answer: (request: Request) => Reply): Server =>
   createServer((request, response) => {
@@ -31,7 +38,9 @@ const createStore = (answer: (request: Request) => Reply): Server =>
       .catch((): Reply => [400, "cannot parse the request"])
       .then(
         ([status, body = "", more]) =>
-          response.writeHead(status, more).end(typeof body === "string" ? body : JSON.stringify(body)),
+          response
+            .writeHead(status, more)
+            .end(typeof body === "string" ? body : JSON.stringify(body)),
         () => undefined,
       );
   });
@@ -44,7 +53,12 @@ export function serveInMemory(answer: (request: Request) => Reply, name: string)
     const [near, far] = duplexPair();
     server.emit("connection", far);
     // An agent calls these on a connection that it keeps.
-    return Object.assign(near, { setKeepAlive: ignore, setTimeout: ignore, ref: ignore, unref: ignore });
+    return Object.assign(near, {
+      setKeepAlive: ignore,
+      setTimeout: ignore,
+      ref: ignore,
+      unref: ignore,
+    });
   };
   return { name, host: name, port: 80, connect: open };
 }

@@ -1,4 +1,7 @@
-/** `--db-image`: programs from a container image. `test/soak/image.soak.ts` tests a whole distribution. */
+/**
+ * `--db-image`: programs from a container image. `test/soak/image.soak.ts` tests a whole
+ * distribution.
+ */
 
 import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
@@ -12,10 +15,12 @@ import { missingFor } from "./installed.js";
 import { runDatabase } from "./run-database.js";
 
 const IMAGE = "localhost/kvtest-valkey:1";
-const isMissing = missingFor("redis") || (findExecutable("podman") === null && process.env["CI"] !== "true");
+const isMissing =
+  missingFor("redis") || (findExecutable("podman") === null && process.env["CI"] !== "true");
 const cache = freshDir();
 
-const podman = (...args: readonly string[]): string => execFileSync("podman", args, { encoding: "utf8" });
+const podman = (...args: readonly string[]): string =>
+  execFileSync("podman", args, { encoding: "utf8" });
 
 beforeAll(() => {
   if (isMissing) return;
@@ -32,21 +37,39 @@ afterAll(() => {
 test.skipIf(isMissing)(
   "a database that is not installed runs from a container image, without a container",
   async () => {
-    const flags = ["--set", "failover=none", "--nodes", "1", "--nemesis", "kill", "--time-limit", "3"];
-    const run = (seed: number) => runDatabase(seed, "--db", "valkey", "--db-image", IMAGE, ...flags);
+    const flags = [
+      "--set",
+      "failover=none",
+      "--nodes",
+      "1",
+      "--nemesis",
+      "kill",
+      "--time-limit",
+      "3",
+    ];
+    const run = (seed: number) =>
+      runDatabase(seed, "--db", "valkey", "--db-image", IMAGE, ...flags);
     const { status, because, version, dir } = await repeatUntil(isDecided, run, 1);
     expect(status, because).toBe("valid");
     expect(version).toMatch(/^\d+\./);
-    await expect.poll(() => podman("ps", "--all", "--format", "{{.Names}}")).not.toContain("kvtest");
+    await expect
+      .poll(() => podman("ps", "--all", "--format", "{{.Names}}"))
+      .not.toContain("kvtest");
 
     const repeated = await kvtest(["run", "--like", dir]);
-    expect([repeated.exitCode, repeated.stderr]).toEqual([254, expect.stringContaining(`add --db-image ${IMAGE}`)]);
+    expect([repeated.exitCode, repeated.stderr]).toEqual([
+      254,
+      expect.stringContaining(`add --db-image ${IMAGE}`),
+    ]);
   },
 );
 
 test.skipIf(isMissing)("an image without the programs of the database is refused", async () => {
   const { exitCode, stderr } = await kvtest(["run", "--db", "postgres", "--db-image", IMAGE]);
-  expect([exitCode, stderr]).toEqual([254, expect.stringContaining(`${IMAGE} does not contain postgres, initdb`)]);
+  expect([exitCode, stderr]).toEqual([
+    254,
+    expect.stringContaining(`${IMAGE} does not contain postgres, initdb`),
+  ]);
 });
 
 test("the process that podman leaves behind for an ordinary user ends with kvtest", async () => {
@@ -54,9 +77,13 @@ test("the process that podman leaves behind for an ordinary user ends with kvtes
   // The real one starts it only for a user with subordinate ids.
   const script = `#!/bin/sh\n_PODMAN_PAUSE=1 setsid -f tail -f "$0" >/dev/null 2>&1\necho "Error: paused" >&2\nexit 1`;
   writeFileSync(join(dir, "podman"), script, { mode: 0o755 });
-  const { output } = await runInProject(dir, ["run", "--db", "redis", "--db-image", "localhost/none"], {
-    PATH: `${dir}:${process.env["PATH"]}`,
-  });
+  const { output } = await runInProject(
+    dir,
+    ["run", "--db", "redis", "--db-image", "localhost/none"],
+    {
+      PATH: `${dir}:${process.env["PATH"]}`,
+    },
+  );
   expect(output).toContain("podman: Error: paused");
   await until(
     "it has ended",

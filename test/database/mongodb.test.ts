@@ -13,12 +13,20 @@ test("only an error with which the server refuses a write is definite", () => {
     "conflict",
   ]);
   // InterruptedDueToReplStateChange, PrimarySteppedDown, InterruptedAtShutdown, MaxTimeMSExpired
-  expect([11_602, 189, 11_600, 50].map((code) => classify(serverError(code)))).toEqual([null, null, null, null]);
+  expect([11_602, 189, 11_600, 50].map((code) => classify(serverError(code)))).toEqual([
+    null,
+    null,
+    null,
+    null,
+  ]);
   expect(classify(new MongoNetworkError("connection closed"))).toBeNull();
 });
 
 test("a write whose write concern failed is indefinite, also with the code of a refusal", () => {
-  const error = new MongoWriteConcernError({ ok: 1, writeConcernError: { code: 10_107, errmsg: "not primary" } });
+  const error = new MongoWriteConcernError({
+    ok: 1,
+    writeConcernError: { code: 10_107, errmsg: "not primary" },
+  });
   expect([error.code, classify(error)]).toEqual([10_107, null]);
 });
 

@@ -3,8 +3,16 @@ import { createExternalProgram } from "../../src/database/definition-program.js"
 import { hideSecrets } from "../../src/core/secrets.js";
 
 test("passwords that a function gives to a node are hidden wherever the node prints them", () => {
-  const start = () => ({ command: "db", args: ["--password", "tr0ub4dor"], env: { DB_PASSWORD: "correct-horse" } });
-  const database = { name: "db", start, http: { read: { path: "/{key}" }, write: { path: "/{key}" } } };
+  const start = () => ({
+    command: "db",
+    args: ["--password", "tr0ub4dor"],
+    env: { DB_PASSWORD: "correct-horse" },
+  });
+  const database = {
+    name: "db",
+    start,
+    http: { read: { path: "/{key}" }, write: { path: "/{key}" } },
+  };
   const program = createExternalProgram({
     database,
     nodes: ["n1"],
@@ -15,6 +23,9 @@ test("passwords that a function gives to a node are hidden wherever the node pri
     faultKinds: new Set(),
     addresses: () => [],
   });
-  program.launch({ name: "n1", index: 0, host: "127.0.0.1", port: 1, dataDir: ".", peers: [] }, null);
+  program.launch(
+    { name: "n1", index: 0, host: "127.0.0.1", port: 1, dataDir: ".", peers: [] },
+    null,
+  );
   expect(hideSecrets("using correct-horse and tr0ub4dor")).toBe("using *** and ***");
 });

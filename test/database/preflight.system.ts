@@ -6,22 +6,39 @@ import { expect, test } from "vitest";
 import { stringify } from "yaml";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
-const RUN = ["run", "--db", "./db.yaml", "--time-limit", "1", "--rate", "100", "--timeout", "10s", "--quiet"];
+const RUN = [
+  "run",
+  "--db",
+  "./db.yaml",
+  "--time-limit",
+  "1",
+  "--rate",
+  "100",
+  "--timeout",
+  "10s",
+  "--quiet",
+];
 
 /** A folder with the definition of one node that runs this script. */
 function createScript(script: string, more: object = {}): string {
   const dir = freshDir();
   const start = { command: process.execPath, args: ["-e", script, "{port}"] };
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  writeFileSync(join(dir, "db.yaml"), stringify({ name: "notes", start, http, run: { nodes: "1" }, ...more }));
+  writeFileSync(
+    join(dir, "db.yaml"),
+    stringify({ name: "notes", start, http, run: { nodes: "1" }, ...more }),
+  );
   return dir;
 }
 
 test("a node that is not ready is explained with its output and its ports", async () => {
-  const script = 'require("net").createServer().listen(Number(process.argv[1]) + 1, () => console.log("serving"))';
+  const script =
+    'require("net").createServer().listen(Number(process.argv[1]) + 1, () => console.log("serving"))';
   const { exitCode, stderr } = await kvtest(RUN, createScript(script, { readyWithinMs: 5000 }));
   const [, actual, expected] =
-    /last output:\n +serving\n +it listens on port (\d+), and kvtest connects to port (\d+)/.exec(stderr) ?? [];
+    /last output:\n +serving\n +it listens on port (\d+), and kvtest connects to port (\d+)/.exec(
+      stderr,
+    ) ?? [];
   expect([exitCode, Number(actual) - Number(expected)], stderr).toEqual([254, 1]);
   expect(stderr).toContain("allow more time with `readyWithinMs`");
 });
@@ -34,5 +51,8 @@ test("a node that crashes once in the preflight fails the run", async () => {
       response.end(request.method === "PUT" ? (data[request.url] = body) : data[request.url]);
     }).listen(process.argv[1])`;
   const { exitCode, stdout } = await kvtest(RUN, createScript(script));
-  expect([exitCode, stdout]).toEqual([1, expect.stringContaining("exited by itself (exit code 3)")]);
+  expect([exitCode, stdout]).toEqual([
+    1,
+    expect.stringContaining("exited by itself (exit code 3)"),
+  ]);
 });

@@ -7,7 +7,11 @@ import { SHAPE_NAMES } from "../../checker/shapes.js";
 import { withOptions } from "../../src/config/loaded-test.js";
 import type { ReachableCluster } from "../../src/database/preflight/check-definition.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
-import { type DatabaseClient, type DatabaseDefinition, DefiniteError } from "../../src/database/definition.js";
+import {
+  type DatabaseClient,
+  type DatabaseDefinition,
+  DefiniteError,
+} from "../../src/database/definition.js";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
@@ -27,9 +31,14 @@ function answer(data: Data, { method, path, body }: Request): Reply {
   const [, kind, key = ""] = path.split("/");
   if (kind === "all") return [200, { data: Object.fromEntries(data) }];
   if (kind !== "kv" && kind !== "cas") return [404, { detail: "Not Found" }];
-  if (method === "GET") return data.has(key) ? [200, { key, value: data.get(key) }] : [400, { detail: "no such key" }];
+  if (method === "GET") {
+    return data.has(key) ? [200, { key, value: data.get(key) }] : [400, { detail: "no such key" }];
+  }
   if (method !== "PUT") return [405];
-  const { value = "", old } = JSON.parse(body) as { readonly value?: unknown; readonly old?: unknown };
+  const { value = "", old } = JSON.parse(body) as {
+    readonly value?: unknown;
+    readonly old?: unknown;
+  };
   if (typeof value !== "string") return [422, "value must be text"];
   if (kind === "cas" && data.get(key) !== old) return [200, { swapped: false }];
   data.set(key, value);
@@ -48,7 +57,8 @@ const dump = { path: "/all", value: "/data" };
 
 /** How n2 answers, given the data of n1. */
 type Follower = (data: Data, request: Request) => Reply;
-const refusesWrites: Follower = (data, request) => (request.method === "GET" ? answer(data, request) : [403, "ask n1"]);
+const refusesWrites: Follower = (data, request) =>
+  request.method === "GET" ? answer(data, request) : [403, "ask n1"];
 
 interface Store {
   /** Replaces requests of the right definition. */
@@ -70,7 +80,13 @@ async function createProject(store: Store, open: typeof serveInMemory | typeof s
     await open((request) => follower(data, request), "n2"),
   ];
   const attach = { endpoints: nodes.map(({ host, port }) => `${host}:${port}`) };
-  const definition = { name: "notes", http: { read, write, ...http }, writeNodes: ["n1"], attach, ...more };
+  const definition = {
+    name: "notes",
+    http: { read, write, ...http },
+    writeNodes: ["n1"],
+    attach,
+    ...more,
+  };
   const dir = freshDir();
   writeFileSync(join(dir, "db.yaml"), stringify(definition));
   return { dir, nodes };
@@ -92,11 +108,15 @@ async function runStore(store: Store, flags: GivenOptions = {}) {
   };
   const attach = { endpoints: ["n1:80", "n2:80"] };
   const coded =
-    store.client && (await loadDatabase({ name: "notes", attach, client: store.client, ...store.more }, dir));
+    store.client &&
+    (await loadDatabase({ name: "notes", attach, client: store.client, ...store.more }, dir));
   const loaded = coded?.ok === true ? coded.value : await requireDatabase(join(dir, "db.yaml"));
-  const planned = requirePlan(withOptions(loaded, { timeLimit: "1", rate: "100", seed: "1", ...flags }));
+  const planned = requirePlan(
+    withOptions(loaded, { timeLimit: "1", rate: "100", seed: "1", ...flags }),
+  );
   const database = planned.database as DefinedDatabase;
-  const start = (context: StartContext) => time.advanceUntil(connectClients(cluster, database.chosen, context));
+  const start = (context: StartContext) =>
+    time.advanceUntil(connectClients(cluster, database.chosen, context));
   const warnings: string[] = [];
   const result = await run(
     { ...planned, plan: createPlan(planned), database: { ...database, start } },
@@ -121,7 +141,8 @@ async function expectRefusal(store: Store, says: RegExp | string): Promise<void>
 
 const ownData = (receives: boolean): Follower => {
   const own: Data = new Map();
-  return (data, request) => answer(receives && data.has(request.path.slice("/kv/".length)) ? data : own, request);
+  return (data, request) =>
+    answer(receives && data.has(request.path.slice("/kv/".length)) ? data : own, request);
 };
 
 test.each<[string, object, RegExp, object?, Follower?]>([
@@ -140,7 +161,11 @@ test.each<[string, object, RegExp, object?, Follower?]>([
     { read: { ...read, absent: undefined } },
     /use absent: \[ \{ status: 400, text: no such \} \]/,
   ],
-  ["a success listed as absent", { read: { ...read, absent: [200, 400] } }, /http.read.absent: [^]*remove absent/],
+  [
+    "a success listed as absent",
+    { read: { ...read, absent: [200, 400] } },
+    /http.read.absent: [^]*remove absent/,
+  ],
   [
     "a wrong path of the read",
     { read: { ...read, path: "/get/{key}", absent: [404] } },
@@ -172,7 +197,11 @@ test.each<[string, object, RegExp, object?, Follower?]>([
     { write: { ...write, body: '{"value":"{val}"}' } },
     /unknown placeholder \{val\} \(expected \{key\}, \{value\}\)/,
   ],
-  ["a body that is not JSON", { write: { ...write, body: "{value: {value}}" } }, /http.write.body: invalid JSON/],
+  [
+    "a body that is not JSON",
+    { write: { ...write, body: "{value: {value}}" } },
+    /http.write.body: invalid JSON/,
+  ],
   [
     "a server error as a definite failure",
     { write: { ...write, notDone: [503] } },
@@ -183,7 +212,11 @@ test.each<[string, object, RegExp, object?, Follower?]>([
     { write: { ...write, ok: [{ "/status": "OK" }] } },
     /http.write.ok: the value was stored/,
   ],
-  ["a dump without its pointer", { dump: { path: "/all" } }, /http.dump.value: [^]*use value: \/data$/],
+  [
+    "a dump without its pointer",
+    { dump: { path: "/all" } },
+    /http.dump.value: [^]*use value: \/data$/,
+  ],
   [
     "a mismatch that looks like a success",
     { cas: { ...cas, mismatch: undefined } },
@@ -221,16 +254,25 @@ test.each<[string, object, RegExp, object?, Follower?]>([
     {},
     ownData(false),
   ],
-])("a definition with %s is refused", (_, http, says, more, follower) => expectRefusal({ http, more, follower }, says));
+])("a definition with %s is refused", (_, http, says, more, follower) =>
+  expectRefusal({ http, more, follower }, says),
+);
 
 test("if no node accepts a write, the failure of the leader is shown beside the refusal of a follower", () =>
   expectRefusal(
-    { leader: () => [403, "ask n2"], follower: () => [500, "disk full"], more: { writeNodes: undefined } },
+    {
+      leader: () => [403, "ask n2"],
+      follower: () => [500, "disk full"],
+      more: { writeNodes: undefined },
+    },
     /no node accepted a write[^]*n1 > 403 ask n2[^]*n2 > 500 disk full/,
   ));
 
 test("the right definition passes, and no write goes to the follower that refuses them", async () => {
-  const { status, warnings, history } = await runStore({ http: { cas, dump }, more: { writeNodes: undefined } });
+  const { status, warnings, history } = await runStore({
+    http: { cas, dump },
+    more: { writeNodes: undefined },
+  });
   expect([status, warnings]).toEqual(["valid", expect.stringContaining("only n1 accepted writes")]);
   expect(history).toMatch(/"ok".*"read".*"n2"/);
   expect(history).not.toMatch(/HTTP 403|probe/);
@@ -244,16 +286,23 @@ test("writes follow a new leader, and reach both leaders of a split brain", asyn
     return served < 20 ? refusesWrites(data, request) : answer(other, request);
   };
   const store = { more: { writeNodes: "leader" }, follower: takesOver };
-  const { history } = await runStore(store, { timeLimit: "3", expect: "fresh,converges within 1s" });
+  const { history } = await runStore(store, {
+    timeLimit: "3",
+    expect: "fresh,converges within 1s",
+  });
   const last = history.split("\n").filter((line) => /"ok".*"write"/.test(line));
-  expect(new Set(last.slice(-20).map((line) => /"n\d"/.exec(line)?.[0]))).toEqual(new Set(['"n1"', '"n2"']));
+  expect(new Set(last.slice(-20).map((line) => /"n\d"/.exec(line)?.[0]))).toEqual(
+    new Set(['"n1"', '"n2"']),
+  );
 });
 
 test("a backend without the API is neither a replica that lags nor one that has diverged", async () => {
   const backend: Follower = () => [404, "no route"];
   const http = { read: { ...read, absent: [404, ...read.absent] } };
   await expectRefusal({ http, follower: backend }, "use clientNodes: [ n1 ]");
-  expect((await runStore({ http, more: { clientNodes: ["n1"] }, follower: backend })).status).toBe("valid");
+  expect((await runStore({ http, more: { clientNodes: ["n1"] }, follower: backend })).status).toBe(
+    "valid",
+  );
 });
 
 test("a stale replica is a violation, not a mistake of the definition", async () => {
@@ -265,7 +314,10 @@ test("a stale replica is a violation, not a mistake of the definition", async ()
   };
   const { dir } = await createProject({ follower: lags }, serve);
   const doctor = await kvtestHere(["doctor", "--db", "./db.yaml"], dir);
-  expect([doctor.exitCode, doctor.stdout]).toEqual([0, expect.stringContaining("a read returned the old value")]);
+  expect([doctor.exitCode, doctor.stdout]).toEqual([
+    0,
+    expect.stringContaining("a read returned the old value"),
+  ]);
   expect((await runStore({ follower: lags })).status).toBe("invalid");
 });
 
@@ -285,7 +337,10 @@ test.each<[string, Follower, object?]>([
   ["redirects writes", (_, { path }) => [307, "", { location: `http://n1${path}` }]],
   ["passes writes on to a named leader", answer, { leader: "n1" }],
 ])("with reads at the leader, a stale follower that %s gets none", async (_, onWrite, named) => {
-  const { status, because } = await runStore({ follower: readsOldCopy(onWrite), more: { ...AT_LEADER, ...named } });
+  const { status, because } = await runStore({
+    follower: readsOldCopy(onWrite),
+    more: { ...AT_LEADER, ...named },
+  });
   expect(status, because).toBe("valid");
   expect(because).toContain("Served by: n1 (reads and writes)");
   expect(because).not.toContain("n2 (reads");
@@ -304,12 +359,21 @@ function createFailover(follow: Follower, deposed: Follower): Store {
     if (!request.path.includes("probe") && ++served === 20) old = new Map(data);
     return old === null ? answer(data, request) : deposed(old, request);
   };
-  return { leader, follower: (data, request) => (old === null ? follow : answer)(data, request), more: AT_LEADER };
+  return {
+    leader,
+    follower: (data, request) => (old === null ? follow : answer)(data, request),
+    more: AT_LEADER,
+  };
 }
 
 test("a leader that steps down is not accused of the reads that it answers as a follower", async () => {
-  const { status, because } = await runStore(createFailover(refusesWrites, refusesWrites), { timeLimit: "3" });
-  expect([status, because]).toEqual(["valid", expect.stringContaining("Served by: n1, n2 (reads and writes)")]);
+  const { status, because } = await runStore(createFailover(refusesWrites, refusesWrites), {
+    timeLimit: "3",
+  });
+  expect([status, because]).toEqual([
+    "valid",
+    expect.stringContaining("Served by: n1, n2 (reads and writes)"),
+  ]);
 });
 
 test("where followers refuse reads, a deposed leader that still answers them is caught", async () => {
@@ -321,9 +385,13 @@ test("where followers refuse reads, a deposed leader that still answers them is 
 });
 
 test("a node that is named for writes, and fails them all, keeps the run from passing", async () => {
-  const follower: Follower = (data, request) => (request.method === "GET" ? answer(data, request) : [500, "oops"]);
+  const follower: Follower = (data, request) =>
+    request.method === "GET" ? answer(data, request) : [500, "oops"];
   const { status, because } = await runStore({ follower, more: { writeNodes: ["n1", "n2"] } });
-  expect([status, because]).toEqual(["unknown", expect.stringMatching(/n2 accepted no write: .*HTTP 500 oops/)]);
+  expect([status, because]).toEqual([
+    "unknown",
+    expect.stringMatching(/n2 accepted no write: .*HTTP 500 oops/),
+  ]);
 });
 
 test("a store that keeps writes and answers 503 is not accused", async () => {
@@ -340,9 +408,15 @@ test("a store that acknowledges no write is unknown, and a typo in its definitio
     const reply = answer(data, request);
     return request.method === "PUT" ? [503, "no quorum"] : reply;
   };
-  await expectRefusal({ http: { read: { ...read, value: "/val" } }, leader: lacksQuorum }, "use value: /value");
+  await expectRefusal(
+    { http: { read: { ...read, value: "/val" } }, leader: lacksQuorum },
+    "use value: /value",
+  );
   const { status, warnings } = await runStore({ leader: lacksQuorum });
-  expect([status, warnings]).toEqual(["unknown", expect.stringContaining("a write was stored but not acknowledged")]);
+  expect([status, warnings]).toEqual([
+    "unknown",
+    expect.stringContaining("a write was stored but not acknowledged"),
+  ]);
 });
 
 /** `fails`: which reads of existing keys get the same reply as a missing key. */
@@ -350,17 +424,29 @@ const failsAlike =
   (fails: (path: string) => boolean): Follower =>
   (data, request) => {
     const reply = keepTexts()(data, request);
-    return request.method === "GET" && (reply[0] !== 200 || fails(request.path)) ? [200, { success: false }] : reply;
+    return request.method === "GET" && (reply[0] !== 200 || fails(request.path))
+      ? [200, { success: false }]
+      : reply;
   };
-const alike = (field: string) => ({ read: { path: read.path, value: "/value", [field]: [{ "/success": false }] } });
+const alike = (field: string) => ({
+  read: { path: read.path, value: "/value", [field]: [{ "/success": false }] },
+});
 
 test("a store that answers a missing key and a failure alike is accused only if its user rules that out", async () => {
   let count = 0;
   const node = failsAlike((path) => /k\d+$/.test(path) && ++count < 60 && count % 3 === 0);
   await expectRefusal(onBoth(node), "use absentOrFailed: [ { /value: null } ]");
-  await expectRefusal(onBoth(node, { http: { ...alike("absentOrFailed"), ...DELETE } }), "remove delete");
-  const { status, because, warnings, history } = await runStore(onBoth(node, { http: alike("absentOrFailed") }));
-  expect([status, warnings], because).toEqual(["valid", expect.stringContaining("could also mean a failure")]);
+  await expectRefusal(
+    onBoth(node, { http: { ...alike("absentOrFailed"), ...DELETE } }),
+    "remove delete",
+  );
+  const { status, because, warnings, history } = await runStore(
+    onBoth(node, { http: alike("absentOrFailed") }),
+  );
+  expect([status, warnings], because).toEqual([
+    "valid",
+    expect.stringContaining("could also mean a failure"),
+  ]);
   expect(history).toMatch(/"fail","f":"read".*no value, or a failure/);
   count = 0;
   expect((await runStore(onBoth(node, { http: alike("absent") }))).status).toBe("invalid");
@@ -369,7 +455,10 @@ test("a store that answers a missing key and a failure alike is accused only if 
 test("such a store does not pass if a key vanishes", async () => {
   const loses = failsAlike((path) => path.endsWith("k0"));
   const { status, because } = await runStore(onBoth(loses, { http: alike("absentOrFailed") }));
-  expect([status, because]).toEqual(["invalid", expect.stringMatching(/serves no read .*no value, or a failure/)]);
+  expect([status, because]).toEqual([
+    "invalid",
+    expect.stringMatching(/serves no read .*no value, or a failure/),
+  ]);
 });
 
 test("a follower of such a store that has no values is not taken for one that refuses reads", async () => {
@@ -386,7 +475,9 @@ test("a read that fails with status 200 has not changed the value", async () => 
   };
   const { status, because, history } = await runStore(onBoth(busy));
   expect(status, because).toBe("valid");
-  expect(readCoverage(history).untested).toMatchObject({ "Unicode values": expect.stringContaining("read failed") });
+  expect(readCoverage(history).untested).toMatchObject({
+    "Unicode values": expect.stringContaining("read failed"),
+  });
 });
 
 /** A store of texts in JSON, with deletes. `change`: what it does to a text. */
@@ -396,30 +487,45 @@ const keepTexts =
     const [, kind, name = ""] = request.path.split("/");
     const key = changeKey(decodeURIComponent(name));
     if (request.method === "DELETE") return [data.delete(key) ? 204 : 404];
-    if (request.method === "GET" && kind === "kv")
+    if (request.method === "GET" && kind === "kv") {
       return data.has(key) ? [200, { value: data.get(key) }] : [400, { detail: "no such key" }];
+    }
     const own: Data = new Map(data.has(key) ? [[name, data.get(key)!]] : []);
     const reply = answer(kind === "all" ? data : own, request);
     if (own.has(name) && own.get(name) !== data.get(key)) data.set(key, change(own.get(name)!));
     return reply;
   };
 
-const onBoth = (node: Follower, rest: Store = {}): Store => ({ leader: node, follower: node, ...rest });
+const onBoth = (node: Follower, rest: Store = {}): Store => ({
+  leader: node,
+  follower: node,
+  ...rest,
+});
 const DELETE = { delete: { path: "/kv/{key}" } };
 const MANY_KEYS = { rate: "1000", set: { "workload.ops-per-key": "6" } };
 
-function readCoverage(history: string): { readonly shapes: readonly string[]; readonly untested: object } {
-  const { shapes = [], untested = [] } = (JSON.parse(history.split("\n")[0]!) as { value: DataCoverage }).value;
+function readCoverage(history: string): {
+  readonly shapes: readonly string[];
+  readonly untested: object;
+} {
+  const { shapes = [], untested = [] } = (
+    JSON.parse(history.split("\n")[0]!) as { value: DataCoverage }
+  ).value;
   return { shapes, untested: Object.fromEntries(untested.map(({ what, why }) => [what, why])) };
 }
 
 test("a correct store gets every shape and deletes, and its history has only small numbers", async () => {
   const [store, seen] = [keepTexts(), [] as string[]];
   const listens: Follower = (data, request) => {
-    if (!request.path.includes("probe")) seen.push(`${request.method} ${request.path} ${request.body}`);
+    if (!request.path.includes("probe")) {
+      seen.push(`${request.method} ${request.path} ${request.body}`);
+    }
     return store(data, request);
   };
-  const { status, history } = await runStore(onBoth(listens, { http: { cas, dump, ...DELETE } }), MANY_KEYS);
+  const { status, history } = await runStore(
+    onBoth(listens, { http: { cas, dump, ...DELETE } }),
+    MANY_KEYS,
+  );
   expect([status, readCoverage(history)]).toEqual(["valid", { shapes: SHAPE_NAMES, untested: {} }]);
   for (const sent of [
     /^DELETE/,
@@ -430,11 +536,12 @@ test("a correct store gets every shape and deletes, and its history has only sma
     /"old":"v\d+[a-g]{4900}/,
     /\/\w+a{300}/,
     /%2F/,
-  ])
+  ]) {
     expect(
       seen.some((line) => sent.test(line)),
       String(sent),
     ).toBe(true);
+  }
   expect(history).toMatch(/"ok","f":"write","key":"k\d+","value":null/);
   expect(history).not.toMatch(/abcdefg|aaaa|😀/);
 });
@@ -444,7 +551,10 @@ test.each<[string, Follower]>([
   ["values with line breaks", keepTexts((text) => text.split("\n")[0]!)],
   ["values with separators", keepTexts((text) => text.trim())],
   ["Unicode values", keepTexts((text) => Buffer.from(text).toString("latin1"))],
-  ["integers beyond 32 bits", keepTexts((text) => (/^[1-9]\d*$/.test(text) ? String(Number(text) | 0) : text))],
+  [
+    "integers beyond 32 bits",
+    keepTexts((text) => (/^[1-9]\d*$/.test(text) ? String(Number(text) | 0) : text)),
+  ],
   ["long keys", keepTexts(undefined, (key) => key.slice(0, 64))],
   ["keys with punctuation", keepTexts(undefined, (key) => key.split("?")[0]!)],
   ["values with NUL", keepTexts((text) => text.split("\0")[0]!)],
@@ -454,11 +564,17 @@ test.each<[string, Follower]>([
   [
     "empty text",
     (data, request) =>
-      keepTexts()(request.method === "GET" ? new Map([...data].filter(([, text]) => text)) : data, request),
+      keepTexts()(
+        request.method === "GET" ? new Map([...data].filter(([, text]) => text)) : data,
+        request,
+      ),
   ],
 ])("a store that accepts and changes %s is invalid, however short the run", async (shape, node) => {
   const { status, because, dir } = await runStore(onBoth(node), { operations: "20" });
-  expect([status, because.toLowerCase()]).toEqual(["invalid", expect.stringContaining(shape.toLowerCase())]);
+  expect([status, because.toLowerCase()]).toEqual([
+    "invalid",
+    expect.stringContaining(shape.toLowerCase()),
+  ]);
   const checked = await kvtestHere(["check", dir], dir);
   expect([checked.exitCode, checked.stdout], checked.stderr).toEqual([
     1,
@@ -493,7 +609,9 @@ test("a store that breaks on a value of the preflight does not pass, and a warni
 const refuses =
   (pattern: RegExp): Follower =>
   (data, request) =>
-    request.method === "PUT" && pattern.test(request.body) ? [400, "no"] : keepTexts()(data, request);
+    request.method === "PUT" && pattern.test(request.body)
+      ? [400, "no"]
+      : keepTexts()(data, request);
 
 /** The value is all that follows the key in the path, and is not decoded. */
 const inPath: Follower = (data, { method, path }) => {
@@ -518,13 +636,18 @@ test.each<[string, Store, { readonly [what: string]: string }, string]>([
   [
     "converts everything to a number",
     onBoth(keepTexts((text) => String(Number(text) || 0))),
-    { "Unicode values": '"v" was written, but n1 returned "0"', false: "does not keep a plain boolean" },
+    {
+      "Unicode values": '"v" was written, but n1 returned "0"',
+      false: "does not keep a plain boolean",
+    },
     "integers beyond 32 bits",
   ],
   [
     "returns an empty text for a missing key",
     onBoth((data, request) =>
-      request.method === "GET" ? [200, { value: data.get(request.path.slice(4)) ?? "" }] : answer(data, request),
+      request.method === "GET"
+        ? [200, { value: data.get(request.path.slice(4)) ?? "" }]
+        : answer(data, request),
     ),
     { "empty text": "the same for a key that does not exist" },
     "null as text",
@@ -548,19 +671,29 @@ test.each<[string, Store, { readonly [what: string]: string }, string]>([
     },
     "zero",
   ],
-])("a store that %s is valid, and the history says what was not tested", async (_, store, untested, used) => {
-  const { status, because, history } = await runStore(store, MANY_KEYS);
-  expect(status, because).toBe("valid");
-  const reasons = Object.entries(untested).map(([what, why]) => [what, expect.stringContaining(why)]);
-  const coverage = readCoverage(history);
-  expect(coverage.untested).toMatchObject(Object.fromEntries(reasons));
-  expect(coverage.shapes.filter((name) => name === used || name in untested)).toEqual([used]);
-});
+])(
+  "a store that %s is valid, and the history says what was not tested",
+  async (_, store, untested, used) => {
+    const { status, because, history } = await runStore(store, MANY_KEYS);
+    expect(status, because).toBe("valid");
+    const reasons = Object.entries(untested).map(([what, why]) => [
+      what,
+      expect.stringContaining(why),
+    ]);
+    const coverage = readCoverage(history);
+    expect(coverage.untested).toMatchObject(Object.fromEntries(reasons));
+    expect(coverage.shapes.filter((name) => name === used || name in untested)).toEqual([used]);
+  },
+);
 
 test("a delete that is ignored is found, and one with a wrong path is a mistake of the definition", async () => {
-  const ignores: Follower = (data, request) => (request.method === "DELETE" ? [204] : keepTexts()(data, request));
+  const ignores: Follower = (data, request) =>
+    request.method === "DELETE" ? [204] : keepTexts()(data, request);
   expect((await runStore(onBoth(ignores, { http: DELETE }), MANY_KEYS)).status).toBe("invalid");
-  await expectRefusal({ http: { delete: { path: "/remove/{key}" } } }, "http.delete: the store refuses the delete");
+  await expectRefusal(
+    { http: { delete: { path: "/remove/{key}" } } },
+    "http.delete: the store refuses the delete",
+  );
 });
 
 test("deletes are left out where a weak model is expected, and one that found nothing is then no lost write", async () => {
@@ -571,7 +704,10 @@ test("deletes are left out where a weak model is expected, and one that found no
     { deletes: expect.stringContaining("weaker") },
   ]);
   const { status, history } = await runStore(store, { ...MANY_KEYS, expect: "converges" });
-  expect([status, history]).toEqual(["valid", expect.stringMatching(/"info","f":"write".*"mismatch: HTTP 404"/)]);
+  expect([status, history]).toEqual([
+    "valid",
+    expect.stringMatching(/"info","f":"write".*"mismatch: HTTP 404"/),
+  ]);
 });
 
 test("kvtest run, ci and doctor name the line in the suite", async () => {
@@ -580,7 +716,10 @@ test("kvtest run, ci and doctor name the line in the suite", async () => {
   writeFileSync(join(dir, "kvtest.config.yaml"), `tests: [{ name: calm }]\ndatabase:\n${database}`);
   for (const command of ["run", "ci", "doctor"]) {
     const { exitCode, stderr } = await kvtestHere([command], dir);
-    expect([exitCode, stderr]).toEqual([254, expect.stringContaining("kvtest.config.yaml:7: http.read.value")]);
+    expect([exitCode, stderr]).toEqual([
+      254,
+      expect.stringContaining("kvtest.config.yaml:7: http.read.value"),
+    ]);
   }
 });
 
@@ -592,7 +731,8 @@ function storeTexts(
   const data: Data = new Map();
   const client: DatabaseClient = {
     read: async (key) => decode(data.get(key)) as string,
-    write: async (key, value) => void data.set(key, typeof value === "string" ? value : JSON.stringify(value)),
+    write: async (key, value) =>
+      void data.set(key, typeof value === "string" ? value : JSON.stringify(value)),
     ...more(data),
   };
   return { client: () => client };
@@ -617,18 +757,38 @@ test("texts that a transaction reads are the values that were written", async ()
         return [f, key, f === "r" ? (data.get(key) ?? null) : (value ?? null)];
       }),
   });
-  const { status, because } = await runStore(storeTexts(orNull, transacts), { workload: "rw-register" });
+  const { status, because } = await runStore(storeTexts(orNull, transacts), {
+    workload: "rw-register",
+  });
   expect(status, because).toBe("valid");
 });
 
 test.each<[string, Store, RegExp]>([
-  ["an empty text for a missing key", storeTexts((text) => text ?? ""), /client.read: [^]*> ""\n.*return null/],
-  ["-1 for a missing key", storeTexts((text) => Number(text ?? -1)), /client.read: [^]*> -1\n.*return null/],
-  ["undefined for a missing key", storeTexts((text) => text), /client.read: [^]*> undefined\n.*return null/],
-  ["the whole reply", storeTexts((value) => ({ value })), /client.read: 731901 was written[^]*return only the value/],
+  [
+    "an empty text for a missing key",
+    storeTexts((text) => text ?? ""),
+    /client.read: [^]*> ""\n.*return null/,
+  ],
+  [
+    "-1 for a missing key",
+    storeTexts((text) => Number(text ?? -1)),
+    /client.read: [^]*> -1\n.*return null/,
+  ],
+  [
+    "undefined for a missing key",
+    storeTexts((text) => text),
+    /client.read: [^]*> undefined\n.*return null/,
+  ],
+  [
+    "the whole reply",
+    storeTexts((value) => ({ value })),
+    /client.read: 731901 was written[^]*return only the value/,
+  ],
   [
     "a marker in a transaction",
-    storeTexts(orNull, () => ({ transact: async (steps) => steps.map(([f, key]) => [f, key, "(nil)"]) })),
+    storeTexts(orNull, () => ({
+      transact: async (steps) => steps.map(([f, key]) => [f, key, "(nil)"]),
+    })),
     /client.transact: a key that was never written is read as "\(nil\)"/,
   ],
   [

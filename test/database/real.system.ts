@@ -1,4 +1,7 @@
-/** Real databases, once each, and under partitions and kills as an ordinary user. `test/soak/databases.soak.ts` tests all settings and known violations. */
+/**
+ * Real databases, once each, and under partitions and kills as an ordinary user.
+ * `test/soak/databases.soak.ts` tests all settings and known violations.
+ */
 
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -26,55 +29,97 @@ test.skipIf(missingFor("etcd"))(
   },
 );
 
-test.skipIf(missingFor("etcd"))("a full disk reaches etcd, which is written in Go, without root", async () => {
-  const flags = ["--db", "etcd", "--time-limit", "8", "--faults", "at 1s disk n2 full for 3s"];
-  const { dir, status, because } = await repeatUntil(isDecided, (seed) => runDatabaseAsUser(seed, ...flags), 1);
-  expect(status, because).toBe("valid");
-  expect(readFileSync(join(dir, "history.jsonl"), "utf8")).toMatch(/n2 had [1-9]\d* disk calls affected/);
-  expect(readFileSync(join(dir, "logs/n2.log"), "utf8")).toContain("no space left on device");
-});
+test.skipIf(missingFor("etcd"))(
+  "a full disk reaches etcd, which is written in Go, without root",
+  async () => {
+    const flags = ["--db", "etcd", "--time-limit", "8", "--faults", "at 1s disk n2 full for 3s"];
+    const { dir, status, because } = await repeatUntil(
+      isDecided,
+      (seed) => runDatabaseAsUser(seed, ...flags),
+      1,
+    );
+    expect(status, because).toBe("valid");
+    expect(readFileSync(join(dir, "history.jsonl"), "utf8")).toMatch(
+      /n2 had [1-9]\d* disk calls affected/,
+    );
+    expect(readFileSync(join(dir, "logs/n2.log"), "utf8")).toContain("no space left on device");
+  },
+);
 
-test.skipIf(missingFor("redis"))("Redis loses acknowledged writes when its primary is partitioned", async () => {
-  const flags = [
-    "--db",
-    "redis",
-    "--expect",
-    "linearizable",
-    "--faults",
-    "at 2s isolate leader for 8s; at 14s kill n1 for 1s",
-  ];
-  const { status, because, dir } = await repeatUntil(isInvalid, (seed) => runDatabaseAsUser(seed, ...flags), 1);
-  expect([status, because]).toEqual(["invalid", expect.stringContaining("not linearizable")]);
-  // Kept, because it may show the cause.
-  expect(existsSync(join(dir, "data"))).toBe(true);
-});
+test.skipIf(missingFor("redis"))(
+  "Redis loses acknowledged writes when its primary is partitioned",
+  async () => {
+    const flags = [
+      "--db",
+      "redis",
+      "--expect",
+      "linearizable",
+      "--faults",
+      "at 2s isolate leader for 8s; at 14s kill n1 for 1s",
+    ];
+    const { status, because, dir } = await repeatUntil(
+      isInvalid,
+      (seed) => runDatabaseAsUser(seed, ...flags),
+      1,
+    );
+    expect([status, because]).toEqual(["invalid", expect.stringContaining("not linearizable")]);
+    // Kept, because it may show the cause.
+    expect(existsSync(join(dir, "data"))).toBe(true);
+  },
+);
 
-test.skipIf(missingFor("redis"))("clients of a healthy Redis with Sentinel go to the primary", async () => {
-  const { dir } = await runDatabase(1, "--db", "redis", "--time-limit", "4");
-  const events = readFileSync(join(dir, "history.jsonl"), "utf8").trim().split("\n");
-  const refused = events.filter((line) => line.includes('"not-leader'));
-  // Two of three operations would be, if clients stayed on their own nodes.
-  expect(refused.length).toBeLessThan(events.filter((line) => line.includes('"ok"')).length / 10);
-});
+test.skipIf(missingFor("redis"))(
+  "clients of a healthy Redis with Sentinel go to the primary",
+  async () => {
+    const { dir } = await runDatabase(1, "--db", "redis", "--time-limit", "4");
+    const events = readFileSync(join(dir, "history.jsonl"), "utf8").trim().split("\n");
+    const refused = events.filter((line) => line.includes('"not-leader'));
+    // Two of three operations would be, if clients stayed on their own nodes.
+    expect(refused.length).toBeLessThan(events.filter((line) => line.includes('"ok"')).length / 10);
+  },
+);
 
 for (const [expected, run] of [
   ["namespaces", runDatabaseAsUser],
   ["links", runDatabaseWithoutNamespaces],
-] as const)
+] as const) {
   test.skipIf(missingFor("postgres"))(
     `PostgreSQL with ${expected} stays serializable under partitions and kills`,
     async () => {
-      const flags = ["--db", "postgres", "--nodes", "2", "--workload", "list-append", "--time-limit", "8"];
+      const flags = [
+        "--db",
+        "postgres",
+        "--nodes",
+        "2",
+        "--workload",
+        "list-append",
+        "--time-limit",
+        "8",
+      ];
       const faults = ["--faults", "at 1s isolate n1 for 2s; at 5s kill n1 for 1s"];
-      const { status, because, network } = await repeatUntil(isDecided, (seed) => run(seed, ...flags, ...faults), 1);
+      const { status, because, network } = await repeatUntil(
+        isDecided,
+        (seed) => run(seed, ...flags, ...faults),
+        1,
+      );
       expect([status, network], because).toEqual(["valid", expected]);
     },
   );
+}
 
 test.skipIf(missingFor("postgres"))(
   "PostgreSQL has predicate write skew at repeatable read, and none at serializable",
   async () => {
-    const flags = ["--db", "postgres", "--nodes", "1", "--workload", "scan", "--expect", "serializable"];
+    const flags = [
+      "--db",
+      "postgres",
+      "--nodes",
+      "1",
+      "--workload",
+      "scan",
+      "--expect",
+      "serializable",
+    ];
     const runAt = (isolation: string) => (seed: number) =>
       runDatabase(seed, ...flags, "--isolation", isolation, "--rate", "500", "--time-limit", "3");
     // Write skew on rows that were returned is called G2-item.
@@ -87,34 +132,70 @@ test.skipIf(missingFor("postgres"))(
   },
 );
 
-test.skipIf(missingFor("etcd"))("transactions with scans are strictly serializable on etcd", async () => {
-  const flags = ["--db", "etcd", "--nodes", "1", "--workload", "scan", "--time-limit", "3"];
-  const { status, because } = await repeatUntil(isDecided, (seed) => runDatabase(seed, ...flags), 1);
-  expect(status, because).toBe("valid");
-});
+test.skipIf(missingFor("etcd"))(
+  "transactions with scans are strictly serializable on etcd",
+  async () => {
+    const flags = ["--db", "etcd", "--nodes", "1", "--workload", "scan", "--time-limit", "3"];
+    const { status, because } = await repeatUntil(
+      isDecided,
+      (seed) => runDatabase(seed, ...flags),
+      1,
+    );
+    expect(status, because).toBe("valid");
+  },
+);
 
-test.skipIf(missingFor("redis"))("a Redis server stays linearizable while it rewrites its log", async () => {
-  const flags = ["--db", "redis", "--set", "failover=none", "--nodes", "1", "--nemesis", "maintenance"];
-  const { status, claims, because } = await repeatUntil(
-    isDecided,
-    (seed) => runDatabase(seed, ...flags, "--time-limit", "3"),
-    1,
-  );
-  expect([status, claims], because).toEqual([
-    "valid",
-    ["linearizable", "converges", "survived", "completed", "not-vacuous"],
-  ]);
-});
+test.skipIf(missingFor("redis"))(
+  "a Redis server stays linearizable while it rewrites its log",
+  async () => {
+    const flags = [
+      "--db",
+      "redis",
+      "--set",
+      "failover=none",
+      "--nodes",
+      "1",
+      "--nemesis",
+      "maintenance",
+    ];
+    const { status, claims, because } = await repeatUntil(
+      isDecided,
+      (seed) => runDatabase(seed, ...flags, "--time-limit", "3"),
+      1,
+    );
+    expect([status, claims], because).toEqual([
+      "valid",
+      ["linearizable", "converges", "survived", "completed", "not-vacuous"],
+    ]);
+  },
+);
 
 /** An ordinary user's PATH does not lead to the programs from conda-forge. */
-const binOf = (command: string): readonly string[] => ["--db-bin", dirname(findProgram(command) ?? "")];
+const binOf = (command: string): readonly string[] => [
+  "--db-bin",
+  dirname(findProgram(command) ?? ""),
+];
 
 test.skipIf(missingFor("mongodb"))(
   "MongoDB with w=1 loses acknowledged writes when its primary is isolated",
   async () => {
-    const flags = ["--db", "mongodb", ...binOf("mongod"), "--set", "w=1", "--expect", "linearizable", "--rate", "50"];
+    const flags = [
+      "--db",
+      "mongodb",
+      ...binOf("mongod"),
+      "--set",
+      "w=1",
+      "--expect",
+      "linearizable",
+      "--rate",
+      "50",
+    ];
     const faults = ["--faults", "at 2s isolate leader for 7s", "--time-limit", "10"];
-    const { status, because } = await repeatUntil(isInvalid, (seed) => runDatabaseAsUser(seed, ...flags, ...faults), 1);
+    const { status, because } = await repeatUntil(
+      isInvalid,
+      (seed) => runDatabaseAsUser(seed, ...flags, ...faults),
+      1,
+    );
     expect([status, because]).toEqual(["invalid", expect.stringContaining("not linearizable")]);
   },
 );
@@ -122,14 +203,34 @@ test.skipIf(missingFor("mongodb"))(
 test.skipIf(missingFor("mysql"))(
   "MySQL's repeatable read is not repeatable read, and its replica converges",
   async () => {
-    const flags = ["--db", "mysql", ...binOf("mysqld"), "--nodes", "2", "--set", "replication=semi-sync"];
-    const workload = ["--workload", "list-append", "--isolation", "repeatable-read", "--time-limit", "4"];
+    const flags = [
+      "--db",
+      "mysql",
+      ...binOf("mysqld"),
+      "--nodes",
+      "2",
+      "--set",
+      "replication=semi-sync",
+    ];
+    const workload = [
+      "--workload",
+      "list-append",
+      "--isolation",
+      "repeatable-read",
+      "--time-limit",
+      "4",
+    ];
     const { status, verdicts } = await repeatUntil(
       isInvalid,
-      (seed) => runDatabaseAsUser(seed, ...flags, ...workload, "--expect", "repeatable-read,converges"),
+      (seed) =>
+        runDatabaseAsUser(seed, ...flags, ...workload, "--expect", "repeatable-read,converges"),
       1,
     );
     const statusOf = (name: string) => verdicts.find(({ checker }) => checker === name)?.status;
-    expect([status, statusOf("isolation"), statusOf("converges")]).toEqual(["invalid", "invalid", "valid"]);
+    expect([status, statusOf("isolation"), statusOf("converges")]).toEqual([
+      "invalid",
+      "invalid",
+      "valid",
+    ]);
   },
 );

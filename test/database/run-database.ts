@@ -8,10 +8,12 @@ import type { RunConfig } from "../../src/core/test-spec.js";
 import { freshDir, kvtest, listProcesses, type RunningCommand } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
 
-export const runDatabase = (seed: number, ...flags: readonly string[]) => runWith((args) => kvtest(args), seed, flags);
+export const runDatabase = (seed: number, ...flags: readonly string[]) =>
+  runWith((args) => kvtest(args), seed, flags);
 
 /** The same as an ordinary user with an ordinary PATH. */
-export const runDatabaseAsUser = (seed: number, ...flags: readonly string[]) => runWith(kvtestAsUser, seed, flags);
+export const runDatabaseAsUser = (seed: number, ...flags: readonly string[]) =>
+  runWith(kvtestAsUser, seed, flags);
 
 /** The same on a system that forbids user namespaces. */
 export const runDatabaseWithoutNamespaces = (seed: number, ...flags: readonly string[]) =>
@@ -31,7 +33,9 @@ async function runWith(
   if (!stdout.startsWith("{")) throw new Error(stderr);
   expect(listProcesses(out)).toEqual([]);
   const verdict = JSON.parse(stdout) as RunVerdict & { readonly dir: string };
-  const { database, network } = JSON.parse(readFileSync(join(verdict.dir, "config.json"), "utf8")) as RunConfig;
+  const { database, network } = JSON.parse(
+    readFileSync(join(verdict.dir, "config.json"), "utf8"),
+  ) as RunConfig;
   const version = database.version ?? "";
   return { ...verdict, exitCode, version, network, seconds: (performance.now() - startMs) / 1000 };
 }

@@ -51,11 +51,17 @@ function explainAs(options: Parameters<typeof judgeHistory>[1], ...parts: readon
   );
   const verdict = judgeHistory(history, { ...options, allowVacuous: true, statistics: false });
   const { violations, table } = diagnose({ history, verdict });
-  const found = violations.map(({ violation }) => ({ ...violation, example: describeExample(violation) }));
+  const found = violations.map(({ violation }) => ({
+    ...violation,
+    example: describeExample(violation),
+  }));
   return { found, table: formatTrialTable(table).join("\n") };
 }
 
-const gone = (node: string, key: string): Events => [...read(node, key, null), ...read(node, key, null)];
+const gone = (node: string, key: string): Events => [
+  ...read(node, key, null),
+  ...read(node, key, null),
+];
 
 test("a lost write names the partition in which it was acknowledged, and not a later one", () => {
   const { found } = explain(
@@ -64,11 +70,17 @@ test("a lost write names the partition in which it was acknowledged, and not a l
     gone("n1", "x"),
   );
   expect(found).toMatchObject([{ title: "acknowledged writes were lost" }]);
-  expect(found[0]!.example).toMatch(/write\. Partition f1 had cut off n1 when it acknowledged that write\.$/);
+  expect(found[0]!.example).toMatch(
+    /write\. Partition f1 had cut off n1 when it acknowledged that write\.$/,
+  );
 });
 
 test("a write that another node had returned was not lost to the partition, but to the kill after that", () => {
-  const earlier = [hit("kill", "f0", "n1"), isolate("f1", "n1", write("n1", "x", 1)), read("n2", "x", 1)];
+  const earlier = [
+    hit("kill", "f0", "n1"),
+    isolate("f1", "n1", write("n1", "x", 1)),
+    read("n2", "x", 1),
+  ];
   const { found } = explain(...earlier, hit("kill", "f2", "n1,n2,n3"), gone("n1", "x"));
   expect(found[0]!.example).toMatch(/write\. Kill f2 stopped n1 and 2 other nodes in between\.$/);
 });
@@ -82,12 +94,25 @@ test("a kill is not named for a write that was acknowledged after the restart", 
 test("a partition is not named for an element that was missing before it began", () => {
   const missing = call("read")("n1", "s", []);
   const options = { claims: ["set-full"], workload: { name: "set-full" } } as const;
-  const { found } = explainAs(options, call("add")("n1", "s", 1), missing, isolate("f1", "n1"), missing);
+  const { found } = explainAs(
+    options,
+    call("add")("n1", "s", 1),
+    missing,
+    isolate("f1", "n1"),
+    missing,
+  );
   expect(found.map(({ checker, why }) => [checker, why])).toEqual([["set-full", []]]);
 });
 
 test("a fault that touched no node that took part is not named, unless it touched the leader", () => {
-  const stale = hit("pause", "f1", "n3", write("n1", "x", 1), read("n2", "x", null), read("n2", "x", 1));
+  const stale = hit(
+    "pause",
+    "f1",
+    "n3",
+    write("n1", "x", 1),
+    read("n2", "x", null),
+    read("n2", "x", 1),
+  );
   expect(explain(stale).found[0]!.example).toBe(
     "Client 0 read x = nil from n2 after client 0's write of 1 had completed.",
   );
@@ -116,7 +141,8 @@ test("stale reads at followers are one finding, which needs no fault and says th
   expect(found).toMatchObject([
     {
       title: "reads returned old values",
-      meaning: "Stale read (not linearizable): a read misses a write that had completed before it began.",
+      meaning:
+        "Stale read (not linearizable): a read misses a write that had completed before it began.",
       circumstances: "It affects 2 reads. It needs no fault. Only followers returned old values.",
       holds: "Reads at the leader were linearizable.",
     },
@@ -131,27 +157,51 @@ test("a race that a trial without faults shows too is not attributed to a partit
     [...control, ...cutOff],
   ]) {
     const [found] = explain(...trials).found;
-    expect(found!.example).toBe("Client 0 read y = nil from n2 after client 0's write of 1 had completed.");
+    expect(found!.example).toBe(
+      "Client 0 read y = nil from n2 after client 0's write of 1 had completed.",
+    );
     expect(found!.circumstances).toContain("It happens also without faults.");
   }
-  const [alone] = explain(...cutOff, trial("no fault"), write("n1", "y", 1), read("n2", "y", 1)).found;
+  const [alone] = explain(
+    ...cutOff,
+    trial("no fault"),
+    write("n1", "y", 1),
+    read("n2", "y", 1),
+  ).found;
   expect(alone!.example).toContain("This happened during partition f1");
   expect(alone!.circumstances).not.toMatch(/without faults|no fault/);
 });
 
 test("a stale read after a partition has healed is mentioned, but does not show that it needs no fault", () => {
-  const [found] = explain(trial("n2 isolated"), isolate("f1", "n2", lagging("x")), lagging("y"), trial("other")).found;
+  const [found] = explain(
+    trial("n2 isolated"),
+    isolate("f1", "n2", lagging("x")),
+    lagging("y"),
+    trial("other"),
+  ).found;
   expect(found!.circumstances).toContain(
     'Only in the trial "n2 isolated". It also happened while no fault was active.',
   );
 });
 
 test("lost writes come before stale reads, and the table shows where each was", () => {
-  const quiet = [trial("n3 paused"), hit("pause", "f2", "n3", write("n1", "w", 1), read("n2", "w", 1))];
-  const { found, table } = explain(mark("leader", "n1"), trial("no fault"), lagging("x"), ...crash, ...quiet);
+  const quiet = [
+    trial("n3 paused"),
+    hit("pause", "f2", "n3", write("n1", "w", 1), read("n2", "w", 1)),
+  ];
+  const { found, table } = explain(
+    mark("leader", "n1"),
+    trial("no fault"),
+    lagging("x"),
+    ...crash,
+    ...quiet,
+  );
   expect(found.map(({ pattern, circumstances }) => [pattern, circumstances])).toEqual([
     ["lost write", 'Seen in the trial "all nodes killed".'],
-    ["stale read", expect.stringMatching(/^It affects at least|It needs no fault|also without faults/)],
+    [
+      "stale read",
+      expect.stringMatching(/^It affects at least|It needs no fault|also without faults/),
+    ],
   ]);
   expect(table).toBe(`trial             fresh reads         writes kept
 no fault          stale at followers  ?
@@ -181,8 +231,17 @@ test("a proof that spans several trials blames none of them, and no fault", () =
 
 test("a transaction that misses a write from many faults ago does not blame the trial in which it ran", () => {
   const txn = (sent: Json, answer: Json): Events =>
-    [sent, answer].map((value, i) => ({ process: 0, type: i === 0 ? "invoke" : "ok", f: "txn", node: "n1", value }));
-  const [written, missed] = [txn([["w", "x", 1]], [["w", "x", 1]]), txn([["r", "x", null]], [["r", "x", null]])];
+    [sent, answer].map((value, i) => ({
+      process: 0,
+      type: i === 0 ? "invoke" : "ok",
+      f: "txn",
+      node: "n1",
+      value,
+    }));
+  const [written, missed] = [
+    txn([["w", "x", 1]], [["w", "x", 1]]),
+    txn([["r", "x", null]], [["r", "x", null]]),
+  ];
   const crashes = ["f1", "f2", "f3"].flatMap((id) => [trial("n1 down"), hit("kill", id, "n1")]);
   const options = {
     workload: { name: "rw-register", consistency: ["strict-serializable"] },
@@ -202,5 +261,7 @@ test("a transaction that misses a write from many faults ago does not blame the 
 });
 
 test("the reads that miss a lost write are no second finding", () => {
-  expect(explain(trial("no fault"), ...crash).found.map(({ pattern }) => pattern)).toEqual(["lost write"]);
+  expect(explain(trial("no fault"), ...crash).found.map(({ pattern }) => pattern)).toEqual([
+    "lost write",
+  ]);
 });

@@ -24,16 +24,31 @@ const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
     "2 links delayed by 50 ± 10 ms (pareto)",
   ],
   [{ f: "bandwidth", links, bytesPerSecond: 10_000 }, "2 links limited to 10,000 bytes per second"],
-  [{ f: "packet", links, effects: { loss: 0.1, reorder: 0.05 } }, "2 links: 10 % of the messages lost, 5 % reordered"],
-  [{ f: "crash-loop", who, upMs: 300, downMs: 160 }, "SIGKILL n1 and n2 repeatedly: 300 ms up, 160 ms down"],
-  [{ f: "rolling", who, downMs: 200, gapMs: 100 }, "SIGTERM n1 and n2 one by one: 200 ms down, 100 ms in between"],
+  [
+    { f: "packet", links, effects: { loss: 0.1, reorder: 0.05 } },
+    "2 links: 10 % of the messages lost, 5 % reordered",
+  ],
+  [
+    { f: "crash-loop", who, upMs: 300, downMs: 160 },
+    "SIGKILL n1 and n2 repeatedly: 300 ms up, 160 ms down",
+  ],
+  [
+    { f: "rolling", who, downMs: 200, gapMs: 100 },
+    "SIGTERM n1 and n2 one by one: 200 ms down, 100 ms in between",
+  ],
   [{ f: "starve", who, cpuShare: 0.2 }, "n1 and n2 limited to 20 % of a CPU"],
-  [{ f: "clock", who, skew: { kind: "bump", offsetMs: -5_000 } }, "clock of n1 and n2 set 5,000 ms back"],
+  [
+    { f: "clock", who, skew: { kind: "bump", offsetMs: -5_000 } },
+    "clock of n1 and n2 set 5,000 ms back",
+  ],
   [
     { f: "clock", who, skew: { kind: "strobe", offsetMs: 40, periodMs: 10 } },
     "clock of n1 and n2 jumps 40 ms ahead and back every 10 ms",
   ],
-  [{ f: "clock", who, skew: { kind: "rate", rate: 1.05 } }, "clock of n1 and n2 runs 1.05 times as fast"],
+  [
+    { f: "clock", who, skew: { kind: "rate", rate: 1.05 } },
+    "clock of n1 and n2 runs 1.05 times as fast",
+  ],
   [{ f: "disk", who, failure: { kind: "full" } }, "disk of n1 and n2 full"],
   [{ f: "disk", who, failure: { kind: "read-only" } }, "disk of n1 and n2 read-only"],
   [
@@ -65,7 +80,12 @@ test("every kind of fault is described, with the same text for the plan and the 
 });
 
 test("the description includes skipped nodes, the leader and the event that it followed", () => {
-  const record = { nodes: ["n1"], leader: "n1", skipped: ["n2 is gone already"], damage: { kind: "torn" } };
+  const record = {
+    nodes: ["n1"],
+    leader: "n1",
+    skipped: ["n2 is gone already"],
+    damage: { kind: "torn" },
+  };
   expect(describeRecordedFault("damage", { ...record, after: "write" })).toBe(
     "SIGKILL n1, last write torn; right after an acknowledged write; n1 was the leader; skipped: n2 is gone already",
   );
@@ -75,7 +95,9 @@ test("the description includes skipped nodes, the leader and the event that it f
 });
 
 test("an unknown kind is described by its fields", () => {
-  expect(describeRecordedFault("melt", { nodes: ["n1"], celsius: 90 })).toBe("nodes: n1; celsius: 90");
+  expect(describeRecordedFault("melt", { nodes: ["n1"], celsius: 90 })).toBe(
+    "nodes: n1; celsius: 90",
+  );
   expect(describeRecordedFault("clock", { nodes: ["n1"], skew: { kind: "sideways" } })).toMatch(
     /^nodes: n1; skew: .*sideways/,
   );

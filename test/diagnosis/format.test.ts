@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { describeProtocol } from "../../src/reference/reference.js";
-import { describeRecordedFault, describeFault, describeRecord } from "../../src/diagnosis/fault-text.js";
+import {
+  describeRecordedFault,
+  describeFault,
+  describeRecord,
+} from "../../src/diagnosis/fault-text.js";
 import {
   truncate,
   formatDuration,
@@ -35,15 +39,9 @@ test("a duration is rounded to two or three digits, depending on its unit", () =
 });
 
 test("a share is never rounded to 0 % or 100 %", () => {
-  expect([0, 0.00001, 0.0003, 0.124, 0.9995, 0.99999, 1].map(formatPercent).map(withPlainSpaces)).toEqual([
-    "0 %",
-    "< 0.01 %",
-    "0.03 %",
-    "12.4 %",
-    "99.95 %",
-    "> 99.99 %",
-    "100 %",
-  ]);
+  expect(
+    [0, 0.00001, 0.0003, 0.124, 0.9995, 0.99999, 1].map(formatPercent).map(withPlainSpaces),
+  ).toEqual(["0 %", "< 0.01 %", "0.03 %", "12.4 %", "99.95 %", "> 99.99 %", "100 %"]);
 });
 
 test("an operation is formatted with its value, and a read without a reply with a question mark", () => {
@@ -55,7 +53,8 @@ test("an operation is formatted with its value, and a read without a reply with 
   expect(formatOperation({ f: "dump", type: "ok", value: null })).toBe("dump");
 });
 
-const transaction = (value: Json, max?: number): string => formatOperation({ f: "txn", type: "ok", value }, max);
+const transaction = (value: Json, max?: number): string =>
+  formatOperation({ f: "txn", type: "ok", value }, max);
 
 test("a transaction is formatted as its micro-operations, and truncated if it is long", () => {
   expect(
@@ -105,12 +104,12 @@ test("an error is split into its name and its message", () => {
 });
 
 test("a list is formatted like a, b and c", () => {
-  expect([formatList([]), formatList(["a"]), formatList(["a", "b"]), formatList(["a", "b", "c"])]).toEqual([
-    "",
-    "a",
-    "a and b",
-    "a, b and c",
-  ]);
+  expect([
+    formatList([]),
+    formatList(["a"]),
+    formatList(["a", "b"]),
+    formatList(["a", "b", "c"]),
+  ]).toEqual(["", "a", "a and b", "a, b and c"]);
 });
 
 const partition = (grudge: { readonly [receiver: string]: readonly string[] }): string =>
@@ -120,22 +119,30 @@ test("a partition is described by the nodes that are cut off, and mutual cuts ar
   expect(partition({ n3: ["n2", "n1"], n1: ["n3"], n2: ["n3"], n4: [] })).toBe(
     "halves: n3 cut off from n1 and n2, both ways",
   );
-  expect(partition({ n1: ["n3", "n4"], n2: ["n4", "n3"], n3: ["n1", "n2"], n4: ["n1", "n2"] })).toBe(
-    "halves: n1 and n2 cut off from n3 and n4, both ways",
-  );
+  expect(
+    partition({ n1: ["n3", "n4"], n2: ["n4", "n3"], n3: ["n1", "n2"], n4: ["n1", "n2"] }),
+  ).toBe("halves: n1 and n2 cut off from n3 and n4, both ways");
   expect(partition({ n1: ["n3"], n2: ["n3"] })).toBe("halves: n1 and n2 do not hear n3");
-  expect(partition({ n1: ["n10", "n9"], n9: ["n1"] })).toBe("halves: n1 does not hear n9 and n10; n9 does not hear n1");
+  expect(partition({ n1: ["n10", "n9"], n9: ["n1"] })).toBe(
+    "halves: n1 does not hear n9 and n10; n9 does not hear n1",
+  );
 });
 
 test("the record of a fault is described like its plan", () => {
   expect(describeFault({ f: "pause", who: "leader" })).toBe("SIGSTOP the leader");
-  expect(describeRecordedFault("pause", { nodes: ["n2"], leader: "n2" })).toBe("SIGSTOP n2; n2 was the leader");
-  expect(describeRecordedFault("partition", { shape: "one", grudge: { n1: ["n2"], n2: ["n1"] } })).toBe(
-    "one: n1 cut off from n2, both ways",
+  expect(describeRecordedFault("pause", { nodes: ["n2"], leader: "n2" })).toBe(
+    "SIGSTOP n2; n2 was the leader",
   );
-  expect(describeRecordedFault("delay", { links: [{ from: "n1", to: "n2" }], latencyMs: 20, jitterMs: 5 })).toBe(
-    "1 link delayed by 20 ± 5 ms",
-  );
+  expect(
+    describeRecordedFault("partition", { shape: "one", grudge: { n1: ["n2"], n2: ["n1"] } }),
+  ).toBe("one: n1 cut off from n2, both ways");
+  expect(
+    describeRecordedFault("delay", {
+      links: [{ from: "n1", to: "n2" }],
+      latencyMs: 20,
+      jitterMs: 5,
+    }),
+  ).toBe("1 link delayed by 20 ± 5 ms");
   expect(describeRecordedFault("kill", { nothing: "unsupported: n3 cannot be killed" })).toBe(
     "not injected: unsupported: n3 cannot be killed",
   );
@@ -161,7 +168,9 @@ test("a quorum of all followers is called synchronous, of none asynchronous", ()
     replicationDelayMs: null,
     quorumTimeoutMs: 9,
   } as const;
-  const descriptions = [0, 2, 4].map((writeQuorum) => describeProtocol({ ...leader, writeQuorum }, 5));
+  const descriptions = [0, 2, 4].map((writeQuorum) =>
+    describeProtocol({ ...leader, writeQuorum }, 5),
+  );
   expect(descriptions.map((description) => description[1])).toEqual([
     "a write waits for no follower (asynchronous)",
     "a write waits for 2 of 4 followers",

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import type { RecordedMessage } from "../../src/core/message.js";
-import { findDelivery, labelMessage, listMessages, selectMessages } from "../../src/diagnosis/messages.js";
+import {
+  findDelivery,
+  labelMessage,
+  listMessages,
+  selectMessages,
+} from "../../src/diagnosis/messages.js";
 import { HOSTILE } from "../report/sample-runs.js";
 
 const MS = 1e6;
@@ -27,7 +32,13 @@ const message = (
   };
 };
 
-const op = (process: number, f: string, value: ShownOperation["value"], from: number, to: number | null) =>
+const op = (
+  process: number,
+  f: string,
+  value: ShownOperation["value"],
+  from: number,
+  to: number | null,
+) =>
   ({
     invoked: process * 10,
     completed: to === null ? null : process * 10 + 1,
@@ -52,8 +63,20 @@ const reply = (operation: number, at: number, value: unknown, node = "n1"): Reco
 const MESSAGES: readonly RecordedMessage[] = [
   message("n1", "n2", 1, { peer: "n1" }),
   request(10, 10, { op: "write", key: "x", value: 7 }),
-  message("n1", "n2", 11, { kind: "store", op: 5, key: "x", state: { value: 7 } }, { arrived: 500 * MS }),
-  message("n1", "n3", 11, { kind: "store", op: 5, key: "x", state: { value: 7 } }, { arrived: null }),
+  message(
+    "n1",
+    "n2",
+    11,
+    { kind: "store", op: 5, key: "x", state: { value: 7 } },
+    { arrived: 500 * MS },
+  ),
+  message(
+    "n1",
+    "n3",
+    11,
+    { kind: "store", op: 5, key: "x", state: { value: 7 } },
+    { arrived: null },
+  ),
   message("n1", "n3", 11, { kind: "store", op: 6, key: "y", state: { value: 7 } }),
   reply(10, 11.5, null),
   // The same request at the same time, by another client.
@@ -69,7 +92,9 @@ const MESSAGES: readonly RecordedMessage[] = [
 test("the list contains the requests and replies of the operations, and messages between nodes about their key", () => {
   const exchange = listMessages(COUNTEREXAMPLE, MESSAGES);
   expect(
-    exchange?.messages.map(({ message: { from, to }, of, label }) => `${from} ${to} ${of?.f ?? "-"}: ${label}`),
+    exchange?.messages.map(
+      ({ message: { from, to }, of, label }) => `${from} ${to} ${of?.f ?? "-"}: ${label}`,
+    ),
   ).toEqual([
     "clients n1 write: write 7",
     "n1 n2 -: store 7",
@@ -94,9 +119,18 @@ test("there is no list if no request of the operations was recorded", () => {
 
 test("a long list is reduced to messages with values of the operations, and the latest others", () => {
   const noise = Array.from({ length: 200 }, (_, i) =>
-    message("n1", "n2", 12 + i / 100, { kind: "store", op: 100 + i, key: "x", state: { value: 1000 + i } }),
+    message("n1", "n2", 12 + i / 100, {
+      kind: "store",
+      op: 100 + i,
+      key: "x",
+      state: { value: 1000 + i },
+    }),
   );
-  const exchange = listMessages(COUNTEREXAMPLE, [...MESSAGES.slice(0, 7), ...noise, ...MESSAGES.slice(7)]);
+  const exchange = listMessages(COUNTEREXAMPLE, [
+    ...MESSAGES.slice(0, 7),
+    ...noise,
+    ...MESSAGES.slice(7),
+  ]);
   const labels = exchange?.messages.map(({ label }) => label) ?? [];
   expect(labels.length).toBeLessThanOrEqual(36);
   expect(labels.filter((label) => label === "store 7")).toHaveLength(2);
@@ -112,7 +146,8 @@ test("only messages from the time of a counterexample are selected", () => {
   expect(selectMessages([], MESSAGES)).toEqual([]);
 });
 
-const label = (body: unknown, key: string | null = "x"): string => labelMessage(message("n1", "n2", 0, body), key);
+const label = (body: unknown, key: string | null = "x"): string =>
+  labelMessage(message("n1", "n2", 0, body), key);
 
 test("a message is labelled with its type and value, a truncated one with its type, and an invalid one with its size", () => {
   expect(label({ id: 1, op: "cas", key: "x", from: 1, to: 2 })).toBe("cas 1 → 2");
@@ -123,14 +158,26 @@ test("a message is labelled with its type and value, a truncated one with its ty
     { key: "x", version: 2, value: 6 },
   ];
   expect(label({ kind: "replicate", entries })).toBe("replicate 6");
-  expect(label({ kind: "fetched", op: 1, held: { version: [1, "n1"], value: null } })).toBe("fetched nothing");
-  expect(label({ kind: "replicate", entries: [{ key: "x", value: [1, 2, 3, 4, 5, 6] }] })).toBe("replicate […,6]");
+  expect(label({ kind: "fetched", op: 1, held: { version: [1, "n1"], value: null } })).toBe(
+    "fetched nothing",
+  );
+  expect(label({ kind: "replicate", entries: [{ key: "x", value: [1, 2, 3, 4, 5, 6] }] })).toBe(
+    "replicate […,6]",
+  );
   expect(label(`{"kind":"replicate","entries":[{"key":"x","val`)).toBe("replicate");
   expect(label("HTTP/1.1 200 OK")).toBe("15 bytes");
   expect(label({ kind: HOSTILE })).toHaveLength(22);
 });
 
-const query = { operation: 10, key: "x", value: 7, from: "n1", to: "n2", before: 0, isUnique: () => true };
+const query = {
+  operation: 10,
+  key: "x",
+  value: 7,
+  from: "n1",
+  to: "n2",
+  before: 0,
+  isUnique: () => true,
+};
 
 test("the replication message of a write is found by its operation, key and value", () => {
   expect(findDelivery(MESSAGES, query)).toBe(MESSAGES[2]);

@@ -2,31 +2,51 @@ import { expect, test } from "vitest";
 import { pairEvents } from "../../checker/history/pair.js";
 import { tabulateTrials } from "../../src/diagnosis/trial-table.js";
 
-const note = (f: string, value: unknown = null) => ({ process: "nemesis", type: "info", f, phase: "run", value });
+const note = (f: string, value: unknown = null) => ({
+  process: "nemesis",
+  type: "info",
+  f,
+  phase: "run",
+  value,
+});
 
-/** The only row of a run with trials of the same name. In each, a write fails, and the next succeeds so many ms after it began. */
+/**
+ * The only row of a run with trials of the same name. In each, a write fails, and the next succeeds
+ * so many ms after it began.
+ */
 function tabulate(casts: readonly (object | undefined)[], outagesMs: readonly number[]) {
   const write = (type: string) => ({ process: 0, type, f: "write", key: "k", value: 1 });
   const lines = casts.flatMap((cast, i) => {
     const afterMs = [0, 1, 2, 10, 11, 12, 10 + (outagesMs[i] ?? 5), 1000];
     const writes = ["invoke", "ok", "invoke", "fail", "invoke", "ok"].map(write);
-    return [note("trial", { name: "leader down", cast }), ...writes, note("reverted")].map((line, j) => ({
-      ...line,
-      time: (2000 * i + afterMs[j]!) * 1e6,
-    }));
+    return [note("trial", { name: "leader down", cast }), ...writes, note("reverted")].map(
+      (line, j) => ({
+        ...line,
+        time: (2000 * i + afterMs[j]!) * 1e6,
+      }),
+    );
   });
-  const events = [{ ...note("start", {}), time: 0 }, ...lines].map((line, index) => ({ index, ...line }));
+  const events = [{ ...note("start", {}), time: 0 }, ...lines].map((line, index) => ({
+    index,
+    ...line,
+  }));
   const verdict = { verdicts: [{ checker: "statistics" }], claims: [], lostWrites: null };
-  return tabulateTrials([], { history: pairEvents(events as never), verdict, details: {} } as never, () => false)
-    ?.rows[0];
+  return tabulateTrials(
+    [],
+    { history: pairEvents(events as never), verdict, details: {} } as never,
+    () => false,
+  )?.rows[0];
 }
 
 test("a trial that ran twice shows the longer of its outages", () => {
   for (const outagesMs of [
     [10, 900],
     [900, 10],
-  ])
-    expect(tabulate([undefined, undefined], outagesMs)?.available).toMatch(/^writes resume after 900\sms$/);
+  ]) {
+    expect(tabulate([undefined, undefined], outagesMs)?.available).toMatch(
+      /^writes resume after 900\sms$/,
+    );
+  }
 });
 
 test("a row names each node that had the role, and says so if none was found", () => {

@@ -16,7 +16,11 @@ import { WORKLOADS } from "../report/workloads.js";
 
 function configWith(protocol: ProtocolConfig): typeof CONFIG {
   const nodes = ["n1", "n2", "n3"];
-  return { ...CONFIG, nodes, database: describeReferenceStore({ nodes, protocol, fsync: false, given: {} }) };
+  return {
+    ...CONFIG,
+    nodes,
+    database: describeReferenceStore({ nodes, protocol, fsync: false, given: {} }),
+  };
 }
 
 const PROTOCOL = {
@@ -32,7 +36,14 @@ const PROTOCOL = {
 const MS = 1e6;
 
 /** A successful operation. Times are in ms. */
-type Call = readonly [client: number, node: string, f: string, value: Json, from: number, to: number];
+type Call = readonly [
+  client: number,
+  node: string,
+  f: string,
+  value: Json,
+  from: number,
+  to: number,
+];
 
 /** Creates a history of calls, which are in the order of their invocations. */
 const historyOf = (calls: readonly Call[], faults: History["faults"] = []): History => {
@@ -41,13 +52,25 @@ const historyOf = (calls: readonly Call[], faults: History["faults"] = []): Hist
     const common = { process, node, f, key: "x", type: "ok", error: null, siblings: null } as const;
     const [invoked, completed] = [times.indexOf(from), times.indexOf(to)];
     const values = f === "read" ? { value: null, result: value } : { value, result: value };
-    return { ...common, ...values, invoked, completed, invokedTime: from * MS, completedTime: to * MS };
+    return {
+      ...common,
+      ...values,
+      invoked,
+      completed,
+      invokedTime: from * MS,
+      completedTime: to * MS,
+    };
   });
   return { operations, faults, events: times.length };
 };
 
 const inputOf = (history: History, messages: readonly RecordedMessage[] = []): ReportInput => {
-  const options = { claims: ["linearizable"], plannedFaults: [], allowVacuous: true, convergenceTimeoutMs: 0 } as const;
+  const options = {
+    claims: ["linearizable"],
+    plannedFaults: [],
+    allowVacuous: true,
+    convergenceTimeoutMs: 0,
+  } as const;
   return {
     config: configWith(PROTOCOL),
     history,
@@ -66,7 +89,11 @@ const describe = (input: ReportInput): readonly (readonly [string, string, strin
     sentenceText(why).replaceAll("\u00a0", " "),
   ]);
 
-const partition = (phase: "begin" | "end", ms: number, grudge: Json): History["faults"][number] => ({
+const partition = (
+  phase: "begin" | "end",
+  ms: number,
+  grudge: Json,
+): History["faults"][number] => ({
   index: 1.5,
   time: ms * MS,
   process: "nemesis",
@@ -83,7 +110,13 @@ const STALE: readonly Call[] = [
   [1, "n1", "write", 1, 10, 12],
   [8, "n3", "read", 4, 20, 22],
 ];
-const message = (from: string, to: string, sent: number, arrived: number, text: object): RecordedMessage => ({
+const message = (
+  from: string,
+  to: string,
+  sent: number,
+  arrived: number,
+  text: object,
+): RecordedMessage => ({
   from,
   to,
   sent: sent * MS,
@@ -93,7 +126,13 @@ const message = (from: string, to: string, sent: number, arrived: number, text: 
   bytes: 10,
   text: JSON.stringify(text),
 });
-const REQUEST = message("clients", "n1", 10.5, 10.5, { id: 1, operation: 2, op: "write", key: "x", value: 1 });
+const REQUEST = message("clients", "n1", 10.5, 10.5, {
+  id: 1,
+  operation: 2,
+  op: "write",
+  key: "x",
+  value: 1,
+});
 const held = (to: string): RecordedMessage =>
   message("n1", to, 11, 900, { kind: "replicate", entries: [{ key: "x", version: 2, value: 1 }] });
 
@@ -112,7 +151,13 @@ test("a stale read names the reader, the writer, and the partition that held the
     operations: [0, 2, 4],
     observed: { operation: 4, client: 8, node: "n3", value: 4 },
     missed: { operation: 2, client: 1, node: "n1", value: 1 },
-    delivery: { from: "n1", to: "n3", sent: 11 * MS, arrived: 900 * MS, fault: { id: "f1", kind: "partition" } },
+    delivery: {
+      from: "n1",
+      to: "n3",
+      sent: 11 * MS,
+      arrived: 900 * MS,
+      fault: { id: "f1", kind: "partition" },
+    },
   });
   expect(first?.picture.kind).toBe("path");
 });
@@ -127,7 +172,9 @@ test("without that message, the report only says what the fault did", () => {
 test("a concurrent write of the same value makes the message ambiguous", () => {
   const concurrent: Call = [5, "n1", "write", 1, 9, 13];
   const history = historyOf([STALE[0]!, concurrent, ...STALE.slice(1)], CUT);
-  const messages = [REQUEST, held("n3")].map((each) => (each.operation === null ? each : { ...each, operation: 3 }));
+  const messages = [REQUEST, held("n3")].map((each) =>
+    each.operation === null ? each : { ...each, operation: 3 },
+  );
   expect(describeViolations(inputOf(history, messages))[0]?.violation.delivery).toBeNull();
 });
 
@@ -137,8 +184,12 @@ test("a write that no later read returns was lost", () => {
     [2, "n2", "read", null, 4, 6],
   ];
   expect(describe(inputOf(historyOf(first)))[0]?.[0]).toBe("stale read");
-  expect(describe(inputOf(historyOf([...first, [2, "n1", "read", null, 8, 9]])))[0]?.[0]).toBe("lost write");
-  expect(describe(inputOf(historyOf([...first, [2, "n1", "read", 1, 8, 9]])))[0]?.[0]).toBe("stale read");
+  expect(describe(inputOf(historyOf([...first, [2, "n1", "read", null, 8, 9]])))[0]?.[0]).toBe(
+    "lost write",
+  );
+  expect(describe(inputOf(historyOf([...first, [2, "n1", "read", 1, 8, 9]])))[0]?.[0]).toBe(
+    "stale read",
+  );
 });
 
 const kill = (phase: "begin" | "end", index: number, value: Json): History["faults"][number] => ({
@@ -189,7 +240,13 @@ test("a write that a node still lacks when the run is cut short is not called lo
   ]);
   const name = (...events: readonly string[]) => {
     const common = { process: "nemesis", type: "info", phase: "run" } as const;
-    const run = events.map((f, i) => ({ ...common, f, index: 6 * i, time: 10 * i * MS, value: null }));
+    const run = events.map((f, i) => ({
+      ...common,
+      f,
+      index: 6 * i,
+      time: 10 * i * MS,
+      value: null,
+    }));
     return describe(inputOf({ ...history, run })).map(([pattern]) => pattern);
   };
   expect(name("start")).toEqual(["stale read"]);
@@ -204,7 +261,9 @@ test("the path of a value is not drawn if its earlier write went to another node
 
 test("a message is not blamed if another one brought the write in time", () => {
   const relayed = { ...held("n3"), from: "n2", sent: 13 * MS, arrived: 14 * MS };
-  const [first] = describeViolations(inputOf(historyOf(STALE, CUT), [REQUEST, held("n3"), relayed]));
+  const [first] = describeViolations(
+    inputOf(historyOf(STALE, CUT), [REQUEST, held("n3"), relayed]),
+  );
   expect(first?.violation.delivery).toBeNull();
 });
 
@@ -259,12 +318,21 @@ test("a key is also given by its name in the database", () => {
 });
 
 /** Each line is an event: the client, its type, and the micro-operations. */
-function checkTransactions(level: string, ...events: readonly (readonly [number, string, Json])[]): ReportInput {
-  const lines = events.map(([process, type, value]) => JSON.stringify({ process, type, f: "txn", value }));
+function checkTransactions(
+  level: string,
+  ...events: readonly (readonly [number, string, Json])[]
+): ReportInput {
+  const lines = events.map(([process, type, value]) =>
+    JSON.stringify({ process, type, f: "txn", value }),
+  );
   const read = readHistory(lines.join("\n"));
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
   const workload = { name: "rw-register", consistency: [level] } as const;
-  const verdict = judgeHistory(read.history, { claims: ["isolation"], workload, allowVacuous: true });
+  const verdict = judgeHistory(read.history, {
+    claims: ["isolation"],
+    workload,
+    allowVacuous: true,
+  });
   return { config: null, history: read.history, verdict, title: "" };
 }
 
@@ -280,7 +348,9 @@ const alone = (client: number, ...steps: readonly Json[]) =>
 test("a lost update of a deleted key is called a lost update", () => {
   const [one, other] = [2, 3].map((value) => alone(value, ["r", "x", null], ["w", "x", value]));
   const before = [...alone(0, ["w", "x", 1]), ...alone(0, ["w", "x", null])];
-  expect(describeTransactions("strict-serializable", ...before, one![0], other![0], one![1], other![1])).toEqual([
+  expect(
+    describeTransactions("strict-serializable", ...before, one![0], other![0], one![1], other![1]),
+  ).toEqual([
     "lost update",
     "Client 2 and client 3 ran overlapping transactions, and neither saw what the other wrote.",
   ]);
@@ -288,26 +358,33 @@ test("a lost update of a deleted key is called a lost update", () => {
 
 test("the steps of a history without times are in the order of its events", () => {
   const [one, other] = [2, 3].map((value) => alone(value, ["r", "x", null], ["w", "x", value]));
-  const { body } = renderReportParts(checkTransactions("serializable", one![0], other![0], other![1], one![1]));
-  expect([...body.markup.matchAll(/<time>(#\d)<.*?(begins|commits)/g)].map(([, at, what]) => `${at} ${what}`)).toEqual([
-    "#0 begins",
-    "#1 begins",
-    "#2 commits",
-    "#3 commits",
-  ]);
+  const { body } = renderReportParts(
+    checkTransactions("serializable", one![0], other![0], other![1], one![1]),
+  );
+  expect(
+    [...body.markup.matchAll(/<time>(#\d)<.*?(begins|commits)/g)].map(
+      ([, at, what]) => `${at} ${what}`,
+    ),
+  ).toEqual(["#0 begins", "#1 begins", "#2 commits", "#3 commits"]);
 });
 
 test("a predicate write skew is drawn with its scans as reads", () => {
-  const [one, other] = ["a", "b"].map((key, client) => alone(client, ["scan", ["a", "c"], {}], ["w", key, 1]));
+  const [one, other] = ["a", "b"].map((key, client) =>
+    alone(client, ["scan", ["a", "c"], {}], ["w", key, 1]),
+  );
   const input = checkTransactions("serializable", one![0], other![0], other![1], one![1]);
   expect(describe(input)[0]?.[0]).toBe("predicate write skew");
   const { markup } = renderReportParts(input).body;
-  for (const text of ["scan a..c → none", "misses the row", "scans a..c and writes 1 to a."])
+  for (const text of ["scan a..c → none", "misses the row", "scans a..c and writes 1 to a."]) {
     expect(markup).toContain(text);
+  }
 });
 
 test("transactions that ran one after the other are not said to overlap", () => {
-  const events = [...alone(1, ["r", "x", null], ["w", "y", 1]), ...alone(2, ["r", "y", null], ["w", "x", 1])];
+  const events = [
+    ...alone(1, ["r", "x", null], ["w", "y", 1]),
+    ...alone(2, ["r", "y", null], ["w", "x", 1]),
+  ];
   expect(describeTransactions("serializable", ...events)?.[1]).toBe(
     "Client 1 and client 2 ran two transactions, and neither saw what the other wrote.",
   );
@@ -316,7 +393,9 @@ test("transactions that ran one after the other are not said to overlap", () => 
 test("a transaction that missed a write in progress is no stale read", () => {
   const [begin, end] = alone(0, ["w", "x", 1]);
   const reads = [...alone(1, ["r", "x", 1]), ...alone(2, ["r", "x", null])];
-  expect(describeTransactions("strict-serializable", begin, ...reads, end)?.[0]).toBe("new-old inversion");
+  expect(describeTransactions("strict-serializable", begin, ...reads, end)?.[0]).toBe(
+    "new-old inversion",
+  );
 });
 
 test("two nodes that both reply as the leader are a split brain", () => {
@@ -349,7 +428,7 @@ test("the description of write skew names the clients and the writes that they m
   expect(why).toMatch(/^Client \d+ read \S+ without \S+, which client \d+ wrote; client \d+ read /);
 });
 
-for (const [name, input] of Object.entries(WORKLOADS))
+for (const [name, input] of Object.entries(WORKLOADS)) {
   test(`${name}: a violation has a sentence and at most eight operations`, () => {
     const found = describeViolations(input());
     expect(found.length).toBeGreaterThan(0);
@@ -358,3 +437,4 @@ for (const [name, input] of Object.entries(WORKLOADS))
       expect(violation.operations.length).toBeLessThanOrEqual(8);
     }
   });
+}

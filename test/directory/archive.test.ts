@@ -1,4 +1,11 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunConfig } from "../../src/core/test-spec.js";
@@ -19,9 +26,9 @@ function header(): Omit<RunConfig, "id"> {
 }
 
 test("run IDs sort by time and contain the settings", () => {
-  expect(formatRunId(new Date("2026-01-02T03:04:05.678Z"), ["register", "reference", "no-faults", "s7"])).toBe(
-    "20260102T030405Z-register-reference-no-faults-s7",
-  );
+  expect(
+    formatRunId(new Date("2026-01-02T03:04:05.678Z"), ["register", "reference", "no-faults", "s7"]),
+  ).toBe("20260102T030405Z-register-reference-no-faults-s7");
 });
 
 test("two runs in the same second have separate directories, and latest points to the newer one", () => {
@@ -29,7 +36,10 @@ test("two runs in the same second have separate directories, and latest points t
   const names = [1, 2, 3].map(() => createRun(out, header(), "same").config.id);
   expect(names).toEqual(["same", "same-2", "same-3"]);
   expect(readlinkSync(join(out, "latest"))).toBe("same-3");
-  expect(readConfig(join(out, "same-2"))).toEqual({ ok: true, value: { ...header(), id: "same-2" } });
+  expect(readConfig(join(out, "same-2"))).toEqual({
+    ok: true,
+    value: { ...header(), id: "same-2" },
+  });
 });
 
 test("an existing directory named latest is not replaced", () => {
@@ -63,7 +73,9 @@ test("an invalid verdict file counts as missing", () => {
 
 test("runs are listed newest first, without other directories", () => {
   const out = freshDir();
-  for (const id of ["20260101T000000Z-a", "20260103T000000Z-c", "20260102T000000Z-b"]) createRun(out, header(), id);
+  for (const id of ["20260101T000000Z-a", "20260103T000000Z-c", "20260102T000000Z-b"]) {
+    createRun(out, header(), id);
+  }
   mkdirSync(join(out, "not-a-run"));
   expect(listRuns(out).map(({ id }) => id[15] === "Z" && id.slice(-1))).toEqual(["c", "b", "a"]);
   expect(listRuns(join(out, "nowhere"))).toEqual([]);

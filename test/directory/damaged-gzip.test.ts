@@ -21,9 +21,13 @@ const DAMAGES: { readonly [name: string]: (zipped: Buffer, draw: Draw) => Buffer
   },
   "a part lost": (zipped, draw) => {
     const at = Math.floor(draw() * zipped.length);
-    return Buffer.concat([zipped.subarray(0, at), zipped.subarray(at + 1 + Math.floor(draw() * 20))]);
+    return Buffer.concat([
+      zipped.subarray(0, at),
+      zipped.subarray(at + 1 + Math.floor(draw() * 20)),
+    ]);
   },
-  "a part repeated": (zipped, draw) => Buffer.concat([zipped.subarray(0, Math.floor(draw() * zipped.length)), zipped]),
+  "a part repeated": (zipped, draw) =>
+    Buffer.concat([zipped.subarray(0, Math.floor(draw() * zipped.length)), zipped]),
 };
 
 test("a damaged gzip file is rejected, unless its content is unchanged", async () => {
@@ -33,7 +37,15 @@ test("a damaged gzip file is rejected, unless its content is unchanged", async (
   const names = Object.keys(DAMAGES);
   for (let round = 0; round < 400; round++) {
     const name = names[round % names.length]!;
-    const shape = { processes: 3, operations: 8, values: 4, cas: true, info: 0.1, fail: 0.1, wrong: 0.1 };
+    const shape = {
+      processes: 3,
+      operations: 8,
+      values: 4,
+      cas: true,
+      info: 0.1,
+      fail: 0.1,
+      wrong: 0.1,
+    };
     const text = randomEvents(draw, shape)
       .map((event) => `${lineOf(event)}\n`)
       .join("");

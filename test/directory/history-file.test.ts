@@ -19,7 +19,11 @@ const file = (name: string, bytes: string | Uint8Array): string => {
 test("gzip is detected from the content, not from the file name", async () => {
   const text = `${lines.join("\n")}\n`;
   for (const path of [file("plain.gz", text), file("zipped.jsonl", gzipSync(text))]) {
-    expect(await readHistoryFile(path, {})).toMatchObject({ ok: true, format: "json", history: { events: 2 } });
+    expect(await readHistoryFile(path, {})).toMatchObject({
+      ok: true,
+      format: "json",
+      history: { events: 2 },
+    });
   }
 });
 
@@ -37,7 +41,10 @@ test("a damaged gzip file and a directory are reported as problems", async () =>
 test("a truncated last line is a problem, unless it is allowed", async () => {
   const path = file("cut.jsonl", `${lines.join("\n")}\n{"process":0,"ty`);
   expect((await readHistoryFile(path, {})).ok).toBe(false);
-  expect(await readHistoryFile(path, { allowTruncatedTail: true })).toMatchObject({ ok: true, truncated: true });
+  expect(await readHistoryFile(path, { allowTruncatedTail: true })).toMatchObject({
+    ok: true,
+    truncated: true,
+  });
 });
 
 test("an empty file is an empty history or a problem", async () => {
@@ -58,6 +65,8 @@ test.each([
 ])("a small %s file that unpacks to gigabytes is rejected early", async (_, bytes) => {
   expect(await readHistoryFile(file("history", bytes), {})).toMatchObject({
     ok: false,
-    problems: [{ line: 0, message: expect.stringContaining("unpacks to more than 200 times its size") }],
+    problems: [
+      { line: 0, message: expect.stringContaining("unpacks to more than 200 times its size") },
+    ],
   });
 });

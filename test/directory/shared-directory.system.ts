@@ -1,4 +1,6 @@
-/** Run directories can be shared: they hold no passwords, and those of strangers disclose no files. */
+/**
+ * Run directories can be shared: they hold no passwords, and those of strangers disclose no files.
+ */
 
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
@@ -51,12 +53,22 @@ test("a log that is a link, a named pipe or behind a link is not read", () => {
     logs: "failures",
   } as const;
   const config = { nodes: ["n1", "n2", "n3"], database };
-  expect(readNodeLogs(dir, config)).toEqual([{ node: "n1", text: "panic: own", isComplete: false }]);
+  expect(readNodeLogs(dir, config)).toEqual([
+    { node: "n1", text: "panic: own", isComplete: false },
+  ]);
   expect(readNodeLogs(linked, config)).toEqual([]);
 });
 
 test("a run with a named pipe in place of a file is rejected", async () => {
-  const { stdout } = await kvtestHere(["run", "--simulate", "--time-limit", "1", "--json", "--out", freshDir()]);
+  const { stdout } = await kvtestHere([
+    "run",
+    "--simulate",
+    "--time-limit",
+    "1",
+    "--json",
+    "--out",
+    freshDir(),
+  ]);
   const original = (JSON.parse(stdout) as { dir: string }).dir;
   for (const file of ["config.json", "faults.json", "history.jsonl"]) {
     const dir = join(freshDir(), "untrusted");
@@ -64,6 +76,9 @@ test("a run with a named pipe in place of a file is rejected", async () => {
     rmSync(join(dir, file));
     execFileSync("mkfifo", [join(dir, file)]);
     const { exitCode, stderr } = await kvtestHere(["report", dir]);
-    expect([exitCode, stderr]).toEqual([254, expect.stringContaining(`${file}: not a regular file`)]);
+    expect([exitCode, stderr]).toEqual([
+      254,
+      expect.stringContaining(`${file}: not a regular file`),
+    ]);
   }
 });

@@ -1,14 +1,22 @@
-/** Run directories can be shared: they hold no passwords, and those of strangers disclose no files. */
+/**
+ * Run directories can be shared: they hold no passwords, and those of strangers disclose no files.
+ */
 
 import { expect, test } from "vitest";
 import { repeatCommand } from "../../src/cli/run-command.js";
 import { addSecrets, hideInCommand, hideInJson, hideSecrets } from "../../src/core/secrets.js";
 
 test.each([
-  ["connect postgres://ann:s3/cr:et@db:5432/x failed", "connect postgres://ann:***@db:5432/x failed"],
+  [
+    "connect postgres://ann:s3/cr:et@db:5432/x failed",
+    "connect postgres://ann:***@db:5432/x failed",
+  ],
   ["redis://:s3cret@db", "redis://:***@db"],
   ["--endpoints ann:s3cret@db:1,bob:other@db:2", "--endpoints ann:***@db:1,bob:***@db:2"],
-  ["--via 'env MYSQL_PWD=s3cret sshpass -p s3cret ssh {}'", "--via 'env MYSQL_PWD=*** sshpass -p *** ssh {}'"],
+  [
+    "--via 'env MYSQL_PWD=s3cret sshpass -p s3cret ssh {}'",
+    "--via 'env MYSQL_PWD=*** sshpass -p *** ssh {}'",
+  ],
   ["GET /k?api_key=s3cret&x=1", "GET /k?api_key=***&x=1"],
   ["server --requirepass s3cret --port 1", "server --requirepass *** --port 1"],
   ["--db-image postgres:17@sha256:ab --via 'ssh ann@{}' http://db:80/a", null],
@@ -18,20 +26,31 @@ test.each([
 
 test("the command that repeats a run leaves out the commands for nodes", () => {
   expect(
-    repeatCommand(["--node-command", "kill=redis-cli -a s3cret shutdown", "--node-command=start=up s3cret"], 1),
+    repeatCommand(
+      ["--node-command", "kill=redis-cli -a s3cret shutdown", "--node-command=start=up s3cret"],
+      1,
+    ),
   ).toBe("npx kvtest run --node-command 'kill=***' '--node-command=start=***' --seed 1");
 });
 
 test.each([
   ["run --set API_TOKEN=x,W=2 --seed 1", "run --set 'API_TOKEN=***,W=2' --seed 1"],
   [String.raw`run --set 'PASSWORD=it'\''s mine'`, "run --set 'PASSWORD=***'"],
-  ["run --endpoints ann:pw@db:1 --faults 'at 1s kill n1'", "run --endpoints 'ann:***@db:1' --faults 'at 1s kill n1'"],
+  [
+    "run --endpoints ann:pw@db:1 --faults 'at 1s kill n1'",
+    "run --endpoints 'ann:***@db:1' --faults 'at 1s kill n1'",
+  ],
 ])("a command stays a command without its secrets: %s", (command, hidden) => {
   expect(hideInCommand(command)).toBe(hidden);
 });
 
 test("a variable is hidden in every form, unless it is a path, an address or an ordinary word", () => {
-  const ordinary = { A: "/opt/kv:/usr/bin", B: "n1=192.0.2.1:80,http://n2:80", C: "production", D: "60000" };
+  const ordinary = {
+    A: "/opt/kv:/usr/bin",
+    B: "n1=192.0.2.1:80,http://n2:80",
+    C: "production",
+    D: "60000",
+  };
   addSecrets({ ...ordinary, E: 'a "b"/c+d' });
   const texts = ['a "b"/c+d', String.raw`a \"b\"/c+d`, "a%20%22b%22%2Fc%2Bd"];
   expect(hideInJson({ ordinary, texts })).toEqual({ ordinary, texts: ["***", "***", "***"] });

@@ -22,7 +22,11 @@ const write = {
 };
 const source = { operations: [write as Operation], keyPrefix: "run" };
 const violation = { key: "k1", operations: [1] } as unknown as Violation;
-const log = (ms: number, node: string, text: string) => ({ time: ms * MS, source: `${node}.log:1`, text });
+const log = (ms: number, node: string, text: string) => ({
+  time: ms * MS,
+  source: `${node}.log:1`,
+  text,
+});
 
 test("a trace has the requests of the operations, lines with the key, and other lines of their nodes", () => {
   const exchange = (operation: number, path: string) => ({
@@ -43,14 +47,18 @@ test("a trace has the requests of the operations, lines with the key, and other 
   ];
   const activity = { exchanges: [exchange(1, "/runk1"), exchange(2, "/runk2")], logs };
   const trace = traceViolation(violation, activity, source);
-  expect(trace.lines.map(({ time, source: from, text }) => `${time / MS} ${from} ${text}`)).toEqual([
-    "100 client 3 → a PUT /runk1 5",
-    "105 a.log:1 timeout, password=***",
-    "110 client 3 ← a 200 done",
-    "300 b.log:1 copied runk1",
-  ]);
+  expect(trace.lines.map(({ time, source: from, text }) => `${time / MS} ${from} ${text}`)).toEqual(
+    [
+      "100 client 3 → a PUT /runk1 5",
+      "105 a.log:1 timeout, password=***",
+      "110 client 3 ← a 200 done",
+      "300 b.log:1 copied runk1",
+    ],
+  );
   // Replicas that differ at the end.
-  expect(traceViolation({ ...violation, operations: [] }, activity, source).lines).toEqual(trace.lines);
+  expect(traceViolation({ ...violation, operations: [] }, activity, source).lines).toEqual(
+    trace.lines,
+  );
 });
 
 test("of many lines, those closest to an operation are kept", () => {
@@ -79,6 +87,10 @@ test("log lines get their number and the time at which they appeared", async () 
 });
 
 test("the page highlights the key and no longer one, and escapes the rest", () => {
-  const { markup } = renderTrace({ operations: [], key: "k.1", lines: [log(0, "a", "<b>k.1 k.12 kx1 k.1")] });
+  const { markup } = renderTrace({
+    operations: [],
+    key: "k.1",
+    lines: [log(0, "a", "<b>k.1 k.12 kx1 k.1")],
+  });
   expect(markup).toContain("&lt;b&gt;<mark>k.1</mark> k.12 kx1 <mark>k.1</mark>");
 });

@@ -1,4 +1,6 @@
-/** A run whose history does not fit on the disk. A limit for the size of files stands in for that. */
+/**
+ * A run whose history does not fit on the disk. A limit for the size of files stands in for that.
+ */
 
 import { execa } from "execa";
 import { expect, test } from "vitest";
@@ -6,10 +8,16 @@ import { freshDir, program } from "../cli/kvtest.js";
 
 test("a run that cannot write its history has no verdict, and names the file and what to do", async () => {
   const words = [process.execPath, program, "run", "--simulate", "--quiet"];
-  const { exitCode, stdout, stderr } = await execa("sh", ["-c", 'ulimit -f 64 && exec "$@"', "-", ...words], {
-    cwd: freshDir(),
-    reject: false,
-  });
+  const { exitCode, stdout, stderr } = await execa(
+    "sh",
+    ["-c", 'ulimit -f 64 && exec "$@"', "-", ...words],
+    {
+      cwd: freshDir(),
+      reject: false,
+    },
+  );
   expect([exitCode, stdout]).toEqual([254, ""]);
-  expect(stderr).toMatch(/cannot write runs\/.*history\.jsonl, so the run has no verdict:\s.*--out/);
+  expect(stderr).toMatch(
+    /cannot write runs\/.*history\.jsonl, so the run has no verdict:\s.*--out/,
+  );
 });

@@ -1,4 +1,12 @@
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import type { PageSummary } from "../../src/report/page-summary.js";
@@ -25,12 +33,18 @@ function addRun(out: string, id: string, changes: Partial<PageSummary> = {}): vo
     ...changes,
   });
   mkdirSync(join(out, id));
-  writeFileSync(join(out, id, changes.kind === undefined ? "report.html" : `${changes.kind}.html`), page);
+  writeFileSync(
+    join(out, id, changes.kind === undefined ? "report.html" : `${changes.kind}.html`),
+    page,
+  );
 }
 
 /** Without its report, which the gallery has once it has been rendered. */
 const copyRun = (name: string, to: string): void =>
-  cpSync(join(repoRoot, "runs/gallery", name), to, { recursive: true, filter: (file) => !file.endsWith(".html") });
+  cpSync(join(repoRoot, "runs/gallery", name), to, {
+    recursive: true,
+    filter: (file) => !file.endsWith(".html"),
+  });
 
 function update(out: string): readonly string[] {
   const warnings: string[] = [];
@@ -46,31 +60,49 @@ test("the index lists the pages that exist, newest first, with their times and r
   symlinkSync("b", join(out, "latest"));
   mkdirSync(join(out, "other"));
   expect(update(out)).toEqual([]);
-  expect(linksOf(readIndex(out))).toEqual(["./a/sweep.html", "./c/campaign.html", "./b/report.html"]);
-  for (const text of ["Invalid: lost writes", "nats 2.10", "reads=leader", "partition", "2020-01-02 03:04:05 UTC"])
+  expect(linksOf(readIndex(out))).toEqual([
+    "./a/sweep.html",
+    "./c/campaign.html",
+    "./b/report.html",
+  ]);
+  for (const text of [
+    "Invalid: lost writes",
+    "nats 2.10",
+    "reads=leader",
+    "partition",
+    "2020-01-02 03:04:05 UTC",
+  ]) {
     expect(/<tbody>.*<\/tbody>/s.exec(readIndex(out))?.[0]).toContain(text);
+  }
   rmSync(join(out, "c"), { recursive: true });
   update(out);
   expect(linksOf(readIndex(out))).toEqual(["./a/sweep.html", "./b/report.html"]);
 });
 
-test.each(["", '<meta name="kvtest-summary" content="%">', '<meta name="kvtest-summary" content="%7B%7D">'])(
-  "a run whose page is %j is listed without a report",
-  (page) => {
-    const out = freshDir();
-    mkdirSync(join(out, "1"));
-    writeFileSync(join(out, "1", "config.json"), "{}");
-    writeFileSync(join(out, "1", "report.html"), page);
-    expect(update(out)).toEqual([]);
-    expect(linksOf(readIndex(out))).toEqual(["./1/"]);
-    expect(readIndex(out)).toContain("No report");
-  },
-);
+test.each([
+  "",
+  '<meta name="kvtest-summary" content="%">',
+  '<meta name="kvtest-summary" content="%7B%7D">',
+])("a run whose page is %j is listed without a report", (page) => {
+  const out = freshDir();
+  mkdirSync(join(out, "1"));
+  writeFileSync(join(out, "1", "config.json"), "{}");
+  writeFileSync(join(out, "1", "report.html"), page);
+  expect(update(out)).toEqual([]);
+  expect(linksOf(readIndex(out))).toEqual(["./1/"]);
+  expect(readIndex(out)).toContain("No report");
+});
 
 test("a page with very long texts is listed", () => {
   const out = freshDir();
   const long = "💥".repeat(5000);
-  addRun(out, "1", { title: long, because: long, tested: long, settings: long, faults: Array(100).fill(long) });
+  addRun(out, "1", {
+    title: long,
+    because: long,
+    tested: long,
+    settings: long,
+    faults: Array(100).fill(long),
+  });
   update(out);
   expect(linksOf(readIndex(out))).toEqual(["./1/report.html"]);
 });
@@ -141,6 +173,8 @@ test("names and texts of a run are escaped, and a link in place of the index is 
 test("another page of that name is kept, with a warning", () => {
   const out = freshDir();
   writeFileSync(join(out, "index.html"), "mine");
-  expect(update(out)).toEqual([`${join(out, "index.html")} was not written: another page has this name`]);
+  expect(update(out)).toEqual([
+    `${join(out, "index.html")} was not written: another page has this name`,
+  ]);
   expect(readIndex(out)).toBe("mine");
 });

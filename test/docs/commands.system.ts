@@ -1,4 +1,6 @@
-/** Runs the commands of each page in their order, in an empty project that has the packed package. */
+/**
+ * Runs the commands of each page in their order, in an empty project that has the packed package.
+ */
 
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -6,7 +8,15 @@ import { execa } from "execa";
 import { beforeAll, expect, test } from "vitest";
 import { isDecided, listProcesses, repeatUntil, repoRoot } from "../cli/kvtest.js";
 import { links } from "../tidy/prose.js";
-import { createProject, isShown, listBlocks, listCommands, pack, PAGES, readPage } from "./pages.js";
+import {
+  createProject,
+  isShown,
+  listBlocks,
+  listCommands,
+  pack,
+  PAGES,
+  readPage,
+} from "./pages.js";
 
 let archive: string;
 beforeAll(async () => void (archive = await pack()));
@@ -18,7 +28,13 @@ test.each(PAGES.filter(hasCommands))("the commands of %s print what it shows", a
   const run = (command: string) =>
     execa("sh", ["-c", command], {
       cwd: project,
-      env: { HOME: project, NO_COLOR: "1", GITHUB_ACTIONS: "", GITHUB_STEP_SUMMARY: "", npm_config_offline: "true" },
+      env: {
+        HOME: project,
+        NO_COLOR: "1",
+        GITHUB_ACTIONS: "",
+        GITHUB_STEP_SUMMARY: "",
+        npm_config_offline: "true",
+      },
       stdin: "ignore",
       reject: false,
     });
@@ -45,7 +61,9 @@ test.each(PAGES.filter(hasCommands))("the commands of %s print what it shows", a
 test("the package has every page and picture that its pages link to, and no sources or tests", async () => {
   const installed = join(await createProject(archive), "node_modules/kvtest");
   const findBroken = links((path) => existsSync(join(installed, path)));
-  expect(PAGES.flatMap((path) => findBroken({ path, text: readPage(path, installed) }))).toEqual([]);
+  expect(PAGES.flatMap((path) => findBroken({ path, text: readPage(path, installed) }))).toEqual(
+    [],
+  );
   const files = (await execa("tar", ["-tf", archive])).stdout.split("\n");
   const needed =
     /^package\/(?:package\.json|README\.md|LICENSE|src\/docs\/.*|runs\/gallery\/.*\.(?:md|png)|dist\/(?!test).*\.(?:js|d\.ts|txt))$/;

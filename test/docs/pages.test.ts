@@ -10,23 +10,28 @@ test("a console block is split into commands, and dots in its output stand for a
     { command: "c", shown: "" },
   ]);
   expect(
-    ["VALID\n...\nc (1)", "...\nb\n...", "VALID\nb ..."].map((shown) => isShown("VALID\nb \nc (1)\n", shown)),
+    ["VALID\n...\nc (1)", "...\nb\n...", "VALID\nb ..."].map((shown) =>
+      isShown("VALID\nb \nc (1)\n", shown),
+    ),
   ).toEqual([true, true, true]);
-  expect(["VALID\n...", "INVALID", "...\nc\n...\nb"].map((shown) => isShown("INVALID\nb\nc", shown))).toEqual([
-    false,
-    false,
-    false,
-  ]);
+  expect(
+    ["VALID\n...", "INVALID", "...\nc\n...\nb"].map((shown) => isShown("INVALID\nb\nc", shown)),
+  ).toEqual([false, false, false]);
 });
 
 test("commands stand in console blocks, which a test runs, unless their page has a test of its own", () => {
   const others = PAGES.filter((page) =>
     listBlocks(readPage(page)).some(
-      ({ language, text }) => language !== "console" && /^(?:\$ |npx |npm |#!\/bin\/sh)/m.test(text),
+      ({ language, text }) =>
+        language !== "console" && /^(?:\$ |npx |npm |#!\/bin\/sh)/m.test(text),
     ),
   );
   // .ci/run and workflow.system.ts, campaign-slurm.soak.ts, maelstrom-tutorial.soak.ts.
-  expect(others.toSorted()).toEqual(["README.md", "src/docs/guide/8-campaigns.md", "src/docs/guide/maelstrom.md"]);
+  expect(others.toSorted()).toEqual([
+    "README.md",
+    "src/docs/guide/8-campaigns.md",
+    "src/docs/guide/maelstrom.md",
+  ]);
 });
 
 test("every command and option that a page mentions exists", async () => {
@@ -42,12 +47,18 @@ test("every command and option that a page mentions exists", async () => {
   expect(flags.size).toBeGreaterThan(50);
   expect(
     [...flags].filter(
-      (flag) => !new RegExp(`${flag}(?![\\w-])`).test(reference.replaceAll(/^[^|].*$/gm, "--help --all")),
+      (flag) =>
+        !new RegExp(`${flag}(?![\\w-])`).test(reference.replaceAll(/^[^|].*$/gm, "--help --all")),
     ),
   ).toEqual([]);
-  const commands = new Set(mentions.flatMap((text) => /kvtest ((?:nemesis |maelstrom )?[a-z]+)/.exec(text)?.[1] ?? []));
-  for (const command of commands)
-    expect((await kvtestHere([...command.split(" "), "--help"])).stdout).toContain(`Usage: kvtest ${command} `);
+  const commands = new Set(
+    mentions.flatMap((text) => /kvtest ((?:nemesis |maelstrom )?[a-z]+)/.exec(text)?.[1] ?? []),
+  );
+  for (const command of commands) {
+    expect((await kvtestHere([...command.split(" "), "--help"])).stdout).toContain(
+      `Usage: kvtest ${command} `,
+    );
+  }
 });
 
 test("every link to a section finds its heading", () => {
@@ -63,13 +74,18 @@ test("every link to a section finds its heading", () => {
 });
 
 test("the messages of unknown verdicts point to exactly the sections of their page", () => {
-  expect(new Set(listAnchors(readPage("src/docs/unknown.md")).slice(1))).toEqual(new Set(Object.keys(ADVICE)));
+  expect(new Set(listAnchors(readPage("src/docs/unknown.md")).slice(1))).toEqual(
+    new Set(Object.keys(ADVICE)),
+  );
 });
 
 test("the guide quotes its example as it is", () => {
-  const quotes = listBlocks(readPage("src/docs/guide/6-own-workload.md")).filter(({ language }) => language === "ts");
+  const quotes = listBlocks(readPage("src/docs/guide/6-own-workload.md")).filter(
+    ({ language }) => language === "ts",
+  );
   const squeeze = (text: string): string => text.replaceAll(/\s+/g, " ").trim();
   expect(quotes.length).toBeGreaterThan(3);
-  for (const { note, text } of quotes)
+  for (const { note, text } of quotes) {
     expect(squeeze(readPage(`src/docs/examples/lease/${note}`))).toContain(squeeze(text));
+  }
 });

@@ -12,27 +12,36 @@ export const PAGES = [
     .map((file) => `src/docs/${file}`),
 ];
 
-export const readPage = (page: string, root = repoRoot): string => readFileSync(join(root, page), "utf8");
+export const readPage = (page: string, root = repoRoot): string =>
+  readFileSync(join(root, page), "utf8");
 
 /** `note`: the word after the language, such as the name of a file. */
 export const listBlocks = (markdown: string) =>
-  [...markdown.matchAll(/^```(\w*) ?(.*?)\n(.*?)^```$/gms)].map(([, language = "", note = "", text = ""]) => ({
-    language,
-    note,
-    text,
-  }));
+  [...markdown.matchAll(/^```(\w*) ?(.*?)\n(.*?)^```$/gms)].map(
+    ([, language = "", note = "", text = ""]) => ({
+      language,
+      note,
+      text,
+    }),
+  );
 
 /** The commands of a `console` block, each with the lines that follow it. */
 export const listCommands = (block: string) =>
-  [...block.matchAll(/^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)/gm)].map(([, command = "", shown = ""]) => ({
-    command,
-    shown: shown.trimEnd(),
-  }));
+  [...block.matchAll(/^\$ ((?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)/gm)].map(
+    ([, command = "", shown = ""]) => ({
+      command,
+      shown: shown.trimEnd(),
+    }),
+  );
 
 /** Whether the output is the shown one, in which `...` stands for anything. */
 export function isShown(output: string, shown: string): boolean {
-  const parts = shown.split(/\n?\.\.\.\n?/).map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&"));
-  return new RegExp(`^${parts.join("[^]*")}$`).test(output.replaceAll("\u00a0", " ").replace(/^\n+/, "").trimEnd());
+  const parts = shown
+    .split(/\n?\.\.\.\n?/)
+    .map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&"));
+  return new RegExp(`^${parts.join("[^]*")}$`).test(
+    output.replaceAll("\u00a0", " ").replace(/^\n+/, "").trimEnd(),
+  );
 }
 
 /** As GitHub derives them from headings. */
@@ -44,13 +53,17 @@ export const listAnchors = (markdown: string): readonly string[] =>
       .replaceAll(" ", "-"),
   );
 
-/** The archive of `npm pack`. From a copy without scripts: they would build again while other tests use the build. */
+/**
+ * The archive of `npm pack`. From a copy without scripts: they would build again while other tests
+ * use the build.
+ */
 export async function pack(): Promise<string> {
   const copy = freshDir();
   const manifest = JSON.parse(readPage("package.json")) as object;
   writeFileSync(join(copy, "package.json"), JSON.stringify({ ...manifest, scripts: {} }));
-  for (const part of ["dist", "src", "runs/gallery", "README.md", "LICENSE"])
+  for (const part of ["dist", "src", "runs/gallery", "README.md", "LICENSE"]) {
     cpSync(join(repoRoot, part), join(copy, part), { recursive: true });
+  }
   return join(copy, (await execa("npm", ["pack", "--silent"], { cwd: copy })).stdout);
 }
 

@@ -1,4 +1,7 @@
-/** Generates the reference of commands, settings and fields from their declarations. `UPDATE=1` writes the pages. */
+/**
+ * Generates the reference of commands, settings and fields from their declarations. `UPDATE=1`
+ * writes the pages.
+ */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +29,9 @@ const escapeCell = (cell: string): string =>
     .replaceAll(/`[^`]*`|</g, (found) => (found === "<" ? "&lt;" : found));
 
 const formatTable = (head: Row, rows: readonly Row[]): string =>
-  [head, head.map(() => "---"), ...rows].map((row) => `| ${row.map(escapeCell).join(" | ")} |`).join("\n");
+  [head, head.map(() => "---"), ...rows]
+    .map((row) => `| ${row.map(escapeCell).join(" | ")} |`)
+    .join("\n");
 
 function expectPage(name: string, parts: readonly string[]): void {
   const page = `src/docs/reference/${name}`;
@@ -38,7 +43,9 @@ function expectPage(name: string, parts: readonly string[]): void {
 test("the reference has every command and option", async () => {
   const entries = [
     ...COMMANDS,
-    ...COMMAND_GROUPS.flatMap((group) => group.commands.map((one) => ({ ...one, name: `${group.name} ${one.name}` }))),
+    ...COMMAND_GROUPS.flatMap((group) =>
+      group.commands.map((one) => ({ ...one, name: `${group.name} ${one.name}` })),
+    ),
   ];
   const help = new Help();
   const describe = (option: Option): Row => [`\`${option.flags}\``, help.optionDescription(option)];
@@ -51,8 +58,13 @@ test("the reference has every command and option", async () => {
     const command = await load();
     const rows = command.options.filter(({ hidden }) => !hidden).map(describe);
     const own = rows.filter((row) => name === "run" || !ofRun.includes(row.join()));
-    const words = command.registeredArguments.map((one) => [`\`${one.name()}\``, help.argumentDescription(one)]);
-    const shared = rows.filter((row) => !own.includes(row)).map(([flags = ""]) => `\`${/--[\w-]+/.exec(flags)![0]}\``);
+    const words = command.registeredArguments.map((one) => [
+      `\`${one.name()}\``,
+      help.argumentDescription(one),
+    ]);
+    const shared = rows
+      .filter((row) => !own.includes(row))
+      .map(([flags = ""]) => `\`${/--[\w-]+/.exec(flags)![0]}\``);
     const others = shared.length > ofRun.length / 2 ? "most options" : shared.join(", ");
     parts.push(
       `## kvtest ${name}`,
@@ -66,7 +78,7 @@ test("the reference has every command and option", async () => {
 /** A setting that several owners declare alike has one row. */
 function formatSettings(owners: readonly (readonly [string, Options])[], prefix = ""): string {
   const rows = new Map<string, { readonly cells: Row; readonly of: string[] }>();
-  for (const [owner, settings] of owners)
+  for (const [owner, settings] of owners) {
     for (const [name, schema] of Object.entries(settings)) {
       const { placeholder, default: usual } = readMeta(schema);
       const onOrOff = usual ? "on" : "off";
@@ -75,6 +87,7 @@ function formatSettings(owners: readonly (readonly [string, Options])[], prefix 
       const cells = [`\`${prefix}${toKebabCase(name)}=${placeholder}\``, meaning];
       rows.set(cells.join(), { cells, of: [...(rows.get(cells.join())?.of ?? []), owner] });
     }
+  }
   const hasOwners = owners.length > 1;
   return formatTable(
     ["setting", "meaning", ...(hasOwners ? ["of"] : [])],
@@ -121,11 +134,20 @@ const TYPES = {
 
 test("the reference has every field that the schema of a definition accepts, with its docstring", () => {
   const file = join(repoRoot, "dist/src/index.d.ts");
-  const program = ts.createProgram([file], { module: ts.ModuleKind.NodeNext, lib: ["lib.es5.d.ts"], types: [] });
+  const program = ts.createProgram([file], {
+    module: ts.ModuleKind.NodeNext,
+    lib: ["lib.es5.d.ts"],
+    types: [],
+  });
   const checker = program.getTypeChecker();
-  const exported = checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!);
+  const exported = checker.getExportsOfModule(
+    checker.getSymbolAtLocation(program.getSourceFile(file)!)!,
+  );
   const explained = new Set<string>();
-  /** A method is shown as it is written in JavaScript, with the options that it gets, and with its result. */
+  /**
+   * A method is shown as it is written in JavaScript, with the options that it gets, and with its
+   * result.
+   */
   const formatField = (field: ts.Symbol): string => {
     const method = field.valueDeclaration;
     if (method === undefined || !ts.isMethodSignature(method)) return `\`${field.name}\``;
@@ -142,7 +164,9 @@ test("the reference has every field that the schema of a definition accepts, wit
   };
   const listFields = (type: string) =>
     checker
-      .getDeclaredTypeOfSymbol(checker.getAliasedSymbol(exported.find(({ name }) => name === type)!))
+      .getDeclaredTypeOfSymbol(
+        checker.getAliasedSymbol(exported.find(({ name }) => name === type)!),
+      )
       .getProperties()
       .map((field) => ({
         name: field.name,

@@ -1,4 +1,7 @@
-/** Every kind of database works with every command. Each of them has a bug, which each command must find. */
+/**
+ * Every kind of database works with every command. Each of them has a bug, which each command must
+ * find.
+ */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -64,6 +67,7 @@ describe.each(Object.entries(TESTS))("%s", (_, value) => {
   });
   test("ci", () => expectExit("ci test.mjs", 1));
   test("sweep", () => expectExit("sweep --db test.mjs --rate 150,200 --runs 1", 1));
-  test("campaign", () => expectExit("campaign --db test.mjs --runs 1 --nemesis none --fail-fast", 1));
+  test("campaign", () =>
+    expectExit("campaign --db test.mjs --runs 1 --nemesis none --fail-fast", 1));
   test("vitest", async () => expect(await runTest(value, { out: dir })).not.toBeValid());
 });

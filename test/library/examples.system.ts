@@ -13,10 +13,13 @@ let project: string;
 
 beforeAll(async () => {
   project = await createProject(await pack());
-  cpSync(join(project, "node_modules/kvtest/src/docs/examples/lease"), project, { recursive: true });
+  cpSync(join(project, "node_modules/kvtest/src/docs/examples/lease"), project, {
+    recursive: true,
+  });
 });
 
-const inProject = (args: readonly string[], env = {}) => execa("node", args, { cwd: project, env, reject: false });
+const inProject = (args: readonly string[], env = {}) =>
+  execa("node", args, { cwd: project, env, reject: false });
 const kvtest = (line: string, env = {}) => inProject([MAIN, ...line.split(" ")], env);
 
 test("the correct lease service passes its own fault and kills", async () => {
@@ -33,7 +36,10 @@ test("the correct lease service passes its own fault and kills", async () => {
 
 test("a compaction that keeps the wrong entry is found, and its run directory loads no code", async () => {
   const bug = { LEASE_BUG: "keep-first" };
-  const { exitCode, stdout, stderr } = await kvtest("run --db lease.ts --seed 1 --out bug --json", bug);
+  const { exitCode, stdout, stderr } = await kvtest(
+    "run --db lease.ts --seed 1 --out bug --json",
+    bug,
+  );
   expect(exitCode, stdout + stderr).toBe(1);
   expect((JSON.parse(stdout) as RunVerdict).because).toMatch(/owner-\d/);
   expect(readFileSync(join(project, "bug/latest/report.html"), "utf8")).toContain("lease service");
@@ -54,5 +60,8 @@ test("a program runs a test with runTest", async () => {
   const code = `import { runTest } from "kvtest";
     const { verdict } = await runTest({ database: "reference", simulate: true, nemesis: ["partition"], timeLimit: "5s", seed: 1 });
     console.log(verdict.status);`;
-  expect(await inProject(["--input-type=module", "-e", code])).toMatchObject({ exitCode: 0, stdout: "valid" });
+  expect(await inProject(["--input-type=module", "-e", code])).toMatchObject({
+    exitCode: 0,
+    stdout: "valid",
+  });
 });

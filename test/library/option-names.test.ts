@@ -1,4 +1,7 @@
-/** An option has the same name in a program and on the command line. The compiler makes the lists below complete. */
+/**
+ * An option has the same name in a program and on the command line. The compiler makes the lists
+ * below complete.
+ */
 
 import type { Command } from "commander";
 import { expect, test } from "vitest";
@@ -14,10 +17,16 @@ import type { RunTestOptions, Test, TestOptions } from "../../src/index.js";
 type HasFlag<Name extends PropertyKey> = { readonly [name in Name]: boolean };
 
 /** `others`: the flags that are no options of the library. */
-function expectSameNames(command: Command, library: HasFlag<string>, others: readonly string[]): void {
+function expectSameNames(
+  command: Command,
+  library: HasFlag<string>,
+  others: readonly string[],
+): void {
   const names = Object.keys(library).filter((name) => library[name]);
   const expected = [...names.map(toKebabCase), ...others].map((name) => `--${name}`);
-  const flags = command.options.map(({ short = "", long }) => (expected.includes(short) ? short : long));
+  const flags = command.options.map(({ short = "", long }) =>
+    expected.includes(short) ? short : long,
+  );
   expect(new Set(flags)).toEqual(new Set(expected));
 }
 
@@ -36,11 +45,20 @@ test("kvtest run has the options of a test and of runTest", () => {
     keeper: false,
   };
   const shared = Object.fromEntries(Object.keys(TEST_OPTIONS).map((name) => [name, true]));
-  expectSameNames(runCommand(), { ...own, ...shared }, ["like", "open", "verbose", "json", "quiet"]);
+  expectSameNames(runCommand(), { ...own, ...shared }, [
+    "like",
+    "open",
+    "verbose",
+    "json",
+    "quiet",
+  ]);
 });
 
 test("kvtest check has the options of checkHistory", () => {
-  type OfJudge = Extract<keyof JudgeOptions, "workload" | "model" | "stepsMax" | "allowVacuous" | "availability">;
+  type OfJudge = Extract<
+    keyof JudgeOptions,
+    "workload" | "model" | "stepsMax" | "allowVacuous" | "availability"
+  >;
   const library: HasFlag<Exclude<keyof CheckOptions, keyof JudgeOptions> | OfJudge> = {
     expect: true,
     workload: true,
@@ -67,7 +85,8 @@ test("--database is the same option as --db", () => {
 });
 
 test("expect takes claims, consistency models and isolation levels", () => {
-  const judge = (text: string, names: CheckOptions["expect"]) => checkHistory(text, { expect: names }).verdict.status;
+  const judge = (text: string, names: CheckOptions["expect"]) =>
+    checkHistory(text, { expect: names }).verdict.status;
   const [write, read] = [
     { op: "write", value: 1 },
     { op: "read", value: null },
@@ -80,7 +99,16 @@ test("expect takes claims, consistency models and isolation levels", () => {
       .map((call) => JSON.stringify(call))
       .join("\n");
   const stale = toLines(write, read);
-  expect([judge(stale, "sequential"), judge(stale, ["sequential", "fresh"])]).toEqual(["valid", "invalid"]);
-  const late = toLines({ op: "txn", value: [["append", "x", 1]] }, { op: "txn", value: [["r", "x", []]] });
-  expect([judge(late, "serializable"), judge(late, "strong-serializable")]).toEqual(["valid", "invalid"]);
+  expect([judge(stale, "sequential"), judge(stale, ["sequential", "fresh"])]).toEqual([
+    "valid",
+    "invalid",
+  ]);
+  const late = toLines(
+    { op: "txn", value: [["append", "x", 1]] },
+    { op: "txn", value: [["r", "x", []]] },
+  );
+  expect([judge(late, "serializable"), judge(late, "strong-serializable")]).toEqual([
+    "valid",
+    "invalid",
+  ]);
 });

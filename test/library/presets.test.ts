@@ -26,13 +26,21 @@ test("every parameter of a fault is a setting with the same words", () => {
 });
 
 test.each<[string, Test, Test]>([
-  ["a database", { database: etcd({ reads: "serializable" }) }, { database: "etcd", set: { reads: "serializable" } }],
+  [
+    "a database",
+    { database: etcd({ reads: "serializable" }) },
+    { database: "etcd", set: { reads: "serializable" } },
+  ],
   [
     "a workload",
     { database: "reference", workload: workloads.bank({ accounts: 3 }) },
     { database: "reference", workload: "bank", set: { "workload.accounts": 3 } },
   ],
-  ["a fault", { database: "etcd", faults: [faults.partition()] }, { database: "etcd", nemesis: "partition" }],
+  [
+    "a fault",
+    { database: "etcd", faults: [faults.partition()] },
+    { database: "etcd", nemesis: "partition" },
+  ],
   [
     "a fault with settings",
     { database: "etcd", faults: [faults.partition({ shapes: ["one"] })] },
@@ -50,7 +58,9 @@ test("a test extends a workload of kvtest with a checker", async () => {
     { out: null },
   );
   expect(verdict.status).toBe("invalid");
-  expect(Object.fromEntries(verdict.verdicts.map(({ checker, status }) => [checker, status]))).toMatchObject({
+  expect(
+    Object.fromEntries(verdict.verdicts.map(({ checker, status }) => [checker, status])),
+  ).toMatchObject({
     bank: "valid",
     mine: "invalid",
   });
@@ -66,6 +76,7 @@ test("the compiler finds misspelt names, and so does planning", async () => {
     defineTest({ database: "etcd", workload: "regster" }),
     // @ts-expect-error
     defineTest({ database: "etcd", expect: "linearisable" }),
-  ])
+  ]) {
     await expect(plan(misspelt)).rejects.toThrow(/etdc|partiton|regster|linearisable/);
+  }
 });

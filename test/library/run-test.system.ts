@@ -12,7 +12,11 @@ import { missingFor } from "../database/installed.js";
 const store = join(repoRoot, "test/database/fixture/loopback.mjs");
 const DEFINITION = {
   name: "loopback",
-  start: { command: "node", args: [store, "{host}", "{index}", "{port}", "{peers}"], peer: "{port}" },
+  start: {
+    command: "node",
+    args: [store, "{host}", "{index}", "{port}", "{peers}"],
+    peer: "{port}",
+  },
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } },
 };
 
@@ -41,6 +45,11 @@ test.runIf(HAS_NAMESPACES)("a definition in a file gets namespaces", async () =>
 
 test.runIf(HAS_NAMESPACES)("a test with functions says that it got none", async () => {
   const checkers = '[{ name: "mine", check: () => ({ status: "valid", because: "fine" }) }]';
-  const { config, warnings } = await runAsUser(`database: "./db.yaml", nodes: 1, checkers: ${checkers}`);
-  expect([config.network, warnings.join("\n")]).toEqual(["links", expect.stringContaining("the test has functions")]);
+  const { config, warnings } = await runAsUser(
+    `database: "./db.yaml", nodes: 1, checkers: ${checkers}`,
+  );
+  expect([config.network, warnings.join("\n")]).toEqual([
+    "links",
+    expect.stringContaining("the test has functions"),
+  ]);
 });

@@ -4,7 +4,12 @@ import { withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/plan.js";
 import { listKnownFaults } from "../config/plan-test.js";
 
-test.each(["reference", "mysql"])("two nodes of %s are partitioned in the shapes that two nodes have", async (name) => {
-  const planned = requirePlan(withOptions(await requireDatabase(name), { nodes: "2", nemesis: "partition" }));
-  expect(listKnownFaults(planned).length).toBeGreaterThan(0);
-});
+test.each(["reference", "mysql"])(
+  "two nodes of %s are partitioned in the shapes that two nodes have",
+  async (name) => {
+    const planned = requirePlan(
+      withOptions(await requireDatabase(name), { nodes: "2", nemesis: "partition" }),
+    );
+    expect(listKnownFaults(planned).length).toBeGreaterThan(0);
+  },
+);

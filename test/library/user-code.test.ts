@@ -2,7 +2,15 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { defineModel, INCONSISTENT, linearizable } from "../../checker/index.js";
-import { faults, gen, type Op, runTest, type Test, UsageError, workloads } from "../../src/index.js";
+import {
+  faults,
+  gen,
+  type Op,
+  runTest,
+  type Test,
+  UsageError,
+  workloads,
+} from "../../src/index.js";
 import "../../src/vitest.js";
 import { freshDir } from "../cli/kvtest.js";
 
@@ -13,7 +21,10 @@ test("a checker that throws makes the run unknown, and its stack trace is kept",
     throw new Error("oops");
   };
   expect(await runTest(SIMULATED, { out: freshDir() })).toBeValid();
-  const { verdict } = await runTest({ ...SIMULATED, checkers: [{ name: "mine", check }] }, { out: freshDir() });
+  const { verdict } = await runTest(
+    { ...SIMULATED, checkers: [{ name: "mine", check }] },
+    { out: freshDir() },
+  );
   expect(verdict.status).toBe("unknown");
   expect(JSON.stringify(verdict)).toContain("user-code.test.ts");
 });
@@ -40,14 +51,20 @@ test("a model that takes the value of a read for its result ends the run without
 test("a fault of a user that has no effect makes the run unknown", async () => {
   const nemesis = [{ name: "nothing", inject: () => Promise.resolve({ effective: false }) }];
   const { verdict } = await runTest({ ...SIMULATED, nemesis }, { out: freshDir() });
-  expect([verdict.status, verdict.because]).toEqual(["unknown", expect.stringContaining("had no effect")]);
+  expect([verdict.status, verdict.because]).toEqual([
+    "unknown",
+    expect.stringContaining("had no effect"),
+  ]);
 });
 
 test("a fault of a user is in the history before it acts", async () => {
   const seen: string[] = [];
   const inject = () => Promise.resolve({ effective: seen.push("acts") > 0 });
   const observer = { fault: ({ phase }: { readonly phase: string }) => void seen.push(phase) };
-  await runTest({ ...SIMULATED, nemesis: [{ name: "mine", inject }] }, { out: freshDir(), observer });
+  await runTest(
+    { ...SIMULATED, nemesis: [{ name: "mine", inject }] },
+    { out: freshDir(), observer },
+  );
   expect(seen.slice(0, 3)).toEqual(["begin", "acts", "end"]);
 });
 
@@ -55,19 +72,32 @@ test("a fault of a user that cannot be undone makes the run unknown", async () =
   const undo = () => Promise.reject(new Error("oops"));
   const nemesis = [{ name: "stuck", inject: () => Promise.resolve({ effective: true, undo }) }];
   const { verdict } = await runTest({ ...SIMULATED, nemesis }, { out: freshDir() });
-  expect([verdict.status, verdict.because]).toEqual(["unknown", expect.stringContaining("its undo failed: oops")]);
+  expect([verdict.status, verdict.because]).toEqual([
+    "unknown",
+    expect.stringContaining("its undo failed: oops"),
+  ]);
 });
 
 test("all problems of a test are reported before anything starts", async () => {
-  await expect(runTest({ database: "etdc", timeLimt: 1 } as unknown as Test)).rejects.toThrow(/timeLimt[^]*etdc/);
+  await expect(runTest({ database: "etdc", timeLimt: 1 } as unknown as Test)).rejects.toThrow(
+    /timeLimt[^]*etdc/,
+  );
 });
 
-const passing = (name: string) => ({ name, check: () => ({ status: "valid", because: "always" }) as const });
+const passing = (name: string) => ({
+  name,
+  check: () => ({ status: "valid", because: "always" }) as const,
+});
 
 test("a checker of a user cannot take the place of a built-in one", async () => {
   const stale = { ...SIMULATED, readFrom: "any", writeQuorum: 0, nemesis: ["partition"] } as const;
-  const extend = (name: string) => ({ ...stale, workload: { ...workloads.register(), checkers: [passing(name)] } });
-  await expect(runTest(extend("linearizable"), { out: freshDir() })).rejects.toThrow("kvtest has this name");
+  const extend = (name: string) => ({
+    ...stale,
+    workload: { ...workloads.register(), checkers: [passing(name)] },
+  });
+  await expect(runTest(extend("linearizable"), { out: freshDir() })).rejects.toThrow(
+    "kvtest has this name",
+  );
   expect((await runTest(extend("mine"), { out: freshDir() })).verdict.status).toBe("invalid");
 });
 
@@ -84,12 +114,17 @@ test("operations that no register has are the user's mistake, and not the databa
       { out: freshDir() },
     ),
   ).toBeValid();
-  for (const op of [keyless, () => ({ f: "reed", key: "a" })])
+  for (const op of [keyless, () => ({ f: "reed", key: "a" })]) {
     await expect(runTest(generating(op), { out: freshDir() })).rejects.toThrow(UsageError);
+  }
 });
 
 test.each([
-  ["a misspelt field of a workload", { workload: { ...workloads.register(), checker: [] } }, '"checker"'],
+  [
+    "a misspelt field of a workload",
+    { workload: { ...workloads.register(), checker: [] } },
+    '"checker"',
+  ],
   ["a preset that is not called", { workload: workloads.register }, "is a function"],
   [
     "a fault with two values of a setting",
@@ -97,15 +132,23 @@ test.each([
     "different values",
   ],
 ])("%s is refused", async (_, parts, problem) => {
-  await expect(runTest({ ...SIMULATED, ...parts } as Test, { out: freshDir() })).rejects.toThrow(problem);
+  await expect(runTest({ ...SIMULATED, ...parts } as Test, { out: freshDir() })).rejects.toThrow(
+    problem,
+  );
 });
 
 test.each([
-  ["returns nothing", () => undefined, "client returned undefined (expected an object with methods"],
+  [
+    "returns nothing",
+    () => undefined,
+    "client returned undefined (expected an object with methods",
+  ],
   ["is async", () => Promise.resolve({}), "client returned a promise"],
 ])("a function for the client that %s is refused", async (_, client, problem) => {
   const database = { name: "mine", start: { command: "node" }, client };
-  await expect(runTest({ database } as unknown as Test, { out: freshDir() })).rejects.toThrow(problem);
+  await expect(runTest({ database } as unknown as Test, { out: freshDir() })).rejects.toThrow(
+    problem,
+  );
 });
 
 test("a run that is not awaited is a type error, and the matcher says what is missing", async () => {
@@ -124,7 +167,9 @@ test("a failed test with code of its own shows its counterexample, and a command
     checkers: [passing("mine")],
   } as const;
   const result = await runTest(stale, { out: freshDir() });
-  expect(() => expect(result).toBeValid()).toThrow(/\|-read -> [^]*\nreproduce: KVTEST_SEED=1 npx vitest run$/);
+  expect(() => expect(result).toBeValid()).toThrow(
+    /\|-read -> [^]*\nreproduce: KVTEST_SEED=1 npx vitest run$/,
+  );
   onTestFinished(() => void vi.unstubAllEnvs());
   vi.stubEnv("KVTEST_SEED", "7");
   expect((await runTest(stale, { out: null })).config.seed).toBe(7);

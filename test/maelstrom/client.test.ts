@@ -15,7 +15,12 @@ type Reaction = "down" | "silence" | "dies" | "closed" | JsonObject;
 
 async function run(f: "read" | "write", reaction: Reaction): Promise<string> {
   const latency = { meanMs: 0, distribution: "constant" } as const;
-  const network = new SimulatedNetwork({ seed: 1, latency, log: new MaelstromMessageLog(), onUndeliverable() {} });
+  const network = new SimulatedNetwork({
+    seed: 1,
+    latency,
+    log: new MaelstromMessageLog(),
+    onUndeliverable() {},
+  });
   const client = new MaelstromClient({
     network,
     number: 0,
@@ -30,7 +35,9 @@ async function run(f: "read" | "write", reaction: Reaction): Promise<string> {
   const receive = (): void => {
     if (reaction === "dies") client.nodeDied("n1");
     else if (reaction === "closed") client.close();
-    else if (typeof reaction === "object") network.send(createMessage("n1", "c0", { in_reply_to: 1, ...reaction }));
+    else if (typeof reaction === "object") {
+      network.send(createMessage("n1", "c0", { in_reply_to: 1, ...reaction }));
+    }
   };
   network.attach("n1", { kind: "node", connection: 0, receive });
   const completion = client.invoke({ process: 0, f, key: "k", value: 1, time: 0 });

@@ -3,13 +3,29 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { repeatUntil, freshDir, isInvalid, kvtest, listProcesses, repoRoot } from "../cli/kvtest.js";
+import {
+  repeatUntil,
+  freshDir,
+  isInvalid,
+  kvtest,
+  listProcesses,
+  repoRoot,
+} from "../cli/kvtest.js";
 
 const out = freshDir();
 
 async function run(file: string, options: string, seed: number, args: readonly string[]) {
   const bin = join(repoRoot, "test/maelstrom/nodes", file);
-  const flags = ["--bin", bin, ...options.split(" "), "--seed", String(seed), "--out", out, "--json"];
+  const flags = [
+    "--bin",
+    bin,
+    ...options.split(" "),
+    "--seed",
+    String(seed),
+    "--out",
+    out,
+    "--json",
+  ];
   const { exitCode, stdout, stderr } = await kvtest(["maelstrom", "test", ...flags, "--", ...args]);
   const verdict = exitCode === 0 || exitCode === 1 ? (JSON.parse(stdout) as RunVerdict) : null;
   const { claims = [], verdicts = [] } = verdict ?? {};
@@ -22,7 +38,11 @@ async function run(file: string, options: string, seed: number, args: readonly s
 export const EXAMPLES = [
   ["echo", "-w echo --node-count 1 --rate 50", "echo"],
   ["unique-ids", "-w unique-ids --node-count 3 --rate 200", "unique-ids"],
-  ["broadcast", "-w broadcast --node-count 5 --rate 50 --nemesis partition --nemesis-interval 1", "eventual-set"],
+  [
+    "broadcast",
+    "-w broadcast --node-count 5 --rate 50 --nemesis partition --nemesis-interval 1",
+    "eventual-set",
+  ],
   ["g-set", "-w g-set --node-count 3 --rate 50", "eventual-set"],
   ["counter", "-w g-counter --node-count 3 --rate 50", "eventual-counter"],
   ["counter", "-w pn-counter --node-count 3 --rate 50", "eventual-counter"],
@@ -32,13 +52,23 @@ export const EXAMPLES = [
   ["kafka", "-w kafka --node-count 2 --concurrency 2n --rate 100", "kafka"],
 ] as const;
 
-export function testExamples(language: "mjs" | "py", examples: readonly (typeof EXAMPLES)[number][] = EXAMPLES): void {
-  test.each(examples)(`%s.${language} %s is valid, and invalid with its bug`, async (name, options, checker) => {
-    const file = `${name}.${language}`;
-    const correct = await run(file, `${options} --time-limit 2`, 1, []);
-    expect([correct.exitCode, correct.invalid], correct.output).toEqual([0, []]);
-    const buggy = await repeatUntil(isInvalid, (seed) => run(file, `${options} --time-limit 3`, seed, ["--bug"]), 1);
-    expect([buggy.exitCode, buggy.invalid], buggy.output).toEqual([1, [checker]]);
-    expect(listProcesses(out)).toEqual([]);
-  });
+export function testExamples(
+  language: "mjs" | "py",
+  examples: readonly (typeof EXAMPLES)[number][] = EXAMPLES,
+): void {
+  test.each(examples)(
+    `%s.${language} %s is valid, and invalid with its bug`,
+    async (name, options, checker) => {
+      const file = `${name}.${language}`;
+      const correct = await run(file, `${options} --time-limit 2`, 1, []);
+      expect([correct.exitCode, correct.invalid], correct.output).toEqual([0, []]);
+      const buggy = await repeatUntil(
+        isInvalid,
+        (seed) => run(file, `${options} --time-limit 3`, seed, ["--bug"]),
+        1,
+      );
+      expect([buggy.exitCode, buggy.invalid], buggy.output).toEqual([1, [checker]]);
+      expect(listProcesses(out)).toEqual([]);
+    },
+  );
 }

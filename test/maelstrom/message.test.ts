@@ -24,7 +24,9 @@ test.each([
 test("64-bit integers become strings instead of being rounded, and other values do not change", () => {
   expect(parseExactJson('{"id":1152921504606846977}')).toEqual({ id: "1152921504606846977" });
   expect(
-    parseExactJson('["1152921504606846977 \\" 1152921504606846977", 0.1234567890123456, 9007199254740991]'),
+    parseExactJson(
+      '["1152921504606846977 \\" 1152921504606846977", 0.1234567890123456, 9007199254740991]',
+    ),
   ).toEqual(['1152921504606846977 " 1152921504606846977', 0.1234567890123456, 9007199254740991]);
   expect(parseExactJson('{"sum":1e20,"small":1e2,"part":1.5e-3}')).toEqual({
     sum: "100000000000000000000",

@@ -4,7 +4,10 @@ import { MaelstromMessageLog } from "../../src/maelstrom/message-log.js";
 import { type Latency, SimulatedNetwork } from "../../src/maelstrom/network.js";
 import { until } from "../cli/kvtest.js";
 
-/** Creates a network with the nodes n1, n2, n3 and the client c1, and records the messages that they receive. */
+/**
+ * Creates a network with the nodes n1, n2, n3 and the client c1, and records the messages that they
+ * receive.
+ */
 function createNetwork(latency: Latency, seed = 1) {
   const received: string[] = [];
   const log = new MaelstromMessageLog();
@@ -14,18 +17,20 @@ function createNetwork(latency: Latency, seed = 1) {
     log,
     onUndeliverable: ({ dest }) => void received.push(`undeliverable: ${dest}`),
   });
-  for (const name of ["n1", "n2", "n3"])
+  for (const name of ["n1", "n2", "n3"]) {
     network.attach(name, {
       kind: "node",
       connection: 0,
       receive: ({ body }) => void received.push(`${name}: ${Number(body["n"])}`),
     });
+  }
   network.attach("c1", {
     kind: "client",
     connection: 2,
     receive: ({ body }) => void received.push(`c1: ${Number(body["n"])}`),
   });
-  const send = (src: string, dest: string, n: number): void => network.send(createMessage(src, dest, { n }));
+  const send = (src: string, dest: string, n: number): void =>
+    network.send(createMessage(src, dest, { n }));
   return { network, received, send, log };
 }
 
@@ -39,13 +44,16 @@ test("a cut link drops the messages of one direction between nodes, but not thos
     ["n2", "n1"],
     ["c1", "n2"],
     ["n1", "c1"],
-  ] as const)
+  ] as const) {
     send(src, dest, 1);
+  }
   await network.faults.heal("n1", "n2");
   send("n1", "n2", 2);
   expect(received).toEqual(["n1: 1", "n2: 1", "c1: 1", "n2: 2"]);
   const counters = await network.faults.counters();
-  expect(counters.find(({ from, to }) => from === "n1" && to === "n2")?.heldBytes).toBeGreaterThan(0);
+  expect(counters.find(({ from, to }) => from === "n1" && to === "n2")?.heldBytes).toBeGreaterThan(
+    0,
+  );
 });
 
 test("messages to unknown nodes are reported, late replies to closed clients are counted", () => {
@@ -81,7 +89,8 @@ test("constant latency keeps the order, random latency changes it depending on t
 
 /** The number of pairs, out of 780, that have another order in b than in a. */
 const countInversions = (a: readonly string[], b: readonly string[]): number =>
-  a.flatMap((first, i) => a.slice(i + 1).filter((second) => b.indexOf(first) > b.indexOf(second))).length;
+  a.flatMap((first, i) => a.slice(i + 1).filter((second) => b.indexOf(first) > b.indexOf(second)))
+    .length;
 
 test("packet faults lose and duplicate messages", async () => {
   const { network, received, send } = createNetwork(NO_LATENCY);

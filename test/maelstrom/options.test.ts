@@ -10,7 +10,9 @@ function plan(flags: Given) {
   const { options } = translateMaelstromOptions(flags, problems);
   const database = createMaelstromDatabase({ file: "./node", args: [] });
   const planned = planTest({ database, faults: [], checkers: [], options, origin: null }, 7);
-  return planned.ok ? { problems, test: planned.value.test } : { problems: [...problems, ...planned.problems] };
+  return planned.ok
+    ? { problems, test: planned.value.test }
+    : { problems: [...problems, ...planned.problems] };
 }
 
 function parse(flags: Given) {
@@ -35,7 +37,10 @@ test("the defaults are lin-kv on five nodes with one client each for a minute", 
 });
 
 test("--node-count creates nodes n0, n1, ..., and --concurrency 2n creates two clients per node", () => {
-  expect(parse({ nodeCount: "3", concurrency: "2n" })).toMatchObject({ nodes: ["n0", "n1", "n2"], concurrency: 6 });
+  expect(parse({ nodeCount: "3", concurrency: "2n" })).toMatchObject({
+    nodes: ["n0", "n1", "n2"],
+    concurrency: 6,
+  });
 });
 
 test("--nemesis partition is ignored for a single node", () => {

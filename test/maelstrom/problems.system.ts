@@ -5,8 +5,14 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
-/** Tests a node that handles each request with the code `reply`, which can use `src`, `body`, `write` and `ok`. */
-async function run(reply: string, { mode = 0o755, first = "#!/usr/bin/env node", flags = "--time-limit 20" } = {}) {
+/**
+ * Tests a node that handles each request with the code `reply`, which can use `src`, `body`,
+ * `write` and `ok`.
+ */
+async function run(
+  reply: string,
+  { mode = 0o755, first = "#!/usr/bin/env node", flags = "--time-limit 20" } = {},
+) {
   const dir = freshDir();
   const file = join(dir, "node.cjs");
   const program = `${first}
@@ -19,7 +25,19 @@ require("readline").createInterface({ input: process.stdin }).on("line", (line) 
 });
 `;
   writeFileSync(file, program, { mode });
-  const options = ["-w", "echo", "--bin", file, "--node-count", "1", "--rate", "50", "--out", dir, ...flags.split(" ")];
+  const options = [
+    "-w",
+    "echo",
+    "--bin",
+    file,
+    "--node-count",
+    "1",
+    "--rate",
+    "50",
+    "--out",
+    dir,
+    ...flags.split(" "),
+  ];
   const startMs = performance.now();
   const { exitCode, stderr, stdout } = await kvtest(["maelstrom", "test", ...options, "--quiet"]);
   return { exitCode, stderr, stdout, tookMs: performance.now() - startMs };
@@ -77,7 +95,10 @@ test("nodes that do not reply to init, or with a malformed reply, cannot be test
 });
 
 test("a program that cannot be executed is shown with the likely reason", async () => {
-  const [mode, first] = await Promise.all([run("", { mode: 0o644 }), run("", { first: "// no such line" })]);
+  const [mode, first] = await Promise.all([
+    run("", { mode: 0o644 }),
+    run("", { first: "// no such line" }),
+  ]);
   expect([mode.exitCode, first.exitCode]).toEqual([254, 254]);
   expect(mode.stderr).toContain("chmod +x");
   expect(first.stderr).toContain("has no first line such as #!/usr/bin/env node");

@@ -10,8 +10,30 @@ import { freshDir, kvtest, repoRoot, kvtestHere } from "../cli/kvtest.js";
 test("kvtest check returns the same verdict as the test", async () => {
   const out = freshDir();
   const bin = join(repoRoot, "test/maelstrom/nodes/g-set.mjs");
-  const options = ["-w", "g-set", "--node-count", "3", "--rate", "50", "--time-limit", "1", "--seed", "1"];
-  const ran = await kvtest(["maelstrom", "test", "--bin", bin, ...options, "--out", out, "--json", "--", "--bug"]);
+  const options = [
+    "-w",
+    "g-set",
+    "--node-count",
+    "3",
+    "--rate",
+    "50",
+    "--time-limit",
+    "1",
+    "--seed",
+    "1",
+  ];
+  const ran = await kvtest([
+    "maelstrom",
+    "test",
+    "--bin",
+    bin,
+    ...options,
+    "--out",
+    out,
+    "--json",
+    "--",
+    "--bug",
+  ]);
   expect(ran.exitCode, ran.stderr).toBe(1);
   const dir = join(out, "latest");
   const checked = await kvtestHere(["check", dir, "--json"]);

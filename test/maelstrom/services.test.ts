@@ -11,7 +11,9 @@ test("lin-kv returns the latest value, and rejects a cas with another one", () =
   const kv = service("lin-kv");
   expect(kv(read("a"), "n1")).toEqual({ type: "error", code: 20, text: "key does not exist" });
   expect(kv({ type: "cas", key: "a", from: 1, to: 2 }, "n1")).toMatchObject({ code: 20 });
-  expect(kv({ type: "cas", key: "a", from: 1, to: [2], create_if_not_exists: true }, "n1")).toEqual({ type: "cas_ok" });
+  expect(kv({ type: "cas", key: "a", from: 1, to: [2], create_if_not_exists: true }, "n1")).toEqual(
+    { type: "cas_ok" },
+  );
   expect(kv({ type: "cas", key: "a", from: [2], to: 3 }, "n2")).toEqual({ type: "cas_ok" });
   expect(kv({ type: "cas", key: "a", from: 2, to: 4 }, "n1")).toMatchObject({
     code: 22,

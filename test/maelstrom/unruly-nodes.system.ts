@@ -19,12 +19,15 @@ function run(mode: string, dir = freshDir()) {
   return kvtest(["maelstrom", "test", ...flags, "--", mode, dir], dir);
 }
 
-test.runIf(HAS_NAMESPACES)("a helper process in a session of its own ends with its node", async () => {
-  const dir = freshDir();
-  const { exitCode, stderr } = await run("helper", dir);
-  expect(exitCode, stderr).toBe(0);
-  await expect.poll(() => listProcesses(dir)).toEqual([]);
-});
+test.runIf(HAS_NAMESPACES)(
+  "a helper process in a session of its own ends with its node",
+  async () => {
+    const dir = freshDir();
+    const { exitCode, stderr } = await run("helper", dir);
+    expect(exitCode, stderr).toBe(0);
+    await expect.poll(() => listProcesses(dir)).toEqual([]);
+  },
+);
 
 test.each([
   ["deep", "nested more than 100 levels deep"],

@@ -25,7 +25,10 @@ test("connections that arrive together get their destinations from one reading",
   const destinations = new Destinations(process.pid);
   const dialled = await Promise.all(Array.from({ length: 100 }, () => dial()));
   const asked = dialled.map(({ from }) => destinations.findPort(host, from));
-  const found = await Promise.race([Promise.all(asked), Promise.race(asked).then(() => nextTurn("only some"))]);
+  const found = await Promise.race([
+    Promise.all(asked),
+    Promise.race(asked).then(() => nextTurn("only some")),
+  ]);
   expect(found).toEqual(dialled.map(({ port }) => port));
 });
 

@@ -28,8 +28,11 @@ test("the example of the library runs, and every fault in it is effective", asyn
 test("every statement in the table of faults is a valid schedule", async () => {
   const page = await readFile(join(docs, "faults.md"), "utf8");
   const table = page.slice(page.indexOf("| fault |"), page.indexOf("## Schedules"));
-  const statements = [...table.matchAll(/`([a-z-]+ [^`]+)`/g)].map(([, text = ""]) => text.replace("\\|", "|"));
-  const isValid = (text: string) => readScript(`at 1s ${text}`, { nodes: ["n1", "n2", "n3"], durationMs: 20_000 }).ok;
+  const statements = [...table.matchAll(/`([a-z-]+ [^`]+)`/g)].map(([, text = ""]) =>
+    text.replace("\\|", "|"),
+  );
+  const isValid = (text: string) =>
+    readScript(`at 1s ${text}`, { nodes: ["n1", "n2", "n3"], durationMs: 20_000 }).ok;
   expect(statements.length).toBeGreaterThan(20);
   expect(statements.filter((text) => !isValid(text))).toEqual([]);
 });
@@ -37,6 +40,7 @@ test("every statement in the table of faults is a valid schedule", async () => {
 test("the documentation lists every fault, and every shape with its minimum number of nodes", async () => {
   const page = await readFile(join(docs, "faults.md"), "utf8");
   for (const kind of FAULT_KINDS) expect(page).toMatch(new RegExp(`\\| \`${kind}\` +\\|`));
-  for (const [shape, least] of Object.entries(NODES_MIN))
+  for (const [shape, least] of Object.entries(NODES_MIN)) {
     expect(page).toMatch(new RegExp(`\\| \`${shape}\` +\\|.*\\| ${least} +\\|`));
+  }
 });

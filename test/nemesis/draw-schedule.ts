@@ -4,7 +4,10 @@ import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
 
 export const FIVE_NODES = ["n1", "n2", "n3", "n4", "n5"];
 
-/** The faults of these kinds in turn `turn`, by default for five nodes with a leader, in two data centres. */
+/**
+ * The faults of these kinds in turn `turn`, by default for five nodes with a leader, in two data
+ * centres.
+ */
 export function drawTurn(kinds: readonly string[], options: Partial<DrawOptions> = {}) {
   const { nodes = FIVE_NODES } = options;
   const datacenters = [nodes.slice(0, 1), nodes.slice(1)];
@@ -27,6 +30,8 @@ export const drawSchedule = (
   turns: number,
   options: Partial<DrawOptions> = {},
 ): readonly TimedFault[] =>
-  Array.from({ length: turns }, (_, turn) => kinds.flatMap((kind) => drawTurn([kind], { ...options, turn })))
+  Array.from({ length: turns }, (_, turn) =>
+    kinds.flatMap((kind) => drawTurn([kind], { ...options, turn })),
+  )
     .flat()
     .map((fault, i) => ({ id: `f${i + 1}`, atMs: 100 + 500 * i, forMs: 400, fault }));

@@ -20,15 +20,23 @@ const ECHO = `
   process.stdin.on("end", () => process.exit()).resume();
 `;
 
-/** Leads its own process group and exits when its standard input closes, so that no test leaves it behind. */
+/**
+ * Leads its own process group and exits when its standard input closes, so that no test leaves it
+ * behind.
+ */
 async function spawnEcho(): Promise<{ child: ChildProcess; pgid: number; port: number }> {
-  const child = spawn(process.execPath, ["-e", ECHO], { detached: true, stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn(process.execPath, ["-e", ECHO], {
+    detached: true,
+    stdio: ["pipe", "pipe", "inherit"],
+  });
   const [line] = (await once(child.stdout, "data")) as [Buffer];
   return { child, pgid: child.pid!, port: Number(line.toString()) };
 }
 
 export interface ExternalCluster {
-  readonly system: System & { readonly targets: readonly (ProcessTarget & Required<Pick<Target, "start">>)[] };
+  readonly system: System & {
+    readonly targets: readonly (ProcessTarget & Required<Pick<Target, "start">>)[];
+  };
   readonly links: Links;
   /** Sets what `leader()` returns. */
   setLeader(name: string | null): void;
@@ -40,7 +48,10 @@ export interface ExternalCluster {
   close(): Promise<void>;
 }
 
-/** With `traffic`, every pair of ends keeps one connection, sends a line every 5 ms and reconnects when it breaks. */
+/**
+ * With `traffic`, every pair of ends keeps one connection, sends a line every 5 ms and reconnects
+ * when it breaks.
+ */
 export async function startExternalCluster(
   nodes: readonly string[],
   options: { readonly traffic: boolean },
@@ -86,13 +97,16 @@ export async function startExternalCluster(
 }
 
 function sendTraffic(nodes: readonly string[], links: Links): () => void {
-  const pairs = [...nodes, CLIENTS].flatMap((from) => nodes.filter((to) => to !== from).map((to) => ({ from, to })));
+  const pairs = [...nodes, CLIENTS].flatMap((from) =>
+    nodes.filter((to) => to !== from).map((to) => ({ from, to })),
+  );
   const sockets = new Map<string, Socket>();
   const timer = setInterval(() => {
     for (const { from, to } of pairs) {
       const name = `${from} > ${to}`;
       const known = sockets.get(name);
-      const socket = known === undefined || known.destroyed ? connect(links.address(from, to)) : known;
+      const socket =
+        known === undefined || known.destroyed ? connect(links.address(from, to)) : known;
       if (socket !== known) socket.on("error", () => undefined).resume();
       sockets.set(name, socket);
       socket.write(".\n");

@@ -19,14 +19,19 @@ afterEach(async () => {
   for (const resource of open.splice(0).reverse()) await resource.close();
 });
 
-async function startCluster(traffic = true): Promise<{ cluster: ExternalCluster; injector: Injector }> {
+async function startCluster(
+  traffic = true,
+): Promise<{ cluster: ExternalCluster; injector: Injector }> {
   const cluster = await startExternalCluster(nodes, { traffic });
   const injector = createInjector(cluster.system);
   open.push(cluster, { close: async () => void (await injector.revertAll()) });
   return { cluster, injector };
 }
 
-async function inject(injector: Injector, fault: Fault): Promise<Extract<InjectionResult, { kind: "done" }>> {
+async function inject(
+  injector: Injector,
+  fault: Fault,
+): Promise<Extract<InjectionResult, { kind: "done" }>> {
   const injected = await injector.inject(fault);
   if (injected.kind !== "done") throw new Error(`${injected.kind}: ${injected.why}`);
   return injected;
@@ -36,7 +41,10 @@ const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout
 const link = { from: "n1", to: "n2" };
 
 /** Waits until the evidence matches. */
-const waitForEvidence = (injected: Extract<InjectionResult, { kind: "done" }>, pattern: RegExp): Promise<void> =>
+const waitForEvidence = (
+  injected: Extract<InjectionResult, { kind: "done" }>,
+  pattern: RegExp,
+): Promise<void> =>
   waitUntil(
     "the evidence matches",
     async () => (await injected.evidence()).evidence,
@@ -66,7 +74,8 @@ test("each cut mode is effective according to its own counter, and is healed", a
     expect(evidence, mode).toMatch(patterns[mode]);
     expect(evidence).toContain("n1 > n2");
     const passed = async (): Promise<number> =>
-      (await cluster.links.counters()).find(({ from, to }) => from === "n1" && to === "n2")!.passedBytes;
+      (await cluster.links.counters()).find(({ from, to }) => from === "n1" && to === "n2")!
+        .passedBytes;
     const before = await passed();
     await waitUntil("bytes pass again", async () => (await passed()) > before);
   }
@@ -75,7 +84,8 @@ test("each cut mode is effective according to its own counter, and is healed", a
 test("a flapping link alternates between cut and open, and is open at the end", async () => {
   const { cluster, injector } = await startCluster();
   const readPassedBytes = async (): Promise<number> =>
-    (await cluster.links.counters()).find(({ from, to }) => from === "n1" && to === "n2")!.passedBytes;
+    (await cluster.links.counters()).find(({ from, to }) => from === "n1" && to === "n2")!
+      .passedBytes;
   const injected = await inject(injector, {
     f: "partition",
     shape: "one-way",
@@ -105,7 +115,10 @@ test("each link fault is effective according to its own counter, and ends", asyn
       /[1-9]\d* bytes delayed on 1 of 1/,
     ],
     [{ f: "bandwidth", links, bytesPerSecond: 200 }, /[1-9]\d* bytes throttled on 1 of 1/],
-    [{ f: "packet", links, effects: { loss: 0.5 } }, /[1-9]\d* messages lost, 0 duplicated, 0 reordered/],
+    [
+      { f: "packet", links, effects: { loss: 0.5 } },
+      /[1-9]\d* messages lost, 0 duplicated, 0 reordered/,
+    ],
   ];
   for (const [fault, pattern] of faults) {
     const injected = await inject(injector, fault);
@@ -145,11 +158,20 @@ test("the median delay of every distribution is within 20 % of the expected one"
     exponential: 100 + 70 * Math.log(2),
     pareto: 100 + 70 * 2 * (2 ** (1 / 3) - 1),
   };
-  for (const [distribution, median] of Object.entries(medians) as [keyof typeof medians, number][]) {
+  for (const [distribution, median] of Object.entries(medians) as [
+    keyof typeof medians,
+    number,
+  ][]) {
     const latencyMs = distribution === "exponential" || distribution === "pareto" ? 100 : 150;
     const jitterMs = latencyMs === 100 ? 70 : 30;
     const links = [{ from: CLIENTS, to: "n1" }];
-    const injected = await inject(injector, { f: "delay", links, latencyMs, jitterMs, distribution });
+    const injected = await inject(injector, {
+      f: "delay",
+      links,
+      latencyMs,
+      jitterMs,
+      distribution,
+    });
     let added = Number.POSITIVE_INFINITY;
     for (let tries = 0; tries < 4 && added >= 1.2 * median; tries++) {
       const [p50, without] = await Promise.all([p50Of(slow), p50Of(plain)]);
@@ -173,7 +195,11 @@ test("a node stopped by SIGTERM exits and is restarted", async () => {
 
 test("a flapping pause alternates between state T and running", async () => {
   const { cluster, injector } = await startCluster(false);
-  const injected = await inject(injector, { f: "pause", who: ["n1"], flap: { onMs: 100, offMs: 100 } });
+  const injected = await inject(injector, {
+    f: "pause",
+    who: ["n1"],
+    flap: { onMs: 100, offMs: 100 },
+  });
   const states = new Set<string>();
   await waitUntil("both states are seen", async () => {
     states.add(readFileSync(`/proc/${cluster.pgid("n1")}/stat`, "utf8").split(" ")[2]!);
@@ -207,7 +233,13 @@ test("a rolling restart takes down one node at a time", async () => {
 
 test("a rolling restart that ends early names the nodes it did not reach, and is not effective", async () => {
   const { cluster, injector } = await startCluster(false);
-  const injected = await inject(injector, { f: "rolling", who: nodes, downMs: 60_000, gapMs: 0, signal: "SIGKILL" });
+  const injected = await inject(injector, {
+    f: "rolling",
+    who: nodes,
+    downMs: 60_000,
+    gapMs: 0,
+    signal: "SIGKILL",
+  });
   await injected.undo();
   expect(await injected.evidence()).toMatchObject({ effective: false });
   expect((await injected.evidence()).evidence).toContain("the fault ended before reaching n2");
@@ -230,7 +262,8 @@ test("a throttled node gets its share of the CPU and no more", async () => {
   const starved = await share();
   const evidence = await undo(injected);
   // Four fifths of the time, or less if a busy machine stops it late.
-  const [, keptMs = 0, ofMs = 0] = /^n1 was kept from running for (\d+) of (\d+) ms$/.exec(evidence)?.map(Number) ?? [];
+  const [, keptMs = 0, ofMs = 0] =
+    /^n1 was kept from running for (\d+) of (\d+) ms$/.exec(evidence)?.map(Number) ?? [];
   expect(keptMs / ofMs, evidence).toBeGreaterThan(0.4);
   expect(keptMs / ofMs, evidence).toBeLessThan(0.95);
   expect(starved).toBeLessThan(0.4);
@@ -272,7 +305,13 @@ test("a stopped process is in the journal until it is continued or killed", asyn
 test("revertAll ends all background activity", async () => {
   const { cluster, injector } = await startCluster();
   const faults: readonly Fault[] = [
-    { f: "partition", shape: "one-way", grudge: { n2: ["n1"] }, mode: "reset", flap: { onMs: 20, offMs: 20 } },
+    {
+      f: "partition",
+      shape: "one-way",
+      grudge: { n2: ["n1"] },
+      mode: "reset",
+      flap: { onMs: 20, offMs: 20 },
+    },
     { f: "crash-loop", who: ["n1"], upMs: 10, downMs: 10 },
     { f: "pause", who: ["n2"], flap: { onMs: 10, offMs: 10 } },
     { f: "starve", who: ["n2"], cpuShare: 0.5 },

@@ -49,8 +49,14 @@ test("heal continues a stopped process once, and leaves no open entries", async 
 test("heal does not touch a process that only reuses the pid", async () => {
   const [pid, file] = [startSleep(), journalFile()];
   const journal = await openUndoJournal(file);
-  journal.begin({ undo: "continue", processes: [{ pid, startTicks: (await idOf(pid)).startTicks - 1 }] });
-  journal.begin({ undo: "end", processes: [{ pid, startTicks: (await idOf(pid)).startTicks - 1 }] });
+  journal.begin({
+    undo: "continue",
+    processes: [{ pid, startTicks: (await idOf(pid)).startTicks - 1 }],
+  });
+  journal.begin({
+    undo: "end",
+    processes: [{ pid, startTicks: (await idOf(pid)).startTicks - 1 }],
+  });
   journal.close();
   process.kill(pid, "SIGSTOP");
   await waitUntil("it is stopped", async () => (await readGroupState(pid)) === "stopped");
@@ -71,22 +77,32 @@ test("heal skips a journal while its owner is running", async () => {
   expect(await heal(file)).toEqual({ done: [], broken: [] });
 });
 
-test.runIf(HAS_NAMESPACES)("without /proc, the journal of a process that still runs is left alone", () => {
-  const bin = freshDir();
-  writeFileSync(join(bin, "ps"), '#!/bin/sh\necho "$OWNER 1 $OWNER 0 S Mon Jan  1 10:00:00 2024 node"\n', {
-    mode: 0o755,
-  });
-  const load = `const nemesis = await import("${new URL("../../dist/nemesis/index.js", import.meta.url).href}");`;
-  const script = `
+test.runIf(HAS_NAMESPACES)(
+  "without /proc, the journal of a process that still runs is left alone",
+  () => {
+    const bin = freshDir();
+    writeFileSync(
+      join(bin, "ps"),
+      '#!/bin/sh\necho "$OWNER 1 $OWNER 0 S Mon Jan  1 10:00:00 2024 node"\n',
+      {
+        mode: 0o755,
+      },
+    );
+    const load = `const nemesis = await import("${new URL("../../dist/nemesis/index.js", import.meta.url).href}");`;
+    const script = `
     mount -t tmpfs kvtest /proc
     sh -c 'export OWNER=$$; echo $$ > owner; exec "$0" --input-type=module -e "$1"' "$0" '${load} await nemesis.openUndoJournal("j");'
     OWNER=$(cat owner) "$0" --input-type=module -e '${load} console.log(await nemesis.heal("j"));'`;
-  // Without /proc, the loader cannot find libraries relative to the program.
-  const env = { PATH: `${bin}:${process.env["PATH"]}`, LD_LIBRARY_PATH: join(process.execPath, "../../lib") };
-  const printed = execFileSync("unshare", ["-Urm", "sh", "-ec", script, process.execPath], {
-    cwd: bin,
-    env,
-    encoding: "utf8",
-  });
-  expect(printed).toBe("null\n");
-});
+    // Without /proc, the loader cannot find libraries relative to the program.
+    const env = {
+      PATH: `${bin}:${process.env["PATH"]}`,
+      LD_LIBRARY_PATH: join(process.execPath, "../../lib"),
+    };
+    const printed = execFileSync("unshare", ["-Urm", "sh", "-ec", script, process.execPath], {
+      cwd: bin,
+      env,
+      encoding: "utf8",
+    });
+    expect(printed).toBe("null\n");
+  },
+);

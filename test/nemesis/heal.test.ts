@@ -1,4 +1,11 @@
-import { appendFileSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -17,7 +24,11 @@ test("heal skips completed entries, and tolerates a truncated last line", async 
   writeFileSync(path, "damaged");
   writeFileSync(`${path}.copy`, "whole");
   const journal = await openUndoJournal(file);
-  const ended = journal.begin({ undo: "file", path: join(folder, "other"), copy: join(folder, "none") });
+  const ended = journal.begin({
+    undo: "file",
+    path: join(folder, "other"),
+    copy: join(folder, "none"),
+  });
   journal.end(ended);
   journal.begin({ undo: "file", path, copy: `${path}.copy` });
   journal.close();
@@ -60,8 +71,13 @@ test("a journal with an undo that kvtest never writes is rejected as a whole", a
   ];
   for (const undo of entries) {
     const file = journalFile();
-    writeFileSync(file, `${JSON.stringify({ journal: 1, owner: null })}\n${JSON.stringify({ n: 1, begun: undo })}\n\n`);
-    await expect(heal(file), undo.undo).rejects.toThrow(`${file}:2: not an entry of an undo journal`);
+    writeFileSync(
+      file,
+      `${JSON.stringify({ journal: 1, owner: null })}\n${JSON.stringify({ n: 1, begun: undo })}\n\n`,
+    );
+    await expect(heal(file), undo.undo).rejects.toThrow(
+      `${file}:2: not an entry of an undo journal`,
+    );
   }
   expect(readFileSync(path, "utf8")).toBe("mine");
 });

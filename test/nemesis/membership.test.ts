@@ -3,7 +3,10 @@ import { createInjector } from "../../nemesis/inject/injector.js";
 import type { System } from "../../nemesis/system.js";
 
 /** A system that only keeps a list of its members. */
-function createSystem(...names: string[]): { readonly system: System; readonly members: Set<string> } {
+function createSystem(...names: string[]): {
+  readonly system: System;
+  readonly members: Set<string>;
+} {
   const members = new Set(names);
   const system: System = {
     targets: [],
@@ -32,8 +35,12 @@ test("a removed member rejoins, and an added one leaves again", async () => {
 
 test("impossible membership changes are reported as unsupported", async () => {
   const { system } = createSystem("n1");
-  expect(await createInjector(system).inject({ f: "remove", who: ["n9"] })).toMatchObject({ why: "n9: not a member" });
-  expect(await createInjector(system).inject({ f: "add", who: ["n1"] })).toMatchObject({ why: "n1: already a member" });
+  expect(await createInjector(system).inject({ f: "remove", who: ["n9"] })).toMatchObject({
+    why: "n9: not a member",
+  });
+  expect(await createInjector(system).inject({ f: "add", who: ["n1"] })).toMatchObject({
+    why: "n1: already a member",
+  });
   expect(await createInjector({ targets: [] }).inject({ f: "add", who: ["n1"] })).toMatchObject({
     kind: "unsupported",
   });

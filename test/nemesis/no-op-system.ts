@@ -62,7 +62,14 @@ const noOpNetwork: Network = {
       nodes.flatMap((from) =>
         nodes
           .filter((to) => to !== from)
-          .map((to) => ({ from, to, passedBytes: 0, heldBytes: 0, heldConnections: 0, delayedBytes: 0 })),
+          .map((to) => ({
+            from,
+            to,
+            passedBytes: 0,
+            heldBytes: 0,
+            heldConnections: 0,
+            delayedBytes: 0,
+          })),
       ),
     ),
 };
@@ -75,6 +82,11 @@ export const createNoOpSystem = (network: Network = noOpNetwork): System => ({
   members: () => Promise.resolve(nodes),
   promote: nothing,
   maintain: () => Promise.resolve(null),
-  custom: { nothing: async () => ({ undo: nothing, evidence: async () => ({ effective: false, evidence: "none" }) }) },
+  custom: {
+    nothing: async () => ({
+      undo: nothing,
+      evidence: async () => ({ effective: false, evidence: "none" }),
+    }),
+  },
   leader: () => Promise.resolve("n2"),
 });

@@ -1,4 +1,7 @@
-/** A fault is effective only if it takes effect on all its nodes, and excuses only what it may have caused. */
+/**
+ * A fault is effective only if it takes effect on all its nodes, and excuses only what it may have
+ * caused.
+ */
 
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/index.js";
@@ -38,7 +41,8 @@ function createSystem(affected: readonly string[], allowed: string[] = []): Syst
     ...noOp,
     targets: noOp.targets.map((target) => ({
       ...(affected.includes(target.name) ? createTarget(target.name) : target),
-      allowExit: (_: string, forMs: number) => void (allowed[nodes.indexOf(target.name as "n1")] = `${forMs}`),
+      allowExit: (_: string, forMs: number) =>
+        void (allowed[nodes.indexOf(target.name as "n1")] = `${forMs}`),
     })),
     members: async () => [...members],
     remove: async (name) => void (affected.includes(name) && members.delete(name)),
@@ -60,14 +64,19 @@ async function findEffect(system: System, fault: Fault): Promise<boolean> {
   return time.advanceUntil(run());
 }
 
-const ON_BOTH = FAULTS.filter((fault) => "who" in fault && !["add", "promote", "custom"].includes(fault.f));
+const ON_BOTH = FAULTS.filter(
+  (fault) => "who" in fault && !["add", "promote", "custom"].includes(fault.f),
+);
 
-test.each(ON_BOTH)("$f of two nodes is not effective if one of them stays as it is", async (example) => {
-  const fault = { ...example, who: nodes };
-  expect(await findEffect(createSystem(["n1", "n2"]), fault)).toBe(true);
-  expect(await findEffect(createSystem(["n1"]), fault)).toBe(false);
-  expect(await findEffect(createSystem(["n2"]), fault)).toBe(false);
-});
+test.each(ON_BOTH)(
+  "$f of two nodes is not effective if one of them stays as it is",
+  async (example) => {
+    const fault = { ...example, who: nodes };
+    expect(await findEffect(createSystem(["n1", "n2"]), fault)).toBe(true);
+    expect(await findEffect(createSystem(["n1"]), fault)).toBe(false);
+    expect(await findEffect(createSystem(["n2"]), fault)).toBe(false);
+  },
+);
 
 test.each([
   ["kill", "state"],
@@ -81,11 +90,27 @@ test.each([
 });
 
 test.each<[string, Fault, readonly string[]]>([
-  ["only a node whose files were damaged", { f: "damage", who: nodes, damage: { kind: "torn" } }, ["Infinity", "0"]],
+  [
+    "only a node whose files were damaged",
+    { f: "damage", who: nodes, damage: { kind: "torn" } },
+    ["Infinity", "0"],
+  ],
   ["only a node that was wiped", { f: "wipe", who: nodes }, ["Infinity", "0"]],
-  ["no node after a power failure", { f: "damage", who: nodes, damage: { kind: "lose-unsynced" } }, ["0", "0"]],
-  ["a node whose disk failed, for a moment,", { f: "disk", who: ["n1"], failure: { kind: "full" } }, ["2000"]],
-  ["no node whose disk was slow", { f: "disk", who: nodes, failure: { kind: "slow", on: "write", delayMs: 1 } }, []],
+  [
+    "no node after a power failure",
+    { f: "damage", who: nodes, damage: { kind: "lose-unsynced" } },
+    ["0", "0"],
+  ],
+  [
+    "a node whose disk failed, for a moment,",
+    { f: "disk", who: ["n1"], failure: { kind: "full" } },
+    ["2000"],
+  ],
+  [
+    "no node whose disk was slow",
+    { f: "disk", who: nodes, failure: { kind: "slow", on: "write", delayMs: 1 } },
+    [],
+  ],
   ["no node that was killed", { f: "kill", who: nodes }, []],
 ])("%s may exit after the fault", async (_, fault, allowedForMs) => {
   const allowed: string[] = [];
@@ -98,7 +123,13 @@ test.each([
   ["that finds nothing to change excuses no violation", [], "invalid"],
 ])("damage %s", async (_, affected, status) => {
   const time = new VirtualTime();
-  const events: object[] = ["invoke", "ok"].map((type) => ({ process: 0, type, f: "write", key: "x", value: 1 }));
+  const events: object[] = ["invoke", "ok"].map((type) => ({
+    process: 0,
+    type,
+    f: "write",
+    key: "x",
+    value: 1,
+  }));
   const fault = { f: "damage", who: ["n1"], damage: { kind: "torn" } } as const;
   await time.advanceUntil(
     runSchedule({
@@ -109,8 +140,12 @@ test.each([
         void events.push({ process: "nemesis", type: "info", f, fault: id, phase, value }),
     }),
   );
-  events.push(...["invoke", "ok"].map((type) => ({ process: 0, type, f: "read", key: "x", value: null })));
-  const text = events.map((event, index) => JSON.stringify({ index, time: index, ...event })).join("\n");
+  events.push(
+    ...["invoke", "ok"].map((type) => ({ process: 0, type, f: "read", key: "x", value: null })),
+  );
+  const text = events
+    .map((event, index) => JSON.stringify({ index, time: index, ...event }))
+    .join("\n");
   expect(checkHistory(text, { unpromised: ["damage"] }).verdict.status).toBe(status);
 });
 
@@ -128,6 +163,8 @@ test.each(FAULTS.filter((fault) => "links" in fault || "grudge" in fault))(
     });
     let reads = 0;
     const counters = async () => [count("n1", "n2", 5), count("n2", "n1", ++reads)];
-    expect(await findEffect({ ...system, network: { ...system.network!, counters } }, fault)).toBe(false);
+    expect(await findEffect({ ...system, network: { ...system.network!, counters } }, fault)).toBe(
+      false,
+    );
   },
 );

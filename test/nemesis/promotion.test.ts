@@ -26,7 +26,10 @@ test("the first follower that can be promoted becomes the leader, and stays lead
   await injected.undo();
   expect(await injector.revertAll()).toEqual([]);
   expect(system.current).toBe("n2");
-  expect(await injected.evidence()).toEqual({ effective: true, evidence: "leader was n1, then n2" });
+  expect(await injected.evidence()).toEqual({
+    effective: true,
+    evidence: "leader was n1, then n2",
+  });
 });
 
 test("the evidence waits for a late leader change, and a promotion without one is not effective", async () => {

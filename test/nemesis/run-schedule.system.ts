@@ -18,13 +18,17 @@ afterEach(async () => {
   for (const cluster of open.splice(0)) await cluster.close();
 });
 
-async function startCluster(options: { readonly traffic: boolean } = { traffic: true }): Promise<ExternalCluster> {
+async function startCluster(
+  options: { readonly traffic: boolean } = { traffic: true },
+): Promise<ExternalCluster> {
   const cluster = await startExternalCluster(nodes, options);
   open.push(cluster);
   return cluster;
 }
 
-const createSchedule = (...faults: readonly [atMs: number, forMs: number, fault: Fault][]): TimedFault[] =>
+const createSchedule = (
+  ...faults: readonly [atMs: number, forMs: number, fault: Fault][]
+): TimedFault[] =>
   faults.map(([atMs, forMs, fault], i) => ({ id: `f${i + 1}`, atMs, forMs, fault }));
 
 const partition: Fault = { f: "partition", shape: "one", grudge: isolate("n1", nodes) };
@@ -34,17 +38,27 @@ async function expectRecovered(cluster: ExternalCluster): Promise<void> {
   const { system, links } = cluster;
   for (const target of system.targets) expect(await target.state(), target.name).toBe("running");
   for (const name of nodes) expect(await readGroupState(cluster.pgid(name))).toBe("running");
-  const passed = async (): Promise<number[]> => (await links.counters()).map(({ passedBytes }) => passedBytes);
+  const passed = async (): Promise<number[]> =>
+    (await links.counters()).map(({ passedBytes }) => passedBytes);
   const before = await passed();
-  await waitUntil("every link passes bytes", async () => (await passed()).every((bytes, i) => bytes > before[i]!));
+  await waitUntil("every link passes bytes", async () =>
+    (await passed()).every((bytes, i) => bytes > before[i]!),
+  );
 }
 
 const isEffective = ({ begun, effective }: FaultOutcome): boolean => begun && effective;
 
 /** Runs a drawn schedule and checks the order and times of its events. */
-async function runDrawnSchedule(cluster: ExternalCluster, drawSeed: number): Promise<readonly FaultOutcome[]> {
+async function runDrawnSchedule(
+  cluster: ExternalCluster,
+  drawSeed: number,
+): Promise<readonly FaultOutcome[]> {
   const kinds = ["partition", "kill", "pause", "delay"] as const;
-  const faults = drawSchedule(kinds, 2, { nodes, shapes: ["one", "bridge", "leader"], seed: drawSeed });
+  const faults = drawSchedule(kinds, 2, {
+    nodes,
+    shapes: ["one", "bridge", "leader"],
+    seed: drawSeed,
+  });
   const events: { readonly event: ScheduleEvent; readonly ms: number }[] = [];
   const startedAt = performance.now();
   const result = await runSchedule({
@@ -61,8 +75,9 @@ async function runDrawnSchedule(cluster: ExternalCluster, drawSeed: number): Pro
     // How late an event may be depends on the machine; the next test uses virtual time.
     expect([begin!.event.phase, end!.event.phase, more.length]).toEqual(["begin", "end", 0]);
     expect(begin!.ms).toBeGreaterThanOrEqual(atMs - 1);
-    if (result.outcomes.find((outcome) => outcome.id === id)?.begun === true)
+    if (result.outcomes.find((outcome) => outcome.id === id)?.begun === true) {
       expect(end!.ms).toBeGreaterThanOrEqual(atMs + forMs - 1);
+    }
   }
   return result.outcomes;
 }
@@ -70,12 +85,14 @@ async function runDrawnSchedule(cluster: ExternalCluster, drawSeed: number): Pro
 test("every fault of a drawn schedule happens at its time and is effective, and the system recovers", async () => {
   const cluster = await startCluster();
   let outcomes: readonly FaultOutcome[] = [];
-  // On a busy machine, a node may still be down when the next fault begins. Then another schedule is run.
+  // On a busy machine, a node may still be down when the next fault begins. Then another schedule
+  // is run.
   for (let tries = 0; tries < 4 && (tries === 0 || !outcomes.every(isEffective)); tries++) {
     outcomes = await runDrawnSchedule(cluster, seed + tries);
     const others = outcomes.filter((outcome) => !isEffective(outcome));
-    for (const { evidence } of others)
+    for (const { evidence } of others) {
       expect(evidence).toMatch(/^unsupported: n\d is down already(; n\d is down already)*$/);
+    }
     await expectRecovered(cluster);
   }
   expect(outcomes.filter((outcome) => !isEffective(outcome))).toEqual([]);
@@ -91,17 +108,34 @@ test("events record the resolved leader and grudge, and the evidence", async () 
     [1_000, 100, { f: "kill", who: ["n3"] }],
     [1_200, 700, { f: "delay", links: [{ from: CLIENTS, to: "n1" }], latencyMs: 10, jitterMs: 5 }],
   );
-  const { outcomes } = await runSchedule({ schedule, system: cluster.system, onEvent: (event) => events.push(event) });
-  const value = (id: string, phase: string): unknown => events.find((e) => e.id === id && e.phase === phase)?.value;
-  expect(value("f1", "begin")).toEqual({ shape: "leader", grudge: isolate("n2", nodes), leader: "n2" });
+  const { outcomes } = await runSchedule({
+    schedule,
+    system: cluster.system,
+    onEvent: (event) => events.push(event),
+  });
+  const value = (id: string, phase: string): unknown =>
+    events.find((e) => e.id === id && e.phase === phase)?.value;
+  expect(value("f1", "begin")).toEqual({
+    shape: "leader",
+    grudge: isolate("n2", nodes),
+    leader: "n2",
+  });
   expect(value("f2", "begin")).toEqual({ nodes: ["n2"], leader: "n2" });
   expect(value("f3", "begin")).toEqual({ nodes: ["n3"] });
-  expect(value("f4", "begin")).toEqual({ links: [{ from: CLIENTS, to: "n1" }], latencyMs: 10, jitterMs: 5 });
+  expect(value("f4", "begin")).toEqual({
+    links: [{ from: CLIENTS, to: "n1" }],
+    latencyMs: 10,
+    jitterMs: 5,
+  });
   expect(outcomes.map(({ effective }) => effective)).toEqual([true, true, true, true]);
-  expect(outcomes[0]!.evidence).toMatch(/^[1-9]\d* bytes, \d+ connections held on 4 of 4 links \(n1 > n2/);
+  expect(outcomes[0]!.evidence).toMatch(
+    /^[1-9]\d* bytes, \d+ connections held on 4 of 4 links \(n1 > n2/,
+  );
   expect(outcomes[1]!.evidence).toMatch(/^n2 was stopped after \d+ ms, running again$/);
   expect(outcomes[2]!.evidence).toMatch(/^n3 was gone after \d+ ms, running again$/);
-  expect(outcomes[3]!.evidence).toMatch(/^[1-9]\d* bytes delayed on 1 of 1 links \(clients > n1\)$/);
+  expect(outcomes[3]!.evidence).toMatch(
+    /^[1-9]\d* bytes delayed on 1 of 1 links \(clients > n1\)$/,
+  );
 });
 
 test("ineffective and impossible faults are reported as such", async () => {
@@ -158,7 +192,11 @@ test("aborting undoes all active faults immediately, and starts no more", async 
     [0, 60_000, partition],
     [0, 60_000, { f: "pause", who: ["n2"] }],
     [0, 60_000, { f: "kill", who: ["n3"] }],
-    [0, 60_000, { f: "delay", links: [{ from: "n2", to: CLIENTS }], latencyMs: 5_000, jitterMs: 0 }],
+    [
+      0,
+      60_000,
+      { f: "delay", links: [{ from: "n2", to: CLIENTS }], latencyMs: 5_000, jitterMs: 0 },
+    ],
     [30_000, 60_000, { f: "kill", who: ["n1"] }],
   );
   const running = runSchedule({
@@ -207,7 +245,11 @@ test("a failed undo does not affect the others, and is retried at the end", asyn
     [0, 700, partition],
     [0, 200, { f: "kill", who: ["n3"] }],
   );
-  const { outcomes, errors, broken } = await runSchedule({ schedule, system, onEvent: () => undefined });
+  const { outcomes, errors, broken } = await runSchedule({
+    schedule,
+    system,
+    onEvent: () => undefined,
+  });
   expect(outcomes.map(({ effective }) => effective)).toEqual([true, true, true]);
   expect(errors).toEqual(["f1 pause: not yet"]);
   expect(broken).toEqual([]);
@@ -222,9 +264,12 @@ test("revertAll reports what it cannot revert, and reverts everything else", asy
     targets: [n1!, { ...n2!, start: () => new Promise(() => undefined) }, n3!],
   };
   const injector = createInjector(system, { operationTimeoutMs: 5_000 });
-  for (const fault of [partition, { f: "kill", who: ["n2", "n3"] }] satisfies Fault[])
+  for (const fault of [partition, { f: "kill", who: ["n2", "n3"] }] satisfies Fault[]) {
     expect((await injector.inject(fault)).kind).toBe("done");
-  expect((await injector.revertAll()).map(({ message }) => message)).toEqual(["start of n2 took longer than 5000 ms"]);
+  }
+  expect((await injector.revertAll()).map(({ message }) => message)).toEqual([
+    "start of n2 took longer than 5000 ms",
+  ]);
   expect(await n3!.state()).toBe("running");
   await n2!.start();
   expect(await injector.revertAll(), "nothing is left to revert").toEqual([]);
@@ -251,13 +296,25 @@ test("a fault that fails half-way is reverted", async () => {
 test("overlapping partitions and pauses compose: ending one keeps what the other needs", async () => {
   const cluster = await startCluster();
   const injector = createInjector(cluster.system);
-  const faults: Fault[] = [partition, { f: "partition", shape: "one", grudge: isolate("n2", nodes) }];
+  const faults: Fault[] = [
+    partition,
+    { f: "partition", shape: "one", grudge: isolate("n2", nodes) },
+  ];
   const [first, second] = await Promise.all(faults.map((fault) => injector.inject(fault)));
-  const [firstPause, secondPause] = await Promise.all([1, 2].map(() => injector.inject({ f: "pause", who: ["n3"] })));
-  if (first?.kind !== "done" || second?.kind !== "done" || firstPause?.kind !== "done" || secondPause?.kind !== "done")
+  const [firstPause, secondPause] = await Promise.all(
+    [1, 2].map(() => injector.inject({ f: "pause", who: ["n3"] })),
+  );
+  if (
+    first?.kind !== "done" ||
+    second?.kind !== "done" ||
+    firstPause?.kind !== "done" ||
+    secondPause?.kind !== "done"
+  ) {
     throw new Error("not injected");
+  }
   const held = async (from: string, to: string): Promise<number> =>
-    (await cluster.links.counters()).find((link) => link.from === from && link.to === to)!.heldBytes;
+    (await cluster.links.counters()).find((link) => link.from === from && link.to === to)!
+      .heldBytes;
   await first.undo();
   await firstPause.undo();
   const before = await held("n1", "n2");
@@ -276,7 +333,10 @@ test("a node killed while it is paused is paused again after its restart, until 
   if (pause.kind !== "done" || kill.kind !== "done") throw new Error("not injected");
   expect(await cluster.system.targets[0]!.state()).toBe("gone");
   await kill.undo();
-  await waitUntil("it is paused again", async () => (await cluster.system.targets[0]!.state()) === "stopped");
+  await waitUntil(
+    "it is paused again",
+    async () => (await cluster.system.targets[0]!.state()) === "stopped",
+  );
   await pause.undo();
   expect((await kill.evidence()).effective && (await pause.evidence()).effective).toBe(true);
   await expectRecovered(cluster);
@@ -302,7 +362,9 @@ test("a fault that waits for an election begins when the leader changes, and las
   const startedAt = performance.now();
   const stop = setTimeout(() => cluster.setLeader("n2"), 400);
   const result = await runSchedule({
-    schedule: [{ id: "f1", atMs: 50, forMs: 200, after: "election", fault: { f: "pause", who: "leader" } }],
+    schedule: [
+      { id: "f1", atMs: 50, forMs: 200, after: "election", fault: { f: "pause", who: "leader" } },
+    ],
     system: cluster.system,
     startedAt,
     onEvent: () => began.push(performance.now() - startedAt),
@@ -318,7 +380,13 @@ test("a fault that waits for an election begins when the leader changes, and las
 
 test("a fault that waits for an election does not begin without one, and the reason is reported", async () => {
   const cluster = await startCluster({ traffic: false });
-  const waiting: TimedFault = { id: "f1", atMs: 0, forMs: 50, after: "election", fault: { f: "pause", who: ["n1"] } };
+  const waiting: TimedFault = {
+    id: "f1",
+    atMs: 0,
+    forMs: 50,
+    after: "election",
+    fault: { f: "pause", who: ["n1"] },
+  };
   const withoutElection = await runSchedule({
     schedule: [waiting],
     system: cluster.system,
@@ -329,7 +397,11 @@ test("a fault that waits for an election does not begin without one, and the rea
     { begun: false, effective: false, evidence: expect.stringContaining("leader did not change") },
   ]);
   const { targets } = cluster.system;
-  const leaderless = await runSchedule({ schedule: [waiting], system: { targets }, onEvent: () => undefined });
+  const leaderless = await runSchedule({
+    schedule: [waiting],
+    system: { targets },
+    onEvent: () => undefined,
+  });
   expect(leaderless.outcomes).toMatchObject([
     { begun: false, evidence: expect.stringContaining("does not report its leader") },
   ]);

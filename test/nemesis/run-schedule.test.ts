@@ -14,7 +14,9 @@ const seed = chooseSeed("run-schedule");
 
 const nodes = ["n1", "n2", "n3"];
 
-const createSchedule = (...faults: readonly [atMs: number, forMs: number, fault: Fault][]): TimedFault[] =>
+const createSchedule = (
+  ...faults: readonly [atMs: number, forMs: number, fault: Fault][]
+): TimedFault[] =>
   faults.map(([atMs, forMs, fault], i) => ({ id: `f${i + 1}`, atMs, forMs, fault }));
 
 const partition: Fault = { f: "partition", shape: "one", grudge: isolate("n1", nodes) };
@@ -26,14 +28,26 @@ function createInstantSystem(): System {
     let state: "running" | "stopped" | "gone" = "running";
     const become = (next: typeof state) => async () => void (state = next);
     const [kill, pause] = [become("gone"), become("stopped")];
-    return { ...target, state: async () => state, kill, pause, start: become("running"), resume: become("running") };
+    return {
+      ...target,
+      state: async () => state,
+      kill,
+      pause,
+      start: become("running"),
+      resume: become("running"),
+    };
   });
   return { ...system, targets };
 }
 
 test("if operations take no time, every fault begins and ends to the millisecond", async () => {
   const kinds = ["partition", "kill", "pause", "delay"] as const;
-  const faults = drawSchedule(kinds, 10, { nodes: ["n1", "n2"], shapes: ["one"], hasLeader: false, seed });
+  const faults = drawSchedule(kinds, 10, {
+    nodes: ["n1", "n2"],
+    shapes: ["one"],
+    hasLeader: false,
+    seed,
+  });
   const time = new VirtualTime();
   const events = new Map<string, number>();
   const running = runSchedule({
@@ -52,17 +66,25 @@ test("if operations take no time, every fault begins and ends to the millisecond
 test("nodes that cannot be restarted are not killed", async () => {
   let kills = 0;
   const kill = async (): Promise<void> => void (kills += 1);
-  const injected = await createInjector({ targets: [{ name: "n1", kill }] }).inject({ f: "kill", who: ["n1"] });
+  const injected = await createInjector({ targets: [{ name: "n1", kill }] }).inject({
+    f: "kill",
+    who: ["n1"],
+  });
   expect(injected).toEqual({
     kind: "unsupported",
     why: 'n1 does not support "start", so the fault could not be undone',
   });
   expect(kills).toBe(0);
-  expect(await createInjector({ targets: [] }).inject(partition)).toMatchObject({ kind: "unsupported" });
+  expect(await createInjector({ targets: [] }).inject(partition)).toMatchObject({
+    kind: "unsupported",
+  });
 });
 
 /** What happens to a kill from 100 to 1,100 ms, with virtual times. */
-async function traceKill(waiting: Partial<TimedFault>, writesAtMs: readonly number[]): Promise<readonly string[]> {
+async function traceKill(
+  waiting: Partial<TimedFault>,
+  writesAtMs: readonly number[],
+): Promise<readonly string[]> {
   const time = new VirtualTime();
   const trace: string[] = [];
   const note = async (what: string): Promise<void> => void trace.push(`${time.nowMs()} ${what}`);
@@ -70,12 +92,17 @@ async function traceKill(waiting: Partial<TimedFault>, writesAtMs: readonly numb
   time.after(5_000, () => end.abort());
   const { outcomes } = await time.advanceUntil(
     runSchedule({
-      schedule: [{ id: "f1", atMs: 100, forMs: 1_000, fault: { f: "kill", who: ["n1"] }, ...waiting }],
-      system: { targets: [{ name: "n1", kill: () => note("SIGKILL"), start: () => note("start") }] },
+      schedule: [
+        { id: "f1", atMs: 100, forMs: 1_000, fault: { f: "kill", who: ["n1"] }, ...waiting },
+      ],
+      system: {
+        targets: [{ name: "n1", kill: () => note("SIGKILL"), start: () => note("start") }],
+      },
       injector: { time },
       signal: end.signal,
       watchWrites: (onWrite) => writesAtMs.forEach((ms) => void time.after(ms, onWrite)),
-      onEvent: ({ phase, value }) => void note(value["after"] === "write" ? `${phase} after a write` : phase),
+      onEvent: ({ phase, value }) =>
+        void note(value["after"] === "write" ? `${phase} after a write` : phase),
     }),
   );
   return outcomes[0]!.begun ? trace : [outcomes[0]!.evidence];
@@ -92,18 +119,31 @@ test("a kill after a write follows the first acknowledgement after its time, and
     "1300 start",
     "1300 end",
   ]);
-  expect(await traceKill({ after: "write" }, [50])).toEqual(["no write was acknowledged before the run ended"]);
+  expect(await traceKill({ after: "write" }, [50])).toEqual([
+    "no write was acknowledged before the run ended",
+  ]);
 });
 
 test("a kill with a limited wait ends on time, and says whether it followed a write", async () => {
   const waiting = { after: "write", withinMs: 500 } as const;
-  expect(await traceKill(waiting, [300])).toEqual(["300 begin after a write", "300 SIGKILL", "1100 start", "1100 end"]);
-  expect(await traceKill(waiting, [700])).toEqual(["600 begin", "600 SIGKILL", "1100 start", "1100 end"]);
+  expect(await traceKill(waiting, [300])).toEqual([
+    "300 begin after a write",
+    "300 SIGKILL",
+    "1100 start",
+    "1100 end",
+  ]);
+  expect(await traceKill(waiting, [700])).toEqual([
+    "600 begin",
+    "600 SIGKILL",
+    "1100 start",
+    "1100 end",
+  ]);
 });
 
 test("no node goes down during a change of members that takes longer than planned", async () => {
   const time = new VirtualTime();
-  const remove = async (): Promise<void> => void (await sleepUntil(1_000, new AbortController().signal, time));
+  const remove = async (): Promise<void> =>
+    void (await sleepUntil(1_000, new AbortController().signal, time));
   const events: string[] = [];
   const running = runSchedule({
     schedule: createSchedule(
@@ -117,14 +157,20 @@ test("no node goes down during a change of members that takes longer than planne
     onEvent: ({ id, phase }) => phase === "begin" && events.push(`${id} ${time.nowMs()}`),
   });
   const { outcomes } = await time.advanceUntil(running);
-  expect(outcomes[1]).toMatchObject({ begun: false, evidence: "skipped: the change of members f1 has not ended" });
+  expect(outcomes[1]).toMatchObject({
+    begun: false,
+    evidence: "skipped: the change of members f1 has not ended",
+  });
   expect(events).toEqual(["f2 300", "f3 400", "f1 1000", "f4 1000"]);
 });
 
 test("two faults that are due at once do not both change the files of a node", async () => {
   const system = createInstantSystem();
   let wipes = 0;
-  const injector = createInjector({ ...system, targets: [{ ...system.targets[0]!, wipe: async () => ++wipes }] });
+  const injector = createInjector({
+    ...system,
+    targets: [{ ...system.targets[0]!, wipe: async () => ++wipes }],
+  });
   await Promise.all([1, 2].map(() => injector.inject({ f: "wipe", who: ["n1"] })));
   expect(wipes).toBe(1);
 });

@@ -13,13 +13,26 @@ import type { Step, Trial } from "../../src/core/trial.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
-const RAFT = { mode: "raft", nodes: 3, simulate: true, random: true, nemesis: "partition,kill,pause" };
+const RAFT = {
+  mode: "raft",
+  nodes: 3,
+  simulate: true,
+  random: true,
+  nemesis: "partition,kill,pause",
+};
 
-/** A step, with the name of its part of the trial. `isFollowed`: the next one begins before the cluster has recovered. */
+/**
+ * A step, with the name of its part of the trial. `isFollowed`: the next one begins before the
+ * cluster has recovered.
+ */
 type DrawnStep = Step & { readonly name: string; readonly isFollowed: boolean };
 
 /** The steps on a cluster with this failover time, where these kinds have no effect. */
-function drawAll(planned: PlannedTest, failoverMs: number | null, idle: readonly string[] = []): DrawnStep[] {
+function drawAll(
+  planned: PlannedTest,
+  failoverMs: number | null,
+  idle: readonly string[] = [],
+): DrawnStep[] {
   const trials = createPlan(planned).trials({ leader: null });
   const drawn: DrawnStep[] = [];
   let elapsedMs = 0;
@@ -42,16 +55,30 @@ function drawAll(planned: PlannedTest, failoverMs: number | null, idle: readonly
 
 async function planStore(definition: object, options: object, seed = 1): Promise<PlannedTest> {
   const method = () => Promise.resolve(null);
-  const client = () => ({ read: method, write: method, acquireLock: method, releaseLock: method, renewLock: method });
-  const loaded = await loadDatabase({ name: "store", start: { command: "store" }, client, ...definition }, ".");
+  const client = () => ({
+    read: method,
+    write: method,
+    acquireLock: method,
+    releaseLock: method,
+    renewLock: method,
+  });
+  const loaded = await loadDatabase(
+    { name: "store", start: { command: "store" }, client, ...definition },
+    ".",
+  );
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
-  return requirePlan(withOptions(loaded.value, { network: "links", random: true, ...options }), seed);
+  return requirePlan(
+    withOptions(loaded.value, { network: "links", random: true, ...options }),
+    seed,
+  );
 }
 
 test("faults last in relation to the failover time that was measured", () => {
   for (const failoverMs of [50, 3000]) {
     const trials = drawAll(planReference({ ...RAFT, timeLimit: 0.2 * failoverMs }, 1), failoverMs);
-    const lengths = trials.filter(({ name }) => name === "leader paused").map(({ faults }) => faults[0]!.forMs);
+    const lengths = trials
+      .filter(({ name }) => name === "leader paused")
+      .map(({ faults }) => faults[0]!.forMs);
     expect(lengths.length).toBeGreaterThan(0);
     expect(lengths.filter((ms) => ms < 0.5 * failoverMs || ms > 4 * failoverMs)).toEqual([]);
   }
@@ -65,38 +92,61 @@ test("a leader that is not replaced is waited for once, and a fixed one never", 
 });
 
 test("a long run has the situations that matter in a replicated log", () => {
-  const trials = drawAll(planReference({ ...RAFT, nemesis: `${RAFT.nemesis},remove`, timeLimit: 60 }, 1), 200);
+  const trials = drawAll(
+    planReference({ ...RAFT, nemesis: `${RAFT.nemesis},remove`, timeLimit: 60 }, 1),
+    200,
+  );
   const names = trials.map(({ name }) => name).join("\n");
-  for (const name of [/^leader isolated$/m, /during many writes/, /^remove and /m, / and kill/])
+  for (const name of [/^leader isolated$/m, /during many writes/, /^remove and /m, / and kill/]) {
     expect(names).toMatch(name);
+  }
   expect(trials.some(({ isFollowed }) => isFollowed)).toBe(true);
 });
 
 test("a kind without an effect is drawn less", () => {
   const planned = planReference({ ...RAFT, nemesis: "kill,delay,packet", timeLimit: 200 }, 1);
   const count = (idle: readonly string[]) =>
-    drawAll(planned, 200, idle).filter(({ faults }) => faults.some(({ fault }) => fault.f === "delay")).length;
+    drawAll(planned, 200, idle).filter(({ faults }) =>
+      faults.some(({ fault }) => fault.f === "delay"),
+    ).length;
   expect(count(["delay"])).toBeLessThan(count([]) / 4);
 });
 
 test("each kind that was named gets a turn, however short the run is", () => {
-  const trials = drawAll(planReference({ ...RAFT, nemesis: "kill,delay,packet,rolling", timeLimit: 0.1 }, 1), 200);
+  const trials = drawAll(
+    planReference({ ...RAFT, nemesis: "kill,delay,packet,rolling", timeLimit: 0.1 }, 1),
+    200,
+  );
   const kinds = new Set(trials.flatMap(({ faults }) => faults.map(({ fault }) => fault.f)));
   expect(kinds).toEqual(new Set(["kill", "delay", "packet", "rolling"]));
 });
 
 test("a kind that had no effect gets a second turn", () => {
-  const trials = drawAll(planReference({ ...RAFT, nemesis: "kill,delay", timeLimit: 0.1 }, 1), 200, ["delay"]);
-  expect(trials.flatMap(({ faults }) => faults).filter(({ fault }) => fault.f === "delay")).toHaveLength(2);
+  const trials = drawAll(
+    planReference({ ...RAFT, nemesis: "kill,delay", timeLimit: 0.1 }, 1),
+    200,
+    ["delay"],
+  );
+  expect(
+    trials.flatMap(({ faults }) => faults).filter(({ fault }) => fault.f === "delay"),
+  ).toHaveLength(2);
 });
 
 test("with leases, one node is soon paused for several of them", async () => {
   for (let seed = 1; seed <= 10; seed++) {
-    const options = { nemesis: "partition,kill,pause", workload: "lock", set: { "workload.lease": 3000 } };
+    const options = {
+      nemesis: "partition,kill,pause",
+      workload: "lock",
+      set: { "workload.lease": 3000 },
+    };
     const trials = drawAll(await planStore({}, options, seed), 10).slice(0, 2);
-    const pauses = trials.flatMap(({ faults }) => faults).filter(({ fault }) => fault.f === "pause");
+    const pauses = trials
+      .flatMap(({ faults }) => faults)
+      .filter(({ fault }) => fault.f === "pause");
     expect(pauses.filter(({ forMs }) => forMs >= 9000)).toContainEqual(
-      expect.objectContaining({ fault: expect.objectContaining({ who: [expect.stringMatching(/^n/)] }) }),
+      expect.objectContaining({
+        fault: expect.objectContaining({ who: [expect.stringMatching(/^n/)] }),
+      }),
     );
   }
 });
@@ -111,16 +161,26 @@ test("where leases are renewed, one client is soon cut off for several of them",
 
 test("data is destroyed only in one minority, and a store in memory never loses two nodes at once", async () => {
   const campaign = { withFaults: ["wipe"], withoutFaults: ["kill-all"] };
-  const trials = drawAll(await planStore({ campaign }, { nemesis: "kill,pause,wipe", timeLimit: 200 }), 10);
+  const trials = drawAll(
+    await planStore({ campaign }, { nemesis: "kill,pause,wipe", timeLimit: 200 }),
+    10,
+  );
   const listHit = ({ faults }: DrawnStep, kinds: readonly string[]) =>
     faults.flatMap(({ fault }) => (kinds.includes(fault.f) && "who" in fault ? fault.who : []));
   expect(new Set(trials.flatMap((trial) => listHit(trial, ["wipe"]))).size).toBe(1);
-  for (const trial of trials) expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.isFollowed ? 1 : 2);
+  for (const trial of trials) {
+    expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.isFollowed ? 1 : 2);
+  }
 });
 
 test("a run measures the failover time of its cluster", async () => {
   const measure = async (electionTimeout: string): Promise<number> => {
-    const options = { ...RAFT, set: { "election-timeout": electionTimeout, heartbeat: 10 }, rate: 20, timeLimit: 6 };
+    const options = {
+      ...RAFT,
+      set: { "election-timeout": electionTimeout, heartbeat: 10 },
+      rate: 20,
+      timeLimit: 6,
+    };
     const { history, verdict } = await runTest(planReference(options, 1), { out: null });
     expect(verdict.status).toBe("valid");
     return (history.run!.find(({ f }) => f === "failover")!.value as { ms: number }).ms;
@@ -153,17 +213,23 @@ test("--like and --faults repeat the trials that a run has drawn", async () => {
   const run = async (out: string, words: string) => {
     expect((await kvtestHere(["run", "--out", out, ...words.split(" ")], dir)).exitCode).toBe(0);
     const lines = readFileSync(join(dir, out, "latest/history.jsonl"), "utf8").split("\n");
-    return lines.filter((line) => line.includes('"f":"trial"')).map((line) => JSON.parse(line).value.name);
+    return lines
+      .filter((line) => line.includes('"f":"trial"'))
+      .map((line) => JSON.parse(line).value.name);
   };
   const drawn = await run("a", `${store} --nemesis partition,kill,pause --random --time-limit 5`);
   expect(drawn.length).toBeGreaterThan(2);
-  expect([await run("b", "--like a/latest"), await run("c", `${store} --faults a/latest`)]).toEqual([drawn, drawn]);
+  expect([await run("b", "--like a/latest"), await run("c", `${store} --faults a/latest`)]).toEqual(
+    [drawn, drawn],
+  );
   rmSync(dir, { recursive: true });
 });
 
 test("the shortest series has only the trials that a violation needs", async () => {
   const planned = planReference(RAFT, 1);
-  const trials = "abcdefg".split("").map((name): Trial => ({ name, steps: [{ faults: [], forMs: 9 }] }));
+  const trials = "abcdefg"
+    .split("")
+    .map((name): Trial => ({ name, steps: [{ faults: [], forMs: 9 }] }));
   const nameTrials = ({ written }: PlannedTest) => written!.map(({ name }) => name).join("");
   const shorten = async (needed: RegExp) => {
     const reproduces = async (one: PlannedTest) => needed.test(nameTrials(one));

@@ -14,7 +14,9 @@ function unfold(planned: PlannedTest, leader: string | null = null) {
   const plan = createPlan(planned).trials({ leader });
   const trials: Trial[] = [];
   for (let next = plan.next(); ; next = plan.next({ steps: [], elapsedMs: 0 })) {
-    if (next.done === true) return { trials, untested: [...next.value, ...(planned.test.nemesis.omitted ?? [])] };
+    if (next.done === true) {
+      return { trials, untested: [...next.value, ...(planned.test.nemesis.omitted ?? [])] };
+    }
     trials.push(next.value);
   }
 }
@@ -24,7 +26,11 @@ const listNames = (planned: PlannedTest, leader?: string): readonly string[] =>
 const listUntested = (planned: PlannedTest): readonly string[] =>
   unfold(planned).untested.map(({ what, why }) => `${what}: ${why}`);
 
-async function planStore(definition: object, options: object = { trials: "all" }, seed = 1): Promise<PlannedTest> {
+async function planStore(
+  definition: object,
+  options: object = { trials: "all" },
+  seed = 1,
+): Promise<PlannedTest> {
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   const start = { command: "store", args: ["{port}", "{data}", "{peers}"] };
   const loaded = await loadDatabase({ name: "store", start, http, ...definition }, ".");
@@ -33,7 +39,11 @@ async function planStore(definition: object, options: object = { trials: "all" }
 }
 
 test("the seed varies the order and the timing of the trials, but not which there are", () => {
-  for (const options of [{ nemesis: "partition" }, { nemesis: "kill,pause", mode: "raft" }, { trials: "all" }]) {
+  for (const options of [
+    { nemesis: "partition" },
+    { nemesis: "kill,pause", mode: "raft" },
+    { trials: "all" },
+  ]) {
     const plans = Array.from({ length: 20 }, (_, seed) => planReference(options, seed));
     expect(new Set(plans.map((one) => listNames(one).toSorted().join())).size).toBe(1);
     expect(new Set(plans.map((one) => listNames(one).join())).size).toBeGreaterThan(10);
@@ -48,23 +58,31 @@ test.each(["0.5s", "3s", "15s", "5m"])(
     expect(listNames(planned)).toEqual(expect.arrayContaining(["leader isolated", "leader down"]));
     const { trials } = unfold(planned);
     expect(sumDurations(trials)).toBe(planned.test.timeLimitMs);
-    for (const { faults, forMs } of trials.flatMap(({ steps }) => steps))
+    for (const { faults, forMs } of trials.flatMap(({ steps }) => steps)) {
       for (const fault of faults) expect(fault.atMs + fault.forMs).toBeLessThanOrEqual(forMs);
+    }
   },
 );
 
 test("trials that do not fit into the time are listed, and time that is left gets drawn faults", () => {
-  expect(listUntested(planReference({ nemesis: "partition" }))).toContain("n3 isolated: no time; add --trials all");
+  expect(listUntested(planReference({ nemesis: "partition" }))).toContain(
+    "n3 isolated: no time; add --trials all",
+  );
   const long = planReference({ nemesis: "partition", timeLimit: "2m" });
-  expect([listUntested(long), listNames(long)]).toEqual([[], expect.arrayContaining(["partition"])]);
+  expect([listUntested(long), listNames(long)]).toEqual([
+    [],
+    expect.arrayContaining(["partition"]),
+  ]);
 });
 
 test("without a leader, the whole plan hits every node, and says which faults the store does not promise to survive", async () => {
   const planned = await planStore({});
   const names = listNames(planned);
-  for (const node of ["n1", "n2", "n3"])
-    for (const what of ["down", "isolated", "paused", "cannot send", "cannot receive"])
+  for (const node of ["n1", "n2", "n3"]) {
+    for (const what of ["down", "isolated", "paused", "cannot send", "cannot receive"]) {
       expect(names).toContain(`${node} ${what}`);
+    }
+  }
   expect([names[0], names.at(-1)]).toEqual(["no fault", "restart after many writes"]);
   expect(names.filter((name) => name === "all nodes killed")).toHaveLength(3);
   expect(listUntested(planned)).toContain(
@@ -76,12 +94,16 @@ test("without a leader, the whole plan hits every node, and says which faults th
 test("a store that keeps its data in memory never loses more than a minority", async () => {
   const planned = await planStore({ campaign: { withoutFaults: ["kill-all"] } });
   for (const trial of unfold(planned).trials) {
-    const killed = listFaults([trial]).flatMap(({ fault }) => (fault.f === "kill" ? fault.who : []));
+    const killed = listFaults([trial]).flatMap(({ fault }) =>
+      fault.f === "kill" ? fault.who : [],
+    );
     expect(new Set(killed).size).toBeLessThan(2);
     // Such a voter cannot remember its vote.
     expect(trial.name).not.toContain("a voter restarts");
   }
-  expect(listUntested(planned)).toContain("all nodes killed: the definition lists it under campaign.withoutFaults");
+  expect(listUntested(planned)).toContain(
+    "all nodes killed: the definition lists it under campaign.withoutFaults",
+  );
 });
 
 test("a single node gets only the trials that need no other", async () => {
@@ -98,8 +120,12 @@ test("users choose trials by name, and leave some out", () => {
   expect(choose("leader isolated")).toEqual(["leader isolated"]);
   expect(choose("paused")).toEqual(["leader paused", "one follower paused"]);
   expect(choose(["all nodes", "not killed"])).toEqual(["all nodes stopped"]);
-  expect(choose("not all nodes")).toEqual(choose("all").filter((name) => !name.includes("all nodes")));
-  expect(listUntested(planReference({ trials: "not slow" }))).toContain("slow links: the test runs only some trials");
+  expect(choose("not all nodes")).toEqual(
+    choose("all").filter((name) => !name.includes("all nodes")),
+  );
+  expect(listUntested(planReference({ trials: "not slow" }))).toContain(
+    "slow links: the test runs only some trials",
+  );
 });
 
 test.each([
@@ -115,7 +141,11 @@ test.each([
 });
 
 test("with an interval, the faults are one trial, and a fault of each kind begins in every interval", () => {
-  const planned = planReference({ nemesis: "partition,kill", nemesisInterval: "2s", timeLimit: "10s" });
+  const planned = planReference({
+    nemesis: "partition,kill",
+    nemesisInterval: "2s",
+    timeLimit: "10s",
+  });
   const steps = unfold(planned).trials.map((trial) =>
     trial.steps.map(({ faults }) => faults.map(({ fault }) => fault.f).join()),
   );
@@ -123,14 +153,23 @@ test("with an interval, the faults are one trial, and a fault of each kind begin
 });
 
 test("a kind with settings is drawn from them", () => {
-  const faults = listKnownFaults(planReference({ nemesis: "partition", set: "partition.shapes=bridge" }));
-  expect(new Set(faults.map(({ fault }) => fault.f === "partition" && fault.shape))).toEqual(new Set(["bridge"]));
+  const faults = listKnownFaults(
+    planReference({ nemesis: "partition", set: "partition.shapes=bridge" }),
+  );
+  expect(new Set(faults.map(({ fault }) => fault.f === "partition" && fault.shape))).toEqual(
+    new Set(["bridge"]),
+  );
 });
 
 test("a leader that only the baseline finds gets the trials of a leader, and without one every node gets them", async () => {
   const planned = await planStore({}, { trials: "long partition" });
-  expect(listNames(planned, "n2").toSorted()).toEqual(["long partition of leader", "long partition of one follower"]);
-  expect(listNames(planned).toSorted()).toEqual(["n1", "n2", "n3"].map((node) => `long partition of ${node}`));
+  expect(listNames(planned, "n2").toSorted()).toEqual([
+    "long partition of leader",
+    "long partition of one follower",
+  ]);
+  expect(listNames(planned).toSorted()).toEqual(
+    ["n1", "n2", "n3"].map((node) => `long partition of ${node}`),
+  );
   const byRole = await planStore({}, { trials: "leader paused" });
   expect([listNames(byRole, "n2"), listNames(byRole).toSorted()]).toEqual([
     ["leader paused"],
@@ -139,18 +178,24 @@ test("a leader that only the baseline finds gets the trials of a leader, and wit
 });
 
 test("every trial that a result names can be chosen, although only the baseline finds the leader", async () => {
-  for (const name of listNames(await planStore({}), "n2"))
+  for (const name of listNames(await planStore({}), "n2")) {
     expect(listNames(await planStore({}, { trials: name }), "n2")).toContain(name);
+  }
 });
 
 test("a situation that combines faults needs all their kinds, and its faults overlap", () => {
-  const plan = (nemesis: string) => unfold(planReference({ mode: "raft", nodes: 3, nemesis, trials: "all" })).trials;
+  const plan = (nemesis: string) =>
+    unfold(planReference({ mode: "raft", nodes: 3, nemesis, trials: "all" })).trials;
   const isResume = ({ name }: Trial): boolean => name === "leader resumes in isolation";
   expect(plan("pause").find(isResume)).toBeUndefined();
   const [pause, cut] = plan("pause,partition").find(isResume)!.steps[0]!.faults;
   expect([pause!.fault.f, cut!.fault.f]).toEqual(["pause", "partition"]);
   const resumesMs = pause!.atMs + pause!.forMs;
-  expect([pause!.atMs < cut!.atMs, cut!.atMs < resumesMs, resumesMs < cut!.atMs + cut!.forMs]).not.toContain(false);
+  expect([
+    pause!.atMs < cut!.atMs,
+    cut!.atMs < resumesMs,
+    resumesMs < cut!.atMs + cut!.forMs,
+  ]).not.toContain(false);
 });
 
 test("a cluster that shares the plan measures its own failover, and restarts all nodes after its trials", async () => {
@@ -178,8 +223,12 @@ test("a cluster that shares the plan measures its own failover, and restarts all
 
 test("a node misses as many writes as its database needs for a snapshot, and the trial has time for them", async () => {
   const planned = await planStore({ campaign: { writesUntilSnapshot: 20_000 } });
-  const catchingUp = unfold(planned).trials.filter(({ name }) => /many writes|catches up/.test(name));
-  const waiting = catchingUp.flatMap(({ steps }) => steps.filter(({ until }) => typeof until === "number"));
+  const catchingUp = unfold(planned).trials.filter(({ name }) =>
+    /many writes|catches up/.test(name),
+  );
+  const waiting = catchingUp.flatMap(({ steps }) =>
+    steps.filter(({ until }) => typeof until === "number"),
+  );
   expect(new Set(waiting.map(({ until }) => until))).toEqual(new Set([20_000]));
   expect(Math.min(...waiting.map(({ forMs }) => forMs))).toBeGreaterThan(100_000);
 });
@@ -187,11 +236,20 @@ test("a node misses as many writes as its database needs for a snapshot, and the
 test.each([
   [0, []],
   [1000, [expect.stringContaining("only 250 of 1,250 writes")]],
-])("a trial that lacks %i of its many writes adds %j to what was not tested", async (missingWrites, reasons) => {
-  const plan = createPlan(await planStore({}, { trials: "misses many writes" })).trials({ leader: null });
-  plan.next();
-  const end = plan.next({ steps: [{ forMs: 1, failoverMs: null, effective: ["kill"], missingWrites }], elapsedMs: 1 });
-  expect(
-    end.done === true && end.value.filter(({ what }) => what.includes("many writes")).map(({ why }) => why),
-  ).toEqual(reasons);
-});
+])(
+  "a trial that lacks %i of its many writes adds %j to what was not tested",
+  async (missingWrites, reasons) => {
+    const plan = createPlan(await planStore({}, { trials: "misses many writes" })).trials({
+      leader: null,
+    });
+    plan.next();
+    const end = plan.next({
+      steps: [{ forMs: 1, failoverMs: null, effective: ["kill"], missingWrites }],
+      elapsedMs: 1,
+    });
+    expect(
+      end.done === true &&
+        end.value.filter(({ what }) => what.includes("many writes")).map(({ why }) => why),
+    ).toEqual(reasons);
+  },
+);

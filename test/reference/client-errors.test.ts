@@ -18,13 +18,23 @@ const NODES = { home: "n1", nodes: ["n1", "n2"], timeoutMs: 900 };
 const elect = (dial: Dial, more = {}) =>
   new ElectedLeaderClient({ ...NODES, dial, time: REAL_TIME, mapping: null, ...more });
 
-const invocation = (f: string, value: Invocation["value"]) => ({ process: 0, f, key: "k", value, time: 0 });
+const invocation = (f: string, value: Invocation["value"]) => ({
+  process: 0,
+  f,
+  key: "k",
+  value,
+  time: 0,
+});
 const REGISTER = { write: invocation("write", 1), read: invocation("read", null) };
-const TXN = { write: invocation("txn", [["w", "k", 1]]), read: invocation("txn", [["r", "k", null]]) };
+const TXN = {
+  write: invocation("txn", [["w", "k", 1]]),
+  read: invocation("txn", [["r", "k", null]]),
+};
 
 /**
- * Runs an operation. The nodes react to the n-th attempt with the n-th reaction, and to further ones with the last. A reaction
- * is ok, reset, silence or an error; with "early", it comes before the operation is sent.
+ * Runs an operation. The nodes react to the n-th attempt with the n-th reaction, and to further
+ * ones with the last. A reaction is ok, reset, silence or an error; with "early", it comes before
+ * the operation is sent.
  */
 async function run(open: (dial: Dial) => Client, op: Invocation, ...reactions: readonly string[]) {
   let [attempts, sent] = [0, 0];
@@ -35,10 +45,17 @@ async function run(open: (dial: Dial) => Client, op: Invocation, ...reactions: r
         const request = JSON.parse(String(line)) as { id: number; op: string };
         const next = reactions[attempts] ?? reactions.at(-1)!;
         const isGreeting = request.op === "health";
-        const reaction = isGreeting && !next.startsWith("early") ? "ok" : next.replace("early ", "");
+        const reaction =
+          isGreeting && !next.startsWith("early") ? "ok" : next.replace("early ", "");
         if (!isGreeting) sent++;
         if (!isGreeting || reaction !== "ok") attempts++;
-        const reply = { id: request.id, ok: reaction === "ok", value: [], error: reaction, message: "" };
+        const reply = {
+          id: request.id,
+          ok: reaction === "ok",
+          value: [],
+          error: reaction,
+          message: "",
+        };
         if (reaction === "reset") stream.destroy();
         else if (reaction !== "silence") stream.push(`${JSON.stringify(reply)}\n`);
         done();
@@ -59,7 +76,11 @@ describe.each([
     ...TXN,
   },
   { name: "registers with elections", open: elect, ...REGISTER },
-  { name: "transactions with elections", open: (dial: Dial) => elect(dial, { mapping: microOpMapping }), ...TXN },
+  {
+    name: "transactions with elections",
+    open: (dial: Dial) => elect(dial, { mapping: microOpMapping }),
+    ...TXN,
+  },
 ])("the client for $name", ({ open, write, read }) => {
   test.each([
     ["early reset", "fail"],
@@ -92,5 +113,7 @@ test.each([
   ["partial", "not-leader", "info"],
   ["early reset", "not-leader", "fail"],
 ])("with sessions, a write that meets %s and then %s ends with %s", async (first, later, type) => {
-  expect((await run((dial) => elect(dial, { sessions: true }), REGISTER.write, first, later)).type).toBe(type);
+  expect(
+    (await run((dial) => elect(dial, { sessions: true }), REGISTER.write, first, later)).type,
+  ).toBe(type);
 });

@@ -11,7 +11,9 @@ afterEach(() => {
 });
 
 /** A server that answers the first request, and passes every later line to the handler. */
-async function serve(answer: (socket: Socket, line: { id: number; op: string; key?: string }) => void) {
+async function serve(
+  answer: (socket: Socket, line: { id: number; op: string; key?: string }) => void,
+) {
   const server = createServer((socket) => {
     sockets.push(socket);
     let rest = "";
@@ -42,11 +44,16 @@ test("replies are matched by id in any order", async () => {
   const held: { socket: Socket; id: number; key: string }[] = [];
   const address = await serve((socket, { id, key }) => {
     held.push({ socket, id, key: key ?? "" });
-    if (held.length === 3)
-      for (const one of held.toReversed()) one.socket.write(`{"id":${one.id},"ok":true,"value":"${one.key}"}\n`);
+    if (held.length === 3) {
+      for (const one of held.toReversed()) {
+        one.socket.write(`{"id":${one.id},"ok":true,"value":"${one.key}"}\n`);
+      }
+    }
   });
   const connection = await open(address);
-  const answers = await Promise.all(["a", "b", "c"].map((key) => connection.request({ op: "read", key }, 20_000)));
+  const answers = await Promise.all(
+    ["a", "b", "c"].map((key) => connection.request({ op: "read", key }, 20_000)),
+  );
   expect(answers.map((answer) => answer.ok === true && answer.value)).toEqual(["a", "b", "c"]);
   connection.close();
 });
@@ -63,21 +70,36 @@ test("a node that accepts connections but does not reply is unreachable", async 
   server.listen(0, "127.0.0.1");
   await once(server, "listening");
   const { port } = server.address() as { port: number };
-  expect(await ReplicaConnection.open({ host: "127.0.0.1", port }, 50)).toMatchObject({ kind: "unreachable" });
+  expect(await ReplicaConnection.open({ host: "127.0.0.1", port }, 50)).toMatchObject({
+    kind: "unreachable",
+  });
 });
 
 test("a request without a reply times out, and a broken connection is a reset", async () => {
-  const connection = await open(await serve((socket, { key }) => void (key === "break" && socket.destroy())));
-  expect(await connection.request({ op: "read", key: "silent" }, 50)).toMatchObject({ ok: null, error: "timeout" });
-  expect(await connection.request({ op: "read", key: "break" }, 20_000)).toMatchObject({ ok: null, error: "reset" });
+  const connection = await open(
+    await serve((socket, { key }) => void (key === "break" && socket.destroy())),
+  );
+  expect(await connection.request({ op: "read", key: "silent" }, 50)).toMatchObject({
+    ok: null,
+    error: "timeout",
+  });
+  expect(await connection.request({ op: "read", key: "break" }, 20_000)).toMatchObject({
+    ok: null,
+    error: "reset",
+  });
   expect(connection.usable).toBe(false);
-  expect(await connection.request({ op: "read", key: "after" }, 50)).toMatchObject({ ok: null, error: "reset" });
+  expect(await connection.request({ op: "read", key: "after" }, 50)).toMatchObject({
+    ok: null,
+    error: "reset",
+  });
 });
 
 test("each request has its own deadline", async () => {
   const address = await serve(
     (socket, { id, key }) =>
-      void (key === "late" && setTimeout(() => socket.write(`{"id":${id},"ok":true,"value":1}\n`), 150)),
+      void (
+        key === "late" && setTimeout(() => socket.write(`{"id":${id},"ok":true,"value":1}\n`), 150)
+      ),
   );
   const connection = await open(address);
   const [short, long] = await Promise.all([
@@ -98,6 +120,12 @@ test("a reply may arrive in pieces, and an invalid reply closes the connection",
       }
     }),
   );
-  expect(await connection.request({ op: "read", key: "pieces" }, 20_000)).toMatchObject({ ok: true, value: "é" });
-  expect(await connection.request({ op: "read", key: "garbage" }, 20_000)).toMatchObject({ ok: null, error: "reset" });
+  expect(await connection.request({ op: "read", key: "pieces" }, 20_000)).toMatchObject({
+    ok: true,
+    value: "é",
+  });
+  expect(await connection.request({ op: "read", key: "garbage" }, 20_000)).toMatchObject({
+    ok: null,
+    error: "reset",
+  });
 });

@@ -1,4 +1,7 @@
-/** A replica trusts its configuration, so the settings must refuse every value that its protocol cannot run with. */
+/**
+ * A replica trusts its configuration, so the settings must refuse every value that its protocol
+ * cannot run with.
+ */
 
 import { expect, test } from "vitest";
 import { listProblems } from "../config/plan-test.js";
@@ -35,5 +38,7 @@ test.each([
   ["raft", "voters", "9", {}],
 ])("%s mode on three nodes refuses %s=%s, and names the setting", (mode, name, value, others) => {
   expect(listProblems({ mode, nodes: 3, set: others })).toEqual([]);
-  expect(listProblems({ mode, nodes: 3, set: { ...others, [name]: value } })).toEqual([expect.stringContaining(name)]);
+  expect(listProblems({ mode, nodes: 3, set: { ...others, [name]: value } })).toEqual([
+    expect.stringContaining(name),
+  ]);
 });

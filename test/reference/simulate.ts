@@ -9,7 +9,10 @@ import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
 import { describeClients } from "../../src/reference/reference.js";
 import { configureStore, type StoreConfig } from "../../src/reference/settings.js";
-import { SimulatedCluster, type SimulatedClusterOptions } from "../../src/reference/simulated-cluster.js";
+import {
+  SimulatedCluster,
+  type SimulatedClusterOptions,
+} from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { runPlan } from "../../src/run/run-plan.js";
 
@@ -23,22 +26,42 @@ export interface SimulationSettings extends Pick<SimulatedClusterOptions, "netwo
 }
 
 /** The configuration of the reference store in this test. */
-export const storeOf = (test: TestSpec): StoreConfig => configureStore(test.database.settings, test, []);
+export const storeOf = (test: TestSpec): StoreConfig =>
+  configureStore(test.database.settings, test, []);
 
 /** The faults of `prepare` begin at once, so there is no calm in which to measure. */
-const skipBaseline = async () => ({ services: [], failed: [], failAbsent: [], rate: null, leader: null });
+const skipBaseline = async () => ({
+  services: [],
+  failed: [],
+  failAbsent: [],
+  rate: null,
+  leader: null,
+});
 
 /** The history of a simulated run, unchecked. */
 export async function simulateEvents(
   runnable: RunnableTest,
-  { network, prepare, wrap = (clients) => clients, store = storeOf(runnable.test) }: SimulationSettings = {},
+  {
+    network,
+    prepare,
+    wrap = (clients) => clients,
+    store = storeOf(runnable.test),
+  }: SimulationSettings = {},
 ): Promise<readonly HistoryEvent[]> {
   const { seed, timeoutMs } = runnable.test;
   const cluster = new SimulatedCluster({ ...store, seed, network });
   const events: HistoryEvent[] = [];
-  const history = new HistoryWriter(null, { listener: (event) => events.push(event), time: cluster.time });
+  const history = new HistoryWriter(null, {
+    listener: (event) => events.push(event),
+    time: cluster.time,
+  });
   const { signal } = new AbortController();
-  const control = { journal: NO_UNDO_JOURNAL, signal, endTrials: signal, observer: SILENT_OBSERVER };
+  const control = {
+    journal: NO_UNDO_JOURNAL,
+    signal,
+    endTrials: signal,
+    observer: SILENT_OBSERVER,
+  };
   const clients = wrap(describeClients({ ...store, timeoutMs }, cluster), history, cluster.time);
   prepare?.(cluster, history);
   await cluster.drive(

@@ -20,7 +20,8 @@ const verdictOf = ({ verdict }: JudgedHistory, checker: string): string | undefi
   verdict.verdicts.find((one) => one.checker === checker)?.status;
 
 describe("the workload scan", () => {
-  const simulateScans = (flags: object) => simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
+  const simulateScans = (flags: object) =>
+    simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
 
   test.each([
     { isolation: "serializable" },
@@ -41,12 +42,14 @@ describe("the workload scan", () => {
     expect((await simulateScans(flags)).verdict.because).toMatch(
       /not serializable: G(2|-single)[,.].* did not return /,
     );
-    expect(verdictOf(await simulateScans({ ...flags, workload: "list-append" }), "isolation")).toBe("valid");
+    expect(verdictOf(await simulateScans({ ...flags, workload: "list-append" }), "isolation")).toBe(
+      "valid",
+    );
   });
 });
 
 describe("a simulated run", () => {
-  for (const mode of ["leader", "sequencer", "abd", "raft"])
+  for (const mode of ["leader", "sequencer", "abd", "raft"]) {
     test(`of mode ${mode} is valid under partition,kill,pause with two seeds`, async () => {
       let effective = 0;
       for (let seed = 1; seed <= 2; seed++) {
@@ -57,11 +60,16 @@ describe("a simulated run", () => {
           seed: String(seed),
         });
         expect(run.history.operations.length).toBeGreaterThan(500);
-        expect([seed, verdictOf(run, "linearizable"), verdictOf(run, "converges")]).toEqual([seed, "valid", "valid"]);
+        expect([seed, verdictOf(run, "linearizable"), verdictOf(run, "converges")]).toEqual([
+          seed,
+          "valid",
+          "valid",
+        ]);
         if (verdictOf(run, "not-vacuous") === "valid") effective++;
       }
       expect(effective).toBeGreaterThan(0);
     });
+  }
 
   for (const [what, claim, flags] of [
     [
@@ -71,19 +79,30 @@ describe("a simulated run", () => {
     ],
     ["voters leave and join", "linearizable", { mode: "raft", nemesis: "remove" }],
     ["followers are promoted", "linearizable", { set: { failover: "manual" }, nemesis: "promote" }],
-  ] as const)
+  ] as const) {
     test(`is valid while ${what}`, async () => {
       const run = await simulateFlags({ ...flags, nemesisInterval: "1", seed: "1" });
-      const verdicts = ["converges", "not-vacuous", claim].map((checker) => verdictOf(run, checker));
+      const verdicts = ["converges", "not-vacuous", claim].map((checker) =>
+        verdictOf(run, checker),
+      );
       expect(verdicts, run.verdict.because).toEqual(["valid", "valid", "valid"]);
       expect(run.verdict.lostWrites?.count).toBe(0);
     });
+  }
 
   test("is invalid with reads from any node, and with quorums that do not overlap", async () => {
     const common = { nemesis: "partition", seed: "1" };
     const anywhere = await simulateFlags({ ...common, readFrom: "any", writeQuorum: "0" });
-    const quorum = await simulateFlags({ ...common, mode: "quorum", readQuorum: "1", writeQuorum: "1" });
-    expect([anywhere, quorum].map((run) => verdictOf(run, "linearizable"))).toEqual(["invalid", "invalid"]);
+    const quorum = await simulateFlags({
+      ...common,
+      mode: "quorum",
+      readQuorum: "1",
+      writeQuorum: "1",
+    });
+    expect([anywhere, quorum].map((run) => verdictOf(run, "linearizable"))).toEqual([
+      "invalid",
+      "invalid",
+    ]);
   });
 
   test("distinguishes snapshot isolation from serializability", async () => {
@@ -103,7 +122,10 @@ describe("a simulated run", () => {
     const flags = { mode: "abd", replicationDelay: "0..60", nemesis: "kill", seed: "5" };
     const withBug = await simulateFlags({ ...flags, bug: "abd-no-write-back" });
     const withoutBug = await simulateFlags(flags);
-    expect([withBug, withoutBug].map((run) => verdictOf(run, "linearizable"))).toEqual(["invalid", "valid"]);
+    expect([withBug, withoutBug].map((run) => verdictOf(run, "linearizable"))).toEqual([
+      "invalid",
+      "valid",
+    ]);
   });
 });
 
@@ -112,7 +134,12 @@ const run = (...flags: readonly string[]) =>
 
 describe("kvtest run --simulate", () => {
   test("writes the same history for the same seed, byte for byte, and repeats its faults", async () => {
-    const flags = ["--nemesis", "partition,kill,pause,delay,packet,crash-loop,rolling", "--nemesis-interval", "1"];
+    const flags = [
+      "--nemesis",
+      "partition,kill,pause,delay,packet,crash-loop,rolling",
+      "--nemesis-interval",
+      "1",
+    ];
     const dirs: string[] = [];
     for (const seed of ["11", "11", "12"]) {
       const ended = await run(...flags, "--seed", seed);
@@ -120,7 +147,9 @@ describe("kvtest run --simulate", () => {
     }
     const again = await run("--seed", "11", "--faults", dirs[0] ?? "");
     dirs.push((JSON.parse(again.stdout) as RunVerdict & { readonly dir: string }).dir);
-    const [first, second, other, replayed] = dirs.map((dir) => readFileSync(join(dir, RUN_FILES.history), "utf8"));
+    const [first, second, other, replayed] = dirs.map((dir) =>
+      readFileSync(join(dir, RUN_FILES.history), "utf8"),
+    );
     expect(first?.split("\n").length).toBeGreaterThan(1000);
     expect(second).toBe(first);
     expect(replayed).toBe(first);
@@ -135,7 +164,9 @@ describe("kvtest run --simulate", () => {
     expect(refused.stderr).toContain("a simulated cluster supports");
     const incompatible = await run("--set", "fsync=off", "--network", "namespaces");
     expect(incompatible.exitCode).toBe(254);
-    expect(incompatible.stderr).toContain("--network namespaces cannot be combined with --simulate");
+    expect(incompatible.stderr).toContain(
+      "--network namespaces cannot be combined with --simulate",
+    );
     expect(incompatible.stderr).toContain("--set fsync=off cannot be combined with --simulate");
   });
 });

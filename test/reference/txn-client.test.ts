@@ -11,7 +11,10 @@ afterEach(() => {
   for (const each of open.splice(0)) each.close();
 });
 
-/** Connects to a minimal node that replies to every transaction with `answer`, or not at all if it is null. */
+/**
+ * Connects to a minimal node that replies to every transaction with `answer`, or not at all if it
+ * is null.
+ */
 async function clientOf(answer: Json): Promise<TxnClient> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
@@ -50,20 +53,34 @@ const read = op([["r", "x", null]]);
 
 test("a successful transaction returns the micro-operations from the leader's reply", async () => {
   const client = await clientOf({ ok: true, value: [["r", "x", [1, 2]]] });
-  expect(await client.invoke(read)).toEqual({ type: "ok", value: [["r", "x", [1, 2]]], node: "n1" });
+  expect(await client.invoke(read)).toEqual({
+    type: "ok",
+    value: [["r", "x", [1, 2]]],
+    node: "n1",
+  });
 });
 
 test("an aborted or rejected transaction fails", async () => {
   for (const error of ["conflict", "mismatch", "not-leader"]) {
     const client = await clientOf({ ok: false, error, message: "no" });
-    expect(await client.invoke(write)).toMatchObject({ type: "fail", error: `${error}: no`, value: write.value });
+    expect(await client.invoke(write)).toMatchObject({
+      type: "fail",
+      error: `${error}: no`,
+      value: write.value,
+    });
   }
 });
 
 test("a transaction without a reply is indefinite, unless it is read-only", async () => {
   const client = await clientOf(null);
-  expect(await client.invoke(write)).toMatchObject({ type: "info", error: expect.stringContaining("timeout") });
-  expect(await client.invoke(read)).toMatchObject({ type: "fail", error: expect.stringContaining("timeout") });
+  expect(await client.invoke(write)).toMatchObject({
+    type: "info",
+    error: expect.stringContaining("timeout"),
+  });
+  expect(await client.invoke(read)).toMatchObject({
+    type: "fail",
+    error: expect.stringContaining("timeout"),
+  });
 });
 
 test("an invalid reply leaves the transaction indefinite", async () => {

@@ -26,7 +26,10 @@ if (hasNoBrowser) console.warn(`${CHROMIUM} is not installed: pages are not test
 export interface Browser {
   /** An empty folder, removed at the end. */
   readonly dir: string;
-  /** Opens a page. `complaints` receives its console messages, errors, and requests to other addresses than `home`. */
+  /**
+   * Opens a page. `complaints` receives its console messages, errors, and requests to other
+   * addresses than `home`.
+   */
   open(
     home: string,
     options?: { readonly width?: number },
@@ -53,7 +56,9 @@ export const openBrowser = async (): Promise<Browser> => {
       page.on("dialog", (dialog) => complaints.push(`dialog: ${dialog.message()}`));
       page.on("request", (request) => {
         const [url = ""] = request.url().split("#");
-        if (home.endsWith("/") ? !url.startsWith(home) : url !== home) complaints.push(`request: ${url}`);
+        if (home.endsWith("/") ? !url.startsWith(home) : url !== home) {
+          complaints.push(`request: ${url}`);
+        }
       });
       await page.setViewportSize({ width, height: 900 });
       return { page, complaints };
@@ -68,8 +73,8 @@ export const openBrowser = async (): Promise<Browser> => {
 const AXE = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
 /**
- * Accessibility problems by all rules, or only of the given ones. `within`: selector of the part of the
- * page to look at. Default: all of it.
+ * Accessibility problems by all rules, or only of the given ones. `within`: selector of the part of
+ * the page to look at. Default: all of it.
  */
 export const findFaults = async (
   page: Page,
@@ -77,7 +82,10 @@ export const findFaults = async (
 ): Promise<readonly string[]> => {
   // The content security policy of the page blocks additional script elements.
   if (!(await page.evaluate("'axe' in window"))) await page.evaluate(readFileSync(AXE, "utf8"));
-  const options = { resultTypes: ["violations"], ...(rules === undefined ? {} : { runOnly: rules }) };
+  const options = {
+    resultTypes: ["violations"],
+    ...(rules === undefined ? {} : { runOnly: rules }),
+  };
   return page.evaluate(`axe.run(${JSON.stringify(within)}, ${JSON.stringify(options)}).then(({ violations }) => violations
     .map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html, any }) => html.slice(0, 120) + " " + (any[0]?.message ?? "")).join(" | ")))`);
 };

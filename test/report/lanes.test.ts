@@ -7,31 +7,53 @@ import { describeLanes } from "../../src/report/lanes.js";
 
 /** Event i happens at i seconds. */
 const record = (...parts: readonly (object | readonly object[])[]): History =>
-  pairEvents(parts.flat().map((event, index) => ({ ...event, index, time: index * 1e9 }) as HistoryEvent));
-const note = (f: string, value: Json = null) => ({ process: "nemesis", type: "info", f, phase: "run", value });
+  pairEvents(
+    parts.flat().map((event, index) => ({ ...event, index, time: index * 1e9 }) as HistoryEvent),
+  );
+const note = (f: string, value: Json = null) => ({
+  process: "nemesis",
+  type: "info",
+  f,
+  phase: "run",
+  value,
+});
 const fault = (f: string, value: Json, evidence: Json = null) =>
-  ["begin", "end"].map((phase, i) => ({ ...note(f, i === 0 ? value : evidence), phase, fault: "f1" }));
+  ["begin", "end"].map((phase, i) => ({
+    ...note(f, i === 0 ? value : evidence),
+    phase,
+    fault: "f1",
+  }));
 const call = (node: string, type: string, f = "write") =>
   ["invoke", type].map((each) => ({ process: 0, type: each, f, key: "x", value: 1, node }));
 
 const listLeaders = (history: History): readonly string[] =>
   listLeaderships(history).map(({ node, from, to }) => `${node} ${from}..${to}`);
 const listStates = (history: History, nodes = ["n1", "n2", "n3"]): readonly string[] =>
-  describeLanes(history, nodes, 100).states.map(({ node, state, from, to }) => `${node} ${state} ${from}..${to}`);
+  describeLanes(history, nodes, 100).states.map(
+    ({ node, state, from, to }) => `${node} ${state} ${from}..${to}`,
+  );
 
 test("a reported leader leads until the next report, whoever accepts writes", () => {
   const start = note("start", { writesShowLeader: true });
-  const history = record(start, note("leader", "n1"), call("n3", "ok"), note("leader"), note("leader", "n2"));
+  const history = record(
+    start,
+    note("leader", "n1"),
+    call("n3", "ok"),
+    note("leader"),
+    note("leader", "n2"),
+  );
   expect(listLeaders(history)).toEqual(["n1 1..4", "n2 5..Infinity"]);
   expect([findLeaders(history, 2, 3), findLeaders(history, 3, 9)]).toEqual([["n1"], ["n1", "n2"]]);
   expect(listStates(history)).toEqual(["n1 leader 1..4", "n2 leader 5..100"]);
 });
 
 test("without reports a node leads from a write that it accepted to the last one before it failed one", () => {
-  const calls = ["n1 ok", "n3 ok read", "n2 ok", "n1 ok", "n1 fail", "n2 ok", "n1 ok"].map((text) => {
-    const [node, type, f] = text.split(" ");
-    return call(node!, type!, f);
-  });
+  const calls = ["n1 ok", "n3 ok read", "n2 ok", "n1 ok", "n1 fail", "n2 ok", "n1 ok"].map(
+    (text) => {
+      const [node, type, f] = text.split(" ");
+      return call(node!, type!, f);
+    },
+  );
   const led = listLeaders(record(note("start", { writesShowLeader: true }), ...calls));
   expect(led).toEqual(["n1 1..8", "n2 5..12", "n1 13..14"]);
   // Any node may accept writes here.
@@ -39,12 +61,16 @@ test("without reports a node leads from a write that it accepted to the last one
 });
 
 test("only a node that reaches no majority is cut off", () => {
-  expect(listStates(record(fault("partition", { grudge: { n1: ["n2", "n3"] } })))).toEqual(["n1 cut off 0..1"]);
+  expect(listStates(record(fault("partition", { grudge: { n1: ["n2", "n3"] } })))).toEqual([
+    "n1 cut off 0..1",
+  ]);
   expect(listStates(record(fault("partition", { grudge: { n1: ["n3"], n3: ["n1"] } })))).toEqual([
     "n1 links cut 0..1",
     "n3 links cut 0..1",
   ]);
-  expect(listStates(record(fault("partition", { grudge: { n1: ["n2"] } })), ["n1", "n2"])).toHaveLength(2);
+  expect(
+    listStates(record(fault("partition", { grudge: { n1: ["n2"] } })), ["n1", "n2"]),
+  ).toHaveLength(2);
 });
 
 test.each([
@@ -54,13 +80,20 @@ test.each([
   [fault("pause", { nodes: ["n1"] }), ["n1 paused 0..1"]],
   [fault("rolling", { nodes: ["n3"], downMs: 10 }), ["n3 restarting 0..1"]],
   [fault("clock", { nodes: ["n1"] }), []],
-  [[note("start", {}), note("exit", { node: "n2", state: "running", status: "exit code 2" })], ["n2 exited 1..1"]],
+  [
+    [note("start", {}), note("exit", { node: "n2", state: "running", status: "exit code 2" })],
+    ["n2 exited 1..1"],
+  ],
 ])("a node is down only if the history says so: %#", (events, states) => {
   expect(listStates(record(events))).toEqual(states);
 });
 
 test("a trial is drawn until its faults are reverted, or to the end of an interrupted run", () => {
-  const history = record(note("trial", { name: "a" }), note("reverted"), note("trial", { name: "b" }));
+  const history = record(
+    note("trial", { name: "a" }),
+    note("reverted"),
+    note("trial", { name: "b" }),
+  );
   expect(describeLanes(history, [], 9).trials).toEqual([
     { name: "a", from: 0, to: 1 },
     { name: "b", from: 2, to: 9 },

@@ -15,15 +15,21 @@ const account = defineModel<{ readonly balance: number }>({
   },
 });
 
-/** Three clients at a time deposit 1, 2 and 3, twenty times. Then two withdraw 70 and 80 of the 120. */
+/**
+ * Three clients at a time deposit 1, 2 and 3, twenty times. Then two withdraw 70 and 80 of the 120.
+ */
 export function overdrawnRun(): ReportInput {
   const together = (f: string, values: readonly number[]) =>
-    (["invoke", "ok"] as const).flatMap((type) => values.map((value, process) => ({ process, type, f, value })));
+    (["invoke", "ok"] as const).flatMap((type) =>
+      values.map((value, process) => ({ process, type, f, value })),
+    );
   const events = [
     ...Array.from({ length: 20 }, () => together("deposit", [1, 2, 3])).flat(),
     ...together("withdraw", [70, 80]),
   ];
-  const history = pairEvents(events.map((event, index) => ({ ...event, key: null, index, time: index * 1e7 })));
+  const history = pairEvents(
+    events.map((event, index) => ({ ...event, key: null, index, time: index * 1e7 })),
+  );
   return {
     config: null,
     title: "account.jsonl",

@@ -1,25 +1,35 @@
 import { deflateRawSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
-import { NO_COMPLETION, packOperations, OUTCOME_TYPES, unpackOperations } from "../../src/report/packed.js";
+import {
+  NO_COMPLETION,
+  packOperations,
+  OUTCOME_TYPES,
+  unpackOperations,
+} from "../../src/report/packed.js";
 import { formatOperation, toShownOperation } from "../../src/diagnosis/format.js";
 import { FAULTS, HOSTILE, makeHistory } from "./sample-runs.js";
 
 const history = makeHistory({ operations: 9000, seconds: 30, faults: FAULTS }).operations;
 /** The last operation has no completion. */
 const operations = history.map((op, i) =>
-  i < history.length - 1 ? op : { ...op, type: "info" as const, completed: null, completedTime: null },
+  i < history.length - 1
+    ? op
+    : { ...op, type: "info" as const, completed: null, completedTime: null },
 );
 
-const pack = (all: readonly Operation[]) => packOperations({ operations: all, faults: [], events: 0 });
+const pack = (all: readonly Operation[]) =>
+  packOperations({ operations: all, faults: [], events: 0 });
 
 /** Packs and unpacks operations. */
 const packAndUnpack = (all: readonly Operation[]): readonly object[] => {
   const packed = unpackOperations(pack(all));
-  const [f, key, node, what, error] = (["f", "key", "node", "what", "error"] as const).map((name) => {
-    const texts = packed.textsOf(name);
-    return Array.from(packed[name], (index) => (index === 0 ? null : texts[index]));
-  });
+  const [f, key, node, what, error] = (["f", "key", "node", "what", "error"] as const).map(
+    (name) => {
+      const texts = packed.textsOf(name);
+      return Array.from(packed[name], (index) => (index === 0 ? null : texts[index]));
+    },
+  );
   return all.map((_, i) => ({
     invoked: packed.invoked[i],
     completed: packed.completed[i] === NO_COMPLETION ? null : packed.completed[i],
@@ -57,9 +67,12 @@ test("unpacked operations equal the packed ones, with times in microseconds", ()
 });
 
 test("line breaks, quotes and markup in keys, values and errors are preserved", () => {
-  const hostile = operations
-    .slice(0, 50)
-    .map((op, i) => ({ ...op, key: i % 2 === 0 ? `a\nb"${HOSTILE}` : null, error: `"\n${HOSTILE}`, node: null }));
+  const hostile = operations.slice(0, 50).map((op, i) => ({
+    ...op,
+    key: i % 2 === 0 ? `a\nb"${HOSTILE}` : null,
+    error: `"\n${HOSTILE}`,
+    node: null,
+  }));
   expect(packAndUnpack(hostile)).toEqual(expected(hostile, 1000));
 });
 

@@ -13,7 +13,9 @@ import { brokenRun, hostileTransactions, manyRun, ringRun } from "./transactions
 import { hostileSet, WORKLOADS } from "./workloads.js";
 
 test("CI has a browser for these tests", () => {
-  if (process.env["CI"] !== undefined) expect(hasNoBrowser, "chromium is not installed").toBe(false);
+  if (process.env["CI"] !== undefined) {
+    expect(hasNoBrowser, "chromium is not installed").toBe(false);
+  }
 });
 
 interface Opened {
@@ -31,7 +33,8 @@ const paintedPixels = (page: Page, selector: string): Promise<number> =>
     for (let i = 3; i < data.length; i += 4) if (data[i] !== 0) seen++;
     return seen;
   })()`);
-const pictureOf = (page: Page): Promise<string> => page.evaluate('document.getElementById("plot").toDataURL()');
+const pictureOf = (page: Page): Promise<string> =>
+  page.evaluate('document.getElementById("plot").toDataURL()');
 const sizeOf = (page: Page): Promise<readonly [number, number]> =>
   page.evaluate("[document.documentElement.scrollWidth, document.documentElement.scrollHeight]");
 // `page.url()` may lag behind the page.
@@ -77,7 +80,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     ["own-model", overdrawnRun],
     ...Object.entries(WORKLOADS),
   ];
-  for (const [name, input] of kinds)
+  for (const [name, input] of kinds) {
     test(`${name}: nothing overflows at 1280 or 400, and the console is empty`, async () => {
       const { page, complaints } = await open(name, input());
       expect((await sizeOf(page))[0]).toBe(1280);
@@ -89,6 +92,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
       expect(await page.locator("img").count()).toBe(0);
       expect(complaints).toEqual([]);
     });
+  }
 
   test("a valid run has its database in the heading and its latency on the first screen", async () => {
     const { page } = await open("first", samples.validRun());
@@ -126,11 +130,17 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
       phase: "run",
       value: "n2",
     } as const;
-    const { page } = await open("nodes", { ...input, history: { ...input.history, run: [leader] } }, "#t=0.5-1");
+    const { page } = await open(
+      "nodes",
+      { ...input, history: { ...input.history, run: [leader] } },
+      "#t=0.5-1",
+    );
     await page.locator("#plot").scrollIntoViewIfNeeded();
     const row = (await page.locator('#heads [data-node="n2"]').boundingBox())!;
     await page.mouse.move(row.x + 300, row.y + 5);
-    await expect.poll(() => page.locator("#tip").innerText()).toMatch(/^n2 leader, .*as the database reported it/);
+    await expect
+      .poll(() => page.locator("#tip").innerText())
+      .toMatch(/^n2 leader, .*as the database reported it/);
     expect(await page.locator("#legend").innerText()).toMatch(/Nodes\s+leader/);
   });
 
@@ -141,7 +151,15 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
       '61\tclient 0\'s withdraw of 70 succeeded\t{"balance":50}',
       "✕\tclient 1's withdraw of 80 succeeded\tthe model rejects it in that state",
     ]);
-    expect(await page.locator("#picture .step").allTextContents()).toEqual(["56", "57", "58", "59", "60", "61", "✕"]);
+    expect(await page.locator("#picture .step").allTextContents()).toEqual([
+      "56",
+      "57",
+      "58",
+      "59",
+      "60",
+      "61",
+      "✕",
+    ]);
   });
 
   test("a selected time range is stored in the address and restored by a reload", async () => {
@@ -177,7 +195,9 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     const event = await bar.getAttribute("data-operation");
     await bar.click();
     expect((await address(page)).get("op")).toBe(event);
-    expect(await page.locator("#details").innerText()).toContain(`history.jsonl:${Number(event) + 1}`);
+    expect(await page.locator("#details").innerText()).toContain(
+      `history.jsonl:${Number(event) + 1}`,
+    );
     await page.getByRole("button", { name: "← Back" }).click();
     expect((await address(page)).has("op")).toBe(false);
     await bar.click();
@@ -187,7 +207,9 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
 
   test("a link to the invocation or completion of an operation opens it", async () => {
     const input = samples.invalidRun();
-    const { invoked, completed } = input.history.operations.find((op) => op.type === "ok" && op.f === "write")!;
+    const { invoked, completed } = input.history.operations.find(
+      (op) => op.type === "ok" && op.f === "write",
+    )!;
     for (const event of [invoked, completed]) {
       const { page } = await open(`link-${event}`, input, `#op-${event}`);
       expect(await page.locator("#details").innerText()).toContain(`history.jsonl:${invoked + 1}`);
@@ -265,7 +287,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     ["invalid", samples.invalidRun],
     ["write skew", () => brokenRun("G2-item")],
     ["valid", samples.validRun],
-  ] as const)
+  ] as const) {
     test(`axe finds no problems on the page of a run with the result ${name}, light or dark`, async () => {
       const { page } = await open("axe", input());
       for (const [i, tab] of (await page.getByRole("tab").all()).entries()) {
@@ -279,4 +301,5 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
         await page.emulateMedia({ colorScheme: "light" });
       }
     });
+  }
 });

@@ -1,12 +1,18 @@
 /**
- * Recounts the figures of a run from `history.jsonl`, by the definitions in src/docs/reference/reports.md and with plain loops. It
- * shares no code with the measurements. Only the formats of single numbers are those of the product.
+ * Recounts the figures of a run from `history.jsonl`, by the definitions in
+ * src/docs/reference/reports.md and with plain loops. It shares no code with the measurements. Only
+ * the formats of single numbers are those of the product.
  */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { formatDuration, formatNumber, formatPercent, formatRate } from "../../checker/base/text.js";
+import {
+  formatDuration,
+  formatNumber,
+  formatPercent,
+  formatRate,
+} from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { formatSummary } from "../../src/cli/summary.js";
 
@@ -50,9 +56,14 @@ const rank = (values: readonly number[], percent: number): number =>
 const touches = ({ from, to }: Call, ranges: readonly Range[]): boolean =>
   ranges.some(([a, b]) => from <= b && a <= to);
 const common = (some: readonly Range[], others: readonly Range[]): Range[] =>
-  some.flatMap(([a, b]) => others.map(([c, d]): Range => [Math.max(a, c), Math.min(b, d)])).filter(([a, b]) => a < b);
+  some
+    .flatMap(([a, b]) => others.map(([c, d]): Range => [Math.max(a, c), Math.min(b, d)]))
+    .filter(([a, b]) => a < b);
 
-/** Cuts the span wherever a range begins or ends, and keeps the pieces that are inside a range, or outside all. */
+/**
+ * Cuts the span wherever a range begins or ends, and keeps the pieces that are inside a range, or
+ * outside all.
+ */
 function pieces(span: Range, ranges: readonly Range[], isInside: boolean): Range[] {
   const cuts = distinct([...span, ...common(ranges, [span]).flat()]).sort((a, b) => a - b);
   const kept: Range[] = [];
@@ -75,12 +86,21 @@ function readRun(events: readonly Event[]) {
     .map((invocation): Call => {
       const { index, process, f, value } = invocation;
       const completion = events.slice(index + 1).find((event) => event.process === process)!;
-      const [from, to, error] = [invocation.time / 1e6, completion.time / 1e6, completion.error?.split(":")[0] ?? ""];
-      const isRead = f === "txn" ? (value as string[][]).every(([step]) => step === "r") : f === "read";
+      const [from, to, error] = [
+        invocation.time / 1e6,
+        completion.time / 1e6,
+        completion.error?.split(":")[0] ?? "",
+      ];
+      const isRead =
+        f === "txn" ? (value as string[][]).every(([step]) => step === "r") : f === "read";
       const own = unsent.filter(([blocker]) => blocker === index);
-      const longMs = ["unreachable", "not-leader", "reset", "error", "crash"].includes(error) ? 400 : 200;
-      const isRefused = error === "unreachable" && completion.error!.toLowerCase().includes("refused");
-      const isTimeout = (to - from >= longMs && !isRefused) || ["timeout", "no-quorum", "partial"].includes(error);
+      const longMs = ["unreachable", "not-leader", "reset", "error", "crash"].includes(error)
+        ? 400
+        : 200;
+      const isRefused =
+        error === "unreachable" && completion.error!.toLowerCase().includes("refused");
+      const isTimeout =
+        (to - from >= longMs && !isRefused) || ["timeout", "no-quorum", "partial"].includes(error);
       let failure: "timeout" | "mismatch" | "conflict" | "refused" = "refused";
       if (error === "mismatch" || error === "conflict") failure = error;
       else if (isTimeout) failure = "timeout";
@@ -93,19 +113,26 @@ function readRun(events: readonly Event[]) {
         error,
         client: Number(process) % load.clients,
         kind: isRead ? "read" : "write",
-        unsent: { read: sum(own.map((entry) => entry[1])), write: sum(own.map((entry) => entry[2])) },
+        unsent: {
+          read: sum(own.map((entry) => entry[1])),
+          write: sum(own.map((entry) => entry[2])),
+        },
         result: completion.type === "ok" ? "served" : failure,
       };
     });
   const trials = runEvents("trial").map((begin) => {
     const next = (...names: readonly string[]) =>
-      events.find(({ index, phase, f }) => index > begin.index && phase === "run" && names.includes(f))!;
+      events.find(
+        ({ index, phase, f }) => index > begin.index && phase === "run" && names.includes(f),
+      )!;
     const until = ({ index }: Event) =>
       all.filter(({ invocation }) => begin.index < invocation.index && invocation.index < index);
     return {
       name: (begin.value as { name: string }).name,
       range: [begin.time / 1e6, next("reverted").time / 1e6] as Range,
-      hasFailedOver: typeof (next("failover", "reverted").value as { ms: number | null } | null)?.ms === "number",
+      hasFailedOver:
+        typeof (next("failover", "reverted").value as { ms: number | null } | null)?.ms ===
+        "number",
       calls: until(next("reverted")),
       withRecovery: until(next("read-back", "trial", "final")),
     };
@@ -118,9 +145,14 @@ function readRun(events: readonly Event[]) {
       return { id: id!, f, range: [time / 1e6, end.time / 1e6] as Range };
     });
   const ready = Math.min(
-    ...calls.filter(({ kind, result }) => kind === "write" && result === "served").map(({ to }) => to),
+    ...calls
+      .filter(({ kind, result }) => kind === "write" && result === "served")
+      .map(({ to }) => to),
   );
-  const span: Range = [faults.every(({ range }) => ready < range[0]) ? ready : calls[0]!.from, trials.at(-1)!.range[1]];
+  const span: Range = [
+    faults.every(({ range }) => ready < range[0]) ? ready : calls[0]!.from,
+    trials.at(-1)!.range[1],
+  ];
   const periods = common(
     trials.map(({ range }) => range),
     [span],
@@ -144,7 +176,11 @@ function findGaps({ span }: Run, kind: Kind, calls: readonly Call[]) {
   const own = calls.filter((call) => call.kind === kind && call.result !== "mismatch");
   const waiting = [...own, ...calls.filter((call) => call.kind !== kind && call.unsent[kind] > 0)];
   const successes = own.filter(({ result }) => result === "served").map(({ to }) => to);
-  const bounds = [-1, ...successes.sort((a, b) => a - b), Math.max(0, ...waiting.map(({ to }) => to))];
+  const bounds = [
+    -1,
+    ...successes.sort((a, b) => a - b),
+    Math.max(0, ...waiting.map(({ to }) => to)),
+  ];
   return bounds.slice(1).flatMap((next, i) => {
     const previous = bounds[i]!;
     const from = Math.max(
@@ -152,16 +188,23 @@ function findGaps({ span }: Run, kind: Kind, calls: readonly Call[]) {
       previous,
       Math.min(...waiting.filter(({ to }) => to > previous).map((call) => call.from)),
     );
-    const hasFailure = own.some(({ result, to }) => result !== "served" && previous < to && to <= next);
-    return from < next ? { range: [from, next] as Range, hasFailure, isOpen: i === successes.length } : [];
+    const hasFailure = own.some(
+      ({ result, to }) => result !== "served" && previous < to && to <= next,
+    );
+    return from < next
+      ? { range: [from, next] as Range, hasFailure, isOpen: i === successes.length }
+      : [];
   });
 }
 
 /** Of one trial. */
 function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: number): Range[] {
-  const own = calls.filter((call) => call.kind === kind && call.result !== "mismatch" && call.result !== "conflict");
+  const own = calls.filter(
+    (call) => call.kind === kind && call.result !== "mismatch" && call.result !== "conflict",
+  );
   const gapsOf = (some: readonly Call[]) => findGaps({ ...run, span: [0, 0] }, kind, some);
-  const atNode = (node: string | undefined) => own.filter(({ completion }) => completion.node === node);
+  const atNode = (node: string | undefined) =>
+    own.filter(({ completion }) => completion.node === node);
   const nodes = distinct(own.map(({ completion }) => completion.node));
   const stalls = nodes
     .flatMap((node) => gapsOf(atNode(node)))
@@ -175,11 +218,14 @@ function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: numb
       const ends = (isServed: boolean) =>
         atNode(node).flatMap(({ result, to }) => ((result === "served") === isServed ? to : []));
       const lastSuccess = Math.max(-1, ...ends(true).filter((to) => isOpen || to < end));
-      return lastSuccess >= stalledUntil && !ends(false).some((to) => lastSuccess < to && to <= end);
+      return (
+        lastSuccess >= stalledUntil && !ends(false).some((to) => lastSuccess < to && to <= end)
+      );
     });
     const ending = own.find(({ result, to }) => result === "served" && to === end)?.completion.node;
     const wasKeptWaiting = stalls.some((stall) => stall.range[1] === end);
-    const hasStalled = !isOpen && length([range]) >= stallMs && (wasKeptWaiting || !serving.includes(ending));
+    const hasStalled =
+      !isOpen && length([range]) >= stallMs && (wasKeptWaiting || !serving.includes(ending));
     if (hasStalled) stalledUntil = end;
     if (hasStalled || (hasFailure && serving.length === 0)) outages.push(range);
   }
@@ -193,7 +239,9 @@ function recountLatency(calls: readonly Call[]) {
   const timed = calls.filter(({ result }) => result === "served" || result === "timeout");
   if (timed.length === 0) return null;
   const values = timed.flatMap((call) =>
-    Array.from({ length: call.result === "served" ? 1 : 1 + call.unsent[call.kind] }, () => took(call)),
+    Array.from({ length: call.result === "served" ? 1 : 1 + call.unsent[call.kind] }, () =>
+      took(call),
+    ),
   );
   const at = (percent: number, needed: number) => {
     const ms = rank(values, percent);
@@ -201,7 +249,14 @@ function recountLatency(calls: readonly Call[]) {
     return { ms, isLowerBound, hasFewSamples: timed.length < needed };
   };
   const mean = { ...at(100, 10), ms: sum(values) / values.length };
-  return { samples: timed.length, p50: at(50, 10), p95: at(95, 20), p99: at(99, 100), max: at(100, 10), mean };
+  return {
+    samples: timed.length,
+    p50: at(50, 10),
+    p95: at(95, 20),
+    p99: at(99, 100),
+    max: at(100, 10),
+    mean,
+  };
 }
 
 const toTimes = ([fromMs, toMs]: Range) => ({ fromMs, toMs });
@@ -215,7 +270,8 @@ function recountKind(run: Run, kind: Kind) {
     some.flatMap(({ withRecovery }) => findGaps(run, kind, withRecovery.filter(isIn)));
   const rangesOf = (some: ReturnType<typeof gapsOf>) => some.map(({ range }) => range);
   const gaps = gapsOf(() => true);
-  const unsentOf = (some: readonly Call[]) => sum(some.map((call) => (run.measured.has(call) ? call.unsent[kind] : 0)));
+  const unsentOf = (some: readonly Call[]) =>
+    sum(some.map((call) => (run.measured.has(call) ? call.unsent[kind] : 0)));
   const cut = (isInside: boolean) =>
     common(
       pieces(
@@ -235,7 +291,10 @@ function recountKind(run: Run, kind: Kind) {
   const outages = outagesOf(() => true);
   const serviceOf = (some: readonly Call[], down: readonly Range[], periods: readonly Range[]) =>
     some.some((call) => call.kind === kind)
-      ? { availability: 1 - length(common(down, periods)) / length(periods), longestOutageMs: longest(down) ?? 0 }
+      ? {
+          availability: 1 - length(common(down, periods)) / length(periods),
+          longestOutageMs: longest(down) ?? 0,
+        }
       : { availability: null, longestOutageMs: null };
   const recountPeriods = (
     periods: readonly Range[],
@@ -244,9 +303,11 @@ function recountKind(run: Run, kind: Kind) {
   ) => {
     if (periods.length === 0) return null;
     const some = calls.filter(isIn);
-    const count = (type: string): number => some.filter(({ completion }) => completion.type === type).length;
+    const count = (type: string): number =>
+      some.filter(({ completion }) => completion.type === type).length;
     const done = calls.filter(
-      ({ completion, to }) => completion.type === "ok" && periods.some(([a, b]) => a <= to && to <= b),
+      ({ completion, to }) =>
+        completion.type === "ok" && periods.some(([a, b]) => a <= to && to <= b),
     );
     return {
       durationMs: length(periods),
@@ -287,7 +348,8 @@ function recountKind(run: Run, kind: Kind) {
       (ranges) => ranges,
     )!,
     duringFaults: recountPeriods(faulty, (call) => touches(call, faulty)),
-    outsideFaults: faulty.length === 0 ? null : recountPeriods(cut(false), (call) => !touches(call, faulty)),
+    outsideFaults:
+      faulty.length === 0 ? null : recountPeriods(cut(false), (call) => !touches(call, faulty)),
     outages: outages.filter((range) => length([range]) >= length([span]) / 100).map(toTimes),
     trials: trials.map((trial) => {
       const own = common(faulty, [trial.range]);
@@ -299,7 +361,9 @@ function recountKind(run: Run, kind: Kind) {
         ...serviceOf(trial.withRecovery.filter(counts), down, periods),
         hasStopped:
           !trial.hasFailedOver &&
-          own.some(([a, b]) => down.some(([from, to]) => from < (a + b) / 2 && to > (a + b) / 2 && to > b - 200)),
+          own.some(([a, b]) =>
+            down.some(([from, to]) => from < (a + b) / 2 && to > (a + b) / 2 && to > b - 200),
+          ),
         nodes: recountPlaces(nodeOf, [trial], counts, periods),
       };
     }),
@@ -310,15 +374,21 @@ function recountKind(run: Run, kind: Kind) {
       latency: timeOf(calls.filter(({ from }) => Math.floor((from - span[0]) / width) === i)),
     })).filter(({ latency }) => latency !== null),
   };
-  const ofClients = Array.from({ length: load.clients }, (_, id) => gapsOf(({ client }) => client === id)).flat();
+  const ofClients = Array.from({ length: load.clients }, (_, id) =>
+    gapsOf(({ client }) => client === id),
+  ).flat();
   const impacts = run.faults.map(({ range: [begin, end] }) => {
-    const overlapping = (some: typeof gaps) => some.filter(({ range: [from, to] }) => from <= end && begin < to);
+    const overlapping = (some: typeof gaps) =>
+      some.filter(({ range: [from, to] }) => from <= end && begin < to);
     const own = overlapping(gaps);
     if (own.length === 0) return null;
-    const next = run.faults.find(({ range }) => range[0] >= end && range[0] > begin)?.range[0] ?? Infinity;
+    const next =
+      run.faults.find(({ range }) => range[0] >= end && range[0] > begin)?.range[0] ?? Infinity;
     const served = Math.max(
       end,
-      ...rangesOf([...own, ...overlapping(ofClients).filter(({ isOpen }) => !isOpen)]).map(([, to]) => to),
+      ...rangesOf([...own, ...overlapping(ofClients).filter(({ isOpen }) => !isOpen)]).map(
+        ([, to]) => to,
+      ),
     );
     const outageMs =
       longest(
@@ -343,10 +413,14 @@ function recountKind(run: Run, kind: Kind) {
 function recountStaleness({ all, calls }: Run) {
   const done = (call: Call): number =>
     call.completion.type === "ok" ? call.completion.index : Number.POSITIVE_INFINITY;
-  const written = ({ invocation: { f, value } }: Call): unknown => (f === "cas" ? (value as unknown[])[1] : value);
-  const returned = ({ completion: { f, value } }: Call): unknown => (f === "cas" ? (value as unknown[])[0] : value);
+  const written = ({ invocation: { f, value } }: Call): unknown =>
+    f === "cas" ? (value as unknown[])[1] : value;
+  const returned = ({ completion: { f, value } }: Call): unknown =>
+    f === "cas" ? (value as unknown[])[0] : value;
   const reads = all.filter(({ completion: { type, f } }) => type === "ok" && f !== "write");
-  const writes = all.filter(({ kind, completion }) => kind === "write" && completion.type !== "fail");
+  const writes = all.filter(
+    ({ kind, completion }) => kind === "write" && completion.type !== "fail",
+  );
   const seen = new Map(
     writes.map((write) => {
       const readers = reads.filter(
@@ -359,7 +433,9 @@ function recountStaleness({ all, calls }: Run) {
   for (const read of reads) {
     const ofKey = writes.filter(({ invocation }) => invocation.key === read.invocation.key);
     const source = ofKey.find((write) => written(write) === returned(read));
-    const newer = ofKey.filter(({ invocation }) => invocation.index > (source === undefined ? -1 : seen.get(source)!));
+    const newer = ofKey.filter(
+      ({ invocation }) => invocation.index > (source === undefined ? -1 : seen.get(source)!),
+    );
     if (newer.some((write) => done(write) < read.invocation.index)) counts.stale++;
     else if (newer.some((write) => seen.get(write)! < read.invocation.index)) counts.inversions++;
     else if (!calls.includes(read)) counts.reads--;
@@ -372,7 +448,9 @@ const approximately = (value: unknown): unknown => {
   if (typeof value === "number") return expect.closeTo(value, 6);
   if (Array.isArray(value)) return value.map(approximately);
   return typeof value === "object" && value !== null
-    ? Object.fromEntries(Object.entries(value).map(([name, member]) => [name, approximately(member)]))
+    ? Object.fromEntries(
+        Object.entries(value).map(([name, member]) => [name, approximately(member)]),
+      )
     : value;
 };
 
@@ -386,7 +464,10 @@ const showLatency = (latency: ReturnType<typeof recountLatency>): string[] =>
     return `${isLowerBound ? "> " : ""}${formatDuration(ms)}${hasFewSamples ? "*" : ""}`;
   });
 
-/** Compares with `verdict.json`, the terminal's summary and the report. Returns what the run had, such as "outage". */
+/**
+ * Compares with `verdict.json`, the terminal's summary and the report. Returns what the run had,
+ * such as "outage".
+ */
 export function recountFigures(dir: string): readonly string[] {
   const read = (name: string): string => readFileSync(join(dir, name), "utf8");
   const run = readRun(
@@ -396,7 +477,8 @@ export function recountFigures(dir: string): readonly string[] {
       .map((line) => JSON.parse(line) as Event),
   );
   const verdict = JSON.parse(read("verdict.json")) as RunVerdict;
-  const detailsOf = (name: string): unknown => verdict.verdicts.find(({ checker }) => checker === name)?.details;
+  const detailsOf = (name: string): unknown =>
+    verdict.verdicts.find(({ checker }) => checker === name)?.details;
   const kinds = { read: recountKind(run, "read"), write: recountKind(run, "write") };
   const errors = run.calls.map(({ error }) => error).filter((error) => error !== "");
   expect(detailsOf("statistics"), dir).toEqual(
@@ -412,14 +494,19 @@ export function recountFigures(dir: string): readonly string[] {
         write: kinds.write.impacts[i],
       })),
       lateMs: 0,
-      errors: Object.fromEntries(errors.map((name) => [name, errors.filter((error) => error === name).length])),
+      errors: Object.fromEntries(
+        errors.map((name) => [name, errors.filter((error) => error === name).length]),
+      ),
     }),
   );
 
-  // Every operation that was due was sent or counted, except for those that still waited at the end.
+  // Every operation that was due was sent or counted, except for those that still waited at the
+  // end.
   const { rate, clients } = run.load;
   for (const { range, calls } of run.trials) {
-    const missing = (rate * length([range])) / 1000 - sum(calls.map(({ unsent }) => 1 + unsent.read + unsent.write));
+    const missing =
+      (rate * length([range])) / 1000 -
+      sum(calls.map(({ unsent }) => 1 + unsent.read + unsent.write));
     expect(missing, dir).toBeGreaterThanOrEqual(-1);
     expect(missing, dir).toBeLessThanOrEqual(Math.max(rate / 10, clients) + 1);
   }
@@ -434,25 +521,32 @@ export function recountFigures(dir: string): readonly string[] {
       .replace(/&gt;|&#62;/g, ">")
       .replace(/&lt;|&#60;/g, "<"),
   );
-  const expectRow = (...cells: readonly string[]): void => expect(page, dir).toContain(squeeze(` ${cells.join(" ")} `));
+  const expectRow = (...cells: readonly string[]): void =>
+    expect(page, dir).toContain(squeeze(` ${cells.join(" ")} `));
   const found: string[] = [];
   for (const kind of KINDS) {
     const { figures } = kinds[kind];
     const name = kind === "read" ? "Reads" : "Writes";
-    const { ok, fail, rejected, info, unsent, throughput, latency, availability, longestOutageMs } = figures;
+    const { ok, fail, rejected, info, unsent, throughput, latency, availability, longestOutageMs } =
+      figures;
     const others = Object.entries({ rejected, failed: fail - rejected, unknown: info });
-    const counts = others.map(([what, count]) => (count === 0 ? "" : `, ${formatNumber(count)} ${what}`)).join("");
+    const counts = others
+      .map(([what, count]) => (count === 0 ? "" : `, ${formatNumber(count)} ${what}`))
+      .join("");
     const [p50, , p99] = showLatency(latency);
     const line = `${formatNumber(ok)} ok (${formatRate(throughput)})${counts}; ${latency === null ? "latency not measured" : `p50 ${p50}, p99 ${p99}`}`;
     const downMs = Math.max((1 - availability!) * figures.durationMs, longestOutageMs!);
-    const service = longestOutageMs === 0 ? "always available" : `unavailable for ${formatDuration(downMs)}`;
+    const service =
+      longestOutageMs === 0 ? "always available" : `unavailable for ${formatDuration(downMs)}`;
     const allUnsent = kinds.read.figures.unsent + kinds.write.figures.unsent;
     for (const text of [terminal, page]) {
       expect(text.toLowerCase(), dir).toContain(squeeze(`${kind}s ${line}`));
       expect(text.toLowerCase().replace("reads and writes were", `${kind}s were`), dir).toContain(
         squeeze(`${kind}s were ${service}`),
       );
-      if (allUnsent > 1) expect(text, dir).toContain(` ${formatNumber(allUnsent)} operations found no free client`);
+      if (allUnsent > 1) {
+        expect(text, dir).toContain(` ${formatNumber(allUnsent)} operations found no free client`);
+      }
     }
     for (const [period, one] of [
       ["", figures],
@@ -465,16 +559,28 @@ export function recountFigures(dir: string): readonly string[] {
         show(one.availability, formatPercent),
         show(one.longestOutageMs, formatDuration),
       ];
-      const numbers = [one.ok, one.rejected, one.fail - one.rejected, one.info, one.unsent].map(formatNumber);
-      expectRow(name, period, ...times, ...showLatency(one.latency), formatRate(one.throughput), ...numbers);
+      const numbers = [one.ok, one.rejected, one.fail - one.rejected, one.info, one.unsent].map(
+        formatNumber,
+      );
+      expectRow(
+        name,
+        period,
+        ...times,
+        ...showLatency(one.latency),
+        formatRate(one.throughput),
+        ...numbers,
+      );
     }
-    for (const place of [figures.nodes, figures.datacenters].filter((places) => places.length > 1).flat())
+    for (const place of [figures.nodes, figures.datacenters]
+      .filter((places) => places.length > 1)
+      .flat()) {
       expectRow(
         `${name}, ${place.name}`,
         show(place.availability, formatPercent),
         show(place.longestOutageMs, formatDuration),
         ...showLatency(place.latency),
       );
+    }
     for (const trial of figures.trials.length > 1 ? figures.trials : []) {
       let shownOutage: string;
       if (trial.longestOutageMs === null) shownOutage = "not asked";
@@ -485,7 +591,8 @@ export function recountFigures(dir: string): readonly string[] {
     }
     const facts = {
       outage: figures.outages.length > 0,
-      "partial outage": availability === 1 && figures.nodes.some((node) => node.longestOutageMs !== 0),
+      "partial outage":
+        availability === 1 && figures.nodes.some((node) => node.longestOutageMs !== 0),
       "several trials": figures.trials.length > 1,
       unsent: unsent > 0,
       timeout: latency?.max.isLowerBound,
@@ -500,7 +607,9 @@ export function recountFigures(dir: string): readonly string[] {
         ? "not measured not measured"
         : [
             formatDuration(impact.outageMs),
-            impact.recoveryMs === null ? "not recovered" : formatRecovery(impact.recoveryMs, impact.isCut === true),
+            impact.recoveryMs === null
+              ? "not recovered"
+              : formatRecovery(impact.recoveryMs, impact.isCut === true),
           ];
     });
     expectRow(f, id, formatDuration(range[0]), formatDuration(range[1] - range[0]), ...cells);

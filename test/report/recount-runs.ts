@@ -23,7 +23,12 @@ const KILLS_OF_LEADER = {
 
 const SETTINGS: readonly Settings[] = [
   { ...ASYNCHRONOUS, readFrom: "any" },
-  { ...NAIVE, ...KILLS_OF_LEADER, workload: workloads.uniqueRegister({ keys: 20 }), replicationDelay: "200..400" },
+  {
+    ...NAIVE,
+    ...KILLS_OF_LEADER,
+    workload: workloads.uniqueRegister({ keys: 20 }),
+    replicationDelay: "200..400",
+  },
   { mode: "quorum", readQuorum: 1, writeQuorum: 1, workload: "unique-register" },
   { ...ASYNCHRONOUS, readFrom: "any", workload: "list-append" },
   {
@@ -43,11 +48,20 @@ const SETTINGS: readonly Settings[] = [
   { mode: "raft", workload: "unique-register", rate: 30 },
   { mode: "quorum", datacenters: "eu=2,us=1", wanDelay: "eu-us=80", workload: "unique-register" },
   { workload: "bank", concurrency: 4 },
-  { workload: "unique-register", readFrom: "any", writeQuorum: 2, replicationDelay: "0..400", timeout: 3000 },
+  {
+    workload: "unique-register",
+    readFrom: "any",
+    writeQuorum: 2,
+    replicationDelay: "0..400",
+    timeout: 3000,
+  },
 ];
 const FAULTS = [["partition"], ["kill"], ["kill", "partition"], ["pause"]] as const;
 
-/** Runs a test of the reference store, and recounts its report. Returns the titles, and what its figures included. */
+/**
+ * Runs a test of the reference store, and recounts its report. Returns the titles, and what its
+ * figures included.
+ */
 export async function recountRun(settings: Settings): Promise<readonly string[]> {
   const out = mkdtempSync(join(tmpdir(), "kvtest-recount-"));
   const { dir, violations } = await runTest({ database: "reference", ...settings }, { out });
@@ -57,7 +71,10 @@ export async function recountRun(settings: Settings): Promise<readonly string[]>
 }
 
 /** Returns how often each title occurred. */
-export async function recountSimulatedRuns(runs: number, seed: number): Promise<{ readonly [title: string]: number }> {
+export async function recountSimulatedRuns(
+  runs: number,
+  seed: number,
+): Promise<{ readonly [title: string]: number }> {
   const counts: { [title: string]: number } = {};
   for (let i = 0; i < runs; i++) {
     const common = {

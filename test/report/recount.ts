@@ -1,6 +1,7 @@
 /**
- * Checks the titles, sentences and arrows of a report against `history.jsonl`. It reads the events itself and tries all
- * operations for every claim, so it shares no code with the report or the checkers.
+ * Checks the titles, sentences and arrows of a report against `history.jsonl`. It reads the events
+ * itself and tries all operations for every claim, so it shares no code with the report or the
+ * checkers.
  */
 
 import { readFileSync } from "node:fs";
@@ -60,7 +61,16 @@ function readRecorded(dir: string): Recorded {
     if (process === "nemesis") continue;
     if (type === "invoke") {
       const client = process % clients;
-      calls.push({ begin: index, end: Number.POSITIVE_INFINITY, type: "info", client, f, key, node, value });
+      calls.push({
+        begin: index,
+        end: Number.POSITIVE_INFINITY,
+        type: "info",
+        client,
+        f,
+        key,
+        node,
+        value,
+      });
       open.set(process, calls.at(-1)!);
       continue;
     }
@@ -78,7 +88,14 @@ function readRecorded(dir: string): Recorded {
       const end = events.find((event) => event.phase === "end" && event.fault === fault);
       const { nodes = [], grudge = {} } = value as Partial<Fault>;
       const { effective = true } = (end?.value ?? {}) as Partial<Fault>;
-      return { id: fault!, begin: index, end: end?.index ?? Number.POSITIVE_INFINITY, nodes, grudge, effective };
+      return {
+        id: fault!,
+        begin: index,
+        end: end?.index ?? Number.POSITIVE_INFINITY,
+        nodes,
+        grudge,
+        effective,
+      };
     });
   return { calls, faults };
 }
@@ -94,26 +111,41 @@ function stepsOf({ f, key, value }: Call): readonly Step[] {
 }
 
 const readsOf = (call: Call, key: unknown): readonly unknown[] =>
-  call.type === "ok" ? stepsOf(call).flatMap(([f, name, value]) => (f === "r" && name === key ? [value] : [])) : [];
+  call.type === "ok"
+    ? stepsOf(call).flatMap(([f, name, value]) => (f === "r" && name === key ? [value] : []))
+    : [];
 const writesOf = (call: Call, key: unknown): readonly unknown[] =>
-  call.type === "fail" ? [] : stepsOf(call).flatMap(([f, name, value]) => (f !== "r" && name === key ? [value] : []));
+  call.type === "fail"
+    ? []
+    : stepsOf(call).flatMap(([f, name, value]) => (f !== "r" && name === key ? [value] : []));
 const shows = (result: unknown, value: unknown): boolean =>
   Array.isArray(result) ? result.includes(value) : equal(result, value);
 const show = (value: unknown): string => (value === null ? "nil" : JSON.stringify(value));
 
 const textOf = ({ what, why }: Violation): string =>
-  [...what, " ", ...why].map((phrase) => (typeof phrase === "string" ? phrase : phrase.text)).join("");
+  [...what, " ", ...why]
+    .map((phrase) => (typeof phrase === "string" ? phrase : phrase.text))
+    .join("");
 
-/** Fails the test if the report of this run says anything that its history does not show. Returns the titles. */
-export function recountExplanations(dir: string, violations: readonly IllustratedViolation[]): readonly string[] {
+/**
+ * Fails the test if the report of this run says anything that its history does not show. Returns
+ * the titles.
+ */
+export function recountExplanations(
+  dir: string,
+  violations: readonly IllustratedViolation[],
+): readonly string[] {
   const recorded = readRecorded(dir);
   const wrong: string[] = [];
-  for (const { violation } of violations)
+  for (const { violation } of violations) {
     expect(readFileSync(join(dir, "report.html"), "utf8").toLowerCase()).toContain(
       `${violation.title.split("'").at(-1)}</`,
     );
+  }
   for (const { violation, picture } of violations) {
-    const calls = violation.operations.map((index) => recorded.calls.find(({ begin }) => begin === index)!);
+    const calls = violation.operations.map(
+      (index) => recorded.calls.find(({ begin }) => begin === index)!,
+    );
     const check = (isTrue: boolean, claim: string): void => {
       if (!isTrue) wrong.push(`${claim} in "${violation.pattern}: ${textOf(violation)}"`);
     };
@@ -141,13 +173,20 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
   if (violation.checker === "linearizable") {
     const said = (call: Call): readonly string[] => {
       const [from, to] = call.f === "cas" ? (call.value as readonly unknown[]) : [];
-      return [call.f === "cas" ? `cas from ${show(from)} to ${show(to)}` : `${call.f} of ${show(call.value)}`];
+      return [
+        call.f === "cas"
+          ? `cas from ${show(from)} to ${show(to)}`
+          : `${call.f} of ${show(call.value)}`,
+      ];
     };
-    for (const [, client, what] of text.matchAll(/client (\d+)'s ((?:write|read) of \w+|cas from \w+ to \w+)/gi))
+    for (const [, client, what] of text.matchAll(
+      /client (\d+)'s ((?:write|read) of \w+|cas from \w+ to \w+)/gi,
+    )) {
       check(
         proof.some((call) => call.client === Number(client) && said(call).includes(what!)),
         `${client}'s ${what}`,
       );
+    }
     for (const [, client, value, node] of text.matchAll(
       /client (\d+) (?:read|replaced) (?:\w+ = )?(\w+)(?: (?:from|on) (n\d+))?/gi,
     )) {
@@ -168,21 +207,36 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
     const [, from, to] = /cut the link from (\w+) to (\w+)/.exec(said) ?? [];
     if (to !== undefined) check(grudge[to]?.includes(from!) === true, `the link of ${id}`);
     const [, isolated] = /cut off (\w+)/.exec(said) ?? [];
-    if (isolated !== undefined) check(JSON.stringify(grudge).includes(`"${isolated}"`), `${isolated} of ${id}`);
-    for (const [, node] of said.matchAll(/(?:stopped|hit) (n\d+)/g)) check(nodes.includes(node!), `${node} of ${id}`);
-    if (said.includes("replication message")) check(begin < last && last < end, `the time of ${id}`);
-    if (said.includes("when it acknowledged"))
+    if (isolated !== undefined) {
+      check(JSON.stringify(grudge).includes(`"${isolated}"`), `${isolated} of ${id}`);
+    }
+    for (const [, node] of said.matchAll(/(?:stopped|hit) (n\d+)/g)) {
+      check(nodes.includes(node!), `${node} of ${id}`);
+    }
+    if (said.includes("replication message")) {
+      check(begin < last && last < end, `the time of ${id}`);
+    }
+    if (said.includes("when it acknowledged")) {
       check(
-        proof.some((call) => call.node === isolated && call.f !== "read" && begin < call.begin && call.end < end),
+        proof.some(
+          (call) =>
+            call.node === isolated && call.f !== "read" && begin < call.begin && call.end < end,
+        ),
         `the write during ${id}`,
       );
-    if (said.includes(" in between") && proof.length > 0)
+    }
+    if (said.includes(" in between") && proof.length > 0) {
       check(
         proof.some((call) => call.begin < begin),
         `the beginning of ${id}`,
       );
-    if ((said.includes(" in between") || said.startsWith("which ")) && proof.length > 0)
-      check(proof.some((call) => begin < call.end) && proof.some((call) => call.begin < end), `the time of ${id}`);
+    }
+    if ((said.includes(" in between") || said.startsWith("which ")) && proof.length > 0) {
+      check(
+        proof.some((call) => begin < call.end) && proof.some((call) => call.begin < end),
+        `the time of ${id}`,
+      );
+    }
   }
   if (picture.kind === "replicas") checkReplicas(picture, violation.key!, calls, check);
 }
@@ -194,7 +248,9 @@ function checkReplicas(
   check: Found["check"],
 ): void {
   for (const { node, value } of replicas) {
-    const dump = calls.findLast((call) => call.f === "dump" && call.type === "ok" && call.node === node)?.value;
+    const dump = calls.findLast(
+      (call) => call.f === "dump" && call.type === "ok" && call.node === node,
+    )?.value;
     const held = (dump as { readonly [key: string]: readonly unknown[] })[key];
     const accepted = held === undefined ? ["nothing", "nil"] : [held.map(show).join(", ")];
     const isPart = value.includes("…") && accepted[0]!.includes(value.replaceAll("…", ""));
@@ -204,9 +260,12 @@ function checkReplicas(
 
 /** Every bar is an operation, and the arrows of a path lead to the nodes that answered. */
 function checkPicture({ violation, picture, proof, check }: Found): void {
-  const path = picture.kind === "path" ? [picture.source, picture.write, picture.read].filter((op) => op !== null) : [];
+  const path =
+    picture.kind === "path"
+      ? [picture.source, picture.write, picture.read].filter((op) => op !== null)
+      : [];
   const bars = picture.kind === "intervals" ? picture.operations : path;
-  if (bars.length > 0)
+  if (bars.length > 0) {
     check(
       equal(
         bars.map(({ invoked }) => invoked),
@@ -214,10 +273,16 @@ function checkPicture({ violation, picture, proof, check }: Found): void {
       ),
       "the operations drawn",
     );
+  }
   for (const [i, { process, node, f, key, type, value }] of bars.entries()) {
     const call = proof[i]!;
-    check(equal([process, node, f, key, type], [call.client, call.node, call.f, call.key, call.type]), `bar ${i}`);
-    if (violation.checker === "linearizable") check(equal(value, call.value), `the value of bar ${i}`);
+    check(
+      equal([process, node, f, key, type], [call.client, call.node, call.f, call.key, call.type]),
+      `bar ${i}`,
+    );
+    if (violation.checker === "linearizable") {
+      check(equal(value, call.value), `the value of bar ${i}`);
+    }
   }
   if (picture.kind !== "path") return;
   const [read, ...writes] = proof.toReversed();
@@ -229,7 +294,12 @@ function checkPicture({ violation, picture, proof, check }: Found): void {
 }
 
 /** Whether no read from `read` on returned the value, unless it may come from another write. */
-function isNeverRead({ calls }: Recorded, [key, value]: readonly unknown[], write: Call, read: Call): boolean {
+function isNeverRead(
+  { calls }: Recorded,
+  [key, value]: readonly unknown[],
+  write: Call,
+  read: Call,
+): boolean {
   const again = calls.filter(
     (call) => call.begin > write.begin && writesOf(call, key).some((one) => equal(one, value)),
   );
@@ -242,7 +312,9 @@ function isNeverRead({ calls }: Recorded, [key, value]: readonly unknown[], writ
 }
 
 const wasStoppedBetween = ({ faults }: Recorded, write: Call, read: Call): boolean =>
-  faults.some(({ nodes, begin }) => nodes.includes(write.node!) && write.begin < begin && begin < read.begin);
+  faults.some(
+    ({ nodes, begin }) => nodes.includes(write.node!) && write.begin < begin && begin < read.begin,
+  );
 
 function checkTitle(found: Found): void {
   const { violation, proof, calls, check } = found;
@@ -250,12 +322,16 @@ function checkTitle(found: Found): void {
   const sourcesOf = (read: Call): readonly Call[] =>
     calls.filter(
       (call) =>
-        call !== read && call.begin < read.end && writesOf(call, key).some((one) => equal(one, readsOf(read, key)[0])),
+        call !== read &&
+        call.begin < read.end &&
+        writesOf(call, key).some((one) => equal(one, readsOf(read, key)[0])),
     );
   const reads = proof.filter((call) => readsOf(call, key).length > 0).sort((a, b) => a.end - b.end);
-  // An earlier read shows that the only write of the value had taken effect, although it was not acknowledged yet.
+  // An earlier read shows that the only write of the value had taken effect, although it was not
+  // acknowledged yet.
   const wasReadBefore = (read: Call, write: Call): boolean =>
-    sourcesOf(read).length === 1 && reads.some((early) => early.end < write.begin && equal(early.value, read.value));
+    sourcesOf(read).length === 1 &&
+    reads.some((early) => early.end < write.begin && equal(early.value, read.value));
   const misses = (read: Call, write: Call): boolean =>
     write.type === "ok" &&
     writesOf(write, key).length > 0 &&
@@ -263,19 +339,33 @@ function checkTitle(found: Found): void {
     (sourcesOf(read).every(({ end }) => end < write.begin) || wasReadBefore(read, write));
   if (checker === "converges" || (checker === "durable" && missed === null)) {
     const dumps = new Map(
-      calls.filter(({ f, type }) => f === "dump" && type === "ok").map(({ node, value }) => [node, value]),
+      calls
+        .filter(({ f, type }) => f === "dump" && type === "ok")
+        .map(({ node, value }) => [node, value]),
     );
-    const held = [...dumps.values()].map((dump) => (dump as { readonly [key: string]: unknown })[key!] ?? null);
-    if (pattern === "lost write")
-      check(proof[0]!.type === "ok" && !held.some((all) => shows(all, writesOf(proof[0]!, key)[0])), "the title");
-    else check(pattern === "diverged replicas" && held.some((one) => !equal(one, held[0])), "the title");
+    const held = [...dumps.values()].map(
+      (dump) => (dump as { readonly [key: string]: unknown })[key!] ?? null,
+    );
+    if (pattern === "lost write") {
+      check(
+        proof[0]!.type === "ok" && !held.some((all) => shows(all, writesOf(proof[0]!, key)[0])),
+        "the title",
+      );
+    } else {
+      check(
+        pattern === "diverged replicas" && held.some((one) => !equal(one, held[0])),
+        "the title",
+      );
+    }
   } else if (checker !== "linearizable" && checker !== "durable") {
-    // The names of models and workloads are their verdicts, which other tests compare with slow checkers.
-    if (pattern === "stale read")
+    // The names of models and workloads are their verdicts, which other tests compare with slow
+    // checkers.
+    if (pattern === "stale read") {
       check(
         reads.some((read) => proof.some((write) => misses(read, write))),
         "the title",
       );
+    }
   } else if (["stale read", "stale cas", "lost write", "split brain"].includes(pattern)) {
     check(
       reads.some((read) => proof.some((write) => misses(read, write))),
@@ -288,26 +378,32 @@ function checkTitle(found: Found): void {
     check(misses(read, write), "the missed write");
     const isGone = isNeverRead(found, [key, missed.value], write, read);
     if (pattern === "lost write") check(isGone, "the loss");
-    else if (pattern === "split brain")
+    else if (pattern === "split brain") {
       check(
         read.node !== write.node &&
-          calls.some((call) => call.node === write.node && call.begin > read.end && call.type === "ok"),
+          calls.some(
+            (call) => call.node === write.node && call.begin > read.end && call.type === "ok",
+          ),
         "the leaders",
       );
-    else check(read.f === (pattern === "stale cas" ? "cas" : "read"), "the kind of operation");
-    if (pattern.startsWith("stale") && read.node === write.node && /kill/i.test(textOf(violation)))
+    } else check(read.f === (pattern === "stale cas" ? "cas" : "read"), "the kind of operation");
+    if (
+      pattern.startsWith("stale") &&
+      read.node === write.node &&
+      /kill/i.test(textOf(violation))
+    ) {
       check(
         !wasStoppedBetween(found, write, read) ||
           calls.some((call) => call.end > read.begin && readsOf(call, key).includes(missed.value)),
         "a write that a crash lost",
       );
+    }
   } else if (pattern === "new-old inversion" || pattern === "conflicting reads") {
     const [early, late] = reads as [Call, Call];
     check(early.end < late.begin && !equal(early.value, late.value), "the order of the reads");
-    const [older, newer] = [late, early].map((read) => proof.filter((call) => sourcesOf(read).includes(call))) as [
-      Call[],
-      Call[],
-    ];
+    const [older, newer] = [late, early].map((read) =>
+      proof.filter((call) => sourcesOf(read).includes(call)),
+    ) as [Call[], Call[]];
     const isOlder = older.every(({ end }) => newer.every(({ begin }) => end < begin));
     check(isOlder === (pattern === "new-old inversion"), "the older value");
   } else if (pattern === "lost update") {
@@ -323,26 +419,45 @@ function checkTitle(found: Found): void {
   else {
     const isFailed = (read: Call): boolean =>
       calls.some(
-        (call) => call.type === "fail" && writesOf({ ...call, type: "ok" }, key).includes(readsOf(read, key)[0]),
+        (call) =>
+          call.type === "fail" &&
+          writesOf({ ...call, type: "ok" }, key).includes(readsOf(read, key)[0]),
       );
-    check(["value never written", "read from the future", "read of a failed write"].includes(pattern), "a known title");
     check(
-      reads.some((read) => sourcesOf(read).length === 0 && (pattern !== "read of a failed write" || isFailed(read))),
+      ["value never written", "read from the future", "read of a failed write"].includes(pattern),
+      "a known title",
+    );
+    check(
+      reads.some(
+        (read) =>
+          sourcesOf(read).length === 0 && (pattern !== "read of a failed write" || isFailed(read)),
+      ),
       "the title",
     );
   }
 }
 
-function checkTransactions(found: Found, { transactions, edges }: Extract<Picture, { kind: "transactions" }>): void {
+function checkTransactions(
+  found: Found,
+  { transactions, edges }: Extract<Picture, { kind: "transactions" }>,
+): void {
   const { violation, proof, check } = found;
   const named = new Map(transactions.map(({ name }, i) => [name, proof[i]!]));
   for (const { name, process, type, value } of transactions) {
     const call = named.get(name)!;
-    check(equal([process, type, value], [call.client, call.type, call.value]), `transaction ${name}`);
+    check(
+      equal([process, type, value], [call.client, call.type, call.value]),
+      `transaction ${name}`,
+    );
   }
-  const arrows = edges.map((edge) => ({ ...edge, a: named.get(edge.from)!, b: named.get(edge.to)! }));
+  const arrows = edges.map((edge) => ({
+    ...edge,
+    a: named.get(edge.from)!,
+    b: named.get(edge.to)!,
+  }));
   for (const { kind, from, to, a, b, key, value, nextValue } of arrows) {
-    const wrote = (call: Call, what: unknown): boolean => writesOf({ ...call, type: "ok" }, key).includes(what);
+    const wrote = (call: Call, what: unknown): boolean =>
+      writesOf({ ...call, type: "ok" }, key).includes(what);
     const holds: { readonly [kind: string]: () => boolean } = {
       realtime: () => a.end < b.begin,
       process: () => a.client === b.client && a.begin < b.begin,
@@ -357,18 +472,22 @@ function checkTransactions(found: Found, { transactions, edges }: Extract<Pictur
   const missing = arrows.filter(({ kind }) => kind === "rw");
   const stale = missing.filter(({ a, b }) => b.type === "ok" && b.end < a.begin);
   const [first] = missing;
-  if (textOf(violation).includes("overlapping"))
+  if (textOf(violation).includes("overlapping")) {
     check(first!.a.begin < first!.b.end && first!.b.begin < first!.a.end, "the overlap");
+  }
   const isOrdered = arrows.some(({ kind }) => kind === "realtime" || kind === "process");
   const titles: { readonly [title: string]: () => boolean } = {
     "stale read": () => stale.length > 0,
-    "lost write": () => stale.some(({ a, b, key, nextValue }) => isNeverRead(found, [key, nextValue], b, a)),
+    "lost write": () =>
+      stale.some(({ a, b, key, nextValue }) => isNeverRead(found, [key, nextValue], b, a)),
     "lost update": () => missing.some(({ a, key }) => writesOf(a, key).length > 0),
     "write skew": () => missing.some(({ b }) => missing.some(({ a }) => a === b)),
     "read skew": () => missing.length > 0 && !isOrdered,
     "long fork": () => missing.length > 1,
     "new-old inversion": () =>
-      missing.some(({ a, b }) => arrows.some((seen) => seen.kind === "wr" && seen.a === b && seen.b.end < a.begin)),
+      missing.some(({ a, b }) =>
+        arrows.some((seen) => seen.kind === "wr" && seen.a === b && seen.b.end < a.begin),
+      ),
     "read from the future": () => arrows.some(({ kind, a, b }) => kind === "wr" && b.end < a.begin),
     "reordered transactions": () => isOrdered,
     "dependency cycle": () => arrows.length > 1,
@@ -376,7 +495,8 @@ function checkTransactions(found: Found, { transactions, edges }: Extract<Pictur
     "circular information flow": () => missing.length === 0,
     "aborted read": () => arrows.some(({ a }) => a.type === "fail"),
     "dirty update": () => arrows.some(({ a }) => a.type === "fail"),
-    "intermediate read": () => arrows.some(({ a, key, value }) => writesOf(a, key).at(-1) !== value),
+    "intermediate read": () =>
+      arrows.some(({ a, key, value }) => writesOf(a, key).at(-1) !== value),
     "inconsistent transaction": () => arrows.some(({ kind }) => kind === "own"),
     "incompatible order": () => arrows.some(({ kind }) => kind === "differs"),
   };

@@ -17,7 +17,7 @@ const KINDS = {
   "hostile set": hostileSet(),
 };
 
-for (const [kind, input] of Object.entries(KINDS))
+for (const [kind, input] of Object.entries(KINDS)) {
   test(`${kind}: nothing from the run becomes an element or attribute, and ids are unique`, async () => {
     const page = await renderReport(input);
     expect(page).not.toContain("<img");
@@ -29,6 +29,7 @@ for (const [kind, input] of Object.entries(KINDS))
     const ids = [...markup.matchAll(/ id="([^"]+)"/g)].map((match) => match[1]);
     expect(new Set(ids).size).toBe(ids.length);
   });
+}
 
 const hashOf = (text: string | undefined): string =>
   `'sha256-${createHash("sha256")
@@ -77,8 +78,13 @@ test("convergence is not measured if no replica was read", async () => {
         }
       : one,
   );
-  const page = await renderReport({ ...run, verdict: { ...run.verdict, status: "unknown", verdicts } });
-  expect(page).toMatch(/<span>Convergence<\/span><span class="sr">unknown<\/span><span>not measured<\/span>/);
+  const page = await renderReport({
+    ...run,
+    verdict: { ...run.verdict, status: "unknown", verdicts },
+  });
+  expect(page).toMatch(
+    /<span>Convergence<\/span><span class="sr">unknown<\/span><span>not measured<\/span>/,
+  );
 });
 
 test("an inconclusive run reports the reason and what to change", async () => {

@@ -1,6 +1,6 @@
 /**
- * Synthetic histories and verdicts for tests of the report. They are not created by the checkers, so that they cover
- * everything that the types allow.
+ * Synthetic histories and verdicts for tests of the report. They are not created by the checkers,
+ * so that they cover everything that the types allow.
  */
 
 import type { FaultEvent, Json } from "../../checker/history/event.js";
@@ -33,7 +33,11 @@ export interface HistoryOptions {
   readonly clients?: number;
   readonly keys?: readonly string[];
   readonly nodes?: readonly string[];
-  readonly faults?: readonly { readonly kind: string; readonly from: number; readonly to: number | null }[];
+  readonly faults?: readonly {
+    readonly kind: string;
+    readonly from: number;
+    readonly to: number | null;
+  }[];
   readonly seed?: number;
   /** Converts a number to a value of the history, such as a hostile text. */
   readonly toValue?: (value: number) => Json;
@@ -42,9 +46,16 @@ export interface HistoryOptions {
 
 type Event = { time: number; finish: (index: number) => void };
 
-/** Clients that read, write and compare-and-set, with errors and higher latency while a fault is active. */
+/**
+ * Clients that read, write and compare-and-set, with errors and higher latency while a fault is
+ * active.
+ */
 export const makeHistory = (options: HistoryOptions): History => {
-  const { clients = 10, keys = ["k0", "k1", "k2", "k3", "k4"], nodes = ["n1", "n2", "n3", "n4", "n5"] } = options;
+  const {
+    clients = 10,
+    keys = ["k0", "k1", "k2", "k3", "k4"],
+    nodes = ["n1", "n2", "n3", "n4", "n5"],
+  } = options;
   const draw = createRandom(options.seed ?? 7);
   const toValue = options.toValue ?? ((n: number): Json => n);
   const events: Event[] = [];
@@ -52,7 +63,12 @@ export const makeHistory = (options: HistoryOptions): History => {
   const faults: { -readonly [k in keyof FaultEvent]: FaultEvent[k] }[] = [];
   const end = options.seconds * 1e9;
   for (const [i, fault] of (options.faults ?? []).entries()) {
-    const base = { process: "nemesis" as const, type: "info" as const, f: fault.kind, fault: `f${i + 1}` };
+    const base = {
+      process: "nemesis" as const,
+      type: "info" as const,
+      f: fault.kind,
+      fault: `f${i + 1}`,
+    };
     const begin = {
       ...base,
       index: 0,
@@ -74,7 +90,9 @@ export const makeHistory = (options: HistoryOptions): History => {
     events.push({ time: done.time, finish: (index) => (done.index = index) });
   }
   const isFaultActive = (time: number): boolean =>
-    (options.faults ?? []).some((fault) => time >= fault.from * 1e9 && time <= (fault.to ?? options.seconds) * 1e9);
+    (options.faults ?? []).some(
+      (fault) => time >= fault.from * 1e9 && time <= (fault.to ?? options.seconds) * 1e9,
+    );
   const mean = end / (options.operations / clients);
   for (let client = 0; client < clients; client++) {
     let process = client;
@@ -129,9 +147,9 @@ export const makeHistory = (options: HistoryOptions): History => {
       const mutable = { ...op } as (typeof operations)[number];
       operations.push(mutable);
       events.push({ time: op.invokedTime, finish: (index) => (mutable.invoked = index) });
-      if (time + latency <= end + 5e8)
+      if (time + latency <= end + 5e8) {
         events.push({ time: time + latency, finish: (index) => (mutable.completed = index) });
-      else {
+      } else {
         mutable.completed = null;
         mutable.completedTime = null;
         mutable.type = "info";
@@ -177,25 +195,50 @@ export const CONFIG: RunConfig = {
   startedAt: "2026-11-21T09:14:05.120Z",
   seed: 7,
   nodes: ["n1", "n2", "n3", "n4", "n5"],
-  database: describeStore({ mode: "quorum", readQuorum: 1, writeQuorum: 1, readRepair: false, fsync: false }),
-  workload: { name: "register", isBuiltIn: true, options, description, check: { name: "register" } },
+  database: describeStore({
+    mode: "quorum",
+    readQuorum: 1,
+    writeQuorum: 1,
+    readRepair: false,
+    fsync: false,
+  }),
+  workload: {
+    name: "register",
+    isBuiltIn: true,
+    options,
+    description,
+    check: { name: "register" },
+  },
   concurrency: 10,
   timeLimitMs: 30_000,
   rate: null,
   timeoutMs: 1000,
-  nemesis: { faults: ["partition", "kill", "pause"], partitions: ["one", "halves", "bridge"], intervalMs: 5000 },
+  nemesis: {
+    faults: ["partition", "kill", "pause"],
+    partitions: ["one", "halves", "bridge"],
+    intervalMs: 5000,
+  },
   claims: ["linearizable"],
   command:
     "kvtest run --workload register --mode quorum --read-quorum 1 --write-quorum 1 --nemesis partition,kill,pause --seed 7 --time-limit 30",
 };
 
-/** Creates a counterexample from operations of the history: a read returns a value that was overwritten before. */
+/**
+ * Creates a counterexample from operations of the history: a read returns a value that was
+ * overwritten before.
+ */
 const counterexampleIn = (history: History, fromSeconds: number): LinearizabilityDetails => {
-  const after = history.operations.filter((op) => op.invokedTime > fromSeconds * 1e9 && op.type === "ok");
+  const after = history.operations.filter(
+    (op) => op.invokedTime > fromSeconds * 1e9 && op.type === "ok",
+  );
   const write = after.find((op) => op.f === "write");
   const key = write?.key ?? null;
-  const ofKey = after.filter((op) => op.key === key && write !== undefined && op.invoked > (write.completed ?? 0));
-  const second = ofKey.find((op) => op.f === "write" && JSON.stringify(op.value) !== JSON.stringify(write?.value));
+  const ofKey = after.filter(
+    (op) => op.key === key && write !== undefined && op.invoked > (write.completed ?? 0),
+  );
+  const second = ofKey.find(
+    (op) => op.f === "write" && JSON.stringify(op.value) !== JSON.stringify(write?.value),
+  );
   const read = ofKey.find((op) => op.f === "read" && op.invoked > (second?.completed ?? 0) + 10);
   const indefinite = history.operations.find(
     (op) =>
@@ -252,7 +295,10 @@ const stalenessOf = (history: History): StalenessDetails => {
     (op, i) =>
       i % 17 === 0 &&
       history.faults.some(
-        (fault) => fault.phase === "begin" && op.invokedTime > fault.time && op.invokedTime < fault.time + 3e9,
+        (fault) =>
+          fault.phase === "begin" &&
+          op.invokedTime > fault.time &&
+          op.invokedTime < fault.time + 3e9,
       ),
   );
   const draw = createRandom(3);
@@ -274,7 +320,8 @@ const stalenessOf = (history: History): StalenessDetails => {
     interval: [0.01, 0.03],
     ambiguous: 12,
     inversions: 0,
-    staleForMs: worst.length === 0 ? null : { p50: 40, p95: 900, p99: 2100, max: worst[0]?.staleForMs ?? 0 },
+    staleForMs:
+      worst.length === 0 ? null : { p50: 40, p95: 900, p99: 2100, max: worst[0]?.staleForMs ?? 0 },
     versionsBehindMax: 9,
     worst: worst.slice(0, 1000),
     // Fields of newer versions.
@@ -326,7 +373,10 @@ const agreement = (nodes: readonly string[], keys: readonly string[]): Convergen
   disagreements: [],
   lost: [],
   phantoms: [],
-  finalState: keys.map((key, i) => ({ key, values: Object.fromEntries(nodes.map((node) => [node, [i]])) })),
+  finalState: keys.map((key, i) => ({
+    key,
+    values: Object.fromEntries(nodes.map((node) => [node, [i]])),
+  })),
 });
 
 export const verdict = (
@@ -377,7 +427,11 @@ export const invalidRun = (operations = 15_000): ReportInput => {
         [4],
       ),
       verdict("valid", "statistics", "14,120 ok, 733 fail, 147 info.", measurePerformance(history)),
-      verdict("valid", "not-vacuous", "There were ok reads and ok writes; 4 of 5 faults took effect."),
+      verdict(
+        "valid",
+        "not-vacuous",
+        "There were ok reads and ok writes; 4 of 5 faults took effect.",
+      ),
     ]),
   };
 };
@@ -426,9 +480,18 @@ export const validRun = (): ReportInput => {
           staleForMs: null,
           worst: [],
         }),
-        verdict("valid", "converges", "All replicas agree after 412 ms.", agreement(CONFIG.nodes, ["k0", "k1", "k2"])),
+        verdict(
+          "valid",
+          "converges",
+          "All replicas agree after 412 ms.",
+          agreement(CONFIG.nodes, ["k0", "k1", "k2"]),
+        ),
         verdict("valid", "statistics", "4,812 ok.", measurePerformance(history)),
-        verdict("valid", "not-vacuous", "There were ok reads and ok writes; both faults took effect."),
+        verdict(
+          "valid",
+          "not-vacuous",
+          "There were ok reads and ok writes; both faults took effect.",
+        ),
       ],
       ["linearizable", "converges"],
     ),
@@ -438,7 +501,9 @@ export const validRun = (): ReportInput => {
 export const unknownRun = (): ReportInput => ({
   ...validRun(),
   verdict: runVerdict("unknown", "The search ran out of its budget of 1,000,000 steps on key k3.", [
-    verdict("unknown", "linearizable", "Undecided on key k3.", { keys: "a shape of another version" }),
+    verdict("unknown", "linearizable", "Undecided on key k3.", {
+      keys: "a shape of another version",
+    }),
   ]),
 });
 
@@ -482,11 +547,22 @@ export const hostileRun = (): ReportInput => {
   const history = {
     ...original,
     operations: original.operations.map((op, i) => (i % 50 === 0 ? { ...op, f: HOSTILE } : op)),
-    faults: original.faults.map((fault) => ({ ...fault, fault: HOSTILE, value: { [HOSTILE]: HOSTILE } })),
+    faults: original.faults.map((fault) => ({
+      ...fault,
+      fault: HOSTILE,
+      value: { [HOSTILE]: HOSTILE },
+    })),
   };
   const linearizable = counterexampleIn(history, 0.5);
   return {
-    config: { ...CONFIG, id: HOSTILE, version: HOSTILE, startedAt: HOSTILE, nodes, command: `kvtest run ${HOSTILE}` },
+    config: {
+      ...CONFIG,
+      id: HOSTILE,
+      version: HOSTILE,
+      startedAt: HOSTILE,
+      nodes,
+      command: `kvtest run ${HOSTILE}`,
+    },
     history,
     title: HOSTILE,
     verdict: runVerdict(

@@ -32,8 +32,11 @@ const parseHistory = (picture: string): History =>
 
 const checkTransactions = (
   history: History,
-  options: Partial<IsolationOptions> & { readonly workload: TransactionWorkload } = { workload: "list-append" },
-): Verdict<IsolationDetails> => checkIsolation(fromOperations(history.operations, options.workload), options);
+  options: Partial<IsolationOptions> & { readonly workload: TransactionWorkload } = {
+    workload: "list-append",
+  },
+): Verdict<IsolationDetails> =>
+  checkIsolation(fromOperations(history.operations, options.workload), options);
 
 /** Returns the input that `kvtest check` would pass to the report. */
 const toReportInput = (history: History, isolation: Verdict<unknown>): ReportInput => ({
@@ -44,7 +47,13 @@ const toReportInput = (history: History, isolation: Verdict<unknown>): ReportInp
     isolation.status,
     isolation.status === "invalid" ? `not isolation: ${isolation.because}` : isolation.because,
     [
-      verdict(isolation.status, "isolation", isolation.because, isolation.details, isolation.witness),
+      verdict(
+        isolation.status,
+        "isolation",
+        isolation.because,
+        isolation.details,
+        isolation.witness,
+      ),
       verdict("valid", "statistics", "", checkPerformance(history).details),
     ],
     ["isolation"],
@@ -128,12 +137,13 @@ export const brokenRun = (anomaly: Anomaly): ReportInput => {
 /** All anomalies, one after the other. */
 export const manyRun = (): ReportInput => {
   const lines: string[] = [];
-  for (const [i, anomaly] of (Object.keys(ANOMALIES) as Anomaly[]).entries())
+  for (const [i, anomaly] of (Object.keys(ANOMALIES) as Anomaly[]).entries()) {
     lines.push(
       ANOMALIES[anomaly]
         .replaceAll(/\b(append|r) (\w)/g, `$1 ${"abcdefghijkl"[i]}$2`)
         .replaceAll(/^\s*(\d)/gm, (_, process: string) => String(Number(process) + 4 * i)),
     );
+  }
   const history = parseHistory(lines.join("\n"));
   return toReportInput(history, checkTransactions(history));
 };
@@ -141,9 +151,14 @@ export const manyRun = (): ReportInput => {
 /** A cycle of `n` transactions, each of which missed the write of another one. */
 export const ringRun = (n: number): ReportInput => {
   const ring = (type: string): string =>
-    Array.from({ length: n }, (_, t) => `${t} ${type} r k${t}, append k${(t + 1) % n} 1`).join("\n");
+    Array.from({ length: n }, (_, t) => `${t} ${type} r k${t}, append k${(t + 1) % n} 1`).join(
+      "\n",
+    );
   const history = parseHistory(`${ring("invoke")}\n${ring("ok")}`);
-  return toReportInput(history, checkTransactions(history, { workload: "list-append", consistency: ["serializable"] }));
+  return toReportInput(
+    history,
+    checkTransactions(history, { workload: "list-append", consistency: ["serializable"] }),
+  );
 };
 
 /** Write skew in a run that claims only read committed: valid, with an informational anomaly. */

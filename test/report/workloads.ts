@@ -63,7 +63,10 @@ const bankRun = (): ReportInput => {
     ["transfer", { from: "a", to: "b", amount: 10 }, { from: "a", to: "b", amount: 10 }],
     ["read", null, { a: 40, b: 50 }],
   ]);
-  return toReportInput(history, checkBank(history, { accounts: ["a", "b"], total: 100, negative: false }));
+  return toReportInput(
+    history,
+    checkBank(history, { accounts: ["a", "b"], total: 100, negative: false }),
+  );
 };
 
 const queueRun = (): ReportInput => {
@@ -94,7 +97,10 @@ const idsRun = (): ReportInput => {
   return toReportInput(history, checkUniqueIds(history));
 };
 
-/** Two reads that see two concurrent writes in opposite orders: arguments and results of four concurrent transactions. */
+/**
+ * Two reads that see two concurrent writes in opposite orders: arguments and results of four
+ * concurrent transactions.
+ */
 const FORK: readonly (readonly [Json, Json])[] = [
   [[["w", "x", 1]], [["w", "x", 1]]],
   [[["w", "y", 1]], [["w", "y", 1]]],
@@ -122,8 +128,8 @@ const FORK: readonly (readonly [Json, Json])[] = [
 
 const longForkRun = (): ReportInput => {
   const events: OpEvent[] = [];
-  for (const type of ["invoke", "ok"] as const)
-    for (const [process, [value, result]] of FORK.entries())
+  for (const type of ["invoke", "ok"] as const) {
+    for (const [process, [value, result]] of FORK.entries()) {
       events.push({
         index: events.length,
         time: events.length * 1e6,
@@ -133,6 +139,8 @@ const longForkRun = (): ReportInput => {
         key: null,
         value: type === "ok" ? result : value,
       });
+    }
+  }
   const history = pairEvents(events);
   return toReportInput(history, checkLongFork(history));
 };

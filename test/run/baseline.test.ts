@@ -1,4 +1,6 @@
-/** What a run measures before its first fault, and what it does with that. The stores are simulated. */
+/**
+ * What a run measures before its first fault, and what it does with that. The stores are simulated.
+ */
 
 import { expect, test } from "vitest";
 import { pairEvents } from "../../checker/history/pair.js";
@@ -13,7 +15,12 @@ import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
 
-type Serve = (op: Invocation, node: string, send: () => Promise<Completion>, time: Time) => Promise<Completion>;
+type Serve = (
+  op: Invocation,
+  node: string,
+  send: () => Promise<Completion>,
+  time: Time,
+) => Promise<Completion>;
 
 /** Runs a linearizable store without a dump, whose requests pass through `serve`. */
 async function runStore(serve: Serve, options: object = {}) {
@@ -42,7 +49,10 @@ async function runStore(serve: Serve, options: object = {}) {
     }),
   });
   const history = pairEvents(events);
-  const { status, because } = judgeHistory(history, createJudgeOptions(planned.test, { allowVacuous: false }));
+  const { status, because } = judgeHistory(
+    history,
+    createJudgeOptions(planned.test, { allowVacuous: false }),
+  );
   return { verdict: `${status}: ${because}`, record: readRunRecord(history)!, history };
 }
 
@@ -100,8 +110,12 @@ test("a store that is only far away keeps its load", async () => {
 });
 
 test("a node that serves nothing ends the run before any operation, with the line that the definition lacks", async () => {
-  const { verdict, history } = await runStore(async (op, node, send) => (node === "n2" ? refuse(op, node) : send()));
-  expect(verdict).toMatch(/^unknown: .*n2 served no operation even without faults .*"clientNodes: \[n1, n3\]"/);
+  const { verdict, history } = await runStore(async (op, node, send) =>
+    node === "n2" ? refuse(op, node) : send(),
+  );
+  expect(verdict).toMatch(
+    /^unknown: .*n2 served no operation even without faults .*"clientNodes: \[n1, n3\]"/,
+  );
   expect([history.operations, history.faults]).toEqual([[], []]);
 });
 
@@ -110,7 +124,9 @@ test("a node that answers with an error for absent keys is not asked for them, a
     const answer = await send();
     return node === "n3" && op.f === "read" && answer.value === null ? refuse(op, node) : answer;
   });
-  expect(verdict).toMatch(/^valid: .*Reads at all 3 nodes agree.*Not tested: the read-back of absent keys \(n3 fails/);
+  expect(verdict).toMatch(
+    /^valid: .*Reads at all 3 nodes agree.*Not tested: the read-back of absent keys \(n3 fails/,
+  );
 });
 
 test("a node is not taken for the leader because its write has won a conflict with those of the others", async () => {
@@ -127,8 +143,11 @@ test("a node is not taken for the leader because its write has won a conflict wi
 
 test("a run without faults goes on until a write is acknowledged, if its time had room for reads only", async () => {
   const options = { trials: undefined, nemesis: "none", timeLimit: "0.5", concurrency: 2, rate: 1 };
-  for (let seed = 1; seed <= 10; seed++)
-    expect((await runStore((_op, _node, send) => send(), { ...options, seed })).verdict).toMatch(/^valid/);
+  for (let seed = 1; seed <= 10; seed++) {
+    expect((await runStore((_op, _node, send) => send(), { ...options, seed })).verdict).toMatch(
+      /^valid/,
+    );
+  }
 });
 
 test("without a dump, each key is read once at each node after a trial", async () => {
@@ -144,5 +163,9 @@ test("the centre of the traffic is the node with which all others talk, if they 
   const find = (bytes: { readonly [pair: string]: number }) =>
     findCentre(["a", "b", "c"], (x, y) => bytes[x + y] ?? bytes[y + x] ?? 0);
   expect(find({ ab: 900, bc: 1000, ac: 100 })).toBe("b");
-  expect([find({ ab: 900, bc: 1000, ac: 500 }), find({ ab: 900 }), find({})]).toEqual([null, null, null]);
+  expect([find({ ab: 900, bc: 1000, ac: 500 }), find({ ab: 900 }), find({})]).toEqual([
+    null,
+    null,
+    null,
+  ]);
 });

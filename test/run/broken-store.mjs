@@ -1,6 +1,7 @@
 #!/usr/bin/env node
-// A linearizable store (ABD: every operation uses a majority) with an HTTP interface.
-// DEFECT switches on one defect; `broken-stores.ts` lists them. With EVENTUAL, nodes answer reads from their own state.
+// A linearizable store (ABD: every operation uses a majority) with an HTTP interface. DEFECT
+// switches on one defect; `broken-stores.ts` lists them. With EVENTUAL, nodes answer reads from
+// their own state.
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { connect } from "node:net";
@@ -17,8 +18,10 @@ const {
   peers: list,
 } = parseArgs({ options: { name: option, port: option, data: option, peers: option } }).values;
 const has = (defect, node = name) => process.env.DEFECT === defect && name === node;
-const isEventual = process.env.EVENTUAL !== undefined || has("never-catches-up") || has("repairs-only-at-restart");
-const peers = has("never-joins", "n3") || list === "" ? [] : list.split(",").map((peer) => peer.split("=")[1]);
+const isEventual =
+  process.env.EVENTUAL !== undefined || has("never-catches-up") || has("repairs-only-at-restart");
+const peers =
+  has("never-joins", "n3") || list === "" ? [] : list.split(",").map((peer) => peer.split("=")[1]);
 const log = `${data}/log`;
 const isRestarted = existsSync(log);
 
@@ -37,7 +40,8 @@ if (has("exits-quietly", "n1")) setTimeout(() => process.exit(0), 4000);
 const state = new Map();
 const NOTHING = [0, "", null];
 const isNewer = (a, b) => a[0] > b[0] || (a[0] === b[0] && a[1] > b[1]);
-const lines = isRestarted && !has("forgets") ? readFileSync(log, "utf8").split("\n").slice(0, -1) : [];
+const lines =
+  isRestarted && !has("forgets") ? readFileSync(log, "utf8").split("\n").slice(0, -1) : [];
 for (const line of has("loses-last-writes") ? lines.slice(0, -30) : lines) {
   const [key, entry] = JSON.parse(line);
   state.set(key, has("corrupts-at-restart") ? [entry[0], entry[1], entry[2] + 1] : entry);
@@ -58,7 +62,11 @@ function store(key, entry) {
   if (has("evicts-keys") && state.size > 20) state.delete(state.keys().next().value);
   return null;
 }
-const LOCAL = { load, store, merge: (entries) => entries.map(([key, entry]) => store(key, entry)).length };
+const LOCAL = {
+  load,
+  store,
+  merge: (entries) => entries.map(([key, entry]) => store(key, entry)).length,
+};
 
 /** Peers upgrade a connection to lines of JSON, which costs much less than HTTP. */
 const sockets = new Map();
@@ -73,7 +81,9 @@ const readLines = (socket, onLine) => {
 function call(peer, message) {
   if (sockets.get(peer)?.writable !== true) {
     const socket = connect(Number(peer.split(":")[1]), peer.split(":")[0]);
-    socket.write("GET /peer HTTP/1.1\r\nHost: peer\r\nConnection: upgrade\r\nUpgrade: lines\r\n\r\n");
+    socket.write(
+      "GET /peer HTTP/1.1\r\nHost: peer\r\nConnection: upgrade\r\nUpgrade: lines\r\n\r\n",
+    );
     readLines(socket, ([id, answer]) => pending.get(id)?.(answer));
     sockets.set(peer, socket);
   }
@@ -125,19 +135,26 @@ async function write(key, value) {
   if (isReadOnly) throw new Error("read-only");
   if (has("drops-one-write-in-100") && !key.includes("probe") && writesOfRun % 100 === 20) return;
   const [counter] = findNewest(await askMajority("load", key));
-  // Concurrent writes may get the same counter. If the rest were equal too, each replica would keep the one that it got first.
+  // Concurrent writes may get the same counter. If the rest were equal too, each replica would keep
+  // the one that it got first.
   await askMajority("store", key, [counter + 1, `${name} ${process.pid} ${++writes}`, value]);
 }
 
-const repairs = has("repairs-only-at-restart") ? isRestarted : isEventual && !has("never-catches-up");
+const repairs = has("repairs-only-at-restart")
+  ? isRestarted
+  : isEventual && !has("never-catches-up");
 if (repairs) for (const peer of peers) void keepRepairing(peer);
 
-/** Sends a peer what it has not confirmed, one batch at a time. The whole state at an interval would swamp a busy machine. */
+/**
+ * Sends a peer what it has not confirmed, one batch at a time. The whole state at an interval would
+ * swamp a busy machine.
+ */
 async function keepRepairing(peer) {
   const confirmed = new WeakSet();
   for (; ; await sleep(100)) {
     const batch = [...state].filter(([, entry]) => !confirmed.has(entry)).slice(0, 100);
-    const isMerged = batch.length > 0 && (await call(peer, ["merge", batch]).catch(() => null)) !== null;
+    const isMerged =
+      batch.length > 0 && (await call(peer, ["merge", batch]).catch(() => null)) !== null;
     if (isMerged) for (const [, entry] of batch) confirmed.add(entry);
   }
 }
@@ -153,8 +170,12 @@ const server = createServer(async (incoming, response) => {
     if (isLate && (has("all-panic") || has("one-panics", "n2"))) panic();
     if (isLate && (has("all-hang") || has("one-hangs", "n3"))) return null;
     if (has("deadlocks-without-quorum") && hasLostQuorum) return null;
-    if ((has("only-one-serves") && name !== "n1") || (has("unreadable-after-restart") && isRestarted))
+    if (
+      (has("only-one-serves") && name !== "n1") ||
+      (has("unreadable-after-restart") && isRestarted)
+    ) {
       return reply(500);
+    }
     const key = has("confuses-keys") ? incoming.url.slice(-1) : incoming.url.slice("/kv/".length);
     if (has("dies-of-large-values") && body.length > 10_000) panic();
     if (incoming.method === "PUT") return reply(200, await write(key, JSON.parse(body)));
@@ -168,9 +189,12 @@ server.on("upgrade", (_, socket, head) => {
   socket.unshift(head);
   readLines(socket, ([id, expires, f, ...args]) => {
     // What a partition held back for too long is lost, as if each request had its own connection.
-    if (Date.now() < expires && !has("never-joins", "n3")) socket.write(`${JSON.stringify([id, LOCAL[f](...args)])}\n`);
+    if (Date.now() < expires && !has("never-joins", "n3")) {
+      socket.write(`${JSON.stringify([id, LOCAL[f](...args)])}\n`);
+    }
   });
 });
 if (isRestarted && has("hangs-at-restart")) setInterval(() => undefined, 1000);
-else if (isRestarted && has("restarts-slowly")) setTimeout(() => server.listen(Number(port), "127.0.0.1"), 11_000);
-else server.listen(Number(port), "127.0.0.1");
+else if (isRestarted && has("restarts-slowly")) {
+  setTimeout(() => server.listen(Number(port), "127.0.0.1"), 11_000);
+} else server.listen(Number(port), "127.0.0.1");

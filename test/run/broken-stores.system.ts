@@ -1,11 +1,20 @@
-/** No broken store passes the suite that `kvtest init` writes. `npm run soak -- broken` tries ten seeds of each. */
+/**
+ * No broken store passes the suite that `kvtest init` writes. `npm run soak -- broken` tries ten
+ * seeds of each.
+ */
 
 import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { TrialTable } from "../../src/diagnosis/trial-table.js";
 import { freshDir } from "../cli/kvtest.js";
-import { createProject, DEFECTS, listExitCodes, runInProject, testDefect } from "./broken-stores.js";
+import {
+  createProject,
+  DEFECTS,
+  listExitCodes,
+  runInProject,
+  testDefect,
+} from "./broken-stores.js";
 
 describe.concurrent("with the suite of kvtest init", () => {
   test("the store without a defect passes", async () => {
@@ -19,7 +28,9 @@ describe.concurrent("with the suite of kvtest init", () => {
       "1",
     ]);
     expect(exitCode, output).toBe(0);
-    expect(output).toMatch(/Trials: no fault, .*all nodes killed \(3 times\).* Read back: .* Not tested: /);
+    expect(output).toMatch(
+      /Trials: no fault, .*all nodes killed \(3 times\).* Read back: .* Not tested: /,
+    );
   });
 
   test.each(Object.entries(DEFECTS))("a store that %s does not pass", async (defect, [, says]) => {
@@ -33,7 +44,10 @@ describe.concurrent("with the suite of kvtest init", () => {
 async function runTest(test: string, env: { readonly [name: string]: string }, definition = "") {
   const dir = await createProject();
   const file = join(dir, "kvtest.config.yaml");
-  writeFileSync(file, readFileSync(file, "utf8").replace("\ndatabase:\n", `\ndatabase:\n  ${definition}\n`));
+  writeFileSync(
+    file,
+    readFileSync(file, "utf8").replace("\ndatabase:\n", `\ndatabase:\n  ${definition}\n`),
+  );
   appendFileSync(file, `tests: [{ name: this one, retries: 0, ${test} }]\n`);
   const args = ["ci", "--quiet", "--verbose", "--jobs", "1", "--seed", "1", "--only", "this one"];
   const { exitCode, output } = await runInProject(dir, args, env);
@@ -45,7 +59,9 @@ const KILL_ALL = 'run: { time-limit: 5s, rate: 100, faults: "at 2s kill n1,n2,n3
 
 describe.concurrent("without a dump, and although later writes use the same slots", () => {
   test("a follower that never gets what it missed has diverged", async () => {
-    const { exitCode, output } = await runTest(`${ISOLATE}, expect: [converges]`, { DEFECT: "never-catches-up" });
+    const { exitCode, output } = await runTest(`${ISOLATE}, expect: [converges]`, {
+      DEFECT: "never-catches-up",
+    });
     expect(exitCode, output).toBe(1);
     expect(output).toMatch(
       /New writes reached every replica\. The difference was still there after [\d.]+ s; to wait longer/,
@@ -54,7 +70,9 @@ describe.concurrent("without a dump, and although later writes use the same slot
 
   test("replicas that diverge in a partition fail in its row, although a later restart repairs them", async () => {
     const trials = "run: { trials: [n3 isolated, restart after many writes] }, expect: [converges]";
-    const { exitCode, output, verdict } = await runTest(trials, { DEFECT: "repairs-only-at-restart" });
+    const { exitCode, output, verdict } = await runTest(trials, {
+      DEFECT: "repairs-only-at-restart",
+    });
     expect(exitCode, output).toBe(1);
     expect(output).toContain('after the trial "n3 isolated"');
     const { columns, rows } = JSON.parse(verdict).table as TrialTable;
@@ -63,7 +81,9 @@ describe.concurrent("without a dump, and although later writes use the same slot
   });
 
   test("a follower that catches up converges", async () => {
-    const { exitCode, output } = await runTest(`${ISOLATE}, expect: [converges within 1m]`, { EVENTUAL: "1" });
+    const { exitCode, output } = await runTest(`${ISOLATE}, expect: [converges within 1m]`, {
+      EVENTUAL: "1",
+    });
     expect(exitCode, output).toBe(0);
   });
 
@@ -79,21 +99,34 @@ describe.concurrent("without a dump, and although later writes use the same slot
 
   test("the writes that a restart loses are counted, and a durable store loses none", async () => {
     const test = `${KILL_ALL}, expect: [lost writes = 0]`;
-    const [forgetful, durable] = await Promise.all([runTest(test, { DEFECT: "forgets" }), runTest(test, {})]);
-    expect([forgetful.exitCode, durable.exitCode], forgetful.output + durable.output).toEqual([1, 0]);
-    expect(JSON.parse(durable.verdict)).toMatchObject({ lostWrites: { count: 0 }, subject: { database: "my-store" } });
+    const [forgetful, durable] = await Promise.all([
+      runTest(test, { DEFECT: "forgets" }),
+      runTest(test, {}),
+    ]);
+    expect([forgetful.exitCode, durable.exitCode], forgetful.output + durable.output).toEqual([
+      1, 0,
+    ]);
+    expect(JSON.parse(durable.verdict)).toMatchObject({
+      lostWrites: { count: 0 },
+      subject: { database: "my-store" },
+    });
   });
 });
 
 test.concurrent("a node may take the time to recover for a restart, even if its first start must be quicker", async () => {
   const trial = "run: { trials: n2 down, recovery-timeout: 2m }";
-  const { exitCode, output } = await runTest(trial, { DEFECT: "restarts-slowly" }, "readyWithinMs: 10000");
+  const { exitCode, output } = await runTest(
+    trial,
+    { DEFECT: "restarts-slowly" },
+    "readyWithinMs: 10000",
+  );
   expect(exitCode, output).toBe(0);
   expect(output).toContain("not ready within 10 s");
 });
 
 describe.concurrent("if clients use only one node", () => {
-  const run = (defect: string) => runTest("run: { time-limit: 2s }", { DEFECT: defect }, "clientNodes: [n1]");
+  const run = (defect: string) =>
+    runTest("run: { time-limit: 2s }", { DEFECT: defect }, "clientNodes: [n1]");
 
   test("the others need not answer reads", async () => {
     const { exitCode, output } = await run("only-one-serves");
@@ -109,15 +142,24 @@ describe.concurrent("if clients use only one node", () => {
 describe.concurrent("a node that stops itself when it has no quorum", () => {
   const env = { DEFECT: "panics-without-quorum" };
 
-  test.each(["mayExit: { codes: [2], log: out of range }", "restart: true"])("passes with %s", async (definition) => {
-    const { exitCode, output, verdict } = await runTest(ISOLATE, env, definition);
-    expect(exitCode, output).toBe(0);
-    expect(verdict).toMatch(/exited by itself \(exit code 2\) at [\d.]+ s, which is no failure: its definition/);
-    expect(output).toContain("which is no failure");
-  });
+  test.each(["mayExit: { codes: [2], log: out of range }", "restart: true"])(
+    "passes with %s",
+    async (definition) => {
+      const { exitCode, output, verdict } = await runTest(ISOLATE, env, definition);
+      expect(exitCode, output).toBe(0);
+      expect(verdict).toMatch(
+        /exited by itself \(exit code 2\) at [\d.]+ s, which is no failure: its definition/,
+      );
+      expect(output).toContain("which is no failure");
+    },
+  );
 
   test("fails if its definition allows other exits only", async () => {
-    const { exitCode, output } = await runTest(ISOLATE, env, "mayExit: { codes: [3] }\n  restart: true");
+    const { exitCode, output } = await runTest(
+      ISOLATE,
+      env,
+      "mayExit: { codes: [3] }\n  restart: true",
+    );
     expect(exitCode, output).toBe(1);
   });
 });
@@ -129,7 +171,13 @@ async function runGate(
   registers: string | null = "linearizable",
 ) {
   const dir = freshDir();
-  const args = [join(import.meta.dirname, "gate-store.mjs"), "{name}", "{port}", "{data}", "{peers}"];
+  const args = [
+    join(import.meta.dirname, "gate-store.mjs"),
+    "{name}",
+    "{port}",
+    "{data}",
+    "{peers}",
+  ];
   const http = {
     read: { path: "/kv/{key}" },
     write: { path: "/kv/{key}", body: "{value}" },
@@ -154,12 +202,19 @@ describe.concurrent("a defect that needs a certain situation", () => {
     ["shutdown-clears-log", "all nodes stopped"],
     ["local-read-after-5s", "long partition of n3"],
   ])("%s is found by the trial %s, which the correct store passes", async (defect, trial) => {
-    const [broken, correct] = await Promise.all([runGate(trial, { BUGS: defect }), runGate(trial, {})]);
+    const [broken, correct] = await Promise.all([
+      runGate(trial, { BUGS: defect }),
+      runGate(trial, {}),
+    ]);
     expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
   });
 
   test("a store with Lamport clocks is not accused of losing the writes that its clocks order first", async () => {
-    const { exitCode, output } = await runGate("n1 isolated", { MODE: "eventual", CLOCK: "logical" }, null);
+    const { exitCode, output } = await runGate(
+      "n1 isolated",
+      { MODE: "eventual", CLOCK: "logical" },
+      null,
+    );
     expect(exitCode, output).toBe(0);
   });
 });

@@ -12,7 +12,10 @@ export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says
   "all-panic": [CALM, /exited by itself \(exit code 2\).*panic: index out of range/],
   "one-panics": [CALM, /n2 exited by itself/],
   "exits-quietly": [CALM, /n1 exited by itself \(exit code 0\)/],
-  "dies-of-large-values": [CALM, /broke a node.*large values: after the value .* was sent, n\d exited.*out of range/],
+  "dies-of-large-values": [
+    CALM,
+    /broke a node.*large values: after the value .* was sent, n\d exited.*out of range/,
+  ],
   "all-hang": [CALM, /did not recover.*n1 serves no operation/],
   "one-hangs": [CALM, /did not recover.*n3 serves no operation/],
   "only-one-serves": [
@@ -42,7 +45,9 @@ export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says
   "corrupts-at-restart": [POWER, /not linearizable/],
 };
 
-/** A store that never returns a value, or has nodes that never serve, looks like a wrong definition. */
+/**
+ * A store that never returns a value, or has nodes that never serve, looks like a wrong definition.
+ */
 export const listExitCodes = (defect: string): readonly (number | undefined)[] => {
   if (defect === "reads-nothing") return [254];
   return defect === "only-one-serves" ? [2] : [1];
@@ -75,7 +80,11 @@ export async function createProject(): Promise<string> {
 }
 
 /** `env`: for the store. */
-export const runInProject = (dir: string, args: readonly string[], env: { readonly [name: string]: string } = {}) =>
+export const runInProject = (
+  dir: string,
+  args: readonly string[],
+  env: { readonly [name: string]: string } = {},
+) =>
   execa(process.execPath, [program, ...args], { cwd: dir, env, reject: false, all: true }).then(
     ({ exitCode, all }) => ({
       exitCode,
@@ -84,9 +93,21 @@ export const runInProject = (dir: string, args: readonly string[], env: { readon
   );
 
 export async function testDefect(defect: string, seed: number): ReturnType<typeof runInProject> {
-  const args = ["ci", "--quiet", "--jobs", "1", "--seed", String(seed), "--only", DEFECTS[defect]![0]];
+  const args = [
+    "ci",
+    "--quiet",
+    "--jobs",
+    "1",
+    "--seed",
+    String(seed),
+    "--only",
+    DEFECTS[defect]![0],
+  ];
   // No defect ends by itself, so the tests need not wait as long as a user would.
   const file = join(await createProject(), "kvtest.config.yaml");
-  writeFileSync(file, readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, "));
+  writeFileSync(
+    file,
+    readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, "),
+  );
   return runInProject(dirname(file), args, { DEFECT: defect });
 }

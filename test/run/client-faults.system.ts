@@ -38,17 +38,24 @@ test.each([[[]], [["--network", "links"]]])(
       "server.cjs": SERVER,
       "client.cjs": CLIENT,
       "db.yaml": JSON.stringify(definition),
-    }))
+    })) {
       writeFileSync(join(dir, name), text);
-    const { exitCode, stdout, stderr } = await kvtest(["run", "--db", "db.yaml", "--faults", FAULTS, ...flags], dir);
+    }
+    const { exitCode, stdout, stderr } = await kvtest(
+      ["run", "--db", "db.yaml", "--faults", FAULTS, ...flags],
+      dir,
+    );
     expect(exitCode, stdout + stderr).toBe(0);
     expect(stdout).toMatch(/3\s+faults\s+\(3\s+took\s+effect\)/);
     const lines = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").trim().split("\n");
     const events = lines.map((line) => JSON.parse(line) as OpEvent & { fault?: string });
     for (const client of [0, 1, 2]) {
       const [begin, end] = events.filter(({ fault }) => fault === `f${client + 1}`);
-      const served = events.filter(({ type, index }) => type === "ok" && index > begin!.index && index < end!.index);
-      const count = (one: number): number => served.filter(({ process }) => process % 4 === one).length;
+      const served = events.filter(
+        ({ type, index }) => type === "ok" && index > begin!.index && index < end!.index,
+      );
+      const count = (one: number): number =>
+        served.filter(({ process }) => process % 4 === one).length;
       expect(2 * count(client), `client ${client}`).toBeLessThan(count(3));
     }
     expect(listProcesses(dir)).toEqual([]);

@@ -1,4 +1,7 @@
-/** Faults of single clients: how they are written, drawn and refused, and what they do to a simulated cluster. */
+/**
+ * Faults of single clients: how they are written, drawn and refused, and what they do to a
+ * simulated cluster.
+ */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +16,10 @@ import { listKnownFaults, listProblems, planReference } from "../config/plan-tes
 test.each([
   ["isolate client:0", "client:0 cut off from n1, n2 and n3, both ways"],
   ["cut n1,n2 > client:3", "client:3 does not hear n1 and n2"],
-  ["partition n1,client:0 | n2,n3,client:1", expect.stringContaining("client:0 does not hear n2 and n3")],
+  [
+    "partition n1,client:0 | n2,n3,client:1",
+    expect.stringContaining("client:0 does not hear n2 and n3"),
+  ],
   ["delay client:2 latency=1s", "6 links of client:2 delayed by 1000 ms"],
 ])("a schedule can name a client: %s", (statement, description) => {
   const faults = listKnownFaults(planReference({ nodes: 3, faults: `at 1s ${statement} for 1s` }));
@@ -21,7 +27,10 @@ test.each([
 });
 
 test.each([
-  ["kill client:0", "it cannot hit client:0 (for a single client, expected partition, delay, bandwidth)"],
+  [
+    "kill client:0",
+    "it cannot hit client:0 (for a single client, expected partition, delay, bandwidth)",
+  ],
   ["pause client:0", "only a client program can be paused"],
   ["isolate client:10", "a fault hits client:10, which requires --concurrency 11 or more"],
   ["isolate client0", "or one of them such as client:0"],
@@ -31,7 +40,9 @@ test.each([
 });
 
 test("drawn faults hit no single client if the workload has no leases", () => {
-  const faults = listKnownFaults(planReference({ nemesis: "partition,delay", nemesisInterval: "1s" }));
+  const faults = listKnownFaults(
+    planReference({ nemesis: "partition,delay", nemesisInterval: "1s" }),
+  );
   expect(new Set(faults.map(({ fault }) => listClients(fault).length))).toEqual(new Set([0]));
 });
 

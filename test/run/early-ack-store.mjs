@@ -1,5 +1,6 @@
-// One node with a log of its writes. With the argument "early", it acknowledges a write just before it appends it.
-// With "rewrites", it empties its log at every start, and writes it again. With "syncs" it does not empty it.
+// One node with a log of its writes. With the argument "early", it acknowledges a write just before
+// it appends it. With "rewrites", it empties its log at every start, and writes it again. With
+// "syncs" it does not empty it.
 import { appendFileSync, existsSync, fsyncSync, openSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";

@@ -15,7 +15,11 @@ function problemsOf(mode: string, script: string): readonly string[] {
 test("faults after an election or at the leader require a mode that has one", () => {
   const election = "at 1s after election kill leader for 1s\n";
   expect(problemsOf("raft", election)).toEqual([]);
-  expect(problemsOf("leader", election)).toEqual(["after election: there are no elections, because n1 always leads"]);
-  expect(problemsOf("abd", election)).toEqual([expect.stringContaining("the system does not report its leader")]);
+  expect(problemsOf("leader", election)).toEqual([
+    "after election: there are no elections, because n1 always leads",
+  ]);
+  expect(problemsOf("abd", election)).toEqual([
+    expect.stringContaining("the system does not report its leader"),
+  ]);
   expect(problemsOf("raft", "at 1s isolate leader for 1s\n")).toEqual([]);
 });

@@ -1,4 +1,7 @@
-/** Partitions of a store in which only links with n1 have traffic. The schedule is drawn without this information. */
+/**
+ * Partitions of a store in which only links with n1 have traffic. The schedule is drawn without
+ * this information.
+ */
 
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
@@ -23,11 +26,16 @@ test("a partition of idle links is moved to links with traffic, so that it takes
     };
     const planned = planReference(flags, seed);
     // Drawn as for an external database, whose topology is unknown.
-    const database = { ...planned.database, support: { ...planned.database.support, hub: undefined } };
+    const database = {
+      ...planned.database,
+      support: { ...planned.database.support, hub: undefined },
+    };
     const written = createPlan({ ...planned, database }).known;
     const { verdict, history } = await runTest({ ...planned, written }, { out: null });
     expect([seed, verdict.status, verdict.because]).toEqual([seed, "valid", expect.any(String)]);
-    redrawn += history.faults.filter(({ value }) => JSON.stringify(value).includes('"redrawn"')).length;
+    redrawn += history.faults.filter(({ value }) =>
+      JSON.stringify(value).includes('"redrawn"'),
+    ).length;
   }
   expect(redrawn).toBeGreaterThan(0);
 });

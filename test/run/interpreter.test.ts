@@ -3,7 +3,12 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { HistoryEvent, OpEvent } from "../../checker/history/event.js";
 import type { Client, Completion } from "../../src/core/client.js";
-import type { GeneratorContext, Generator, Invocation, GeneratorStep } from "../../src/workload/generator.js";
+import type {
+  GeneratorContext,
+  Generator,
+  Invocation,
+  GeneratorStep,
+} from "../../src/workload/generator.js";
 import { interpret, ClientThreads } from "../../src/run/interpreter.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -28,7 +33,10 @@ function writes(count: number, everyNs = 0, n = 0): Generator {
   return self;
 }
 
-/** A client that completes every operation with the given result, in the next microtask or after `afterMs`. */
+/**
+ * A client that completes every operation with the given result, in the next microtask or after
+ * `afterMs`.
+ */
 const createClient = (end: (op: Invocation) => Partial<Completion>, afterMs?: number): Client => ({
   nodeFor: () => "n1",
   async invoke(op) {
@@ -46,7 +54,12 @@ async function runGenerator(
 ): Promise<readonly HistoryEvent[]> {
   const file = join(freshDir(), "history.jsonl");
   journal = new HistoryWriter(file);
-  await interpret({ generator, threads: new ClientThreads(threads, () => client), history: journal, signal });
+  await interpret({
+    generator,
+    threads: new ClientThreads(threads, () => client),
+    history: journal,
+    signal,
+  });
   journal.close();
   return readFileSync(file, "utf8")
     .split("\n")
@@ -64,7 +77,9 @@ test("event n is line n + 1, and times never decrease", async () => {
     5,
   );
   expect(events.map(({ index }) => index)).toEqual(Array.from({ length: 200 }, (_, i) => i));
-  expect(events.every((event, i) => i === 0 || event.time >= (events[i - 1]?.time ?? 0))).toBe(true);
+  expect(events.every((event, i) => i === 0 || event.time >= (events[i - 1]?.time ?? 0))).toBe(
+    true,
+  );
 });
 
 test("a process has at most one open operation, and all threads are used", async () => {
@@ -99,7 +114,8 @@ test("after an info completion a new process replaces the old one on its thread"
 });
 
 test("completions that have arrived are recorded before the next operation is drawn", async () => {
-  // Both operations complete in the same turn of the event loop, so no invocation may be recorded between them.
+  // Both operations complete in the same turn of the event loop, so no invocation may be recorded
+  // between them.
   let waiting: (() => void)[] = [];
   const client: Client = {
     nodeFor: () => "n1",
@@ -146,7 +162,11 @@ test("after an abort no operation is invoked, and open operations are awaited", 
 
 test("a generator that uses a busy process causes an error", async () => {
   const busy: Generator = {
-    next: () => ({ kind: "op", op: { process: 0, f: "read", key: "k", value: null, time: 0 }, next: busy }),
+    next: () => ({
+      kind: "op",
+      op: { process: 0, f: "read", key: "k", value: null, time: 0 },
+      next: busy,
+    }),
     update: () => busy,
   };
   await expect(

@@ -1,4 +1,7 @@
-/** Whole runs in virtual time of lock libraries and job queues, with and without a bug, while faults hit single clients. */
+/**
+ * Whole runs in virtual time of lock libraries and job queues, with and without a bug, while faults
+ * hit single clients.
+ */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +15,8 @@ async function runLibrary(...given: Parameters<typeof runService>): Promise<stri
   return `${verdict.status}: ${verdict.because}`;
 }
 
-type ServerBug = "renews the lease of another" | "releases the lease of another" | "only pretends to renew";
+type ServerBug =
+  "renews the lease of another" | "releases the lease of another" | "only pretends to renew";
 
 function createLeases(bug?: string) {
   const leases = new Map<string, { owner: string; untilMs: number }>();
@@ -27,7 +31,11 @@ function createLeases(bug?: string) {
         return ++tokens;
       },
       renew(name: string, owner: string, leaseMs: number): boolean {
-        if (bug === "renews the lease of another" ? ownerOf(name) === null : ownerOf(name) !== owner) return false;
+        if (
+          bug === "renews the lease of another" ? ownerOf(name) === null : ownerOf(name) !== owner
+        ) {
+          return false;
+        }
         if (bug !== "only pretends to renew") leases.get(name)!.untilMs = time.nowMs() + leaseMs;
         return true;
       },
@@ -37,7 +45,8 @@ function createLeases(bug?: string) {
   };
 }
 
-type LibraryBug = "waits for a renewal that hangs" | "tells half a lease late" | "counts the lease from the reply";
+type LibraryBug =
+  "waits for a renewal that hangs" | "tells half a lease late" | "counts the lease from the reply";
 
 /** The correct one tells its holder by a timer, a moment after the lease has run out. */
 function createLockLibrary(bug?: LibraryBug | ServerBug) {
@@ -51,8 +60,9 @@ function createLockLibrary(bug?: LibraryBug | ServerBug) {
       const countFrom = (startMs: number): void => {
         const lateMs = bug === "tells half a lease late" ? leaseMs / 2 : 30;
         cancel();
-        if (bug !== "waits for a renewal that hangs")
+        if (bug !== "waits for a renewal that hangs") {
           cancel = time.after(startMs + leaseMs + lateMs - time.nowMs(), () => lost.abort());
+        }
       };
       countFrom(bug === "counts the lease from the reply" ? time.nowMs() : askedMs);
       const keep = async (): Promise<void> => {
@@ -73,24 +83,38 @@ function createLockLibrary(bug?: LibraryBug | ServerBug) {
 const CLIENT_TRIALS = { nemesis: "partition,delay", trials: "client" };
 const LOCK = { workload: "lock", ...CLIENT_TRIALS };
 
-test.each(["1", "2"])("a correct lock library passes all trials of single clients (seed %s)", async (seed) => {
-  expect(await runLibrary(createLockLibrary(), { ...LOCK, seed })).toMatch(/^valid: .*increasing fencing tokens/);
-});
+test.each(["1", "2"])(
+  "a correct lock library passes all trials of single clients (seed %s)",
+  async (seed) => {
+    expect(await runLibrary(createLockLibrary(), { ...LOCK, seed })).toMatch(
+      /^valid: .*increasing fencing tokens/,
+    );
+  },
+);
 
 test("a correct lock library passes drawn faults of single clients", async () => {
-  const drawn = { workload: "lock", nemesis: "partition,delay", nemesisInterval: "8s", timeLimit: "40" };
+  const drawn = {
+    workload: "lock",
+    nemesis: "partition,delay",
+    nemesisInterval: "8s",
+    timeLimit: "40",
+  };
   expect(await runLibrary(createLockLibrary(), drawn)).toMatch(/^valid/);
 });
 
 test.each<[LibraryBug | ServerBug, RegExp]>([
-  ["waits for a renewal that hangs", /\d{4} ms later its library had not yet reported.* cut off client 0/],
+  [
+    "waits for a renewal that hangs",
+    /\d{4} ms later its library had not yet reported.* cut off client 0/,
+  ],
   ["tells half a lease late", /had not yet reported/],
   ["counts the lease from the reply", /\d overlapping.* during delay f\d, which hit client 1/],
   ["releases the lease of another", /still held it/],
   ["only pretends to renew", /still held it/],
 ])("a lock library that %s is caught", async (bug, expected) => {
   const trials = bug === "waits for a renewal that hangs" ? "one client cut off" : "client";
-  // Another client must ask within half a lease. In about one run of four none does, and the verdict is unknown.
+  // Another client must ask within half a lease. In about one run of four none does, and the
+  // verdict is unknown.
   const seed = bug === "only pretends to renew" ? "5" : "1";
   const summary = await runLibrary(createLockLibrary(bug), { ...LOCK, trials, seed });
   expect(summary).toMatch(/^invalid: A lock did not protect its holder/);
@@ -104,15 +128,25 @@ test("--fail-fast ends a run of locks within seconds of two holders", async () =
     renewLock: () => call(() => undefined),
     releaseLock: () => call(() => undefined),
   });
-  const { verdict, dir } = await runService(careless, { workload: "lock", timeLimit: "120" }, { failFast: true });
-  const last = JSON.parse(readFileSync(join(dir, "history.jsonl"), "utf8").trimEnd().split("\n").at(-1)!);
+  const { verdict, dir } = await runService(
+    careless,
+    { workload: "lock", timeLimit: "120" },
+    { failFast: true },
+  );
+  const last = JSON.parse(
+    readFileSync(join(dir, "history.jsonl"), "utf8").trimEnd().split("\n").at(-1)!,
+  );
   expect([verdict.status, last.time < 10e9]).toEqual(["invalid", true]);
 });
 
 test("a library is not accused of a lock that ran out while kvtest stalled", async () => {
   // After the stall it takes more than half a lease to learn of the loss.
   const slow = createLockLibrary("waits for a renewal that hangs");
-  const options = { workload: "lock", timeLimit: "15", faults: "at 1s delay client:0 latency=400ms for 13s" };
+  const options = {
+    workload: "lock",
+    timeLimit: "15",
+    faults: "at 1s delay client:0 latency=400ms for 13s",
+  };
   expect(await runLibrary(slow, options, { stall: [5000, 8000] })).toMatch(/^valid/);
 });
 
@@ -146,19 +180,27 @@ function createLockService(bug?: ServerBug) {
       refuseUnless(token !== null);
       return token;
     },
-    renewLock: (name, { owner, leaseMs }) => call(() => server(time).renew(name, owner, leaseMs)).then(refuseUnless),
-    releaseLock: (name, { owner }) => call(() => server(time).release(name, owner)).then(refuseUnless),
+    renewLock: (name, { owner, leaseMs }) =>
+      call(() => server(time).renew(name, owner, leaseMs)).then(refuseUnless),
+    releaseLock: (name, { owner }) =>
+      call(() => server(time).release(name, owner)).then(refuseUnless),
   });
 }
 
 test.each<[ServerBug | undefined, RegExp]>([
   [undefined, /^valid: each lock had one holder/],
-  ["renews the lease of another", /^invalid: .* renewed the lock lock\d while client \d on n1 still held it/],
+  [
+    "renews the lease of another",
+    /^invalid: .* renewed the lock lock\d while client \d on n1 still held it/,
+  ],
   ["releases the lease of another", /^invalid: .* still held it/],
   ["only pretends to renew", /^invalid: .* still held it/],
-])("locks that their holders renew are accused exactly if they have a bug (%s)", async (bug, expected) => {
-  expect(await runLibrary(createLockService(bug), LOCK)).toMatch(expected);
-});
+])(
+  "locks that their holders renew are accused exactly if they have a bug (%s)",
+  async (bug, expected) => {
+    expect(await runLibrary(createLockService(bug), LOCK)).toMatch(expected);
+  },
+);
 
 type QueueBug = ServerBug | "never offers a job again" | "drops a job" | "ignores completions";
 
@@ -169,23 +211,35 @@ function createQueue(bug?: QueueBug) {
     addJob: (_, job) => call(() => (bug === "drops a job" && job % 37 === 0) || waiting.add(job)),
     takeJob: (_, { owner, leaseMs }) =>
       call(() => {
-        const offered = [...waiting].filter((job) => bug !== "never offers a job again" || !taken.has(job));
-        const job = offered.find((one) => server(time).take(`${one}`, owner, leaseMs + 1000) !== null) ?? null;
+        const offered = [...waiting].filter(
+          (job) => bug !== "never offers a job again" || !taken.has(job),
+        );
+        const job =
+          offered.find((one) => server(time).take(`${one}`, owner, leaseMs + 1000) !== null) ??
+          null;
         if (job !== null) taken.add(job);
         return job;
       }),
     renewJob: (_, job, { owner, leaseMs }) =>
       call(() => server(time).renew(`${job}`, owner, leaseMs + 1000)).then(refuseUnless),
     completeJob: (_, job, { owner }) =>
-      call(() => server(time).release(`${job}`, owner) && (bug === "ignores completions" || waiting.delete(job))).then(
-        refuseUnless,
-      ),
+      call(
+        () =>
+          server(time).release(`${job}`, owner) &&
+          (bug === "ignores completions" || waiting.delete(job)),
+      ).then(refuseUnless),
   });
 }
 
 test.each<[QueueBug | undefined, RegExp]>([
-  [undefined, /^valid: none of \d+ jobs was lost or had two workers within a lease \([1-9]\d* taken again\)/],
-  ["only pretends to renew", /^invalid: A job was lost or had two workers\. Client \d on n1 took the job \d+ while/],
+  [
+    undefined,
+    /^valid: none of \d+ jobs was lost or had two workers within a lease \([1-9]\d* taken again\)/,
+  ],
+  [
+    "only pretends to renew",
+    /^invalid: A job was lost or had two workers\. Client \d on n1 took the job \d+ while/,
+  ],
   ["never offers a job again", /^invalid: .* \d+ acknowledged jobs? lost/],
   ["drops a job", /^invalid: .* \d+ acknowledged jobs? lost/],
   ["ignores completions", /^unknown: .*the queue did not stay empty/],

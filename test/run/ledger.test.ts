@@ -9,7 +9,10 @@ import { Ledger } from "../../src/run/ledger.js";
 import { workloads } from "../../src/workload/presets.js";
 import { chooseSeed, rounds } from "../rounds.js";
 
-/** applied and skipped: the client gets no reply. lost: it gets an acknowledgement, but the write does not happen. */
+/**
+ * applied and skipped: the client gets no reply. lost: it gets an acknowledgement, but the write
+ * does not happen.
+ */
 type Fate = "ok" | "fail" | "applied" | "skipped" | "lost";
 
 /** Executes one step after the other on the key "k". */
@@ -43,7 +46,9 @@ const STEPS: { readonly [kind: string]: (n: number) => MicroOp } = {
   sum: (n) => ["add", "k", (n % 7) - 3],
 };
 
-const fates = fc.array(fc.constantFrom<Fate>("ok", "ok", "fail", "applied", "skipped"), { maxLength: 80 });
+const fates = fc.array(fc.constantFrom<Fate>("ok", "ok", "fail", "applied", "skipped"), {
+  maxLength: 80,
+});
 const laws = { seed: chooseSeed("ledger"), numRuns: rounds(300) };
 
 test.each(Object.entries(STEPS))(
@@ -76,7 +81,9 @@ test.each<[string, (n: number) => MicroOp]>([
       let n = 0;
       for (const trial of [first, second]) {
         for (const fate of trial) write(stepOf(n++), fate);
-        expect(ledger.compare("k", read())?.lost ?? 0).toBe(trial.filter((fate) => fate === "lost").length);
+        expect(ledger.compare("k", read())?.lost ?? 0).toBe(
+          trial.filter((fate) => fate === "lost").length,
+        );
         ledger.accept("k", read());
       }
     }),

@@ -17,7 +17,9 @@ afterAll(() => rmSync(dir, { recursive: true, force: true }));
 async function simulate(options: string, ...more: readonly string[]) {
   const args = ["run", "--simulate", "--seed", "1", "--verbose", ...options.split(" "), ...more];
   const { stdout } = await kvtestHere(args, dir);
-  const verdict = JSON.parse(readFileSync(join(dir, "runs/latest/verdict.json"), "utf8")) as RunVerdict;
+  const verdict = JSON.parse(
+    readFileSync(join(dir, "runs/latest/verdict.json"), "utf8"),
+  ) as RunVerdict;
   const { fresh } = readCheckerDetails(verdict);
   const statistics = findDetails(verdict.verdicts, "statistics") as PerformanceDetails;
   return { stdout, fresh, ...statistics, read: statistics.read!, write: statistics.write! };
@@ -38,14 +40,21 @@ test.each([
   [200, 3],
   [500, 100],
   [1500, 10],
-])("an outage of writes of 3 s measures 3 s at a rate of %i with %i clients", async (rate, clients) => {
-  const { read, write, faults } = await simulate(`--rate ${rate} --concurrency ${clients}`, ...OUTAGE);
-  // Only operations show an outage, and a third of them are writes.
-  for (const ms of [write.longestOutageMs, faults[0]?.write?.outageMs])
-    expect(Math.abs(ms! - 3000)).toBeLessThan(300 + 3000 / rate);
-  expect(Math.abs(write.availability! - 0.5)).toBeLessThan(0.05 + 1 / Math.sqrt(2 * rate));
-  expect(read.availability).toBe(1);
-});
+])(
+  "an outage of writes of 3 s measures 3 s at a rate of %i with %i clients",
+  async (rate, clients) => {
+    const { read, write, faults } = await simulate(
+      `--rate ${rate} --concurrency ${clients}`,
+      ...OUTAGE,
+    );
+    // Only operations show an outage, and a third of them are writes.
+    for (const ms of [write.longestOutageMs, faults[0]?.write?.outageMs]) {
+      expect(Math.abs(ms! - 3000)).toBeLessThan(300 + 3000 / rate);
+    }
+    expect(Math.abs(write.availability! - 0.5)).toBeLessThan(0.05 + 1 / Math.sqrt(2 * rate));
+    expect(read.availability).toBe(1);
+  },
+);
 
 test("it also does without a rate, but then nothing is due", async () => {
   const { write } = await simulate("--rate max --concurrency 2", ...OUTAGE);
@@ -56,7 +65,9 @@ test("it also does without a rate, but then nothing is due", async () => {
 
 test("while writes are blocked, reads keep their rate and the writes that were due are counted", async () => {
   const { read, write, stdout } = await simulate("--rate 500", ...OUTAGE);
-  for (const period of [read.duringFaults, read.outsideFaults]) expectWithinTenth(period?.throughput, 300);
+  for (const period of [read.duringFaults, read.outsideFaults]) {
+    expectWithinTenth(period?.throughput, 300);
+  }
   expectWithinTenth(write.ok + write.fail + write.info + write.unsent!, 6 * 200);
   expect(write.duringFaults?.latency?.p50).toMatchObject({ isLowerBound: true });
   expect(write.latency?.p95).toMatchObject({ isLowerBound: true });
@@ -66,8 +77,14 @@ test("while writes are blocked, reads keep their rate and the writes that were d
 
 /** The last column of the table of trials. */
 async function listAvailable(options: string, trials: string): Promise<readonly string[]> {
-  const { stdout } = await simulate(`--nodes 3 --rate 100 --nemesis partition,kill ${options}`, "--trials", trials);
-  const rows = stdout.split("\n").filter((line) => /^(n\d|leader|one follower|majority) /.test(line));
+  const { stdout } = await simulate(
+    `--nodes 3 --rate 100 --nemesis partition,kill ${options}`,
+    "--trials",
+    trials,
+  );
+  const rows = stdout
+    .split("\n")
+    .filter((line) => /^(n\d|leader|one follower|majority) /.test(line));
   return rows.toSorted().map((row) => row.split(/ {2,}/).at(-1)!.replaceAll("\u00a0", " "));
 }
 
@@ -76,15 +93,25 @@ test.each([
   [2, 2, "reads and writes stop", "yes"],
   [1, 3, "writes stop", "writes stop"],
   [3, 1, "reads stop", "reads stop"],
-])("of three replicas with R=%i and W=%i, one is available: %s; two are: %s", async (r, w, withOne, withTwo) => {
-  // With the usual two writers for each node, both may wait for a read, and the last node then gets no write for a while.
-  const store = `--mode quorum --read-quorum ${r} --write-quorum ${w} --set workload.cas=off --concurrency 30`;
-  expect(await listAvailable(store, "majority lost,down,isolated")).toEqual([withOne, ...Array(6).fill(withTwo)]);
-});
+])(
+  "of three replicas with R=%i and W=%i, one is available: %s; two are: %s",
+  async (r, w, withOne, withTwo) => {
+    // With the usual two writers for each node, both may wait for a read, and the last node then
+    // gets no write for a while.
+    const store = `--mode quorum --read-quorum ${r} --write-quorum ${w} --set workload.cas=off --concurrency 30`;
+    expect(await listAvailable(store, "majority lost,down,isolated")).toEqual([
+      withOne,
+      ...Array(6).fill(withTwo),
+    ]);
+  },
+);
 
 test("Raft needs an election without its leader, nothing without a follower, and stops without its majority", async () => {
   const trials = "leader down,leader isolated,majority lost,one follower down";
-  const [down, isolated, ...others] = await listAvailable("--mode raft --set election-timeout=300..600", trials);
+  const [down, isolated, ...others] = await listAvailable(
+    "--mode raft --set election-timeout=300..600",
+    trials,
+  );
   expect(others).toEqual(["reads and writes stop", "yes"]);
   for (const text of [down, isolated]) {
     const ms = Number(/^after (\d+) ms$/.exec(text!)?.[1]);
@@ -100,14 +127,19 @@ test("a fault that ends as soon as writes succeed again has not stopped them", a
 });
 
 test("a time in which the clients send nothing is no outage", async () => {
-  const { write, read } = await simulate("--nodes 3 --rate 100 --mode raft", "--trials", "after a quiet time");
+  const { write, read } = await simulate(
+    "--nodes 3 --rate 100 --mode raft",
+    "--trials",
+    "after a quiet time",
+  );
   const lines = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split("\n");
   const sentNs = lines.flatMap((line) =>
     line.includes('"invoke"') ? (JSON.parse(line) as { time: number }).time : [],
   );
   expect(Math.max(...sentNs.slice(1).map((ns, i) => ns - sentNs[i]!))).toBeGreaterThan(5e9);
-  for (const { longestOutageMs, longestGapMs } of [read, write])
+  for (const { longestOutageMs, longestGapMs } of [read, write]) {
     expect(Math.max(longestOutageMs!, longestGapMs!)).toBeLessThan(2000);
+  }
 });
 
 test("transactions that only read are still sent while those that write are blocked", async () => {
@@ -120,18 +152,22 @@ test("a leader that is cut off for 9 of 10 s misses all limits on its service", 
   const suite = join(repoRoot, "test/run/write-outage.yaml");
   const { exitCode, stdout } = await kvtestHere(["ci", suite, "--retries", "0"], dir);
   expect(exitCode).toBe(1);
-  for (const limit of ["availability", "outage", "p99", "throughput"])
+  for (const limit of ["availability", "outage", "p99", "throughput"]) {
     expect(stdout.replace(/\s+/g, " ").toLowerCase()).toContain(`${limit} of writes`);
-});
-
-test.each(["0s", "0.2s"])("a node that is frozen for 900 of every 905 ms from %s on is unavailable", async (at) => {
-  const load = "--time-limit 10 --rate 100 --timeout 3000 --write-quorum 0 --faults";
-  const { read, write } = await simulate(load, `at ${at} pause n1 flap=900ms/5ms for 9.8s`);
-  for (const { availability, longestOutageMs } of [read, write]) {
-    expect(availability).toBeLessThan(0.3);
-    expectWithinTenth(longestOutageMs, 900);
   }
 });
+
+test.each(["0s", "0.2s"])(
+  "a node that is frozen for 900 of every 905 ms from %s on is unavailable",
+  async (at) => {
+    const load = "--time-limit 10 --rate 100 --timeout 3000 --write-quorum 0 --faults";
+    const { read, write } = await simulate(load, `at ${at} pause n1 flap=900ms/5ms for 9.8s`);
+    for (const { availability, longestOutageMs } of [read, write]) {
+      expect(availability).toBeLessThan(0.3);
+      expectWithinTenth(longestOutageMs, 900);
+    }
+  },
+);
 
 test("a store that is always slow stays available while a follower is down for the whole run", async () => {
   const load =
@@ -139,7 +175,8 @@ test("a store that is always slow stays available while a follower is down for t
   expect((await simulate(load, "at 0s kill n6 for 10s")).write.availability).toBe(1);
 });
 
-// The medians of the order statistics of five delays. With few keys, a later write of the same key would often overtake.
+// The medians of the order statistics of five delays. With few keys, a later write of the same key
+// would often overtake.
 test.each([
   [1, 129],
   [2, 314],
@@ -151,7 +188,9 @@ test.each([
   async (quorum, ms) => {
     const load =
       "--set workload.keys=200 --set workload.mix=write:100 --concurrency 100 --rate 80 --time-limit 10 --allow-vacuous";
-    const { write } = await simulate(`--nodes 6 --write-quorum ${quorum} --replication-delay 0..1000 ${load}`);
+    const { write } = await simulate(
+      `--nodes 6 --write-quorum ${quorum} --replication-delay 0..1000 ${load}`,
+    );
     expectWithinTenth(write.latency?.p50.ms, ms);
     expect(write).toMatchObject({ info: 0, fail: 0 });
   },
@@ -177,13 +216,21 @@ test("the first election of a healthy cluster is no outage", async () => {
 test("after all nodes were killed, the time to recover is that of an election", async () => {
   const run = "--mode raft --nodes 3 --rate 100 --time-limit 5 --faults".split(" ");
   const recover = async (limit: string) =>
-    (await kvtestHere(["run", "--simulate", "--seed", "1", ...run, "at 2s kill all for 1s", "--expect", limit], dir))
-      .exitCode;
-  expect([await recover("recovery < 200ms"), await recover("recovery of writes < 1.5s during kill")]).toEqual([1, 0]);
+    (
+      await kvtestHere(
+        ["run", "--simulate", "--seed", "1", ...run, "at 2s kill all for 1s", "--expect", limit],
+        dir,
+      )
+    ).exitCode;
+  expect([
+    await recover("recovery < 200ms"),
+    await recover("recovery of writes < 1.5s during kill"),
+  ]).toEqual([1, 0]);
 });
 
 test("clients far from a cut-off data centre stay available", async () => {
-  const place = "--mode quorum --datacenters eu=2,us=1 --wan-delay eu-us=20 --concurrency 12 --rate 200 --time-limit 6";
+  const place =
+    "--mode quorum --datacenters eu=2,us=1 --wan-delay eu-us=20 --concurrency 12 --rate 200 --time-limit 6";
   const { write } = await simulate(place, "--faults", "at 2s isolate n3 for 3s");
   expect(write.datacenters.map(({ name }) => name)).toEqual(["eu", "us"]);
   expect(write.datacenters[0]?.availability).toBe(1);
@@ -199,8 +246,12 @@ test("default timeouts grow with the delays, and given ones do not", () => {
     timeoutMs: 5000,
     protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] },
   });
-  expect(parse({ datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" })).toMatchObject({ timeoutMs: 5500 });
-  expect(parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] })).toMatchObject({
+  expect(parse({ datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" })).toMatchObject({
+    timeoutMs: 5500,
+  });
+  expect(
+    parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] }),
+  ).toMatchObject({
     timeoutMs: 700,
     protocol: { quorumTimeoutMs: 300 },
   });

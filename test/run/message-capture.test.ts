@@ -13,7 +13,15 @@ test("message times are relative to the start of the history, even if reading th
     return (clockMs() - beganMs) * 1e6;
   };
   const sentMs = beganMs + 1000;
-  const message = { from: "n1", to: "n2", sentMs, arrivedMs: null, connection: 0, bytes: 1, text: "x" };
+  const message = {
+    from: "n1",
+    to: "n2",
+    sentMs,
+    arrivedMs: null,
+    connection: 0,
+    bytes: 1,
+    text: "x",
+  };
   const [captured] = await new MessageCapture({ messages: async () => [message] }).all(now);
   expect(reads).toBeGreaterThan(1);
   expect(Math.abs((captured?.sent ?? 0) / 1e6 - 1000)).toBeLessThan(5);

@@ -1,14 +1,21 @@
-// A Raft key-value store (pre-vote, check-quorum, ReadIndex reads, chunked snapshots).
-// Usage: node pre-vote-store.mjs NAME PORT DATADIR n2=host:port,n3=host:port
-// BUGS=a,b switches defects on; each prints "FIRED name" when it is reached. Their models, and the situations that they need:
-// - commits-stale-tail (Copycat 265): a deposed leader with unreplicated writes catches up from the log.
-// - ids-repeat (TiKV 4764): a node restarts soon after its first writes, and a write waits while it replays them.
+// A Raft key-value store (pre-vote, check-quorum, ReadIndex reads, chunked snapshots). Usage: node
+// pre-vote-store.mjs NAME PORT DATADIR n2=host:port,n3=host:port BUGS=a,b switches defects on; each
+// prints "FIRED name" when it is reached. Their models, and the situations that they need:
+// - commits-stale-tail (Copycat 265): a deposed leader with unreplicated writes catches up from the
+//   log.
+// - ids-repeat (TiKV 4764): a node restarts soon after its first writes, and a write waits while it
+//   replays them.
 // - skips-timed-out-write (ArcadeDB 4790): a write at the leader commits after its timeout.
-// - snapshot-in-memory (ZooKeeper 3642): a node restarts between a received snapshot and its own next one.
-// - transfer-resumes (LogCabin 174): a follower restarts between two chunks of a snapshot, within one term.
-// - forgets-vote (Zeebe 5356): a rival's request reaches the voter between the winner's first probe and its first entry.
-// - stale-entry-cache (CockroachDB 36353): a leader whose tail was overwritten leads again, while a follower lacks those entries.
-// - unknown-is-refused (ScyllaDB 7258): a leader steps down with a recent compare-and-set in flight.
+// - snapshot-in-memory (ZooKeeper 3642): a node restarts between a received snapshot and its own
+//   next one.
+// - transfer-resumes (LogCabin 174): a follower restarts between two chunks of a snapshot, within
+//   one term.
+// - forgets-vote (Zeebe 5356): a rival's request reaches the voter between the winner's first probe
+//   and its first entry.
+// - stale-entry-cache (CockroachDB 36353): a leader whose tail was overwritten leads again, while a
+//   follower lacks those entries.
+// - unknown-is-refused (ScyllaDB 7258): a leader steps down with a recent compare-and-set in
+//   flight.
 import fs from "node:fs";
 import http from "node:http";
 import { randomBytes } from "node:crypto";
@@ -33,7 +40,8 @@ const peers = peerList
   });
 const peerNamed = (name) => peers.find((p) => p.name === name);
 const majority = ((peers.length + 1) >> 1) + 1;
-const quorumValue = (own, field) => [own, ...peers.map((p) => p[field])].sort((a, b) => b - a)[majority - 1];
+const quorumValue = (own, field) =>
+  [own, ...peers.map((p) => p[field])].sort((a, b) => b - a)[majority - 1];
 
 const bugs = new Set((process.env.BUGS ?? "").split(",")),
   reported = new Set();
@@ -142,7 +150,13 @@ function submit(cmd, res) {
   if (cmd.op === "get") cmd.id = `${boot}r${++readCount}`;
   else if (bug("ids-repeat")) Object.assign(cmd, { id: `${me}w${++writeCount}`, boot });
   else cmd.id = `${boot}w${++writeCount}`;
-  pending.set(cmd.id, { cmd, res, deadline: now() + REQUEST_TIMEOUT, sentTo: null, readIndex: Infinity });
+  pending.set(cmd.id, {
+    cmd,
+    res,
+    deadline: now() + REQUEST_TIMEOUT,
+    sentTo: null,
+    readIndex: Infinity,
+  });
   wake();
 }
 function answer(id, status, body = "") {
@@ -164,7 +178,9 @@ function commitThrough(index) {
     if (!cmd) continue;
     if (abandoned.delete(cmd.id)) {
       const old = data.get(cmd.key);
-      if (old !== cmd.value && (cmd.op !== "cas" || old === cmd.from)) fired("skips-timed-out-write");
+      if (old !== cmd.value && (cmd.op !== "cas" || old === cmd.from)) {
+        fired("skips-timed-out-write");
+      }
       continue;
     }
     const status = execute(cmd);
@@ -247,7 +263,7 @@ function countVote(name) {
   leader = me;
   termStart = lastIndex() + 1;
   console.log(`leader in term ${term}`);
-  for (const p of peers)
+  for (const p of peers) {
     Object.assign(p, {
       next: termStart,
       match: -1,
@@ -257,6 +273,7 @@ function countVote(name) {
       sentAt: -Infinity,
       transfer: null,
     });
+  }
   propose(null);
 }
 const upToDate = (m) => (m.lastTerm - termAt(lastIndex()) || m.last - lastIndex()) >= 0;
@@ -268,7 +285,9 @@ function propose(cmd) {
 }
 function encodedCommand(i) {
   const text = wireCache.get(i) ?? JSON.stringify(entryAt(i).cmd);
-  if (bug("stale-entry-cache") && text !== JSON.stringify(entryAt(i).cmd)) fired("stale-entry-cache");
+  if (bug("stale-entry-cache") && text !== JSON.stringify(entryAt(i).cmd)) {
+    fired("stale-entry-cache");
+  }
   return text;
 }
 function replicate(p) {
@@ -288,7 +307,11 @@ function replicate(p) {
   } else {
     const prev = p.next - 1,
       entries = [];
-    for (let bytes = 0; p.match === prev && p.next <= lastIndex() && bytes < BATCH_BYTES; p.next++) {
+    for (
+      let bytes = 0;
+      p.match === prev && p.next <= lastIndex() && bytes < BATCH_BYTES;
+      p.next++
+    ) {
       const text = encodedCommand(p.next);
       entries.push([termAt(p.next), text]);
       bytes += text.length;
@@ -315,8 +338,9 @@ function replicate(p) {
 
 const handlers = {
   prevote(p, m) {
-    if (role !== "leader" && now() - leaderSeen >= ELECTION && upToDate(m))
+    if (role !== "leader" && now() - leaderSeen >= ELECTION && upToDate(m)) {
       send(p, { type: "prevoted", asked: m.term });
+    }
   },
   prevoted(p, m) {
     if (role === "precandidate" && m.asked === term) countVote(p.name);
@@ -336,7 +360,9 @@ const handlers = {
   requests(p, m) {
     if (role !== "leader") return;
     m.writes.forEach(propose);
-    if (m.ids.length) reads.push({ p, ids: m.ids, round: ++round, index: Math.max(applied, termStart) });
+    if (m.ids.length) {
+      reads.push({ p, ids: m.ids, round: ++round, index: Math.max(applied, termStart) });
+    }
   },
   readable(p, m) {
     for (const id of m.ids) if (pending.has(id)) pending.get(id).readIndex = m.index;
@@ -346,7 +372,9 @@ const handlers = {
     const reply = (ok, index) =>
       m.quiet || send(p, { type: "appended", ok, index, round: m.round, attempt: m.attempt });
     if (m.prev > lastIndex()) return reply(false, lastIndex());
-    if (m.prev >= base.index && termAt(m.prev) !== m.prevTerm) return reply(false, Math.min(applied, m.prev - 1));
+    if (m.prev >= base.index && termAt(m.prev) !== m.prevTerm) {
+      return reply(false, Math.min(applied, m.prev - 1));
+    }
     let index = m.prev;
     for (const [entryTerm, text] of m.entries) {
       if (++index <= base.index || termAt(index) === entryTerm) continue;
@@ -354,7 +382,9 @@ const handlers = {
       append({ index, term: entryTerm, cmd: JSON.parse(text) });
     }
     commitThrough(Math.min(m.commit, bug("commits-stale-tail") ? lastIndex() : index));
-    if (bug("commits-stale-tail") && applied >= m.termStart && termAt(applied) < term) fired("commits-stale-tail");
+    if (bug("commits-stale-tail") && applied >= m.termStart && termAt(applied) < term) {
+      fired("commits-stale-tail");
+    }
     return reply(true, index);
   },
   appended(p, m) {
@@ -380,8 +410,9 @@ const handlers = {
         throw new Error("snapshot chunk beyond the bytes received");
       }
       if (m.offset === incoming.text.length) incoming.text += m.text;
-      if (incoming.text.length < m.size)
+      if (incoming.text.length < m.size) {
         return send(p, { type: "chunked", index: m.index, offset: incoming.text.length });
+      }
       const snap = { index: m.index, term: m.lastTerm, text: incoming.text };
       incoming = null;
       if (!bug("snapshot-in-memory")) replaceFile("snapshot", [snap]);
@@ -443,17 +474,22 @@ function step() {
     }
     peers.forEach(replicate);
   }
-  for (const [id, { cmd, readIndex }] of pending)
+  for (const [id, { cmd, readIndex }] of pending) {
     if (readIndex <= applied) answer(id, data.has(cmd.key) ? 200 : 404, data.get(cmd.key));
+  }
   for (const p of peers) {
-    if (p.outbox.length && p.socket?.writableLength < 8e6) p.socket.write(p.outbox.map(line).join(""));
+    if (p.outbox.length && p.socket?.writableLength < 8e6) {
+      p.socket.write(p.outbox.map(line).join(""));
+    }
     p.outbox = [];
   }
 }
 function tick() {
   for (const [id, request] of pending) {
     if (request.deadline > now()) break;
-    if (bug("skips-timed-out-write") && request.sentTo === me && request.cmd.op !== "get") abandoned.add(id);
+    if (bug("skips-timed-out-write") && request.sentTo === me && request.cmd.op !== "get") {
+      abandoned.add(id);
+    }
     answer(id, 503);
   }
   if (role !== "leader") {
@@ -555,7 +591,10 @@ function serve(req, res) {
 
 recover();
 resetElection();
-http.createServer({ keepAliveTimeout: 120000 }, serve).on("upgrade", accept).listen(Number(port), "0.0.0.0");
+http
+  .createServer({ keepAliveTimeout: 120000 }, serve)
+  .on("upgrade", accept)
+  .listen(Number(port), "0.0.0.0");
 peers.forEach(connect);
 setInterval(tick, 25);
 setInterval(() => peers.forEach((p) => p.socket?.write("\n")), 250);

@@ -1,7 +1,9 @@
 #!/usr/bin/env node
-// A small Raft store: PUT, GET, DELETE /kv/KEY, POST /cas/KEY {from,to}. Followers pass writes on, and read their own copy at the leader's index.
-// node raft-store.mjs NAME PORT DIR PEERS. BUGS=a,b switches defects on; each prints "FIRED name" when its wrong branch is first taken.
-// ELECT_MS: the shortest election timeout. PREFER: the node that stands first. /block and /elect are hooks for scripts.
+// A small Raft store: PUT, GET, DELETE /kv/KEY, POST /cas/KEY {from,to}. Followers pass writes on,
+// and read their own copy at the leader's index. node raft-store.mjs NAME PORT DIR PEERS. BUGS=a,b
+// switches defects on; each prints "FIRED name" when its wrong branch is first taken. ELECT_MS: the
+// shortest election timeout. PREFER: the node that stands first. /block and /elect are hooks for
+// scripts.
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
@@ -38,8 +40,11 @@ const call = (node, path, body, ms = 500) =>
       setTimeout(no, 20, new Error("blocked"));
       return;
     }
-    const r = http.request(`http://${peers[node]}${path}`, { method: "POST", agent, headers: { from: me } }, (s) =>
-      bodyOf(s).then((t) => (s.statusCode === 200 ? ok(JSON.parse(t)) : no(new Error(t))), no),
+    const r = http.request(
+      `http://${peers[node]}${path}`,
+      { method: "POST", agent, headers: { from: me } },
+      (s) =>
+        bodyOf(s).then((t) => (s.statusCode === 200 ? ok(JSON.parse(t)) : no(new Error(t))), no),
     );
     const t = setTimeout(() => r.destroy(new Error("timeout")), ms);
     r.on("error", no)
@@ -88,7 +93,8 @@ function save(name, text) {
   fs.fsyncSync(d);
   fs.closeSync(d);
 }
-const load = (name) => (fs.existsSync(`${dir}/${name}`) ? fs.readFileSync(`${dir}/${name}`, "utf8") : ""),
+const load = (name) =>
+    fs.existsSync(`${dir}/${name}`) ? fs.readFileSync(`${dir}/${name}`, "utf8") : "",
   lines = (es) => es.map((e) => JSON.stringify(e) + "\n").join("");
 const saveVote = () => save("vote", JSON.stringify({ term, vote }));
 let wal;
@@ -103,7 +109,12 @@ function append(es) {
   fs.appendFileSync(wal, lines(es));
   fs.fdatasyncSync(wal);
 }
-const snapshot = () => ({ base: applied, baseTerm: termAt(applied), kv: [...kv], sessions: structuredClone(sessions) });
+const snapshot = () => ({
+  base: applied,
+  baseTerm: termAt(applied),
+  kv: [...kv],
+  sessions: structuredClone(sessions),
+});
 function compact(s, onDisk = false) {
   if (!onDisk) save("snapshot", JSON.stringify(s));
   log = termAt(s.base) === s.baseTerm ? log.slice(s.base - base) : [];
@@ -117,8 +128,13 @@ function checkpoint() {
   saving = true;
   setTimeout(() => {
     saving = false;
-    if (s.base > base)
-      compact(bug("snapshot-mislabelled", applied > s.base) ? { ...s, base: applied, baseTerm: termAt(applied) } : s);
+    if (s.base > base) {
+      compact(
+        bug("snapshot-mislabelled", applied > s.base)
+          ? { ...s, base: applied, baseTerm: termAt(applied) }
+          : s,
+      );
+    }
   }, 50);
 }
 if (load("vote")) ({ term, vote } = JSON.parse(load("vote")));
@@ -151,7 +167,8 @@ function execute(c) {
   return ok;
 }
 function once(c) {
-  // a forwarded change carries its sender's session, its number, and the lowest number still awaited
+  // a forwarded change carries its sender's session, its number, and the lowest number still
+  // awaited
   if (!c.id) return execute(c);
   const { boot, from, n, low } = c.id,
     name =
@@ -201,7 +218,8 @@ let match = {},
   first = 0,
   ticks = 0,
   ackTick = {};
-const most = (own, of) => [own, ...others.map((n) => of[n] ?? -Infinity)].sort((a, b) => b - a)[QUORUM - 1];
+const most = (own, of) =>
+  [own, ...others.map((n) => of[n] ?? -Infinity)].sort((a, b) => b - a)[QUORUM - 1];
 async function elect() {
   rest();
   const t = ++term;
@@ -211,7 +229,12 @@ async function elect() {
   let votes = 1;
   await Promise.all(
     others.map(async (n) => {
-      const r = await call(n, "/vote", { t, from: me, last: last(), lastTerm: termAt(last()) }).catch(() => null);
+      const r = await call(n, "/vote", {
+        t,
+        from: me,
+        last: last(),
+        lastTerm: termAt(last()),
+      }).catch(() => null);
       if (r) see(r.term);
       if (!r?.granted || term !== t || ++votes !== QUORUM) return;
       leader = me;
@@ -293,16 +316,24 @@ async function propose(c) {
 let asked = null;
 async function readIndex() {
   const t = term;
-  if (leader !== me || (!bug("read-before-noop", commit < first) && !(await until(() => commit >= first, 1000))))
+  if (
+    leader !== me ||
+    (!bug("read-before-noop", commit < first) && !(await until(() => commit >= first, 1000)))
+  ) {
     throw new Error("not the leader");
+  }
   let index = commit;
-  if (term === t && bug("reads-when-long-alone", (ticks - most(ticks, ackTick)) * 20 > 5000)) return index;
+  if (term === t && bug("reads-when-long-alone", (ticks - most(ticks, ackTick)) * 20 > 5000)) {
+    return index;
+  }
   const open = asked?.t === t && most(round, acked) < asked.r; // reads share a round of heartbeats that has not left yet
   if (open && bug("read-joins-old-round", asked.index < index)) index = asked.index;
   else if (!open || sent >= asked.r) asked = { t, r: ++round, index };
   const { r } = asked;
   wake();
-  if (!(await until(() => term !== t || most(r, acked) >= r, 1000)) || term !== t) throw new Error("no quorum");
+  if (!(await until(() => term !== t || most(r, acked) >= r, 1000)) || term !== t) {
+    throw new Error("no quorum");
+  }
   return index;
 }
 async function atLeader(path, body, ms) {
@@ -319,7 +350,9 @@ async function forward(to, c, ms) {
   const id = { from: me, boot: BOOT, n, low: Math.min(...awaited) };
   try {
     return await call(to, "/propose", { ...c, id }, ms).catch((e) =>
-      e.code === "ECONNRESET" ? call(to, "/propose", { ...c, id, again: true }, ms) : Promise.reject(e),
+      e.code === "ECONNRESET"
+        ? call(to, "/propose", { ...c, id, again: true }, ms)
+        : Promise.reject(e),
     );
   } finally {
     awaited.delete(n);
@@ -334,8 +367,9 @@ async function change(c) {
       !bugs.has("retry-at-new-leader") ||
       !(await until(() => term > t && leader !== null, 1700)) ||
       !bug("retry-at-new-leader")
-    )
+    ) {
       throw e;
+    }
     return atLeader("/propose", c, 1700);
   }
 }
@@ -347,7 +381,9 @@ const RPC = {
   "/vote": (m) => {
     see(m.t);
     const covers = (t) => m.lastTerm > t || (m.lastTerm === t && m.last >= last());
-    const fresh = covers(termAt(last())) || bug("empty-log-has-no-term", m.t === term && covers(log.at(-1)?.t ?? 0));
+    const fresh =
+      covers(termAt(last())) ||
+      bug("empty-log-has-no-term", m.t === term && covers(log.at(-1)?.t ?? 0));
     const granted = m.t === term && (vote ?? m.from) === m.from && fresh;
     if (granted) {
       vote = m.from;
@@ -361,13 +397,18 @@ const RPC = {
     if (m.t < term) return { term };
     leader = m.from;
     rest();
-    if (m.prev < base || termAt(m.prev) !== m.prevTerm)
+    if (m.prev < base || termAt(m.prev) !== m.prevTerm) {
       return { term, has: m.prev < base ? base : Math.min(commit, m.prev - 1) };
+    }
     const at = m.entries.findIndex((e) => termAt(e.i) !== e.t);
     if (at >= 0) append(m.entries.slice(at));
     const checked = m.prev + m.entries.length,
       upTo = Math.min(m.commit, last());
-    advance(bug("commits-unchecked-tail", upTo > Math.max(checked, commit)) ? upTo : Math.min(upTo, checked));
+    advance(
+      bug("commits-unchecked-tail", upTo > Math.max(checked, commit))
+        ? upTo
+        : Math.min(upTo, checked),
+    );
     return { term, ok: true, has: m.prev + m.entries.length };
   },
   "/install": ({ t, from, s }) => {
@@ -405,8 +446,11 @@ http
         const { from, to } = JSON.parse(text);
         return reply((await change({ k, from, v: to })) ? 200 : 409);
       }
-      if (q.method !== "GET")
-        return (await change({ k, v: q.method === "DELETE" ? null : JSON.parse(text) }), reply(200));
+      if (q.method !== "GET") {
+        return (
+          await change({ k, v: q.method === "DELETE" ? null : JSON.parse(text) }), reply(200)
+        );
+      }
       const index = await atLeader("/index", null, 1000);
       if (!(await until(() => applied >= index, 1000))) throw new Error("behind");
       return kv.has(k) ? reply(200, kv.get(k)) : reply(404);

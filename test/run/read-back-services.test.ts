@@ -1,4 +1,7 @@
-/** Workloads with client methods of their own are read back after every trial too. The services run in virtual time. */
+/**
+ * Workloads with client methods of their own are read back after every trial too. The services run
+ * in virtual time.
+ */
 
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
@@ -7,14 +10,17 @@ import type { DatabaseClient } from "../../src/database/definition.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 
-const TRIALS = ["first", "second", "third"].map((name): Trial => ({ name, steps: [{ faults: [], forMs: 10_000 }] }));
+const TRIALS = ["first", "second", "third"].map(
+  (name): Trial => ({ name, steps: [{ faults: [], forMs: 10_000 }] }),
+);
 /** A time during the second trial. */
 const LOSS_MS = 18_000;
 
 async function run(client: (library: Library) => DatabaseClient, workload: string) {
   const { table, verdict } = await runService(client, { workload, rate: "50" }, { trials: TRIALS });
   const [heading = [], ...rows] = listTableCells(table!);
-  const column = (name: string) => rows.map((row) => row[heading.findIndex((text) => text.startsWith(name))]);
+  const column = (name: string) =>
+    rows.map((row) => row[heading.findIndex((text) => text.startsWith(name))]);
   return { column, verdict };
 }
 
@@ -33,14 +39,21 @@ function createLogs(losesOldLog: boolean) {
     readLog: (name, from) =>
       call(() => {
         const isLost = losesOldLog && name.endsWith("log0") && time.nowMs() > LOSS_MS;
-        return (isLost ? [] : (logs.get(name) ?? [])).map((message, i) => [i, message] as const).slice(from);
+        return (isLost ? [] : (logs.get(name) ?? []))
+          .map((message, i) => [i, message] as const)
+          .slice(from);
       }),
   });
 }
 
 test("a correct log keeps its messages in every trial", async () => {
   const { column, verdict } = await run(createLogs(false), "log");
-  expect([verdict.status, ...column("writes kept")], verdict.because).toEqual(["valid", "yes", "yes", "yes"]);
+  expect([verdict.status, ...column("writes kept")], verdict.because).toEqual([
+    "valid",
+    "yes",
+    "yes",
+    "yes",
+  ]);
 });
 
 test("a log that an earlier read-back still found is reported as lost, in the row of the trial that lost it", async () => {
@@ -57,10 +70,16 @@ function createWatchedStore(forgets: boolean) {
     write: (key, value) => call(() => void changes.push({ key, value })),
     read: (key) =>
       call(() =>
-        forgets && time.nowMs() > LOSS_MS ? null : (changes.findLast((one) => one.key === key)?.value ?? null),
+        forgets && time.nowMs() > LOSS_MS
+          ? null
+          : (changes.findLast((one) => one.key === key)?.value ?? null),
       ),
     async *watch(prefix, { after, signal }) {
-      for (let next = after === null ? changes.length : Number(after); !signal.aborted; await sleep(time, 50)) {
+      for (
+        let next = after === null ? changes.length : Number(after);
+        !signal.aborted;
+        await sleep(time, 50)
+      ) {
         const news = changes.slice(next);
         next += news.length;
         yield { changes: news.filter(({ key }) => key.startsWith(prefix)), token: next };
@@ -70,8 +89,15 @@ function createWatchedStore(forgets: boolean) {
 }
 
 test("the keys of the watch workload are read back after every trial, if the client can read", async () => {
-  expect((await run(createWatchedStore(false), "watch")).column("writes kept")).toEqual(["yes", "yes", "yes"]);
-  expect((await run(createWatchedStore(true), "watch")).column("writes kept").slice(0, 2)).toEqual(["yes", "8 lost"]);
+  expect((await run(createWatchedStore(false), "watch")).column("writes kept")).toEqual([
+    "yes",
+    "yes",
+    "yes",
+  ]);
+  expect((await run(createWatchedStore(true), "watch")).column("writes kept").slice(0, 2)).toEqual([
+    "yes",
+    "8 lost",
+  ]);
 });
 
 /** With `drops`, it forgets the jobs that it acknowledges during one second of the second trial. */
@@ -93,7 +119,11 @@ function createJobQueue(drops: boolean) {
 }
 
 test("lost jobs are in the row of their trial, although a queue cannot be read between the trials", async () => {
-  expect((await run(createJobQueue(false), "jobs")).column("writes kept")).toEqual(["yes", "yes", "yes"]);
+  expect((await run(createJobQueue(false), "jobs")).column("writes kept")).toEqual([
+    "yes",
+    "yes",
+    "yes",
+  ]);
   const { column, verdict } = await run(createJobQueue(true), "jobs");
   expect(column("writes kept")).toEqual(["yes", `${verdict.lostWrites?.count} lost`, "yes"]);
 });

@@ -14,7 +14,12 @@ import { runService } from "./virtual-service.js";
 const CALM: Trial = { name: "calm", steps: [{ faults: [], forMs: 1000 }] };
 const KILL: Trial = {
   name: "leader killed",
-  steps: [{ faults: [{ id: "f1", atMs: 500, forMs: 2000, fault: { f: "kill", who: "leader" } }], forMs: 3000 }],
+  steps: [
+    {
+      faults: [{ id: "f1", atMs: 500, forMs: 2000, fault: { f: "kill", who: "leader" } }],
+      forMs: 3000,
+    },
+  ],
 };
 const TRIALS = [{ ...CALM, name: "before" }, KILL, { ...CALM, name: "after" }];
 
@@ -23,9 +28,13 @@ const LOSSY = { writeQuorum: 0, replicationDelay: "200..300", set: { failover: "
 
 async function run(options: object, failFast = false) {
   const planned = planReference({ simulate: true, nodes: 3, rate: 100, ...options });
-  const { table, verdict, dir } = await runTest({ ...planned, written: TRIALS }, { out: freshDir(), failFast });
+  const { table, verdict, dir } = await runTest(
+    { ...planned, written: TRIALS },
+    { out: freshDir(), failFast },
+  );
   const [heading = [], ...rows] = listTableCells(table!);
-  const column = (name: string) => rows.map((row) => row[heading.findIndex((text) => text.startsWith(name))]);
+  const column = (name: string) =>
+    rows.map((row) => row[heading.findIndex((text) => text.startsWith(name))]);
   return { column, verdict, history: readFileSync(join(dir, "history.jsonl"), "utf8") };
 }
 
@@ -33,14 +42,23 @@ const WORKLOADS = ["set", "counter", "list-append", "total-queue", "bank", "regi
 
 test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", async (workload) => {
   const { column, verdict } = await run({ mode: "raft", workload });
-  expect([verdict.status, verdict.lostWrites], verdict.because).toEqual(["valid", { count: 0, possibly: 0 }]);
-  expect([column("writes kept"), column("replicas agree")]).toEqual([Array(3).fill("yes"), Array(3).fill("yes")]);
+  expect([verdict.status, verdict.lostWrites], verdict.because).toEqual([
+    "valid",
+    { count: 0, possibly: 0 },
+  ]);
+  expect([column("writes kept"), column("replicas agree")]).toEqual([
+    Array(3).fill("yes"),
+    Array(3).fill("yes"),
+  ]);
 });
 
-test.each(["set", "counter", "list-append"])("lost writes of %s are in the row of their trial", async (workload) => {
-  const { column } = await run({ ...LOSSY, workload });
-  expect(column("writes kept").slice(0, 2)).toEqual(["yes", expect.stringMatching(/^\d+ lost$/)]);
-});
+test.each(["set", "counter", "list-append"])(
+  "lost writes of %s are in the row of their trial",
+  async (workload) => {
+    const { column } = await run({ ...LOSSY, workload });
+    expect(column("writes kept").slice(0, 2)).toEqual(["yes", expect.stringMatching(/^\d+ lost$/)]);
+  },
+);
 
 test("writes that no replica shows yet are waited for, and not counted as lost", async () => {
   const lists = new Map<string, (readonly [visibleMs: number, element: Json])[]>();
@@ -90,13 +108,18 @@ test("--fail-fast does not take a queue that was not drained yet for one that lo
   expect([verdict.status, column("trial")]).toEqual(["valid", TRIALS.map(({ name }) => name)]);
 });
 
-test.each(["bank", "counter", "pn-counter", "monotonic", "long-fork", "causal-reverse", "unique-ids"])(
-  "--fail-fast finds nothing in an unfinished run of %s on a correct store",
-  async (workload) => {
-    const { verdict } = await run({ mode: "raft", workload, rate: 30 }, true);
-    expect(verdict.status, verdict.because).toBe("valid");
-  },
-);
+test.each([
+  "bank",
+  "counter",
+  "pn-counter",
+  "monotonic",
+  "long-fork",
+  "causal-reverse",
+  "unique-ids",
+])("--fail-fast finds nothing in an unfinished run of %s on a correct store", async (workload) => {
+  const { verdict } = await run({ mode: "raft", workload, rate: 30 }, true);
+  expect(verdict.status, verdict.because).toBe("valid");
+});
 
 test("old data that one trial destroys is all counted in its row", async () => {
   const data = new Map<string, Json>();
@@ -110,7 +133,11 @@ test("old data that one trial destroys is all counted in its row", async () => {
       read: (key) => call(() => data.get(key) ?? null),
       write: (key, value) => call(() => write(key, value)),
     }),
-    { workload: "unique-register", rate: "100", set: { "workload.ops-per-key": "1", "workload.mix": "write:1" } },
+    {
+      workload: "unique-register",
+      rate: "100",
+      set: { "workload.ops-per-key": "1", "workload.mix": "write:1" },
+    },
     { trials: ["before", "loss", "after"].map((name) => ({ ...CALM, name })) },
   );
   const column = table!.columns.findIndex(({ name }) => name === "writes kept");

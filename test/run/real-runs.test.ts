@@ -1,6 +1,6 @@
 /**
- * One run with real processes for each kind of database. Each ends after a count of operations, and no client gives up waiting, so
- * the speed of the machine does not matter.
+ * One run with real processes for each kind of database. Each ends after a count of operations, and
+ * no client gives up waiting, so the speed of the machine does not matter.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -25,7 +25,10 @@ const DEFINITION = {
 test.each([
   ["the reference store", "--nodes 3 --set quorum-timeout=5m"],
   ["an HTTP store", "--db notes.yaml --nodes 1"],
-  ["a Maelstrom node", `--db maelstrom:${join(repoRoot, "test/maelstrom/nodes/echo.mjs")} --workload echo --nodes 1`],
+  [
+    "a Maelstrom node",
+    `--db maelstrom:${join(repoRoot, "test/maelstrom/nodes/echo.mjs")} --workload echo --nodes 1`,
+  ],
 ])("%s is valid after 200 operations, long before the time limit", async (_, options) => {
   const dir = freshDir();
   writeFileSync(join(dir, "store.cjs"), STORE);
@@ -33,7 +36,9 @@ test.each([
   const line = `run ${options} --operations 200 --time-limit 1h --timeout 5m --rate max --seed 1`;
   const { exitCode, stdout, stderr } = await kvtest(line.split(" "), dir);
   expect(exitCode, stdout + stderr).toBe(0);
-  const [main = ""] = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split('"f":"reverted"');
+  const [main = ""] = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split(
+    '"f":"reverted"',
+  );
   const succeeded = main.split('"type":"ok"').length - 1;
   // Each of the other clients may have had an operation open.
   expect(succeeded).toBeGreaterThanOrEqual(200);

@@ -18,10 +18,14 @@ const faultsIn = (dir: string): readonly FaultLine[] =>
     .map((line) => JSON.parse(line) as FaultLine);
 
 const planIn = (dir: string): readonly TimedFault[] =>
-  listFaults((JSON.parse(readFileSync(join(dir, "faults.json"), "utf8")) as { trials: readonly Trial[] }).trials);
+  listFaults(
+    (JSON.parse(readFileSync(join(dir, "faults.json"), "utf8")) as { trials: readonly Trial[] })
+      .trials,
+  );
 
 /** A low rate, because only the times of the faults matter. */
-const CALM = "--nodes 3 --time-limit 2.5 --rate 50 --concurrency 4 --set fsync=off --allow-vacuous".split(" ");
+const CALM =
+  "--nodes 3 --time-limit 2.5 --rate 50 --concurrency 4 --set fsync=off --allow-vacuous".split(" ");
 
 const run = async (out: string, ...flags: readonly string[]): Promise<string> => {
   const ended = await kvtest(["run", ...CALM, "--out", out, "--json", ...flags]);
@@ -30,7 +34,8 @@ const run = async (out: string, ...flags: readonly string[]): Promise<string> =>
 };
 
 /** The begin and end events of all faults, in recorded order. */
-const orderIn = (dir: string): readonly string[] => faultsIn(dir).map(({ fault, phase }) => `${fault} ${phase}`);
+const orderIn = (dir: string): readonly string[] =>
+  faultsIn(dir).map(({ fault, phase }) => `${fault} ${phase}`);
 
 test("a saved schedule can be repeated from its run directory or file", async () => {
   const out = freshDir();
@@ -41,8 +46,12 @@ test("a saved schedule can be repeated from its run directory or file", async ()
     expect(planIn(again)).toEqual(planIn(first));
     expect(orderIn(again).toSorted()).toEqual(orderIn(first).toSorted());
     // How late a fault begins depends on the load of the machine. The soak test measures it.
-    const began = new Map(faultsIn(again).map(({ fault, phase, time }) => [`${fault} ${phase}`, time / 1e6]));
-    for (const { id, atMs } of planIn(first)) expect(began.get(`${id} begin`), id).toBeGreaterThanOrEqual(atMs - 5);
+    const began = new Map(
+      faultsIn(again).map(({ fault, phase, time }) => [`${fault} ${phase}`, time / 1e6]),
+    );
+    for (const { id, atMs } of planIn(first)) {
+      expect(began.get(`${id} begin`), id).toBeGreaterThanOrEqual(atMs - 5);
+    }
   }
   expect(listProcesses(out)).toEqual([]);
 });

@@ -7,14 +7,25 @@ test("problems in a schedule are reported with their lines before the start", as
   const out = freshDir();
   const script = join(out, "faults.yaml");
   writeFileSync(script, "- at 1s kill n9\n- at 99s pause n1\n- at 1s frob n2\n");
-  const bad = await kvtestHere(["run", "--nodes", "3", "--faults", script, "--out", join(out, "runs")]);
+  const bad = await kvtestHere([
+    "run",
+    "--nodes",
+    "3",
+    "--faults",
+    script,
+    "--out",
+    join(out, "runs"),
+  ]);
   expect(bad.exitCode).toBe(254);
   expect(bad.stderr).toContain(`${script}:1: n9: expected some of n1, n2, n3`);
   expect(bad.stderr).toContain(`${script}:2: begins at 99000 ms`);
   expect(bad.stderr).toContain(`${script}:3: unknown fault "frob"`);
   expect(bad.stderr).not.toMatch(/^ {4}at /m);
   const missing = await kvtestHere(["run", "--faults", join(out, "nowhere.yaml")]);
-  expect([missing.exitCode, missing.stderr]).toEqual([254, expect.stringContaining("nowhere.yaml: no such file")]);
+  expect([missing.exitCode, missing.stderr]).toEqual([
+    254,
+    expect.stringContaining("nowhere.yaml: no such file"),
+  ]);
 });
 
 test("unsupported faults are rejected before the start, with the supported ones", async () => {
@@ -26,7 +37,9 @@ test("unsupported faults are rejected before the start, with the supported ones"
   expect(refused.stderr).toMatch(
     /add: the system cannot change its members; this cluster supports partition, kill, pause/,
   );
-  expect(refused.stderr).toContain("after election: there are no elections, because n1 always leads");
+  expect(refused.stderr).toContain(
+    "after election: there are no elections, because n1 always leads",
+  );
   const crowded = await kvtestHere([
     "run",
     "--nemesis",
@@ -36,5 +49,8 @@ test("unsupported faults are rejected before the start, with the supported ones"
     "--nodes",
     "2",
   ]);
-  expect([crowded.exitCode, crowded.stderr]).toEqual([254, expect.stringContaining("requires at least 3 nodes")]);
+  expect([crowded.exitCode, crowded.stderr]).toEqual([
+    254,
+    expect.stringContaining("requires at least 3 nodes"),
+  ]);
 });

@@ -4,10 +4,20 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { repeatUntil, freshDir, isInvalid, kvtest, listProcesses, program, until, kvtestHere } from "../cli/kvtest.js";
+import {
+  repeatUntil,
+  freshDir,
+  isInvalid,
+  kvtest,
+  listProcesses,
+  program,
+  until,
+  kvtestHere,
+} from "../cli/kvtest.js";
 
 const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: string; seed: number };
-const verdictOf = (verdict: RunVerdict, checker: string) => verdict.verdicts.find((one) => one.checker === checker);
+const verdictOf = (verdict: RunVerdict, checker: string) =>
+  verdict.verdicts.find((one) => one.checker === checker);
 
 test("stale reads from followers are detected, explained and quantified", async () => {
   const out = freshDir();
@@ -32,17 +42,40 @@ test("stale reads from followers are detected, explained and quantified", async 
 
 test("with quorums of one among five replicas, a violation is found", async () => {
   const out = freshDir();
-  const weak = ["--mode", "quorum", "--read-quorum", "1", "--write-quorum", "1", "--workload", "unique-register"];
+  const weak = [
+    "--mode",
+    "quorum",
+    "--read-quorum",
+    "1",
+    "--write-quorum",
+    "1",
+    "--workload",
+    "unique-register",
+  ];
   const faults = ["--nemesis", "partition", "--nemesis-interval", "1"];
   const flags = ["run", ...weak, ...faults, "--time-limit", "2", "--out", out, "--json"];
-  const run = await repeatUntil(isInvalid, async (seed) => kvtest([...flags, "--seed", String(seed)]), 2);
+  const run = await repeatUntil(
+    isInvalid,
+    async (seed) => kvtest([...flags, "--seed", String(seed)]),
+    2,
+  );
   expect([run.exitCode, jsonOf(run.stdout).status], run.stderr).toEqual([1, "invalid"]);
   expect(listProcesses(out)).toEqual([]);
 });
 
 test("after Ctrl-C the run reverts its faults, stops, and checks the recorded history", async () => {
   const out = freshDir();
-  const child = kvtest(["run", "--nemesis", "pause,partition", "--nodes", "3", "--time-limit", "60", "--out", out]);
+  const child = kvtest([
+    "run",
+    "--nemesis",
+    "pause,partition",
+    "--nodes",
+    "3",
+    "--time-limit",
+    "60",
+    "--out",
+    out,
+  ]);
   await until(
     "a history",
     () => historyLength(out),
@@ -58,7 +91,16 @@ test("after Ctrl-C the run reverts its faults, stops, and checks the recorded hi
 
 test("a killed kvtest leaves no node, not even a stopped one, and a valid history file", async () => {
   const out = freshDir();
-  const flags = ["--nodes", "3", "--nemesis", "pause", "--nemesis-interval", "1", "--time-limit", "60"];
+  const flags = [
+    "--nodes",
+    "3",
+    "--nemesis",
+    "pause",
+    "--nemesis-interval",
+    "1",
+    "--time-limit",
+    "60",
+  ];
   const child = kvtest(["run", ...flags, "--seed", "9", "--out", out]);
   await until(
     "a paused node",

@@ -54,8 +54,19 @@ test("an invalid history is reported with its lines and exit code 254", async ()
 test("kvtest report --list lists the newest run first", async () => {
   const out = freshDir();
   expect((await kvtestHere(["report", "--list", out])).stdout).toContain("no runs");
-  for (const seed of ["1", "2"])
-    await kvtestHere(["run", "--simulate", "--time-limit", "1", "--seed", seed, "--out", out, "--quiet"]);
+  for (const seed of ["1", "2"]) {
+    await kvtestHere([
+      "run",
+      "--simulate",
+      "--time-limit",
+      "1",
+      "--seed",
+      seed,
+      "--out",
+      out,
+      "--quiet",
+    ]);
+  }
   const listed = (await kvtestHere(["report", "--list", out])).stdout.trim().split("\n");
   expect(listed).toHaveLength(2);
   expect(listed[0]).toContain("-s2");
@@ -63,7 +74,8 @@ test("kvtest report --list lists the newest run first", async () => {
 });
 
 test("a valid run whose verdict cannot be written is no pass", async () => {
-  const phase = (name: string, dir: string) => void (name === "check" && mkdirSync(join(dir, "verdict.json")));
+  const phase = (name: string, dir: string) =>
+    void (name === "check" && mkdirSync(join(dir, "verdict.json")));
   const running = runTest(
     { database: "reference", simulate: true, timeLimit: "1s" },
     { out: freshDir(), observer: { phase } },

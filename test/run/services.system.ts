@@ -1,4 +1,7 @@
-/** Whole runs of the workloads that have client methods of their own, against services in memory with and without a bug. */
+/**
+ * Whole runs of the workloads that have client methods of their own, against services in memory
+ * with and without a bug.
+ */
 
 import { createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -19,17 +22,32 @@ const listener = createServer((socket) => socket.destroy());
 beforeAll(() => new Promise<void>((resolve) => void listener.listen(0, "127.0.0.1", resolve)));
 afterAll(() => void listener.close());
 
-async function run(client: () => DatabaseClient, options: Partial<Test<never>>, more?: Partial<DatabaseDefinition>) {
+async function run(
+  client: () => DatabaseClient,
+  options: Partial<Test<never>>,
+  more?: Partial<DatabaseDefinition>,
+) {
   const endpoint = `127.0.0.1:${(listener.address() as { port: number }).port}`;
-  const database = { name: "service", attach: { endpoints: [endpoint, endpoint] }, client, ...more };
-  const { verdict, dir } = await runTest({ database, timeLimit: "1s", seed: 1, ...options }, { out: freshDir() });
+  const database = {
+    name: "service",
+    attach: { endpoints: [endpoint, endpoint] },
+    client,
+    ...more,
+  };
+  const { verdict, dir } = await runTest(
+    { database, timeLimit: "1s", seed: 1, ...options },
+    { out: freshDir() },
+  );
   return { dir, summary: `${verdict.status}: ${verdict.because}` };
 }
 
 type WatchBug = "resumes early" | "resumes late" | "reverses batches";
 
 /** `isCompacted`: whether the n-th attempt to resume is refused. */
-function createWatchService(bug: WatchBug | null, isCompacted?: (n: number) => boolean): () => DatabaseClient {
+function createWatchService(
+  bug: WatchBug | null,
+  isCompacted?: (n: number) => boolean,
+): () => DatabaseClient {
   const log: { key: string; value: Json }[] = [];
   let attempts = 0;
   return () => ({
@@ -40,7 +58,9 @@ function createWatchService(bug: WatchBug | null, isCompacted?: (n: number) => b
       else if (bug === "resumes late") shift = 1;
 
       let next = after === null ? log.length : Math.max(0, Number(after) + shift);
-      if (after !== null && isCompacted?.(attempts++) === true) throw new DefiniteError("compacted", "too old");
+      if (after !== null && isCompacted?.(attempts++) === true) {
+        throw new DefiniteError("compacted", "too old");
+      }
       while (!signal.aborted) {
         const changes = log.slice(next);
         next += changes.length;
@@ -54,7 +74,9 @@ function createWatchService(bug: WatchBug | null, isCompacted?: (n: number) => b
 const WATCH = { workload: "watch", rate: 1000, timeLimit: "2s" } as const;
 
 test("watch: a correct service passes, with reconnects and with compaction", async () => {
-  expect((await run(createWatchService(null), WATCH)).summary).toMatch(/^valid: 4 subscribers .* [1-9]\d* reconnect/);
+  expect((await run(createWatchService(null), WATCH)).summary).toMatch(
+    /^valid: 4 subscribers .* [1-9]\d* reconnect/,
+  );
   const compacting = createWatchService(null, (n) => n === 0);
   expect((await run(compacting, WATCH)).summary).toMatch(/^valid: .* due to compaction/);
 });
@@ -83,19 +105,28 @@ test.each([
     "resumes late",
     /^invalid: Subscribers missed or repeated changes\. Subscriber [23] on n\d never received w\d = \d+/,
   ],
-  ["reverses batches", /^invalid: Subscribers missed or repeated changes\. Subscriber \d on n\d received /],
+  [
+    "reverses batches",
+    /^invalid: Subscribers missed or repeated changes\. Subscriber \d on n\d received /,
+  ],
 ] as const)("watch: a service that %s is caught", async (bug, expected) => {
   expect((await run(createWatchService(bug), WATCH)).summary).toMatch(expected);
 });
 
 test("watch: a violation that is not promised is no pass, and kvtest check shows it", async () => {
-  const { dir, summary } = await run(createWatchService("resumes early"), WATCH, { promises: { watch: false } });
+  const { dir, summary } = await run(createWatchService("resumes early"), WATCH, {
+    promises: { watch: false },
+  });
   expect(summary).toMatch(/^unknown: .*promises nothing.*Observed: watch/);
   const { exitCode, stdout } = await kvtest(["check", dir, "--expect", "watch"], dir);
-  expect([exitCode, stdout]).toEqual([1, expect.stringMatching(/Subscriber \d on n\d received .* twice/)]);
+  expect([exitCode, stdout]).toEqual([
+    1,
+    expect.stringMatching(/Subscriber \d on n\d received .* twice/),
+  ]);
 });
 
-type LockBug = "grants every request" | "ends leases early" | "forgets its tokens" | "ignores releases";
+type LockBug =
+  "grants every request" | "ends leases early" | "forgets its tokens" | "ignores releases";
 
 /** `stallMs`: how long one read in fifty takes. */
 function createLockService(bug: LockBug | null, stallMs = 0): () => DatabaseClient {
@@ -104,9 +135,13 @@ function createLockService(bug: LockBug | null, stallMs = 0): () => DatabaseClie
   return () => ({
     read: () => sleep(++reads % 50 === 5 ? stallMs : 5, null),
     async acquireLock(name, { owner, leaseMs }) {
-      if ((locks.get(name)?.untilMs ?? 0) > performance.now() && bug !== "grants every request")
+      if ((locks.get(name)?.untilMs ?? 0) > performance.now() && bug !== "grants every request") {
         throw new DefiniteError("mismatch", "held");
-      locks.set(name, { owner, untilMs: performance.now() + leaseMs / (bug === "ends leases early" ? 20 : 1) });
+      }
+      locks.set(name, {
+        owner,
+        untilMs: performance.now() + leaseMs / (bug === "ends leases early" ? 20 : 1),
+      });
       return bug === "forgets its tokens" ? ++tokens % 20 : ++tokens;
     },
     async releaseLock(name, { owner }) {
@@ -119,14 +154,20 @@ function createLockService(bug: LockBug | null, stallMs = 0): () => DatabaseClie
 const LOCK = { workload: workloads.lock({ lease: 200 }), rate: 1000 };
 
 test("lock: a correct service passes with fencing, although holders outlast their leases", async () => {
-  expect((await run(createLockService(null, 400), LOCK)).summary).toMatch(/^valid: .*increasing fencing tokens/);
+  expect((await run(createLockService(null, 400), LOCK)).summary).toMatch(
+    /^valid: .*increasing fencing tokens/,
+  );
 });
 
 test("lock: without fencing the same service fails, if that is expected of it", async () => {
   const unfenced = { ...LOCK, workload: workloads.lock({ lease: 200, fencing: false }) };
-  expect((await run(createLockService(null, 400), unfenced)).summary).toMatch(/^unknown: .*promises nothing/);
+  expect((await run(createLockService(null, 400), unfenced)).summary).toMatch(
+    /^unknown: .*promises nothing/,
+  );
   const { summary } = await run(createLockService(null, 400), { ...unfenced, expect: "lock" });
-  expect(summary).toMatch(/^invalid: A lock did not protect its holder\. .*without fencing nothing stops a holder/);
+  expect(summary).toMatch(
+    /^invalid: A lock did not protect its holder\. .*without fencing nothing stops a holder/,
+  );
 });
 
 test.each([
@@ -140,35 +181,51 @@ test.each([
 });
 
 test("lock: a service that ignores releases does not pass", async () => {
-  const { summary } = await run(createLockService("ignores releases"), { ...LOCK, timeLimit: "2s" });
+  const { summary } = await run(createLockService("ignores releases"), {
+    ...LOCK,
+    timeLimit: "2s",
+  });
   expect(summary).toMatch(/^unknown: .*no release freed its lock/);
 });
 
 test("lock: the summary of a pass has the grants and refusals", async () => {
   const { dir } = await run(createLockService(null), LOCK);
   const { stdout } = await kvtest(["check", dir], dir);
-  expect(stdout).toMatch(/held +lock \(each lock had one holder[^]*\(\d+\s+grants,\s+\d+\s+refusals\)/);
+  expect(stdout).toMatch(
+    /held +lock \(each lock had one holder[^]*\(\d+\s+grants,\s+\d+\s+refusals\)/,
+  );
 });
 
 test("lock: a client that forgets to return the token does not pass", async () => {
   const open = createLockService(null);
   const forgetful = (): DatabaseClient => {
     const client = open();
-    return { ...client, acquireLock: async (...args) => void (await client.acquireLock?.(...args)) as never };
+    return {
+      ...client,
+      acquireLock: async (...args) => void (await client.acquireLock?.(...args)) as never,
+    };
   };
-  expect((await run(forgetful, LOCK)).summary).toMatch(/^unknown: .*acquireLock returned undefined/);
+  expect((await run(forgetful, LOCK)).summary).toMatch(
+    /^unknown: .*acquireLock returned undefined/,
+  );
 });
 
 type LogBug = "drops a message" | "stores a message twice" | "reuses an offset";
 
-/** Offsets have gaps, a read returns at most three messages, and some replies are lost. The bug hits one message in twenty. */
+/**
+ * Offsets have gaps, a read returns at most three messages, and some replies are lost. The bug hits
+ * one message in twenty.
+ */
 function createLogService(bug: LogBug | null): () => DatabaseClient {
   const entries: { log: string; offset: number; message: Json }[] = [];
   let sent = 0;
   return () => ({
     async appendToLog(log, message) {
       const hit = ++sent % 20 === 0 ? bug : null;
-      const offset = hit === "reuses an offset" ? (entries.findLast((one) => one.log === log)?.offset ?? 0) : 2 * sent;
+      const offset =
+        hit === "reuses an offset"
+          ? (entries.findLast((one) => one.log === log)?.offset ?? 0)
+          : 2 * sent;
       if (hit !== "drops a message") entries.push({ log, offset, message });
       if (hit === "stores a message twice") entries.push({ log, offset: offset + 1, message });
       if (sent % 50 === 7) throw new Error("the reply was lost");
@@ -185,10 +242,18 @@ function createLogService(bug: LogBug | null): () => DatabaseClient {
 test.each([
   [null, /^valid: all readers saw the \d+ messages/],
   ["drops a message", /^invalid: Messages were lost, repeated or reordered\. .*\d+ lost/],
-  ["stores a message twice", /^invalid: Messages were lost, repeated or reordered\. .*\d+ duplicate/],
-  ["reuses an offset", /^invalid: Messages were lost, repeated or reordered\. .*\d+ inconsistent-offset/],
+  [
+    "stores a message twice",
+    /^invalid: Messages were lost, repeated or reordered\. .*\d+ duplicate/,
+  ],
+  [
+    "reuses an offset",
+    /^invalid: Messages were lost, repeated or reordered\. .*\d+ inconsistent-offset/,
+  ],
 ] as const)("log: a service is accused exactly if it has a bug (%s)", async (bug, expected) => {
-  expect((await run(createLogService(bug), { workload: "log", rate: 1000 })).summary).toMatch(expected);
+  expect((await run(createLogService(bug), { workload: "log", rate: 1000 })).summary).toMatch(
+    expected,
+  );
 });
 
 test("a workload is refused if the client lacks its methods", async () => {

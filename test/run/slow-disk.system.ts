@@ -1,4 +1,7 @@
-/** Slow disks, kills and damage against a store that acknowledges a write before it writes it, and against its correct twin. */
+/**
+ * Slow disks, kills and damage against a store that acknowledges a write before it writes it, and
+ * against its correct twin.
+ */
 
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -49,11 +52,17 @@ const FAULTS = [
   "at 0.5s disk n1 slow=write/1500ms; at 3s after write kill n1",
 ];
 
-test.runIf(canRun)("a store that acknowledges before it writes loses a write, without root", async () => {
-  const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...FAULTS], defineStore("early"));
-  expect(exitCode, stdout + stderr).toBe(1);
-  expect(stdout).toMatch(/read nil after/);
-});
+test.runIf(canRun)(
+  "a store that acknowledges before it writes loses a write, without root",
+  async () => {
+    const { exitCode, stdout, stderr } = await kvtestAsUser(
+      [...RUN, ...FAULTS],
+      defineStore("early"),
+    );
+    expect(exitCode, stdout + stderr).toBe(1);
+    expect(stdout).toMatch(/read nil after/);
+  },
+);
 
 test.runIf(canRun)("a store that writes first passes, with evidence of both faults", async () => {
   const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...FAULTS], defineStore("late"));
@@ -68,7 +77,8 @@ test.runIf(canRun).each([
 ] as const)(
   "a crash at the first sync of a store that %s its log as it starts gives the exit code %i",
   async (order, code) => {
-    const faults = "at 2s disk n1 slow=fsync/2s for 8s; at 2s crash-loop n1 at-slow-calls up=6s down=1ms for 3s";
+    const faults =
+      "at 2s disk n1 slow=fsync/2s for 8s; at 2s crash-loop n1 at-slow-calls up=6s down=1ms for 3s";
     const flags = ["--set", "workload.ops-per-key=1", "--time-limit", "11", "--faults", faults];
     const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...flags], defineStore(order));
     expect(exitCode, stdout + stderr).toBe(code);
@@ -78,22 +88,31 @@ test.runIf(canRun).each([
 test.runIf(canRun)("without strace, a slow disk is refused before anything starts", async () => {
   const dir = defineStore("late");
   symlinkSync("/bin/sh", join(dir, "sh"));
-  const { exitCode, output } = await runInProject(dir, [...RUN, "--network", "links", "--nemesis", "disk"], {
-    PATH: dir,
-  });
+  const { exitCode, output } = await runInProject(
+    dir,
+    [...RUN, "--network", "links", "--nemesis", "disk"],
+    {
+      PATH: dir,
+    },
+  );
   expect(exitCode, output).toBe(254);
   expect(output).toContain("disk faults require strace, which is not installed");
 });
 
-test.runIf(canRun)("data lost by damage counts against a store only if that is expected", async () => {
-  const dir = defineStore("late");
-  const faults = ["--time-limit", "3", "--faults", "at 2.5s damage n1 truncate=1M"];
-  const { exitCode, output } = await runInProject(dir, [...RUN, ...faults]);
-  expect(exitCode, output).toBe(2);
-  expect(output).toContain("(the file has keys of the test)");
-  expect(output).toMatch(
-    /f1 \(damage\) changed files, which the database does not promise to survive.*Observed: not linearizable/,
-  );
-  expect((await runInProject(dir, ["check", "runs/latest"])).exitCode).toBe(2);
-  expect((await runInProject(dir, ["check", "runs/latest", "--expect", "linearizable"])).exitCode).toBe(1);
-});
+test.runIf(canRun)(
+  "data lost by damage counts against a store only if that is expected",
+  async () => {
+    const dir = defineStore("late");
+    const faults = ["--time-limit", "3", "--faults", "at 2.5s damage n1 truncate=1M"];
+    const { exitCode, output } = await runInProject(dir, [...RUN, ...faults]);
+    expect(exitCode, output).toBe(2);
+    expect(output).toContain("(the file has keys of the test)");
+    expect(output).toMatch(
+      /f1 \(damage\) changed files, which the database does not promise to survive.*Observed: not linearizable/,
+    );
+    expect((await runInProject(dir, ["check", "runs/latest"])).exitCode).toBe(2);
+    expect(
+      (await runInProject(dir, ["check", "runs/latest", "--expect", "linearizable"])).exitCode,
+    ).toBe(1);
+  },
+);

@@ -20,10 +20,17 @@ interface RunResult {
 }
 
 /** Repeats the run with other seeds until it has the wanted result. */
-async function runUntil(wanted: (ended: CommandResult) => boolean, flags: readonly string[]): Promise<RunResult> {
+async function runUntil(
+  wanted: (ended: CommandResult) => boolean,
+  flags: readonly string[],
+): Promise<RunResult> {
   const out = freshDir();
   const common = ["run", "--nodes", "3", ...flags, "--out", out, "--json"];
-  const run = await repeatUntil(wanted, async (seed) => kvtest([...common, "--seed", String(seed)]), 4);
+  const run = await repeatUntil(
+    wanted,
+    async (seed) => kvtest([...common, "--seed", String(seed)]),
+    4,
+  );
   expect(listProcesses(out)).toEqual([]);
   return { exitCode: run.exitCode, verdict: JSON.parse(run.stdout) as RunResult["verdict"] };
 }
@@ -43,11 +50,25 @@ test("serializable list-append is valid under partition and kill, and kvtest che
     "5",
   ]);
   expect([exitCode, verdict.status, verdict.because]).toEqual([0, "valid", verdict.because]);
-  expect(verdict.claims).toEqual(["isolation", "converges", "survived", "completed", "not-vacuous"]);
+  expect(verdict.claims).toEqual([
+    "isolation",
+    "converges",
+    "survived",
+    "completed",
+    "not-vacuous",
+  ]);
   const events = readFileSync(join(verdict.dir, "history.jsonl"), "utf8")
     .trim()
     .split("\n")
-    .map((line) => JSON.parse(line) as { index: number; type: string; f: string; value: [string, string, unknown][] })
+    .map(
+      (line) =>
+        JSON.parse(line) as {
+          index: number;
+          type: string;
+          f: string;
+          value: [string, string, unknown][];
+        },
+    )
     .filter(({ f }) => f === "txn");
   const keys = new Set(events.flatMap(({ value }) => value.map(([, key]) => key)));
   const tail = events.filter(({ type }) => type === "ok").slice(-Math.ceil(keys.size / 8));
@@ -61,19 +82,35 @@ test("serializable list-append is valid under partition and kill, and kvtest che
 });
 
 test("snapshot isolation allows write skew, which violates only serializability", async () => {
-  const flags = ["--workload", "list-append", "--isolation", "snapshot-isolation", "--time-limit", "3"];
-  const { exitCode, verdict } = await runUntil(isInvalid, [...flags, "--expect", "strict-serializable"]);
+  const flags = [
+    "--workload",
+    "list-append",
+    "--isolation",
+    "snapshot-isolation",
+    "--time-limit",
+    "3",
+  ];
+  const { exitCode, verdict } = await runUntil(isInvalid, [
+    ...flags,
+    "--expect",
+    "strict-serializable",
+  ]);
   expect([exitCode, verdict.status]).toEqual([1, "invalid"]);
   // The cycle of a write skew sometimes includes a real-time dependency.
   const skews = detailsOf(verdict).anomalyTypes;
-  expect([skews.length > 0, skews.filter((type) => !type.startsWith("G2-item"))]).toEqual([true, []]);
+  expect([skews.length > 0, skews.filter((type) => !type.startsWith("G2-item"))]).toEqual([
+    true,
+    [],
+  ]);
   const { verdict: claimed } = await runUntil(isDecided, flags);
   expect([claimed.status, claimed.because]).toEqual(["valid", claimed.because]);
 });
 
 test("the bank total changes under read committed, but not under serializable", async () => {
   const bank = ["--workload", "bank", "--time-limit", "2"];
-  expect(await runUntil(isInvalid, [...bank, "--isolation", "read-committed", "--expect", "bank"])).toMatchObject({
+  expect(
+    await runUntil(isInvalid, [...bank, "--isolation", "read-committed", "--expect", "bank"]),
+  ).toMatchObject({
     exitCode: 1,
     verdict: { because: expect.stringContaining("Money appeared or vanished") },
   });

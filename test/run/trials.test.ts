@@ -20,14 +20,22 @@ let latestNs = 0;
 
 /** `isBroken`: whether a node refuses an operation, given the events of the nemesis so far. */
 async function runStore(
-  isBroken: (node: string, f: string, events: readonly HistoryEvent[], key: string | null) => boolean,
+  isBroken: (
+    node: string,
+    f: string,
+    events: readonly HistoryEvent[],
+    key: string | null,
+  ) => boolean,
   {
     seed = 1,
     writeNode,
     ...options
   }: { readonly seed?: number; readonly writeNode?: string; readonly [name: string]: unknown } = {},
 ) {
-  const planned = planReference({ ...SMALL, mode: "abd", trials: "n2 down, n3 isolated", ...options }, seed);
+  const planned = planReference(
+    { ...SMALL, mode: "abd", trials: "n2 down, n3 isolated", ...options },
+    seed,
+  );
   const events = await simulateEvents(planned, {
     wrap(clients, history) {
       const seen: HistoryEvent[] = [];
@@ -71,7 +79,11 @@ const hasEnded = (kind: string, events: readonly HistoryEvent[]): boolean =>
   events.some((event) => !isOpEvent(event) && event.f === kind && event.phase === "end");
 
 test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
-  ["is correct", () => false, /^valid: .*Trials: .*n2 down.* Read back: the last write to each of \d+ keys/],
+  [
+    "is correct",
+    () => false,
+    /^valid: .*Trials: .*n2 down.* Read back: the last write to each of \d+ keys/,
+  ],
   [
     "hangs after a partition",
     (_, __, events) => hasEnded("partition", events),
@@ -94,10 +106,15 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   ],
   ["has a node that never accepts writes", (node, f) => node === "n2" && f === "write", /^valid/],
   ["never accepts a write", (_, f) => f !== "read", /^unknown: .*no write succeeded/],
-  ["has a node that never serves", (node) => node === "n2", /^unknown: .*n2 served no operation.*clientNodes/],
+  [
+    "has a node that never serves",
+    (node) => node === "n2",
+    /^unknown: .*n2 served no operation.*clientNodes/,
+  ],
   [
     "accepts writes on one node, which changes with every fault",
-    (node, f, events) => f === "write" && node !== `n${1 + (events.filter(({ f }) => f === "reverted").length % 3)}`,
+    (node, f, events) =>
+      f === "write" && node !== `n${1 + (events.filter(({ f }) => f === "reverted").length % 3)}`,
     /^valid/,
   ],
 ])("a store that %s gets its verdict with every seed", async (_, isBroken, verdict) => {
@@ -110,9 +127,12 @@ test("a store that has never served a key is not accused of failing to read it b
 });
 
 test("a store whose leader has moved is not accused if its definition sends all writes to the former one", async () => {
-  const verdict = await runStore((node, f, events) => node === "n2" && f === "write" && hasEnded("kill", events), {
-    writeNode: "n2",
-  });
+  const verdict = await runStore(
+    (node, f, events) => node === "n2" && f === "write" && hasEnded("kill", events),
+    {
+      writeNode: "n2",
+    },
+  );
   expect(verdict).toMatch(/^unknown: .*no write succeeded/);
 });
 
@@ -120,17 +140,26 @@ test("no trial follows one after which the clients were not served, even if the 
   const hasMoved = (node: string, f: string, events: readonly HistoryEvent[]): boolean =>
     node === "n2" && f === "write" && events.some((event) => event.f === "reverted");
   let latest: readonly HistoryEvent[] = [];
-  const verdict = await runStore((node, f, events) => hasMoved(node, f, (latest = events)), { writeNode: "n2" });
-  expect([verdict, latest.filter(({ f }) => f === "trial").length]).toEqual([expect.stringMatching(/^unknown/), 1]);
+  const verdict = await runStore((node, f, events) => hasMoved(node, f, (latest = events)), {
+    writeNode: "n2",
+  });
+  expect([verdict, latest.filter(({ f }) => f === "trial").length]).toEqual([
+    expect.stringMatching(/^unknown/),
+    1,
+  ]);
 });
 
 test("a store that recovers slowly passes, unless the user allows less time", async () => {
   const slow = (node: string, _: string, events: readonly HistoryEvent[]): boolean => {
-    const restart = events.find((event) => !isOpEvent(event) && event.f === "kill" && event.phase === "end");
+    const restart = events.find(
+      (event) => !isOpEvent(event) && event.f === "kill" && event.phase === "end",
+    );
     return node === "n2" && restart !== undefined && latestNs < restart.time + 10e9;
   };
   expect(await runStore(slow)).toMatch(/^valid/);
-  expect(await runStore(slow, { recoveryTimeout: "2s" })).toMatch(/^invalid: 2 s after .*--recovery-timeout/);
+  expect(await runStore(slow, { recoveryTimeout: "2s" })).toMatch(
+    /^invalid: 2 s after .*--recovery-timeout/,
+  );
 });
 
 test("a trial that names the leader hits the node that leads at that time", async () => {
@@ -166,36 +195,48 @@ test("the roles of a later trial follow the leader, which an earlier trial has r
 test.each([
   ["one key is deleted and one", "0.1", [true, false]],
   ["of a store without deletes, one key is", "0", [false]],
-])("during each fault %s overwritten for the last time, and is read back", async (_, deleteRate, areDeleted) => {
-  const options = {
-    ...SMALL,
-    mode: "abd",
-    trials: "n1 down, n2 isolated, n3 paused",
-    set: { "workload.delete-rate": deleteRate },
-  };
-  const { history } = await runTest(planReference(options), { out: null });
-  const byKey = new Map<string | null, Operation[]>();
-  for (const op of history.operations) addTo(byKey, op.key, op);
-  for (const { name, from, reverted, stopped } of readRunRecord(history)!.trials) {
-    const begin = history.faults.find(({ index }) => index > from)!.index;
-    const changes = [...byKey.values()].flatMap((ops) => {
-      const writes = ops.filter(({ f, type }) => f !== "read" && type === "ok");
-      const [first, last] = [writes[0], writes.at(-1)];
-      const isOld = ops[0]!.f === "read" && first !== undefined && first.completed! < begin;
-      const isReadBack = ops.at(-1)!.invoked > stopped;
-      return isOld && isReadBack && begin < last!.invoked && last!.invoked < reverted ? [last!.value === null] : [];
-    });
-    expect(new Set(changes), name).toEqual(new Set(areDeleted));
-  }
-});
+])(
+  "during each fault %s overwritten for the last time, and is read back",
+  async (_, deleteRate, areDeleted) => {
+    const options = {
+      ...SMALL,
+      mode: "abd",
+      trials: "n1 down, n2 isolated, n3 paused",
+      set: { "workload.delete-rate": deleteRate },
+    };
+    const { history } = await runTest(planReference(options), { out: null });
+    const byKey = new Map<string | null, Operation[]>();
+    for (const op of history.operations) addTo(byKey, op.key, op);
+    for (const { name, from, reverted, stopped } of readRunRecord(history)!.trials) {
+      const begin = history.faults.find(({ index }) => index > from)!.index;
+      const changes = [...byKey.values()].flatMap((ops) => {
+        const writes = ops.filter(({ f, type }) => f !== "read" && type === "ok");
+        const [first, last] = [writes[0], writes.at(-1)];
+        const isOld = ops[0]!.f === "read" && first !== undefined && first.completed! < begin;
+        const isReadBack = ops.at(-1)!.invoked > stopped;
+        return isOld && isReadBack && begin < last!.invoked && last!.invoked < reverted
+          ? [last!.value === null]
+          : [];
+      });
+      expect(new Set(changes), name).toEqual(new Set(areDeleted));
+    }
+  },
+);
 
 test("the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end", async () => {
-  const { history } = await runTest(planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2), {
-    out: null,
-  });
+  const { history } = await runTest(
+    planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2),
+    {
+      out: null,
+    },
+  );
   const { trials } = readRunRecord(history)!;
   const listKeys = (from: number, to: number) =>
-    new Set(history.operations.filter(({ invoked }) => from < invoked && invoked < to).map(({ key }) => key));
+    new Set(
+      history.operations
+        .filter(({ invoked }) => from < invoked && invoked < to)
+        .map(({ key }) => key),
+    );
   for (const { name, from, stopped, to } of trials.slice(0, -1)) {
     const own = listKeys(from, stopped);
     const older = [...listKeys(0, from)].filter((key) => !own.has(key));
@@ -209,19 +250,35 @@ test("the keys of a trial are read back before the next one, with a sample of th
 test("the trial of a follower never hits the leader, whichever node leads", async () => {
   const leaders = new Set<unknown>();
   for (let seed = 1; seed <= 12; seed++) {
-    const options = { ...SMALL, mode: "raft", rate: 20, concurrency: 3, trials: "one follower paused" };
-    const events = (await simulateEvents(planReference(options, seed))).filter((event) => !isOpEvent(event));
+    const options = {
+      ...SMALL,
+      mode: "raft",
+      rate: 20,
+      concurrency: 3,
+      trials: "one follower paused",
+    };
+    const events = (await simulateEvents(planReference(options, seed))).filter(
+      (event) => !isOpEvent(event),
+    );
     const at = events.findIndex(({ f }) => f === "pause");
     const leader = events.slice(0, at).findLast(({ f }) => f === "leader")?.value;
     leaders.add(leader);
-    expect((events[at]!.value as { nodes: readonly string[] }).nodes, `seed ${seed}`).not.toContain(leader);
+    expect((events[at]!.value as { nodes: readonly string[] }).nodes, `seed ${seed}`).not.toContain(
+      leader,
+    );
   }
   expect(leaders).toContain("n3");
 });
 
 test("faults are held as long as the cluster needs to replace its leader", async () => {
   const measureHoldMs = async (election: string, trials: string): Promise<number> => {
-    const options = { ...SMALL, mode: "raft", timeout: "300ms", trials, set: { "election-timeout": election } };
+    const options = {
+      ...SMALL,
+      mode: "raft",
+      timeout: "300ms",
+      trials,
+      set: { "election-timeout": election },
+    };
     const { history } = await runTest(planReference(options), { out: null });
     const [begin, end] = history.faults.filter(({ f }) => f === "partition");
     return (end!.time - begin!.time) / 1e6;
@@ -239,12 +296,21 @@ test("a leader that comes back before anybody has replaced it is no failover", a
     seen = events;
     return node !== "n1" && f !== "read";
   };
-  await runStore(acceptsWritesAtN1, { nemesis: "pause", trials: "all", writeNode: "n1", rate: 200 });
-  expect(seen.filter(({ f }) => f === "failover").map(({ value }) => value)).toEqual([{ ms: null }]);
+  await runStore(acceptsWritesAtN1, {
+    nemesis: "pause",
+    trials: "all",
+    writeNode: "n1",
+    rate: 200,
+  });
+  expect(seen.filter(({ f }) => f === "failover").map(({ value }) => value)).toEqual([
+    { ms: null },
+  ]);
 });
 
 test("the reference store passes the whole plan", async () => {
-  const { verdict } = await runTest(planReference({ ...SMALL, mode: "raft", trials: "all" }), { out: null });
+  const { verdict } = await runTest(planReference({ ...SMALL, mode: "raft", trials: "all" }), {
+    out: null,
+  });
   expect(`${verdict.status}: ${verdict.because}`).toMatch(
     /^valid: .*restart after many writes.*each of [23],\d{3} keys/,
   );

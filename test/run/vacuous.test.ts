@@ -1,6 +1,6 @@
 /**
- * Simulated runs with every kind of fault on a system where faults have no effect. Their verdict must be unknown, even
- * if the history is linearizable.
+ * Simulated runs with every kind of fault on a system where faults have no effect. Their verdict
+ * must be unknown, even if the history is linearizable.
  */
 
 import { expect, test } from "vitest";
@@ -22,11 +22,24 @@ import { FAULTS, createNoOpSystem, nodes } from "../nemesis/no-op-system.js";
 import { storeOf } from "../reference/simulate.js";
 
 /** Runs two simulated nodes with one fault, which is injected into `system` if given. */
-async function runWith(fault: Fault, system?: System): Promise<(allowVacuous: boolean) => RunVerdict> {
-  const planned = planReference({ mode: "leader", nodes: "2", timeLimit: "2", rate: "100", simulate: true });
+async function runWith(
+  fault: Fault,
+  system?: System,
+): Promise<(allowVacuous: boolean) => RunVerdict> {
+  const planned = planReference({
+    mode: "leader",
+    nodes: "2",
+    timeLimit: "2",
+    rate: "100",
+    simulate: true,
+  });
   const config = { ...planned.test, ...storeOf(planned.test) };
   const plan = createPlan(withFaults(planned, [{ id: "f1", atMs: 300, forMs: 500, fault }]));
-  const cluster = new SimulatedCluster({ nodes: config.nodes, protocol: config.protocol, seed: config.seed });
+  const cluster = new SimulatedCluster({
+    nodes: config.nodes,
+    protocol: config.protocol,
+    seed: config.seed,
+  });
   const testCluster: TestCluster = {
     nodes: cluster.nodes,
     system: system ?? cluster.system,
@@ -36,7 +49,10 @@ async function runWith(fault: Fault, system?: System): Promise<(allowVacuous: bo
     stop: () => cluster.stop(),
   };
   const events: HistoryEvent[] = [];
-  const journal = new HistoryWriter(null, { listener: (event) => void events.push(event), time: testCluster.time });
+  const journal = new HistoryWriter(null, {
+    listener: (event) => void events.push(event),
+    time: testCluster.time,
+  });
   const { signal } = new AbortController();
   const quiet = {
     journal: NO_UNDO_JOURNAL,
@@ -67,8 +83,12 @@ for (const fault of FAULTS) {
     const verdictOf = await runWith(fault, createNoOpSystem());
     const strict = verdictOf(false);
     expect(strict.status).toBe("unknown");
-    expect(strict.because).toContain(`fault f1 (${fault.f === "custom" ? fault.name : fault.f}) had no effect`);
-    expect(strict.verdicts.map(({ checker, status }) => `${checker} ${status}`)).toContain("linearizable valid");
+    expect(strict.because).toContain(
+      `fault f1 (${fault.f === "custom" ? fault.name : fault.f}) had no effect`,
+    );
+    expect(strict.verdicts.map(({ checker, status }) => `${checker} ${status}`)).toContain(
+      "linearizable valid",
+    );
     expect(verdictOf(true).status).toBe("valid");
   });
 }

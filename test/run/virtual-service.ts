@@ -1,4 +1,7 @@
-/** Runs kvtest in virtual time against a service in memory, with one node, whose clients reach it over links that faults can hit. */
+/**
+ * Runs kvtest in virtual time against a service in memory, with one node, whose clients reach it
+ * over links that faults can hit.
+ */
 
 import { expect } from "vitest";
 import type { LinkCounters, Network } from "../../nemesis/system.js";
@@ -24,7 +27,10 @@ export interface Library {
   readonly call: <T>(atServer: () => T) => Promise<T>;
 }
 
-type Link = { -readonly [field in keyof LinkCounters]: LinkCounters[field] } & { isCut: boolean; latencyMs: number };
+type Link = { -readonly [field in keyof LinkCounters]: LinkCounters[field] } & {
+  isCut: boolean;
+  latencyMs: number;
+};
 
 interface Circumstances {
   /** No timer fires between these times, as when the event loop of kvtest stands still. */
@@ -45,13 +51,18 @@ export async function runService(
     soon: (action) => virtual.soon(action),
     after: (ms, action) => {
       const dueMs = virtual.nowMs() + ms;
-      return virtual.after(dueMs > stall[0] && dueMs < stall[1] ? stall[1] - virtual.nowMs() : ms, action);
+      return virtual.after(
+        dueMs > stall[0] && dueMs < stall[1] ? stall[1] - virtual.nowMs() : ms,
+        action,
+      );
     },
   };
   const links = new Map<string, Link>();
   const linkOf = (from: string, to: string): Link => {
     const counts = { passedBytes: 0, heldBytes: 0, heldConnections: 0, delayedBytes: 0 };
-    if (!links.has(from + to)) links.set(from + to, { from, to, isCut: false, latencyMs: 0, ...counts });
+    if (!links.has(from + to)) {
+      links.set(from + to, { from, to, isCut: false, latencyMs: 0, ...counts });
+    }
     return links.get(from + to)!;
   };
   const travel = async (link: Link): Promise<void> => {
@@ -70,7 +81,12 @@ export async function runService(
     nodes: [{ name: "n1" }],
     time,
     system: { targets: [{ name: "n1" }], network },
-    endpointOf: (name, host = "clients") => ({ name, host, port: 1, connect: () => expect.unreachable() }),
+    endpointOf: (name, host = "clients") => ({
+      name,
+      host,
+      port: 1,
+      connect: () => expect.unreachable(),
+    }),
     isResponding: async () => true,
     drive: (work) => virtual.advanceUntil(work),
     killNow: () => undefined,
@@ -92,9 +108,12 @@ export async function runService(
     out,
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("\n"));
-  const planned = requirePlan(withOptions(loaded.value, { nodes: "1", seed: "1", rate: "max", ...options }));
+  const planned = requirePlan(
+    withOptions(loaded.value, { nodes: "1", seed: "1", rate: "max", ...options }),
+  );
   const database = planned.database as DefinedDatabase;
-  const start = (context: StartContext) => virtual.advanceUntil(connectClients(cluster, database.chosen, context));
+  const start = (context: StartContext) =>
+    virtual.advanceUntil(connectClients(cluster, database.chosen, context));
   return run(
     {
       ...planned,
@@ -112,4 +131,5 @@ export async function runService(
   );
 }
 
-export const sleep = (time: Time, ms: number) => new Promise<void>((resolve) => void time.after(ms, resolve));
+export const sleep = (time: Time, ms: number) =>
+  new Promise<void>((resolve) => void time.after(ms, resolve));

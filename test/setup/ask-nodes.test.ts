@@ -39,9 +39,25 @@ test("a backup that keeps a write to itself does not make the primary seem behin
 });
 
 test("a refusal is told from a failure by its status or its words", async () => {
-  const replies: readonly Reply[] = [[200, "1"], [421], [500, "not the leader"], [503, "no leader"], [500, "oops"]];
-  const answers = await askNodes(serveCluster(replies.map((reply) => () => reply)), DEFINITION, ".");
-  expect(answers.map(({ write }) => write.kind)).toEqual(["ok", "refused", "refused", "failed", "failed"]);
+  const replies: readonly Reply[] = [
+    [200, "1"],
+    [421],
+    [500, "not the leader"],
+    [503, "no leader"],
+    [500, "oops"],
+  ];
+  const answers = await askNodes(
+    serveCluster(replies.map((reply) => () => reply)),
+    DEFINITION,
+    ".",
+  );
+  expect(answers.map(({ write }) => write.kind)).toEqual([
+    "ok",
+    "refused",
+    "refused",
+    "failed",
+    "failed",
+  ]);
   expect(answers[4]!.read).toEqual({ kind: "failed", text: "HTTP 500 oops" });
 });
 
@@ -51,7 +67,9 @@ function parseAnswers(letters: string): readonly NodeAnswers[] {
     kind: (["ok", "refused", "failed", "behind"] as const).find((one) => one.startsWith(letter))!,
     text: "",
   });
-  return letters.split(" ").map((two, i) => ({ node: `n${i + 1}`, write: parse(two[0]), read: parse(two[1]) }));
+  return letters
+    .split(" ")
+    .map((two, i) => ({ node: `n${i + 1}`, write: parse(two[0]), read: parse(two[1]) }));
 }
 
 test.each([
@@ -67,21 +85,28 @@ test.each([
   const answers = parseAnswers(letters);
   const chosen = chooseNodes(answers, {});
   expect(chosen).toEqual(nodes);
-  expect(describeAnswers(answers, { name: "db", ...chosen }).filter((line) => line.startsWith("FINDING"))).toHaveLength(
-    count,
-  );
+  expect(
+    describeAnswers(answers, { name: "db", ...chosen }).filter((line) =>
+      line.startsWith("FINDING"),
+    ),
+  ).toHaveLength(count);
 });
 
 test("failures that the user intends are no findings, and the expectation that they cost is named", () => {
   const answers = parseAnswers("oo ff ff");
-  const lines = describeAnswers(answers, { name: "db", ...chooseNodes(answers, { clientNodes: "leader" }) }).join("\n");
+  const lines = describeAnswers(answers, {
+    name: "db",
+    ...chooseNodes(answers, { clientNodes: "leader" }),
+  }).join("\n");
   expect(lines).toMatch(/n2 +failed +failed\n[^]*\(converges\)/);
   expect(lines).not.toContain("FINDING");
 });
 
 test("only the user can say that followers whose writes fail need not take any", () => {
   const answers = parseAnswers("oo fo fo");
-  expect(findOpenRole(answers, chooseNodes(answers, {}), {})?.problem).toBe("writes fail at n2, n3");
+  expect(findOpenRole(answers, chooseNodes(answers, {}), {})?.problem).toBe(
+    "writes fail at n2, n3",
+  );
   const chosen = { writeNodes: "leader" } as const;
   expect(findOpenRole(answers, chooseNodes(answers, chosen), chosen)).toBeNull();
 });

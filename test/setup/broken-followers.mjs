@@ -1,5 +1,6 @@
-// Every node should serve clients: followers forward to n1, and n1 copies its writes to them.
-// Both are broken: requests between nodes go to a wrong path. So followers answer everything with 500, and hold no data.
+// Every node should serve clients: followers forward to n1, and n1 copies its writes to them. Both
+// are broken: requests between nodes go to a wrong path. So followers answer everything with 500,
+// and hold no data.
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";

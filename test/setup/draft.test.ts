@@ -16,7 +16,11 @@ test("a node with several ports gets the one that corresponds to the pasted port
 
 test("no port is adopted from nodes that listen where they should, or nowhere", () => {
   expect(
-    adoptPorts(DRAFT, { n1: { open: [8001], expected: 8001 }, n2: { open: [], expected: 8001 } }, 8001),
+    adoptPorts(
+      DRAFT,
+      { n1: { open: [8001], expected: 8001 }, n2: { open: [], expected: 8001 } },
+      8001,
+    ),
   ).toBeNull();
 });
 
@@ -26,12 +30,17 @@ test("a command after every start and the time for a start become fields of the 
     afterStart: { command: "kvctl", args: ["join", "{nodes}"] },
     readyWithinMs: 120_000,
   });
-  expect(() => draftDefinition("db", ".", { ...answers, readyWithin: "soon" }, null)).toThrow('--ready-within: "soon"');
+  expect(() => draftDefinition("db", ".", { ...answers, readyWithin: "soon" }, null)).toThrow(
+    '--ready-within: "soon"',
+  );
 });
 
 test.each([
   [{ expect: "causal" }, { promises: { registers: "causal" } }],
-  [{ expect: "fresh,converges" }, { promises: { registers: null }, run: { expect: "fresh,converges" } }],
+  [
+    { expect: "fresh,converges" },
+    { promises: { registers: null }, run: { expect: "fresh,converges" } },
+  ],
   [{ ports: "5001,5002" }, { nodes: { n1: { port: 5001 }, n2: { port: 5002 } } }],
   [{ inMemory: true }, { campaign: { withoutFaults: ["kill-all"] } }],
   [{ start: "db {peers...}", peer: "--peer {host}" }, { start: { peer: ["--peer", "{host}"] } }],
@@ -47,7 +56,9 @@ test("replies of several lines come out of the file as they went in", () => {
     read: { run: "get", value: `${banner}"{value}"\nBye.` },
     write: { run: "put", ok: [{ reply: `${banner}OK` }] },
   };
-  expect(parse(formatOwnSuite({ name: "db", shell }, { nodes: null, slowestMs: 0 }))).toMatchObject({
-    database: { shell },
-  });
+  expect(parse(formatOwnSuite({ name: "db", shell }, { nodes: null, slowestMs: 0 }))).toMatchObject(
+    {
+      database: { shell },
+    },
+  );
 });

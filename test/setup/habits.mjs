@@ -1,8 +1,10 @@
-// A correct store: n1 has the data, and the others pass every request on. Variables give it the habits of other people's stores.
+// A correct store: n1 has the data, and the others pass every request on. Variables give it the
+// habits of other people's stores.
 //   node habits.mjs NAME PORT ADDRESS-OF-N1     a node
 //   node habits.mjs client ADDRESSES KEY [VALUE]   its client, which wants the addresses of all three nodes
-// FOLDER: n1 appends its writes to a file there. SOCKET: the nodes talk through it. MISSING: the status for a missing key.
-// ALONE: this node passes no reads on, and so never has a value. EARLY: so many writes come before the election.
+// FOLDER: n1 appends its writes to a file there. SOCKET: the nodes talk through it. MISSING: the
+// status for a missing key. ALONE: this node passes no reads on, and so never has a value. EARLY:
+// so many writes come before the election.
 import { appendFileSync, mkdirSync } from "node:fs";
 import { createServer, request as send } from "node:http";
 import { dirname } from "node:path";
@@ -34,10 +36,14 @@ async function serve(request, response) {
 
 if (name === "client") {
   const [addresses, key, body] = args;
-  send(`http://${addresses.split(",")[2]}/${key}`, { method: body ? "PUT" : "GET" }, async (reply) => {
-    const answer = await text(reply);
-    console.log(reply.statusCode === 404 ? "not found" : answer);
-  }).end(body);
+  send(
+    `http://${addresses.split(",")[2]}/${key}`,
+    { method: body ? "PUT" : "GET" },
+    async (reply) => {
+      const answer = await text(reply);
+      console.log(reply.statusCode === 404 ? "not found" : answer);
+    },
+  ).end(body);
 } else {
   if (name === "n1" && SOCKET !== undefined) {
     mkdirSync(dirname(SOCKET), { recursive: true });

@@ -11,28 +11,53 @@ const CURL = ["--write", "curl -X PUT localhost/foo -d bar", "--read", "curl loc
 async function init(variables: string, flags: readonly string[] = CURL, dir = freshDir()) {
   copyFileSync(join(import.meta.dirname, "habits.mjs"), join(dir, "store.mjs"));
   const start = `${variables} node store.mjs {name} {port} {n1.host}:{n1.port}`;
-  const { exitCode, stdout, stderr } = await kvtestAsUser(["init", "--start", start, ...flags], dir);
+  const { exitCode, stdout, stderr } = await kvtestAsUser(
+    ["init", "--start", start, ...flags],
+    dir,
+  );
   const file = join(dir, "kvtest.config.yaml");
-  return { dir, exitCode, output: stdout + stderr, suite: existsSync(file) ? readFileSync(file, "utf8") : "" };
+  return {
+    dir,
+    exitCode,
+    output: stdout + stderr,
+    suite: existsSync(file) ? readFileSync(file, "utf8") : "",
+  };
 }
 
-async function expectPass({ dir, exitCode, output }: Awaited<ReturnType<typeof init>>): Promise<void> {
+async function expectPass({
+  dir,
+  exitCode,
+  output,
+}: Awaited<ReturnType<typeof init>>): Promise<void> {
   expect(exitCode, output).toBe(0);
-  const run = await kvtestAsUser(["run", "--operations", "20", "--concurrency", "6", "--timeout", "10s"], dir);
+  const run = await kvtestAsUser(
+    ["run", "--operations", "20", "--concurrency", "6", "--timeout", "10s"],
+    dir,
+  );
   expect(run.exitCode, run.stdout + run.stderr).toBe(0);
 }
 
 describe.runIf(HAS_NAMESPACES)("a store", () => {
   test("whose client wants the addresses of all nodes gets them, and its early errors do not pass for successes", async () => {
     const client = "node store.mjs client localhost:7001,localhost:7002,localhost:7003 foo";
-    const { exitCode, output, suite } = await init("EARLY=3", ["--write", `${client} bar`, "--read", client]);
-    expect([exitCode, output]).toEqual([0, expect.stringContaining("the client program chooses its node")]);
+    const { exitCode, output, suite } = await init("EARLY=3", [
+      "--write",
+      `${client} bar`,
+      "--read",
+      client,
+    ]);
+    expect([exitCode, output]).toEqual([
+      0,
+      expect.stringContaining("the client program chooses its node"),
+    ]);
     expect(suite).toContain("ok: [ { reply: OK } ]");
   });
 
   test("that answers a missing key with a server error gets the setting for that, and passes", async () => {
     const result = await init("MISSING=503");
-    expect(result.suite).toMatch(/# absentOrFailed: .*\n.*\n +read: .*absentOrFailed: .*status: 503, reply: sorry/);
+    expect(result.suite).toMatch(
+      /# absentOrFailed: .*\n.*\n +read: .*absentOrFailed: .*status: 503, reply: sorry/,
+    );
     await expectPass(result);
   });
 

@@ -1,11 +1,19 @@
-/** From pasted commands to definitions that neither accuse a correct store nor take an error for a success. */
+/**
+ * From pasted commands to definitions that neither accuse a correct store nor take an error for a
+ * success.
+ */
 
 import { once } from "node:events";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { type handleBidiStreamingCall, type handleUnaryCall, Server, ServerCredentials } from "@grpc/grpc-js";
+import {
+  type handleBidiStreamingCall,
+  type handleUnaryCall,
+  Server,
+  ServerCredentials,
+} from "@grpc/grpc-js";
 import protobuf from "protobufjs";
 import descriptor from "protobufjs/ext/descriptor/index.js";
 import { expect, onTestFinished, test } from "vitest";
@@ -14,8 +22,16 @@ import { SHAPE_NAMES } from "../../checker/shapes.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { REAL_TIME } from "../../nemesis/time.js";
 import { parseDefinition } from "../../src/database/definition-schema.js";
-import { createDatabaseClient, type DatabaseDefinition, DefiniteError } from "../../src/database/definition.js";
-import { findEndpoint, inspectCluster, type ReachableCluster } from "../../src/database/preflight/check-definition.js";
+import {
+  createDatabaseClient,
+  type DatabaseDefinition,
+  DefiniteError,
+} from "../../src/database/definition.js";
+import {
+  findEndpoint,
+  inspectCluster,
+  type ReachableCluster,
+} from "../../src/database/preflight/check-definition.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import type { Pasted } from "../../src/setup/init/curl.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
@@ -36,13 +52,25 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
   const cluster = { nodes, time: REAL_TIME, endpointOf } as unknown as ReachableCluster;
   let count = 0;
   const preflight = (definition: DatabaseDefinition, shapes: typeof SHAPE_NAMES = []) =>
-    inspectCluster(cluster, { definition, cwd, keyPrefix: `kvtest${count++}`, signal, shapes, isFresh: true });
+    inspectCluster(cluster, {
+      definition,
+      cwd,
+      keyPrefix: `kvtest${count++}`,
+      signal,
+      shapes,
+      isFresh: true,
+    });
   const draft = {
     name: "notes",
     ...(clientNodes && { clientNodes }),
     attach: { endpoints: ports.map((port) => `127.0.0.1:${port}`) },
   };
-  const { learned } = await learnReplies({ cluster, preflight }, draft, readCommands(lines).templates, cwd);
+  const { learned } = await learnReplies(
+    { cluster, preflight },
+    draft,
+    readCommands(lines).templates,
+    cwd,
+  );
   const definition = { ...draft, ...learned };
   expect(parseDefinition(definition)).toMatchObject({ ok: true });
   const open = (node: string, given: DatabaseDefinition = definition) => {
@@ -95,7 +123,10 @@ const NETCAT = { write: nc("SET a b"), read: nc("GET a") };
 test("lines: every reply is learned, any other is unknown, and what a line cannot carry is not tested", async () => {
   const store = createLineStore();
   let trouble: string | null = null;
-  const ports = [await serveLines((words) => trouble ?? store(words)), await serveLines(() => "NOT_LEADER n1\n")];
+  const ports = [
+    await serveLines((words) => trouble ?? store(words)),
+    await serveLines(() => "NOT_LEADER n1\n"),
+  ];
   const { definition, open, tryShapes } = await learn(
     ports,
     { ...NETCAT, delete: nc("DEL a"), cas: nc("CAS a b c") },
@@ -111,10 +142,15 @@ test("lines: every reply is learned, any other is unknown, and what a line canno
   });
   const { untested, changed } = await tryShapes();
   expect(changed).toEqual([]);
-  expect(untested).toEqual(expect.arrayContaining(["values with line breaks", "keys with punctuation", "empty text"]));
+  expect(untested).toEqual(
+    expect.arrayContaining(["values with line breaks", "keys with punctuation", "empty text"]),
+  );
   expect(untested).not.toContain("large values");
 
-  const tcp = { ...definition.tcp!, write: { ...definition.tcp!.write, redirect: "NOT_LEADER {leader}" } };
+  const tcp = {
+    ...definition.tcp!,
+    write: { ...definition.tcp!.write, redirect: "NOT_LEADER {leader}" },
+  };
   expect(await findOutcome(open("n2").write!("k", 1, { signal }))).toBe("unknown");
   await open("n2", { ...definition, tcp }).write!("k", 2, { signal });
   await open("n1").write!("other", 1, { signal });
@@ -128,7 +164,12 @@ test("lines: every reply is learned, any other is unknown, and what a line canno
       client.delete!("k", { signal }),
       client.cas!("k", 1, 2, { signal }),
     ];
-    expect(await Promise.all(all.map(findOutcome)), trouble).toEqual(["unknown", "unknown", "unknown", "unknown"]);
+    expect(await Promise.all(all.map(findOutcome)), trouble).toEqual([
+      "unknown",
+      "unknown",
+      "unknown",
+      "unknown",
+    ]);
   }
 });
 
@@ -144,7 +185,10 @@ test("lines: a long value that follows in a second line is not tested, and has n
 test("lines: replies without a line break are learned, and get no values that could arrive in parts", async () => {
   const { definition, tryShapes } = await learn([await serveLines(createLineStore(""))], NETCAT);
   expect(definition.tcp?.replies).toBe("packet");
-  expect(await tryShapes()).toEqual({ untested: expect.arrayContaining(["large values"]), changed: [] });
+  expect(await tryShapes()).toEqual({
+    untested: expect.arrayContaining(["large values"]),
+    changed: [],
+  });
 });
 
 test.each([
@@ -153,17 +197,20 @@ test.each([
   [{ ret: "GOOD" }, { ret: "NOT_FOUND", value: "" }, "absent"],
   [{ found: true }, { found: false, value: "" }, "absent"],
   [{ success: true }, { success: true, value: "" }, "absent"],
-])("lines: beside %j, the reply %j for a missing key is learned as %s", async (marks, missing, field) => {
-  const data = new Map<string, string>();
-  const port = await serveLines(([command, key = "", value = ""]) => {
-    if (command === "SET") data.set(key, value);
-    if (command === "DEL") data.delete(key);
-    return `${command === "GET" ? JSON.stringify(data.has(key) ? { ...marks, value: data.get(key) } : missing) : "OK"}\n`;
-  });
-  const { tcp } = (await learn([port], { ...NETCAT, delete: nc("DEL a") })).definition;
-  expect(Object.keys(tcp!.read).filter((name) => name.startsWith("absent"))).toEqual([field]);
-  expect("delete" in tcp!).toBe(field === "absent");
-});
+])(
+  "lines: beside %j, the reply %j for a missing key is learned as %s",
+  async (marks, missing, field) => {
+    const data = new Map<string, string>();
+    const port = await serveLines(([command, key = "", value = ""]) => {
+      if (command === "SET") data.set(key, value);
+      if (command === "DEL") data.delete(key);
+      return `${command === "GET" ? JSON.stringify(data.has(key) ? { ...marks, value: data.get(key) } : missing) : "OK"}\n`;
+    });
+    const { tcp } = (await learn([port], { ...NETCAT, delete: nc("DEL a") })).definition;
+    expect(Object.keys(tcp!.read).filter((name) => name.startsWith("absent"))).toEqual([field]);
+    expect("delete" in tcp!).toBe(field === "absent");
+  },
+);
 
 test("commands: the output and the exit code are learned, and silence is no missing key", async () => {
   const dir = freshDir();
@@ -172,11 +219,17 @@ test("commands: the output and the exit code are learned, and silence is no miss
     [ -e $3 ] || { echo "$$: key $3 not found" >&2; exit 1; }
     echo "$$: $(cat $3)"`;
   writeFileSync(join(dir, "kv"), script);
-  const lines = { write: `sh ${dir}/kv localhost:7000 put a b`, read: `sh ${dir}/kv localhost:7000 get a` };
+  const lines = {
+    write: `sh ${dir}/kv localhost:7000 put a b`,
+    read: `sh ${dir}/kv localhost:7000 get a`,
+  };
   const { definition, open } = await learn([1], lines);
   expect(definition.shell).toMatchObject({
     write: { ok: [{ reply: "stored {key} in {number} us" }] },
-    read: { value: "{number}: {value}", absent: [{ status: "exit 1", reply: "{number}: key {key} not found" }] },
+    read: {
+      value: "{number}: {value}",
+      absent: [{ status: "exit 1", reply: "{number}: key {key} not found" }],
+    },
   });
   const client = open("n1");
   expect(await findOutcome(client.write!("k", "a; touch down", { signal }))).toBe("bad-request");
@@ -215,7 +268,11 @@ async function serveGrpc(data: Map<string, Buffer> | null, hasReflection = false
   const root = protobuf.loadSync(join(cwd, "kv.proto"));
   const server = new Server();
   const result = root.lookupType("Result");
-  const add = (name: string, type: string, answer: (store: Map<string, Buffer>, entry: Entry) => object) => {
+  const add = (
+    name: string,
+    type: string,
+    answer: (store: Map<string, Buffer>, entry: Entry) => object,
+  ) => {
     const handle: handleUnaryCall<Entry, object> = ({ request }, done) =>
       done(null, data === null ? { outcome: 2 } : answer(data, request));
     const decode = (bytes: Buffer) => root.lookupType(type).decode(bytes) as unknown as Entry;
@@ -228,14 +285,24 @@ async function serveGrpc(data: Map<string, Buffer> | null, hasReflection = false
     );
   };
   add("Put", "Entry", (store, { key, value }) => (store.set(key, value as Buffer), {}));
-  add("PutNumber", "Number", (store, { key, value }) => (store.set(key, Buffer.from(String(value))), {}));
-  add("Get", "Entry", (store, { key }) => (store.has(key) ? { value: store.get(key) } : { outcome: 1 }));
+  add(
+    "PutNumber",
+    "Number",
+    (store, { key, value }) => (store.set(key, Buffer.from(String(value))), {}),
+  );
+  add("Get", "Entry", (store, { key }) =>
+    store.has(key) ? { value: store.get(key) } : { outcome: 1 },
+  );
   add("Delete", "Entry", (store, { key }) => ({ outcome: store.delete(key) ? 0 : 1 }));
   if (hasReflection) {
-    const { file } = (root as unknown as { toDescriptor(syntax: string): { file: object[] } }).toDescriptor("proto3");
+    const { file } = (
+      root as unknown as { toDescriptor(syntax: string): { file: object[] } }
+    ).toDescriptor("proto3");
     const bytes = descriptor.FileDescriptorProto.encode(file[0]!).finish();
     // Field 1 inside of field 4.
-    const reply = Buffer.from(protobuf.Writer.create().uint32(34).fork().uint32(10).bytes(bytes).ldelim().finish());
+    const reply = Buffer.from(
+      protobuf.Writer.create().uint32(34).fork().uint32(10).bytes(bytes).ldelim().finish(),
+    );
     const handle: handleBidiStreamingCall<Buffer, Buffer> = (call) =>
       void call.on("data", () => call.write(reply)).on("end", () => call.end());
     const path = "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo";
@@ -277,7 +344,9 @@ test("gRPC: an error inside of a message is neither a success nor a missing key,
     endpoints: [{ name: "n3", host: "127.0.0.1", port: 1, connect: () => connect(1) }],
     cwd,
   });
-  expect(await findOutcome(down.write!("k", 1, { signal }).finally(() => down.close?.()))).toBe("unreachable");
+  expect(await findOutcome(down.write!("k", 1, { signal }).finally(() => down.close?.()))).toBe(
+    "unreachable",
+  );
 });
 
 test("gRPC: reflection replaces the files, and a field is not given what its type cannot hold", async () => {
@@ -295,7 +364,10 @@ test.each([
   [grpcurl(""), "grpc.proto: the store has no reflection"],
   [grpcurl("-proto other.proto"), "other.proto"],
   [grpcurl("-proto kv.proto", "Set"), "expected one of kv.Store/Put"],
-  [grpcurl("-proto kv.proto", "Put", '{"key":"a","val":"b"}'), "Entry has no field val (expected key, value)"],
+  [
+    grpcurl("-proto kv.proto", "Put", '{"key":"a","val":"b"}'),
+    "Entry has no field val (expected key, value)",
+  ],
 ])("gRPC: mistake %# is named", async (lines, says) => {
   await expect(learn([await serveGrpc(new Map())], lines)).rejects.toThrow(says);
 });
@@ -304,27 +376,55 @@ async function initAndRun(dir: string, flags: readonly string[]) {
   const init = await kvtest(["init", "--no-workflow", ...flags], dir);
   expect(init.exitCode, init.stderr).toBe(0);
   const short = ["run", "--time-limit", "2", "--rate", "100", "--seed"];
-  const run = await repeatUntil(isDecided, async (seed) => kvtest([...short, String(seed)], dir), 1);
+  const run = await repeatUntil(
+    isDecided,
+    async (seed) => kvtest([...short, String(seed)], dir),
+    1,
+  );
   expect(run.exitCode, run.stdout + run.stderr).toBe(0);
-  return (parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { database: DatabaseDefinition }).database;
+  return (
+    parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { database: DatabaseDefinition }
+  ).database;
 }
 
 test("from two lines for nc, a correct store is valid", async () => {
   const dir = freshDir();
   cpSync(join(cwd, "lines"), dir, { recursive: true });
-  const start = ["--start", "node store.mjs {name} {port} {n1.host} {n1.port} {data}", "--nodes", "2"];
-  expect((await initAndRun(dir, [...start, "--write", NETCAT.write, "--read", NETCAT.read])).tcp).toEqual({
+  const start = [
+    "--start",
+    "node store.mjs {name} {port} {n1.host} {n1.port} {data}",
+    "--nodes",
+    "2",
+  ];
+  expect(
+    (await initAndRun(dir, [...start, "--write", NETCAT.write, "--read", NETCAT.read])).tcp,
+  ).toEqual({
     read: { send: "GET {key}" },
     write: { send: "SET {key} {value}", ok: [{ reply: "OK" }] },
   });
 });
 
-test.runIf(findExecutable("redis-server") !== null)("from lines for redis-cli, Redis is valid", async () => {
-  const start = ["--start", "redis-server --port {port} --dir {data} --protected-mode no", "--nodes", "1"];
-  const requests = ["--write", "redis-cli SET a b", "--read", "redis-cli GET a", "--delete", "redis-cli DEL a"];
-  expect((await initAndRun(freshDir(), [...start, ...requests])).redis).toEqual({
-    read: { send: "GET {key}" },
-    write: { send: "SET {key} {value}", ok: [{ reply: "OK" }] },
-    delete: { send: "DEL {key}", ok: [{ reply: "1" }], absent: [{ reply: "0" }] },
-  });
-});
+test.runIf(findExecutable("redis-server") !== null)(
+  "from lines for redis-cli, Redis is valid",
+  async () => {
+    const start = [
+      "--start",
+      "redis-server --port {port} --dir {data} --protected-mode no",
+      "--nodes",
+      "1",
+    ];
+    const requests = [
+      "--write",
+      "redis-cli SET a b",
+      "--read",
+      "redis-cli GET a",
+      "--delete",
+      "redis-cli DEL a",
+    ];
+    expect((await initAndRun(freshDir(), [...start, ...requests])).redis).toEqual({
+      read: { send: "GET {key}" },
+      write: { send: "SET {key} {value}", ok: [{ reply: "OK" }] },
+      delete: { send: "DEL {key}", ok: [{ reply: "1" }], absent: [{ reply: "0" }] },
+    });
+  },
+);

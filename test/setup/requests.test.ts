@@ -24,14 +24,24 @@ test.each<[string, string, object, object]>([
     { method: "POST", path: "/set", body: '{"key":"{key}","val":{value},"w":2}' },
     { path: "/get?key={key}&r=1" },
   ],
-  ["curl -X PUT localhost/kv/foo -d bar", "curl localhost/kv/other", { ...BY_PATH, body: "{value}" }, BY_PATH],
+  [
+    "curl -X PUT localhost/kv/foo -d bar",
+    "curl localhost/kv/other",
+    { ...BY_PATH, body: "{value}" },
+    BY_PATH,
+  ],
   [
     "curl -X PUT localhost/kv/foo -d value=bar",
     "curl localhost/kv/foo",
     { ...BY_PATH, body: "value={value}" },
     BY_PATH,
   ],
-  ["curl -X PUT localhost/kv/foo/bar", "curl localhost/kv/foo", { path: "/kv/{key}/{value}" }, BY_PATH],
+  [
+    "curl -X PUT localhost/kv/foo/bar",
+    "curl localhost/kv/foo",
+    { path: "/kv/{key}/{value}" },
+    BY_PATH,
+  ],
   [
     "curl -G localhost/set -d k=foo -d v=bar",
     "curl localhost/kv/foo",
@@ -59,27 +69,42 @@ test.each([
   ["curl https://localhost/kv/foo -d 1", "expected a request over plain HTTP"],
   ["curl localhost/kv/foo -d @file", "expected the body as text"],
   ["curl localhost/kv/foo -d 'open", "--write"],
-  [`curl localhost/kv/foo -d '{"a":1,"b":2}'`, "cannot tell which part is the value: write {value} there"],
+  [
+    `curl localhost/kv/foo -d '{"a":1,"b":2}'`,
+    "cannot tell which part is the value: write {value} there",
+  ],
 ])("%s is refused", (line, says) => {
   expect(() => readCurlLines(line, "curl localhost/kv/foo")).toThrow(says);
 });
 
 test.each<[string, object]>([
-  [`curl localhost/cas/foo -d '{"from":1,"to":2}'`, { path: "/cas/{key}", body: '{"from":{from},"to":{to}}' }],
+  [
+    `curl localhost/cas/foo -d '{"from":1,"to":2}'`,
+    { path: "/cas/{key}", body: '{"from":{from},"to":{to}}' },
+  ],
   [
     "curl -X PUT 'localhost/kv/foo?prevValue=a' -d value=b",
     { method: "PUT", path: "/kv/{key}?prevValue={from}", body: "value={to}" },
   ],
-  [`curl localhost/kv/foo/swap -d '["{from}","{to}"]'`, { path: "/kv/{key}/swap", body: '["{from}","{to}"]' }],
+  [
+    `curl localhost/kv/foo/swap -d '["{from}","{to}"]'`,
+    { path: "/kv/{key}/swap", body: '["{from}","{to}"]' },
+  ],
 ])("a delete and the compare-and-set %s become templates", (cas, template) => {
   const others = { delete: "curl -X DELETE localhost/kv/foo", cas };
-  const { http } = readCurlLines("curl -X PUT localhost/kv/foo -d 1", "curl localhost/kv/foo", others);
+  const { http } = readCurlLines(
+    "curl -X PUT localhost/kv/foo -d 1",
+    "curl localhost/kv/foo",
+    others,
+  );
   expect([http.delete, http.cas]).toEqual([BY_PATH, template]);
 });
 
 test("a compare-and-set whose parts have no telling names asks for placeholders", () => {
   const read = () =>
-    readCurlLines("curl localhost/kv/a -d 1", "curl localhost/kv/a", { cas: "curl localhost/cas/a/1/2" });
+    readCurlLines("curl localhost/kv/a -d 1", "curl localhost/kv/a", {
+      cas: "curl localhost/cas/a/1/2",
+    });
   expect(read).toThrow("cannot tell which part is the from: write {from} there");
 });
 
@@ -164,7 +189,11 @@ test.each([
   ["redis-cli SET a b", "curl localhost/a", "expected the same kind of command"],
   ["redis-cli -a secret SET a b", "redis-cli GET a", "REDISCLI_AUTH"],
   ["redis-cli SET a b", "redis-cli GET c", "cannot tell which part is the key"],
-  ["grpcurl -d {} localhost:1 a.B/C", "grpcurl -d {} localhost:1 a.B/D", "expected a call without TLS"],
+  [
+    "grpcurl -d {} localhost:1 a.B/C",
+    "grpcurl -d {} localhost:1 a.B/D",
+    "expected a call without TLS",
+  ],
 ])("%s with %s is refused", (write, read, says) => {
   expect(() => readCommands({ write, read })).toThrow(says);
 });
@@ -176,7 +205,10 @@ test.each([
   ["-s a=localhost:7001 -s b=localhost:7002", "-s a={n1.host}:{n1.port} -s b={n2.host}:{n2.port}"],
   ["--config cluster.json", "--config cluster.json"],
 ])("a client program with %s gets %s", (given, marked) => {
-  expect(readCommands({ write: `./kv ${given} put foo bar`, read: `./kv ${given} get foo` }).templates.shell).toEqual({
+  expect(
+    readCommands({ write: `./kv ${given} put foo bar`, read: `./kv ${given} get foo` }).templates
+      .shell,
+  ).toEqual({
     write: { run: `./kv ${marked} put {key} {value}` },
     read: { run: `./kv ${marked} get {key}` },
   });
@@ -201,7 +233,9 @@ test.each(["echo '%'", String.raw`printf 'hello\n%\nquit\n'`])(
   "a request that %s pipes into a client has its key marked",
   (echo) => {
     const pipe = (request: string): string => `${echo.replace("%", request)} | ./kv {host}:{port}`;
-    expect(readCommands({ write: pipe("SET foo bar"), read: pipe("GET foo") }).templates.shell).toEqual({
+    expect(
+      readCommands({ write: pipe("SET foo bar"), read: pipe("GET foo") }).templates.shell,
+    ).toEqual({
       write: { run: pipe("SET {key} {value}") },
       read: { run: pipe("GET {key}") },
     });
@@ -214,7 +248,9 @@ test("a length before a key or a value follows it", () => {
     read: "echo 'GET 3 foo' | nc localhost 7001",
   }).templates;
   expect(tcp?.read).toEqual({ send: "GET {keyLength} {key}" });
-  expect(TCP.buildRequest("write", tcp!.write, { key: "é", value: 1234 }).body).toBe("SET 2 é 4 1234\n");
+  expect(TCP.buildRequest("write", tcp!.write, { key: "é", value: 1234 }).body).toBe(
+    "SET 2 é 4 1234\n",
+  );
 });
 
 test("a read without the key of the write returns all keys", () => {
@@ -225,8 +261,14 @@ test("a read without the key of the write returns all keys", () => {
   expect(http?.read).toEqual({ path: "/kv", value: "/{key}" });
 });
 
-test.each(["null", '"strong"'])("an option with the value %s in both bodies is not the key", (option) => {
-  const write = `curl -XPUT localhost/kv/foo -d '{"value":"bar","level":${option}}'`;
-  const { http } = readCommands({ write, read: `curl -XGET localhost/kv/foo -d '{"level":${option}}'` }).templates;
-  expect([http?.write.path, http?.read.path]).toEqual(["/kv/{key}", "/kv/{key}"]);
-});
+test.each(["null", '"strong"'])(
+  "an option with the value %s in both bodies is not the key",
+  (option) => {
+    const write = `curl -XPUT localhost/kv/foo -d '{"value":"bar","level":${option}}'`;
+    const { http } = readCommands({
+      write,
+      read: `curl -XGET localhost/kv/foo -d '{"level":${option}}'`,
+    }).templates;
+    expect([http?.write.path, http?.read.path]).toEqual(["/kv/{key}", "/kv/{key}"]);
+  },
+);

@@ -1,4 +1,7 @@
-/** Every benchmark still runs, with the smallest sizes. `npm run soak -- benchmarks`. The build checks their types. */
+/**
+ * Every benchmark still runs, with the smallest sizes. `npm run soak -- benchmarks`. The build
+ * checks their types.
+ */
 
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
- * A campaign as an array job of Slurm, with the script of the documentation. The controller and two nodes run in namespaces
- * that end with this process. Requires root and the Debian packages slurm-wlm and munge.
+ * A campaign as an array job of Slurm, with the script of the documentation. The controller and two
+ * nodes run in namespaces that end with this process. Requires root and the Debian packages
+ * slurm-wlm and munge.
  */
 
 import { spawn } from "node:child_process";
@@ -81,7 +82,9 @@ afterEach(async () => {
 
 async function startSlurm() {
   const flags = ["--mount", "--net", "--uts", "--pid", "--fork", "--kill-child", "--mount-proc"];
-  const lab = spawn("unshare", [...flags, "sh", "-c", SCRIPT], { stdio: ["pipe", "pipe", "inherit"] });
+  const lab = spawn("unshare", [...flags, "sh", "-c", SCRIPT], {
+    stdio: ["pipe", "pipe", "inherit"],
+  });
   const ended = once(lab, "exit");
   const failed = ended.then(() => {
     throw new Error("Slurm did not start");
@@ -94,7 +97,8 @@ async function startSlurm() {
     PATH: `${dirname(process.execPath)}:${process.env["PATH"] ?? ""}`,
   };
   return {
-    run: async (...command: readonly string[]) => (await execa("nsenter", [...enter, ...command], { env })).stdout,
+    run: async (...command: readonly string[]) =>
+      (await execa("nsenter", [...enter, ...command], { env })).stdout,
     async close() {
       lab.stdin.end();
       await ended;

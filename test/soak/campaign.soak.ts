@@ -19,7 +19,10 @@ test("a campaign runs a suite with real clusters, and keeps the reports of failu
     "tests:",
     test("raft", `${simulated}, mode: raft`),
     test("raft again", `${simulated}, mode: raft, seed: 5`),
-    test("stale", "nodes: 3, time-limit: 2, read-from: any, write-quorum: 0, replication-delay: 50..100"),
+    test(
+      "stale",
+      "nodes: 3, time-limit: 2, read-from: any, write-quorum: 0, replication-delay: 50..100",
+    ),
   ];
   writeFileSync(join(dir, "kvtest.config.yaml"), suite.join("\n"));
   const { exitCode, stdout } = await campaign("--runs", "1", "--out", "results", "--json");

@@ -7,6 +7,8 @@ import { firstWithout } from "../reference/server/protocol/simulated.js";
 for (const { mode, simulated, properties } of PROMISES) {
   test(`${mode}, 500 seeds: ${Object.keys(properties).join(", ")}`, async () => {
     const holdsAll = Object.values(properties);
-    expect(await firstWithout(500, simulated, (run) => holdsAll.every((holds) => holds(run)))).toBeNull();
+    expect(
+      await firstWithout(500, simulated, (run) => holdsAll.every((holds) => holds(run))),
+    ).toBeNull();
   });
 }

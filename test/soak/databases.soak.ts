@@ -13,7 +13,11 @@ describe.each([...DATABASES])("%s", (name, { results }) => {
   test.skipIf(missingFor(name)).each(results)("$flags: $found", async ({ flags, found }) => {
     const words = (flags.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replaceAll('"', ""));
     const wanted = found === null ? isDecided : isInvalid;
-    const { status, because } = await repeatUntil(wanted, (seed) => runDatabase(seed, "--db", name, ...words), 1);
+    const { status, because } = await repeatUntil(
+      wanted,
+      (seed) => runDatabase(seed, "--db", name, ...words),
+      1,
+    );
     expect(status, because).toBe(found === null ? "valid" : "invalid");
   });
 });

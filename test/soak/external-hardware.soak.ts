@@ -7,9 +7,20 @@ import { execa } from "execa";
 import { describe, expect, test } from "vitest";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { repeatUntil, freshDir, kvtest, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
+import {
+  repeatUntil,
+  freshDir,
+  kvtest,
+  listProcesses,
+  program,
+  repoRoot,
+  until,
+} from "../cli/kvtest.js";
 
-/** Whether to skip tests that need a missing program or permission. CI has everything installed and skips nothing. */
+/**
+ * Whether to skip tests that need a missing program or permission. CI has everything installed and
+ * skips nothing.
+ */
 function mustSkip(what: string, isMissing: boolean): boolean {
   if (!isMissing) return false;
   console.log(`skipped: ${what} is missing`);
@@ -32,12 +43,25 @@ function project({ hardware, flags = [], run }: ProjectOptions): string {
   copyFileSync(join(repoRoot, "test/batch/ci/fixture/notebook.py"), join(dir, "notebook.py"));
   const database = {
     name: "notebook",
-    start: { command: "python3", args: ["notebook.py", "--port", "{port}", "--data", "{data}", ...flags] },
+    start: {
+      command: "python3",
+      args: ["notebook.py", "--port", "{port}", "--data", "{data}", ...flags],
+    },
     ready: { http: "/health" },
-    http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", notDone: [507] }, greet: "/health" },
+    http: {
+      read: { path: "/kv/{key}" },
+      write: { path: "/kv/{key}", notDone: [507] },
+      greet: "/health",
+    },
     ...(hardware === undefined ? {} : { hardware }),
   };
-  const defaults = { nodes: 1, concurrency: 3, rate: 100, timeLimit: "3s", nemesisInterval: "1200ms" };
+  const defaults = {
+    nodes: 1,
+    concurrency: 3,
+    rate: 100,
+    timeLimit: "3s",
+    nemesisInterval: "1200ms",
+  };
   const suite = { database, run: { ...defaults, ...run }, tests: [{ name: "notebook" }] };
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
   return dir;
@@ -60,10 +84,13 @@ interface ProjectResult {
 }
 
 /**
- * Repeats the run with other seeds until it has the wanted verdict, or is invalid. On a busy machine, a run can be unknown
- * because operations time out or a fault has no effect.
+ * Repeats the run with other seeds until it has the wanted verdict, or is invalid. On a busy
+ * machine, a run can be unknown because operations time out or a fault has no effect.
  */
-const runUntil = (verdict: "valid" | "unknown" | "invalid", options: ProjectOptions): Promise<ProjectResult> =>
+const runUntil = (
+  verdict: "valid" | "unknown" | "invalid",
+  options: ProjectOptions,
+): Promise<ProjectResult> =>
   repeatUntil(
     (result) => result.verdict === verdict || result.verdict === "invalid",
     (seed) => runProject(options, seed),
@@ -89,7 +116,9 @@ const CLOCK = { clock: "libfaketime", readClock: { http: "/clock", value: "/ms" 
 
 /** All process ids of the node during a run. */
 const readPids = (run: string): readonly string[] =>
-  [...readFileSync(join(run, "logs/n1.log"), "utf8").matchAll(/^process (\d+)$/gm)].map(([, pid]) => pid ?? "");
+  [...readFileSync(join(run, "logs/n1.log"), "utf8").matchAll(/^process (\d+)$/gm)].map(
+    ([, pid]) => pid ?? "",
+  );
 
 /** The files of these processes that libfaketime left in shared memory. */
 const findSharedMemory = (pids: readonly string[]): readonly string[] =>
@@ -104,7 +133,9 @@ describe.skipIf(noClock)("clocks by libfaketime", () => {
     const { verdict, because, ends, dir } = await runUntil("valid", { hardware: CLOCK, run: bump });
     expect(verdict, because).toBe("valid");
     expect(ends.length).toBeGreaterThan(0);
-    for (const end of ends) expect(end).toMatch(/"effective":true.*n1's clock was \d{5} ms (ahead|behind), then/);
+    for (const end of ends) {
+      expect(end).toMatch(/"effective":true.*n1's clock was \d{5} ms (ahead|behind), then/);
+    }
     // A killed node cannot remove the shared memory of libfaketime, so kvtest does.
     const pids = readPids(dir);
     expect(pids).toHaveLength(1);
@@ -121,14 +152,20 @@ describe.skipIf(noClock)("clocks by libfaketime", () => {
   });
 
   test("leave the verdict unknown without readClock", async () => {
-    const { verdict, because } = await runUntil("unknown", { hardware: { clock: "libfaketime" }, run: bump });
+    const { verdict, because } = await runUntil("unknown", {
+      hardware: { clock: "libfaketime" },
+      run: bump,
+    });
     expect(verdict).toBe("unknown");
     expect(because).toContain("n1 does not report its clock");
   });
 });
 
 describe.skipIf(noCalls)("failing disks", () => {
-  const failing = { nemesis: "disk", set: ["disk.failures=full,read-only,errors", "disk.rate=0.9..1"] };
+  const failing = {
+    nemesis: "disk",
+    set: ["disk.failures=full,read-only,errors", "disk.rate=0.9..1"],
+  };
 
   test("are counted, and a store that handles the errors is valid", async () => {
     const { verdict, because, ends } = await runUntil("valid", { run: failing });
@@ -149,7 +186,12 @@ describe.skipIf(noCalls)("failing disks", () => {
 test.skipIf(noCalls || noClock)(
   "after kvtest is killed during a run, heal leaves no shared memory and no node",
   async () => {
-    const run = { nemesis: "clock,disk", set: "disk.failures=full", timeLimit: "20s", nemesisInterval: "1s" };
+    const run = {
+      nemesis: "clock,disk",
+      set: "disk.failures=full",
+      timeLimit: "20s",
+      nemesisInterval: "1s",
+    };
     const dir = project({ hardware: CLOCK, run });
     const harness = spawn(process.execPath, [program, "ci", "--verbose"], {
       cwd: dir,
@@ -159,11 +201,19 @@ test.skipIf(noCalls || noClock)(
     harness.stderr.on("data", (bytes: Buffer) => {
       output += bytes.toString();
     });
-    const readOutput = () => (harness.exitCode === null ? output : `${output} exit ${harness.exitCode}`);
-    expect(await until("a disk is full", readOutput, (text) => / disk begins: | exit \d/.test(text), 60_000)).toContain(
-      "disk begins",
+    const readOutput = () =>
+      harness.exitCode === null ? output : `${output} exit ${harness.exitCode}`;
+    expect(
+      await until(
+        "a disk is full",
+        readOutput,
+        (text) => / disk begins: | exit \d/.test(text),
+        60_000,
+      ),
+    ).toContain("disk begins");
+    const [name = ""] = readdirSync(join(dir, "runs")).filter(
+      (one) => !["latest", "index.html"].includes(one),
     );
-    const [name = ""] = readdirSync(join(dir, "runs")).filter((one) => !["latest", "index.html"].includes(one));
     const pids = readPids(join(dir, "runs", name));
     harness.kill("SIGKILL");
     await until(
@@ -181,7 +231,9 @@ test.skipIf(noPython)(
   "a disk can be wiped without a hardware definition, and a single node that then loses all data is not accused",
   async () => {
     const { verdict, because, ends } = await runUntil("unknown", { run: { nemesis: "wipe" } });
-    expect(ends.join("\n")).toMatch(/"effective":true.*n1: \d+ bytes wiped, restarted with the remaining data/);
+    expect(ends.join("\n")).toMatch(
+      /"effective":true.*n1: \d+ bytes wiped, restarted with the remaining data/,
+    );
     expect(verdict).toBe("unknown");
     expect(because).toContain("does not promise to survive");
   },
@@ -192,7 +244,11 @@ const expectRejected = async (
   env: { readonly [name: string]: string } = {},
 ): Promise<string> => {
   const dir = project(options);
-  const { exitCode, stderr } = await execa(process.execPath, [program, "ci"], { cwd: dir, reject: false, env });
+  const { exitCode, stderr } = await execa(process.execPath, [program, "ci"], {
+    cwd: dir,
+    reject: false,
+    env,
+  });
   expect(exitCode, stderr).toBe(254);
   expect(existsSync(join(dir, "runs"))).toBe(false);
   return stderr;
@@ -214,7 +270,9 @@ describe("unsupported faults are rejected with a reason before the start", () =>
 
   test("a power failure without the programs for it", async () => {
     const torn = { nemesis: "damage", set: "damage.kinds=lose-unsynced" };
-    expect(await expectRejected({ run: torn }, { PATH: "/nowhere" })).toContain("unsupported damage: lose-unsynced");
+    expect(await expectRejected({ run: torn }, { PATH: "/nowhere" })).toContain(
+      "unsupported damage: lose-unsynced",
+    );
   });
 
   test("an invalid hardware definition", async () => {

@@ -1,4 +1,7 @@
-/** Partitions of a correct store in which n2 and n3 forward all requests to n1. Every run must be valid. */
+/**
+ * Partitions of a correct store in which n2 and n3 forward all requests to n1. Every run must be
+ * valid.
+ */
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -47,7 +50,10 @@ test(`${SEEDS} seeds are valid`, async () => {
   let redrawn = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     const out = join(dir, String(seed));
-    const { exitCode, stdout } = await kvtest(["ci", "--seed", String(seed), "--quiet", "--out", out], dir);
+    const { exitCode, stdout } = await kvtest(
+      ["ci", "--seed", String(seed), "--quiet", "--out", out],
+      dir,
+    );
     if (exitCode !== 0) failures.push(`seed ${seed}: ${stdout}`);
     const [run] = readdirSync(out).filter((name) => !["latest", "index.html"].includes(name));
     redrawn += readFileSync(join(out, run!, "history.jsonl"), "utf8").split('"redrawn"').length - 1;

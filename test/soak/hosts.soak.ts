@@ -18,7 +18,18 @@ afterEach(async () => {
 });
 
 const run = (...flags: readonly string[]): RunningCommand =>
-  hosts.kvtest("run", "--hosts", hosts.names.join(","), "--via", hosts.via, "--mode", "raft", "--out", out, ...flags);
+  hosts.kvtest(
+    "run",
+    "--hosts",
+    hosts.names.join(","),
+    "--via",
+    hosts.via,
+    "--mode",
+    "raft",
+    "--out",
+    out,
+    ...flags,
+  );
 
 /** Waits until all nodes run and have firewall rules. */
 const waitUntilStarted = (): Promise<readonly string[]> =>
@@ -36,9 +47,22 @@ const waitUntilClean = (): Promise<readonly string[]> =>
   );
 
 test("every kind of fault takes effect on hosts", async () => {
-  for (const kinds of ["partition,kill,pause", "starve,crash-loop,packet,bandwidth", "clock,disk", "damage,wipe"]) {
+  for (const kinds of [
+    "partition,kill,pause",
+    "starve,crash-loop,packet,bandwidth",
+    "clock,disk",
+    "damage,wipe",
+  ]) {
     // Raft does not tolerate the loss of a disk, so convergence is not required.
-    const flags = ["--nemesis", kinds, "--time-limit", "15", "--expect", "linearizable", "--verbose"];
+    const flags = [
+      "--nemesis",
+      kinds,
+      "--time-limit",
+      "15",
+      "--expect",
+      "linearizable",
+      "--verbose",
+    ];
     const { exitCode, stdout, stderr } = await repeatUntil(
       isDecided,
       async (seed) => run(...flags, "--seed", `${seed}`),
@@ -63,10 +87,22 @@ test("a run is valid if a host crashes, so that its connections are not reset", 
 
 test("etcd and a custom database run on hosts", async () => {
   const on = (names: readonly string[], ...flags: readonly string[]): RunningCommand =>
-    hosts.kvtest("run", "--hosts", names.join(","), "--via", hosts.via, "--out", out, "--time-limit", "10", ...flags);
+    hosts.kvtest(
+      "run",
+      "--hosts",
+      names.join(","),
+      "--via",
+      hosts.via,
+      "--out",
+      out,
+      "--time-limit",
+      "10",
+      ...flags,
+    );
   const ledger = "test/database/fixture/ledger.ts";
   for (const test of [
-    async (seed: number) => on(hosts.names, "--db", "etcd", "--nemesis", "partition,kill", "--seed", `${seed}`),
+    async (seed: number) =>
+      on(hosts.names, "--db", "etcd", "--nemesis", "partition,kill", "--seed", `${seed}`),
     async (seed: number) =>
       on(["db-1"], "--db", ledger, "--workload", "bank", "--nemesis", "pause", "--seed", `${seed}`),
   ]) {
@@ -92,7 +128,8 @@ test("partitions of clients do not cut the connection of kvtest, even if sudo hi
   const via = `${hosts.via} env -u SSH_CONNECTION`;
   const { exitCode, stdout, stderr } = await repeatUntil(
     isDecided,
-    async (seed) => hosts.kvtest("run", "--hosts", "db-1,db-2,db-3", "--via", via, ...flags, "--seed", `${seed}`),
+    async (seed) =>
+      hosts.kvtest("run", "--hosts", "db-1,db-2,db-3", "--via", via, ...flags, "--seed", `${seed}`),
     1,
   );
   expect(exitCode, stderr + stdout).toBe(0);
@@ -101,7 +138,16 @@ test("partitions of clients do not cut the connection of kvtest, even if sudo hi
 
 test("--via accepts any command that runs a shell on the host, and --like requires --hosts", async () => {
   const where = ["--hosts", "h1,h2,h3", "--via", "ip netns exec {}"];
-  const flags = ["--mode", "raft", "--nemesis", "partition,kill", "--time-limit", "10", "--out", out];
+  const flags = [
+    "--mode",
+    "raft",
+    "--nemesis",
+    "partition,kill",
+    "--time-limit",
+    "10",
+    "--out",
+    out,
+  ];
   const { exitCode, stdout, stderr } = await repeatUntil(
     isDecided,
     async (seed) => hosts.kvtest("run", ...where, ...flags, "--seed", `${seed}`),
@@ -110,7 +156,10 @@ test("--via accepts any command that runs a shell on the host, and --like requir
   expect(exitCode, stderr + stdout).toBe(0);
   const like = ["run", "--like", `${out}/latest`, "--out", out];
   const unnamed = await hosts.kvtest(...like);
-  expect([unnamed.exitCode, unnamed.stderr]).toEqual([254, expect.stringContaining("add --hosts with 3 names")]);
+  expect([unnamed.exitCode, unnamed.stderr]).toEqual([
+    254,
+    expect.stringContaining("add --hosts with 3 names"),
+  ]);
   expect((await hosts.kvtest(...like, ...where)).exitCode).toBeLessThan(3);
   expect(await hosts.listResources()).toEqual([]);
 });

@@ -1,4 +1,7 @@
-/** `--db-image` with a whole distribution. Requires root, podman and debootstrap, and downloads 100 MB of packages. */
+/**
+ * `--db-image` with a whole distribution. Requires root, podman and debootstrap, and downloads 100
+ * MB of packages.
+ */
 
 import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
@@ -8,11 +11,14 @@ import { repeatUntil, freshDir, isDecided, kvtest, until } from "../cli/kvtest.j
 import { runDatabase } from "../database/run-database.js";
 
 const IMAGE = "localhost/kvtest-postgres:1";
-const podman = (...args: readonly string[]): string => execFileSync("podman", args, { encoding: "utf8" });
+const podman = (...args: readonly string[]): string =>
+  execFileSync("podman", args, { encoding: "utf8" });
 
 beforeAll(() => {
   const root = freshDir();
-  execFileSync("debootstrap", ["--variant=minbase", "--include=postgresql", "stable", root], { stdio: "ignore" });
+  execFileSync("debootstrap", ["--variant=minbase", "--include=postgresql", "stable", root], {
+    stdio: "ignore",
+  });
   // As in the official image.
   const [version] = readdirSync(join(root, "usr/lib/postgresql"));
   const path = `/usr/sbin:/usr/bin:/usr/lib/postgresql/${version}/bin`;
@@ -28,8 +34,21 @@ const useFreshCache = (): string => (process.env["XDG_CACHE_HOME"] = freshDir())
 
 test("PostgreSQL and its replicas run from an image of a distribution", async () => {
   useFreshCache();
-  const flags = ["--db", "postgres", "--db-image", IMAGE, "--workload", "list-append", "--nemesis", "kill"];
-  const { status, because } = await repeatUntil(isDecided, (seed) => runDatabase(seed, ...flags), 1);
+  const flags = [
+    "--db",
+    "postgres",
+    "--db-image",
+    IMAGE,
+    "--workload",
+    "list-append",
+    "--nemesis",
+    "kill",
+  ];
+  const { status, because } = await repeatUntil(
+    isDecided,
+    (seed) => runDatabase(seed, ...flags),
+    1,
+  );
   expect(status, because).toBe("valid");
 });
 
@@ -39,7 +58,9 @@ test("kvtest leaves neither a container nor files if it is killed while it copie
   const images = join(cache, "kvtest/images");
   const copies = (): readonly string[] =>
     existsSync(images)
-      ? readdirSync(images).flatMap((id) => readdirSync(join(images, id)).map((name) => join(images, id, name)))
+      ? readdirSync(images).flatMap((id) =>
+          readdirSync(join(images, id)).map((name) => join(images, id, name)),
+        )
       : [];
   await until("a copy", copies, (found) => found.some((copy) => existsSync(join(copy, "usr"))));
   running.kill("SIGKILL");

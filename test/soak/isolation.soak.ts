@@ -11,7 +11,14 @@ for (const workload of ["list-append", "rw-register"]) {
   test(`${workload} with serializable isolation is valid under partition and kill`, async () => {
     for (const seed of SEEDS) {
       const out = freshDir();
-      const flags = ["--isolation", "serializable", "--nemesis", "partition,kill", "--time-limit", "6"];
+      const flags = [
+        "--isolation",
+        "serializable",
+        "--nemesis",
+        "partition,kill",
+        "--time-limit",
+        "6",
+      ];
       const { stdout } = await kvtest([
         "run",
         "--workload",
@@ -24,7 +31,8 @@ for (const workload of ["list-append", "rw-register"]) {
         "--json",
       ]);
       const { status, because, verdicts } = JSON.parse(stdout) as RunVerdict;
-      const details = verdicts.find(({ checker }) => checker === "isolation")?.details as IsolationDetails;
+      const details = verdicts.find(({ checker }) => checker === "isolation")
+        ?.details as IsolationDetails;
       console.log(`${workload}, seed ${seed}: ${status}, ${JSON.stringify(details.transactions)}`);
       expect({ seed, status, because }).toEqual({ seed, status: "valid", because });
       expect(details.strongest).toEqual(["strict-serializable"]);

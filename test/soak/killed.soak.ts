@@ -1,4 +1,7 @@
-/** Ends kvtest at random times with SIGKILL and Ctrl-C. No process is left, and the run directory can be checked. */
+/**
+ * Ends kvtest at random times with SIGKILL and Ctrl-C. No process is left, and the run directory
+ * can be checked.
+ */
 
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";

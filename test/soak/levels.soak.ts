@@ -1,4 +1,7 @@
-/** Compares the decisions about isolation levels with their axioms, on many small histories. Takes some minutes. */
+/**
+ * Compares the decisions about isolation levels with their axioms, on many small histories. Takes
+ * some minutes.
+ */
 
 import { expect, test } from "vitest";
 import type { TransactionWorkload, TxnHistory } from "../../checker/history/transaction-columns.js";
@@ -20,7 +23,9 @@ test.each(WORKLOADS)("%s: 20,000 random histories", (workload) => {
 });
 
 const ANOMALIES = ["stale", "fractured", "aborted"] as const;
-const cases = WORKLOADS.flatMap((workload) => ANOMALIES.map((anomaly) => [workload, anomaly] as const));
+const cases = WORKLOADS.flatMap((workload) =>
+  ANOMALIES.map((anomaly) => [workload, anomaly] as const),
+);
 
 test.each(cases)("%s: 2,000 histories of a store with %s transactions", (workload, anomaly) => {
   const { wrong, counts } = compareWithAxioms(simulatedHistories(workload, anomaly, 2_000));
@@ -29,12 +34,24 @@ test.each(cases)("%s: 2,000 histories of a store with %s transactions", (workloa
   expect(counts["strict-serializable"]?.violated).toBeGreaterThan(100);
 });
 
-/** Seven transactions of three clients on two keys can have every anomaly, and the axioms can still be evaluated. */
-function* simulatedHistories(workload: TransactionWorkload, kind: TxnAnomaly, count: number): Iterable<TxnHistory> {
+/**
+ * Seven transactions of three clients on two keys can have every anomaly, and the axioms can still
+ * be evaluated.
+ */
+function* simulatedHistories(
+  workload: TransactionWorkload,
+  kind: TxnAnomaly,
+  count: number,
+): Iterable<TxnHistory> {
   for (let seed = SEED; seed < SEED + count; seed++) {
     const { generator, mapping } = PRESETS.get(workload)!({ keyCount: 2, keyDist: "uniform" });
     const main = generator!({ seed, concurrency: 3 });
-    const store = transactionalStore({ seed, mapping: mapping!, lost: 0.03, anomaly: { kind, share: 0.3 } });
+    const store = transactionalStore({
+      seed,
+      mapping: mapping!,
+      lost: 0.03,
+      anomaly: { kind, share: 0.3 },
+    });
     yield fromEvents(simulateHistory(limit(7, main), store, { concurrency: 3 }), workload);
   }
 }

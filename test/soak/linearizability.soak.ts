@@ -1,6 +1,6 @@
 /**
- * Checks the histories of the shared generator with `kvtest check FILE`. Each must have the recorded verdict
- * and use less than 2 GB of memory. Takes some minutes.
+ * Checks the histories of the shared generator with `kvtest check FILE`. Each must have the
+ * recorded verdict and use less than 2 GB of memory. Takes some minutes.
  */
 
 import { spawnSync } from "node:child_process";
@@ -32,22 +32,33 @@ test.skipIf(!present)("generated histories of every size have the recorded verdi
   try {
     for (const { file, generator, verdict } of histories) {
       const path = join(dir, "history.jsonl");
-      const options = Object.entries(generator).flatMap(([name, value]) => [`--${name}`, String(value)]);
-      const generated = spawnSync(process.execPath, [join(corpus, "generate.mjs"), path, ...options], {
-        encoding: "utf8",
-      });
+      const options = Object.entries(generator).flatMap(([name, value]) => [
+        `--${name}`,
+        String(value),
+      ]);
+      const generated = spawnSync(
+        process.execPath,
+        [join(corpus, "generate.mjs"), path, ...options],
+        {
+          encoding: "utf8",
+        },
+      );
       expect(generated.status, generated.stderr).toBe(0);
       const checked = spawnSync(process.execPath, [bench, "check", path], { encoding: "utf8" });
       const found = JSON.parse(checked.stdout) as { status: number; cpuMs: number; rssMb: number };
       const valid = ["valid", "invalid", "unknown"][found.status] ?? checked.stderr;
       if (valid !== (verdict === "ok" ? "valid" : "invalid")) wrong.push(`${file}: ${valid}`);
       largestMb = Math.max(largestMb, found.rssMb);
-      console.log(`${file.padEnd(60)} ${valid.padEnd(8)} ${found.cpuMs.toFixed(0)} ms ${found.rssMb.toFixed(0)} MB`);
+      console.log(
+        `${file.padEnd(60)} ${valid.padEnd(8)} ${found.cpuMs.toFixed(0)} ms ${found.rssMb.toFixed(0)} MB`,
+      );
     }
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
-  console.log(`${histories.length - wrong.length} of ${histories.length} agree; at most ${largestMb.toFixed(0)} MB`);
+  console.log(
+    `${histories.length - wrong.length} of ${histories.length} agree; at most ${largestMb.toFixed(0)} MB`,
+  );
   expect(wrong).toEqual([]);
   expect(histories.length).toBe(128);
   expect(largestMb).toBeLessThan(2048);

@@ -3,11 +3,20 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { type CommandResult, repeatUntil, freshDir, kvtest, listProcesses, repoRoot } from "../cli/kvtest.js";
+import {
+  type CommandResult,
+  repeatUntil,
+  freshDir,
+  kvtest,
+  listProcesses,
+  repoRoot,
+} from "../cli/kvtest.js";
 
 const readme = readFileSync(join(repoRoot, "src/docs/guide/maelstrom.md"), "utf8");
 const tutorial = readme.slice(readme.indexOf("## Tutorial"), readme.indexOf("## Differences"));
-const blocks = [...tutorial.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, kind = "", text = ""]) => ({ kind, text }));
+const blocks = [...tutorial.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(
+  ([, kind = "", text = ""]) => ({ kind, text }),
+);
 
 /** The exit code of each command, and a part of its output that the tutorial also shows. */
 const FAILURES = [
@@ -35,7 +44,9 @@ function applyDiff(diff: string): void {
     const keep = (sign: string): string =>
       lines.flatMap((line) => (line.startsWith(sign) ? [] : [`${line.slice(1)}\n`])).join("");
     const [before, after] = [keep("+"), keep("-")];
-    const names = (["node.mjs", "broadcast.mjs"] as const).filter((name) => files[name].includes(before));
+    const names = (["node.mjs", "broadcast.mjs"] as const).filter((name) =>
+      files[name].includes(before),
+    );
     expect(names, change).toHaveLength(1);
     write(
       names[0]!,
@@ -47,7 +58,8 @@ function applyDiff(diff: string): void {
 const run = async (command: string, seed: number): Promise<CommandResult> =>
   kvtest([...command.trim().split(" ").slice(2), "--seed", String(seed), "--quiet"], dir);
 
-const output = ({ stdout, stderr }: CommandResult): string => `${stderr}\n${stdout}`.replaceAll(/\s+/g, " ");
+const output = ({ stdout, stderr }: CommandResult): string =>
+  `${stderr}\n${stdout}`.replaceAll(/\s+/g, " ");
 
 test("each step of the tutorial fails as described, and the next one repairs it", async () => {
   let step = 0;
@@ -63,7 +75,8 @@ test("each step of the tutorial fails as described, and the next one repairs it"
     }
     command = text;
     const [exitCode, message] = FAILURES[step++]!;
-    const hasFailed = (ended: CommandResult): boolean => ended.exitCode === exitCode && message.test(output(ended));
+    const hasFailed = (ended: CommandResult): boolean =>
+      ended.exitCode === exitCode && message.test(output(ended));
     const ended = await repeatUntil(hasFailed, (seed) => run(command, seed), 1);
     expect([step, hasFailed(ended)], output(ended)).toEqual([step, true]);
     expect(blocks[i + 1]?.text.replaceAll(/\s+/g, " ")).toMatch(message);

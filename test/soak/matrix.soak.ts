@@ -1,6 +1,7 @@
 /**
- * Compares what every configuration of the reference store promises with many runs, and prints a table.
- * Simulated unless REAL=1. SEEDS: runs per configuration and fault. ROW: part of the names to test.
+ * Compares what every configuration of the reference store promises with many runs, and prints a
+ * table. Simulated unless REAL=1. SEEDS: runs per configuration and fault. ROW: part of the names
+ * to test.
  */
 
 import { rmSync } from "node:fs";
@@ -12,7 +13,11 @@ import { toOptions } from "../../src/batch/sweep/settings.js";
 import { MATRIX_FAULTS } from "../../src/reference/modes/claims.js";
 import { readHistoryFile } from "../../src/directory/history-file.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { findProperties, isAnyViolated, type MatrixOutcome } from "../reference/server/matrix/outcome.js";
+import {
+  findProperties,
+  isAnyViolated,
+  type MatrixOutcome,
+} from "../reference/server/matrix/outcome.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../reference/server/matrix/rows.js";
 import { buildMatrix, formatMatrixMarkdown } from "../reference/server/matrix/table.js";
 
@@ -24,9 +29,14 @@ test("no configuration violates what it promises", { timeout: 6 * 3_600_000 }, a
   const cells = rows.flatMap((row) => MATRIX_FAULTS.map((fault) => ({ row, fault })));
   const out = freshDir();
   const outcomes: MatrixOutcome[] = [];
-  for (const [setting, { row, fault }] of cells.entries())
+  for (const [setting, { row, fault }] of cells.entries()) {
     for (let repeat = 0; repeat < seeds; repeat++) {
-      const flags = { ...COMMON_FLAGS, timeLimit: "2", ...toSetting(row, fault), seed: String(1 + repeat) };
+      const flags = {
+        ...COMMON_FLAGS,
+        timeLimit: "2",
+        ...toSetting(row, fault),
+        seed: String(1 + repeat),
+      };
       const ended = await kvtestHere([
         "run",
         ...formatOptions(toOptions(flags)),
@@ -41,8 +51,14 @@ test("no configuration violates what it promises", { timeout: 6 * 3_600_000 }, a
       if (!read.ok) throw new Error(`${dir}: cannot read the history`);
       const properties = findProperties({ history: read.history, verdict });
       if (!isAnyViolated(properties)) rmSync(dir, { recursive: true });
-      outcomes.push({ setting, repeat, dir: isAnyViolated(properties) ? dir : null, ...properties });
+      outcomes.push({
+        setting,
+        repeat,
+        dir: isAnyViolated(properties) ? dir : null,
+        ...properties,
+      });
     }
+  }
   const matrix = buildMatrix(cells, outcomes, { seeds, simulated });
   console.log(formatMatrixMarkdown(matrix));
   expect(rows.length).toBeGreaterThan(0);

@@ -9,13 +9,24 @@ import { repeatUntil, freshDir, isDecided, kvtest, listProcesses } from "../cli/
 async function runValid(...flags: string[]) {
   const out = freshDir();
   const common = ["run", "--time-limit", "4", "--out", out, "--json"];
-  const run = await repeatUntil(isDecided, async (seed) => kvtest([...common, "--seed", String(seed), ...flags]), 3);
+  const run = await repeatUntil(
+    isDecided,
+    async (seed) => kvtest([...common, "--seed", String(seed), ...flags]),
+    3,
+  );
   const verdict = JSON.parse(run.stdout) as RunVerdict & { readonly dir: string };
   expect([run.exitCode, verdict.status], run.stderr + verdict.because).toEqual([0, "valid"]);
   const events = readFileSync(join(verdict.dir, "history.jsonl"), "utf8")
     .split("\n")
     .filter((line) => line.includes('"nemesis"'))
-    .map((line) => JSON.parse(line) as { f: string; phase: string; value: { effective?: boolean; evidence?: string } });
+    .map(
+      (line) =>
+        JSON.parse(line) as {
+          f: string;
+          phase: string;
+          value: { effective?: boolean; evidence?: string };
+        },
+    );
   expect(listProcesses(out)).toEqual([]);
   return { ends: events.filter(({ phase }) => phase === "end") };
 }
@@ -26,8 +37,9 @@ async function expectRejected(...flags: string[]): Promise<string> {
   return run.stderr;
 }
 
-const evidenceOf = (ends: Awaited<ReturnType<typeof runValid>>["ends"]): readonly (string | undefined)[] =>
-  ends.map(({ value }) => value.evidence);
+const evidenceOf = (
+  ends: Awaited<ReturnType<typeof runValid>>["ends"],
+): readonly (string | undefined)[] => ends.map(({ value }) => value.evidence);
 
 test("membership changes of the ring take effect while clients write, and the quorum claims hold", async () => {
   const { ends } = await runValid(
@@ -59,7 +71,9 @@ test("promotions from a script take effect, and the run is linearizable", async 
   writeFileSync(script, "- at 1s promote n2\n- at 2500ms promote n3\n");
   const { ends } = await runValid("--set", "failover=manual", "--faults", script);
   // Another node with newer writes may lead in between, and a lagging node becomes the leader late.
-  const leaders = evidenceOf(ends).map((evidence) => /^leader was n\d, then (n\d)$/.exec(evidence ?? "")?.[1]);
+  const leaders = evidenceOf(ends).map(
+    (evidence) => /^leader was n\d, then (n\d)$/.exec(evidence ?? "")?.[1],
+  );
   expect(new Set(leaders)).toEqual(new Set(["n2", "n3"]));
   expect(leaders).toHaveLength(2);
   for (const { value } of ends) expect(value.effective).toBe(true);
@@ -74,7 +88,9 @@ test("random promotions take effect", async () => {
 
 test("unsupported promotions and membership changes are rejected before the start", async () => {
   const fixedLeader = await expectRejected("--nemesis", "promote");
-  expect(fixedLeader).toContain("promote: the system cannot change its leader; this cluster supports partition, kill");
+  expect(fixedLeader).toContain(
+    "promote: the system cannot change its leader; this cluster supports partition, kill",
+  );
   expect(await expectRejected("--mode", "raft", "--nemesis", "promote")).toContain(
     "the system cannot change its leader",
   );

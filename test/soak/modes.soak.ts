@@ -17,12 +17,24 @@ async function countVerdicts(flags: readonly string[]): Promise<Tally> {
   const count = { valid: 0, invalid: 0, unknown: 0, stale: 0 };
   for (const seed of SEEDS) {
     const out = freshDir();
-    const run = await kvtest(["run", ...flags, "--time-limit", "10", "--seed", seed, "--out", out, "--json"]);
+    const run = await kvtest([
+      "run",
+      ...flags,
+      "--time-limit",
+      "10",
+      "--seed",
+      seed,
+      "--out",
+      out,
+      "--json",
+    ]);
     const verdict = JSON.parse(run.stdout) as RunVerdict;
     const fresh = verdict.verdicts.find(({ checker }) => checker === "fresh");
     count[verdict.status]++;
     if (fresh?.status === "invalid") count.stale++;
-    console.log(`seed ${seed}: ${verdict.status}: ${verdict.because.slice(0, 160)} | ${fresh?.because.slice(0, 120)}`);
+    console.log(
+      `seed ${seed}: ${verdict.status}: ${verdict.because.slice(0, 160)} | ${fresh?.because.slice(0, 120)}`,
+    );
     expect(listProcesses(out)).toEqual([]);
   }
   console.log(flags.join(" "), count);

@@ -6,7 +6,10 @@ import { type KilledResult, killRun } from "../cli/killed.js";
 const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));
 const ROUNDS = Number(process.env["ROUNDS"] ?? 50);
 
-async function repeat(count: number, run: (seed: number, n: number) => Promise<KilledResult>): Promise<void> {
+async function repeat(
+  count: number,
+  run: (seed: number, n: number) => Promise<KilledResult>,
+): Promise<void> {
   console.log(`SEED=${SEED}`);
   const open = new Map<string, number>();
   let idle = 0;
@@ -16,7 +19,10 @@ async function repeat(count: number, run: (seed: number, n: number) => Promise<K
     if (killed.open.length === 0) idle += 1;
     for (const undo of killed.open) open.set(undo, (open.get(undo) ?? 0) + 1);
   }
-  console.log(`${count} kills, ${idle} of them without open undo entries; reverted:`, Object.fromEntries(open));
+  console.log(
+    `${count} kills, ${idle} of them without open undo entries; reverted:`,
+    Object.fromEntries(open),
+  );
   expect(idle).toBeLessThan(count / 2);
 }
 

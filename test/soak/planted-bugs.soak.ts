@@ -1,4 +1,7 @@
-/** Campaigns accuse no correct mode. How many planted bugs they find is measured by `test/bench/planted-bugs.mjs`. */
+/**
+ * Campaigns accuse no correct mode. How many planted bugs they find is measured by
+ * `test/bench/planted-bugs.mjs`.
+ */
 
 import { rmSync } from "node:fs";
 import { execa } from "execa";
@@ -7,7 +10,10 @@ import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js
 import { freshDir, kvtest, program } from "../cli/kvtest.js";
 import { ALL_BUGS, buildKvtest } from "../reference/server/hunt/variants.js";
 
-/** For each bug. A count of runs gives the same result on every machine, and these take up to a minute of processor time. */
+/**
+ * For each bug. A count of runs gives the same result on every machine, and these take up to a
+ * minute of processor time.
+ */
 const RUNS = 100;
 
 const dir = freshDir();
@@ -22,7 +28,15 @@ async function campaign(main: string, ...options: readonly string[]) {
 test("what a campaign finds with a planted bug is a violation that the same test does not have without it", async () => {
   let checked = 0;
   for (const { name } of ALL_BUGS) {
-    const { report } = await campaign(buildKvtest(name, dir), "--bug", name, "--runs", String(RUNS), "--jobs", "1");
+    const { report } = await campaign(
+      buildKvtest(name, dir),
+      "--bug",
+      name,
+      "--runs",
+      String(RUNS),
+      "--jobs",
+      "1",
+    );
     const { violations, error } = report.tests[0]!;
     expect(error, name).toBeNull();
     for (const { failures } of violations) {
@@ -36,6 +50,14 @@ test("what a campaign finds with a planted bug is a violation that the same test
 
 test("without a bug, thousands of drawn tests pass, and few prove nothing", async () => {
   const seed = String(Date.now() % 2 ** 31);
-  const { exitCode, report } = await campaign(program, "--runs", "3000", "--seed", seed, "--allow-unknown", "5");
+  const { exitCode, report } = await campaign(
+    program,
+    "--runs",
+    "3000",
+    "--seed",
+    seed,
+    "--allow-unknown",
+    "5",
+  );
   expect(exitCode, JSON.stringify(report.tests, null, 1)).toBe(0);
 });

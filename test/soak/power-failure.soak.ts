@@ -14,7 +14,9 @@ test("a power failure loses exactly the data that was not synced", async () => {
     await disk.sync();
     appendFileSync(join(path, "log"), ", not synced");
     writeFileSync(join(path, "new"), "not synced");
-    expect(await disk.cutPower()).toBe("power failure: 2 of 2 files lost changes that were not synced");
+    expect(await disk.cutPower()).toBe(
+      "power failure: 2 of 2 files lost changes that were not synced",
+    );
     expect(readFileSync(join(path, "log"), "utf8")).toBe("synced");
   } finally {
     await disk.close();

@@ -1,9 +1,11 @@
 /**
- * How long `kvtest campaign` needs to find published bugs of real databases. A campaign gets only the database and where
- * its programs are; for a documented weakness also the setting, and what to expect. Each row takes up to 15 minutes.
- * Whether and when a campaign finds a bug depends on chance and on the machine, so that is printed and not asserted.
+ * How long `kvtest campaign` needs to find published bugs of real databases. A campaign gets only
+ * the database and where its programs are; for a documented weakness also the setting, and what to
+ * expect. Each row takes up to 15 minutes. Whether and when a campaign finds a bug depends on
+ * chance and on the machine, so that is printed and not asserted.
  *
- * `npm run soak -- published-bugs -t 14370` tests one row. With UPDATE=1 it writes the times into the guide.
+ * `npm run soak -- published-bugs -t 14370` tests one row. With UPDATE=1 it writes the times into
+ * the guide.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -100,8 +102,8 @@ const BUDGET_MS = 600_000;
 const CONTROL_MS = 300_000;
 
 /**
- * Runs a campaign until it shows the symptom. A version can have several bugs, so after another finding it continues with the
- * next seed. `foundMs`: null if the budget ran out.
+ * Runs a campaign until it shows the symptom. A version can have several bugs, so after another
+ * finding it continues with the next seed. `foundMs`: null if the budget ran out.
  */
 async function search(options: string, version: Version | null, symptom: RegExp, budgetMs: number) {
   const programs = version === null ? [] : ["--db-bin", await install(version)];
@@ -116,15 +118,22 @@ async function search(options: string, version: Version | null, symptom: RegExp,
       out,
     );
     if (!stdout.startsWith("{")) throw new Error(stderr);
-    const { runs, valid, invalid, error, violations } = (JSON.parse(stdout) as CampaignReport).tests[0]!;
-    console.log(`${options}: ${runs} runs, ${valid} valid, ${invalid} invalid, exit code ${exitCode}, in ${out}`);
+    const { runs, valid, invalid, error, violations } = (JSON.parse(stdout) as CampaignReport)
+      .tests[0]!;
+    console.log(
+      `${options}: ${runs} runs, ${valid} valid, ${invalid} invalid, exit code ${exitCode}, in ${out}`,
+    );
     if (valid + invalid === 0 && error !== null) throw new Error(error);
     for (const { checker, title, foundAfterMs, failures } of violations) {
       console.log(`${checker}: ${title}\n${failures[0]?.command}`);
-      if (symptom.test(`${checker}: ${title}`)) return { foundMs: usedMs + foundAfterMs, others, exitCode };
+      if (symptom.test(`${checker}: ${title}`)) {
+        return { foundMs: usedMs + foundAfterMs, others, exitCode };
+      }
       others.push(`${checker}: ${title}`);
     }
-    if (violations.length === 0 || performance.now() - startMs >= budgetMs) return { foundMs: null, others, exitCode };
+    if (violations.length === 0 || performance.now() - startMs >= budgetMs) {
+      return { foundMs: null, others, exitCode };
+    }
     seed += runs;
   }
 }
@@ -149,13 +158,18 @@ describe.each(ROWS.map((row) => [row.name, row] as const))("%s", (name, row) => 
     if (process.env["UPDATE"] === "1") updateGuide(name, time);
   });
 
-  if (control !== null)
+  if (control !== null) {
     test("the control is not accused", async () => {
-      const [given, version] = "options" in control ? [control.options, affected] : [options, control];
+      const [given, version] =
+        "options" in control ? [control.options, affected] : [options, control];
       const { foundMs, others, exitCode } = await search(given, version, symptom, CONTROL_MS);
       const isKnown = (finding: string): boolean =>
-        ROWS.some((other) => other.affected === version && other.options === given && other.symptom.test(finding));
+        ROWS.some(
+          (other) =>
+            other.affected === version && other.options === given && other.symptom.test(finding),
+        );
       expect([foundMs, others.filter((finding) => !isKnown(finding))]).toEqual([null, []]);
       if (others.length === 0) expect(exitCode).toBe(0);
     });
+  }
 });

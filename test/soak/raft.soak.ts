@@ -15,15 +15,22 @@ for (const bug of ALL_BUGS.filter(({ mode }) => mode === "raft" || mode === "lea
     const seed = (await huntBug(hunt, 2000))?.seed;
     console.log(`${bug.name}: seed ${seed}`);
     expect(seed).toBeDefined();
-    for (let n = 1; n <= 200; n++)
-      expect((await huntWithSeed(withoutBug(hunt), n)).verdict.status, `seed ${n}`).not.toBe("invalid");
+    for (let n = 1; n <= 200; n++) {
+      expect((await huntWithSeed(withoutBug(hunt), n)).verdict.status, `seed ${n}`).not.toBe(
+        "invalid",
+      );
+    }
   });
 }
 
 test("acknowledged writes survive SIGKILL of every node at once, twenty times", async () => {
   const cluster = new RealCluster();
   try {
-    const protocol = raftConfig({ electionTimeoutMs: [200, 400], heartbeatMs: 40, quorumTimeoutMs: 1000 });
+    const protocol = raftConfig({
+      electionTimeoutMs: [200, 400],
+      heartbeatMs: 40,
+      quorumTimeoutMs: 1000,
+    });
     const { lost, acknowledged, unknown } = await killAll(await cluster.start(protocol), 20);
     console.log(`${acknowledged} acknowledged writes, ${unknown} unknown`);
     expect(lost).toEqual([]);
@@ -36,7 +43,16 @@ test("acknowledged writes survive SIGKILL of every node at once, twenty times", 
 test("real clusters are valid under partition, kill and pause on five seeds", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const out = freshDir();
-    const flags = ["--mode", "raft", "--nemesis", "partition,kill,pause", "--time-limit", "8", "--seed", String(seed)];
+    const flags = [
+      "--mode",
+      "raft",
+      "--nemesis",
+      "partition,kill,pause",
+      "--time-limit",
+      "8",
+      "--seed",
+      String(seed),
+    ];
     const run = await kvtest(["run", ...flags, "--out", out, "--json"]);
     const verdict = JSON.parse(run.stdout) as RunVerdict;
     expect(verdict.status, verdict.because).toBe("valid");

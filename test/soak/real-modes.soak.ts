@@ -1,4 +1,6 @@
-/** Protocols on real clusters under faults: their claims hold, and stronger properties are violated. */
+/**
+ * Protocols on real clusters under faults: their claims hold, and stronger properties are violated.
+ */
 
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
@@ -12,21 +14,43 @@ import {
   listProcesses,
 } from "../cli/kvtest.js";
 
-/** Repeats a short run under `partition,kill` until it has the wanted result. Returns the verdicts of all checkers. */
+/**
+ * Repeats a short run under `partition,kill` until it has the wanted result. Returns the verdicts
+ * of all checkers.
+ */
 async function runUntil(
   wanted: (ended: CommandResult) => boolean,
   ...flags: readonly string[]
 ): Promise<{ status: string; [checker: string]: string }> {
   const out = freshDir();
-  const common = ["run", "--nemesis", "partition,kill", "--time-limit", "4", "--out", out, "--json"];
-  const run = await repeatUntil(wanted, async (seed) => kvtest([...common, "--seed", String(seed), ...flags]), 1);
+  const common = [
+    "run",
+    "--nemesis",
+    "partition,kill",
+    "--time-limit",
+    "4",
+    "--out",
+    out,
+    "--json",
+  ];
+  const run = await repeatUntil(
+    wanted,
+    async (seed) => kvtest([...common, "--seed", String(seed), ...flags]),
+    1,
+  );
   const { status, verdicts } = JSON.parse(run.stdout) as RunVerdict;
   expect(listProcesses(out)).toEqual([]);
-  return { status, ...Object.fromEntries(verdicts.map((verdict) => [verdict.checker, verdict.status])) };
+  return {
+    status,
+    ...Object.fromEntries(verdicts.map((verdict) => [verdict.checker, verdict.status])),
+  };
 }
 
 test("sequencer mode is linearizable and converges", async () => {
-  expect(await runUntil(isDecided, "--mode", "sequencer")).toMatchObject({ status: "valid", "not-vacuous": "valid" });
+  expect(await runUntil(isDecided, "--mode", "sequencer")).toMatchObject({
+    status: "valid",
+    "not-vacuous": "valid",
+  });
 });
 
 test("eventual reads in sequencer mode are not linearizable, but the replicas converge", async () => {
@@ -47,15 +71,32 @@ const GOSSIP = [
 ];
 
 test("gossip with timestamps and anti-entropy converges", async () => {
-  const verdict = await runUntil(isDecided, ...GOSSIP, "--set", "versioning=timestamp", "--set", "anti-entropy=200");
+  const verdict = await runUntil(
+    isDecided,
+    ...GOSSIP,
+    "--set",
+    "versioning=timestamp",
+    "--set",
+    "anti-entropy=200",
+  );
   expect(verdict).toMatchObject({ status: "valid" });
 });
 
 test("gossip without anti-entropy does not converge", async () => {
-  expect(await runUntil(isInvalid, ...GOSSIP)).toMatchObject({ status: "invalid", converges: "invalid" });
+  expect(await runUntil(isInvalid, ...GOSSIP)).toMatchObject({
+    status: "invalid",
+    converges: "invalid",
+  });
 });
 
 test("gossip with counters does not converge, because two writes can get the same version", async () => {
-  const verdict = await runUntil(isInvalid, ...GOSSIP, "--set", "versioning=counter", "--set", "anti-entropy=200");
+  const verdict = await runUntil(
+    isInvalid,
+    ...GOSSIP,
+    "--set",
+    "versioning=counter",
+    "--set",
+    "anti-entropy=200",
+  );
   expect(verdict).toMatchObject({ status: "invalid", converges: "invalid" });
 });

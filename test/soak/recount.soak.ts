@@ -14,5 +14,7 @@ test.each([
   { readFrom: "any" },
   { mode: "gossip", expect: ["linearizable"] },
 ] as const)("a recount agrees with the explanations of a real run with %j", async (settings) => {
-  expect(await recountRun({ nemesis: ["partition"], timeLimit: "10s", ...settings })).not.toEqual([]);
+  expect(await recountRun({ nemesis: ["partition"], timeLimit: "10s", ...settings })).not.toEqual(
+    [],
+  );
 });

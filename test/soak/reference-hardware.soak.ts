@@ -38,7 +38,11 @@ async function start(): Promise<{ cluster: ReferenceCluster; injector: Injector;
   return { cluster, injector: createInjector(cluster.system), log: join(dir, "data/n1/log") };
 }
 
-async function ask(cluster: ReferenceCluster, path: string, body?: object): Promise<{ ok?: boolean; value?: unknown }> {
+async function ask(
+  cluster: ReferenceCluster,
+  path: string,
+  body?: object,
+): Promise<{ ok?: boolean; value?: unknown }> {
   const port = cluster.nodes[0]!.ready!.httpPort;
   const options = body === undefined ? {} : { method: "POST", body: JSON.stringify(body) };
   const response = await fetch(`http://127.0.0.1:${port}${path}`, options);
@@ -47,9 +51,13 @@ async function ask(cluster: ReferenceCluster, path: string, body?: object): Prom
 
 const write = (cluster: ReferenceCluster, value: number): Promise<{ ok?: boolean }> =>
   ask(cluster, "/write", { key: "k", value });
-const read = async (cluster: ReferenceCluster): Promise<unknown> => (await ask(cluster, "/read?key=k")).value;
+const read = async (cluster: ReferenceCluster): Promise<unknown> =>
+  (await ask(cluster, "/read?key=k")).value;
 
-async function inject(injector: Injector, fault: Fault): Promise<Extract<InjectionResult, { kind: "done" }>> {
+async function inject(
+  injector: Injector,
+  fault: Fault,
+): Promise<Extract<InjectionResult, { kind: "done" }>> {
   const injected = await injector.inject(fault);
   if (injected.kind !== "done") throw new Error(`${injected.kind}: ${injected.why}`);
   return injected;
@@ -66,14 +74,22 @@ async function undo(injected: Extract<InjectionResult, { kind: "done" }>): Promi
 
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Bounds of the clock offset of the node, ms: its clock was read between the request and the reply. */
-async function offset(cluster: ReferenceCluster): Promise<{ readonly least: number; readonly most: number }> {
+/**
+ * Bounds of the clock offset of the node, ms: its clock was read between the request and the reply.
+ */
+async function offset(
+  cluster: ReferenceCluster,
+): Promise<{ readonly least: number; readonly most: number }> {
   const sentMs = Date.now();
   const clockMs = Number((await ask(cluster, "/clock")).value);
   return { least: clockMs - Date.now(), most: clockMs - sentMs };
 }
 
-async function expectOffset(cluster: ReferenceCluster, wantedMs: number, slackMs: number): Promise<void> {
+async function expectOffset(
+  cluster: ReferenceCluster,
+  wantedMs: number,
+  slackMs: number,
+): Promise<void> {
   const { least, most } = await offset(cluster);
   expect(least).toBeLessThan(wantedMs + slackMs);
   expect(most).toBeGreaterThan(wantedMs - slackMs);
@@ -82,9 +98,15 @@ async function expectOffset(cluster: ReferenceCluster, wantedMs: number, slackMs
 test("a bump changes the node's clock until the fault ends", async () => {
   const { cluster, injector } = await start();
   for (const offsetMs of [5_000, -60_000]) {
-    const injected = await inject(injector, { f: "clock", who: ["n1"], skew: { kind: "bump", offsetMs } });
+    const injected = await inject(injector, {
+      f: "clock",
+      who: ["n1"],
+      skew: { kind: "bump", offsetMs },
+    });
     await expectOffset(cluster, offsetMs, 100);
-    expect(await undo(injected)).toMatch(/^n1's clock was [\d]+ ms (ahead|behind), then \d{1,3} ms/);
+    expect(await undo(injected)).toMatch(
+      /^n1's clock was [\d]+ ms (ahead|behind), then \d{1,3} ms/,
+    );
     await expectOffset(cluster, 0, 100);
   }
 });
@@ -108,8 +130,9 @@ test("a strobe alternates between two offsets, and a rate makes the clock drift"
     skew: { kind: "strobe", offsetMs: 9_000, periodMs: 100 },
   });
   const offsets = new Set<string>();
-  for (let i = 0; i < 400 && offsets.size < 2; i++)
+  for (let i = 0; i < 400 && offsets.size < 2; i++) {
     offsets.add((await offset(cluster)).most > 4_500 ? "ahead" : "right");
+  }
   expect(offsets.size).toBe(2);
   expect(await undo(strobe)).toMatch(/[1-9]\d* times$/);
   const rate = await inject(injector, { f: "clock", who: ["n1"], skew: { kind: "rate", rate: 3 } });
@@ -136,7 +159,9 @@ test("a full, read-only or failing disk ends the node, which restarts after the 
       await write(cluster, 2).catch(() => null);
       await sleep(20);
     }
-    expect(await undo(injected)).toMatch(/^n1 had [1-9]\d* disk calls affected, exited and was restarted$/);
+    expect(await undo(injected)).toMatch(
+      /^n1 had [1-9]\d* disk calls affected, exited and was restarted$/,
+    );
     expect(await write(cluster, 1)).toMatchObject({ ok: true });
     expect(await read(cluster)).toBe(1);
   }
@@ -158,7 +183,11 @@ test("a slow fsync delays writes but not reads", async () => {
 test("synced writes survive the loss of unsynced ones, and a torn write is removed", async () => {
   const { cluster, injector, log } = await start();
   expect(await write(cluster, 1)).toMatchObject({ ok: true });
-  const lost = await injector.inject({ f: "damage", who: ["n1"], damage: { kind: "lose-unsynced" } });
+  const lost = await injector.inject({
+    f: "damage",
+    who: ["n1"],
+    damage: { kind: "lose-unsynced" },
+  });
   expect(lost).toMatchObject({ kind: "unsupported", why: "nothing to damage" });
   expect(await read(cluster)).toBe(1);
 
@@ -171,14 +200,20 @@ test("synced writes survive the loss of unsynced ones, and a torn write is remov
   const before = statSync(log).size;
   const unacknowledged = write(cluster, 2).catch(() => null);
   for (let i = 0; i < 1000 && statSync(log).size === before; i++) await sleep(10);
-  const crash = await inject(injector, { f: "damage", who: ["n1"], damage: { kind: "lose-unsynced" } });
+  const crash = await inject(injector, {
+    f: "damage",
+    who: ["n1"],
+    damage: { kind: "lose-unsynced" },
+  });
   expect(await unacknowledged).toBe(null);
   expect(await undo(crash)).toContain("which were not synced, restarted with the remaining data");
   expect(await read(cluster)).toBe(1);
   await slow.undo();
 
   const torn = await inject(injector, { f: "damage", who: ["n1"], damage: { kind: "torn" } });
-  expect(await undo(torn)).toMatch(/appended \d+ bytes of an incomplete write, restarted with the remaining data$/);
+  expect(await undo(torn)).toMatch(
+    /appended \d+ bytes of an incomplete write, restarted with the remaining data$/,
+  );
   expect(await read(cluster)).toBe(1);
 });
 
@@ -186,7 +221,11 @@ test("a node rejects a log that is damaged in the middle, and its files are rest
   const { cluster, injector, log } = await start();
   for (let i = 1; i <= 20; i++) await write(cluster, i);
   const before = readFileSync(log, "utf8");
-  const injected = await inject(injector, { f: "damage", who: ["n1"], damage: { kind: "flip", bits: 40 } });
+  const injected = await inject(injector, {
+    f: "damage",
+    who: ["n1"],
+    damage: { kind: "flip", bits: 40 },
+  });
   expect(await cluster.nodes[0]!.state()).toBe("gone");
   expect(await undo(injected)).toMatch(/flipped 40 bits at byte .*, did not start: /);
   // The node appends a record at every start.
@@ -199,7 +238,9 @@ test("a node starts with a truncated log or wiped disk, without the acknowledged
   for (let i = 1; i <= 5; i++) await write(cluster, i);
   const damage: Damage = { kind: "truncate", bytes: 60 };
   const truncated = await inject(injector, { f: "damage", who: ["n1"], damage });
-  expect(await undo(truncated)).toMatch(/truncated the last 60 of \d+ used bytes, restarted with the remaining data$/);
+  expect(await undo(truncated)).toMatch(
+    /truncated the last 60 of \d+ used bytes, restarted with the remaining data$/,
+  );
   expect([1, 2, 3, 4]).toContain(await read(cluster));
   const wiped = await inject(injector, { f: "wipe", who: ["n1"] });
   expect(await undo(wiped)).toMatch(/[1-9]\d* bytes wiped, restarted with the remaining data$/);

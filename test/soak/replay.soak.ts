@@ -24,8 +24,12 @@ test("two runs of one schedule have the same faults at the same times within 50 
   };
   const first = timesIn(await run("--nemesis", "partition,pause,delay", "--seed", "11"));
   const again = timesIn(await run("--faults", join(out, "latest"), "--seed", "12"));
-  const differencesMs = [...first].map(([name, ms]) => Math.abs(ms - (again.get(name) ?? Number.POSITIVE_INFINITY)));
-  console.log(`${differencesMs.length} events, at most ${Math.max(...differencesMs).toFixed(1)} ms apart`);
+  const differencesMs = [...first].map(([name, ms]) =>
+    Math.abs(ms - (again.get(name) ?? Number.POSITIVE_INFINITY)),
+  );
+  console.log(
+    `${differencesMs.length} events, at most ${Math.max(...differencesMs).toFixed(1)} ms apart`,
+  );
   expect(differencesMs.length).toBeGreaterThan(6);
   expect(Math.max(...differencesMs)).toBeLessThanOrEqual(50);
 });

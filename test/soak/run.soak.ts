@@ -8,14 +8,37 @@ const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: str
 
 test("a leader with majority writes is valid under partition, kill and pause, and its run directory is complete", async () => {
   const out = freshDir();
-  const flags = ["run", "--nemesis", "partition,kill,pause", "--time-limit", "5", "--out", out, "--json"];
-  const run = await repeatUntil(isDecided, async (seed) => kvtest([...flags, "--seed", String(seed)]), 3);
+  const flags = [
+    "run",
+    "--nemesis",
+    "partition,kill,pause",
+    "--time-limit",
+    "5",
+    "--out",
+    out,
+    "--json",
+  ];
+  const run = await repeatUntil(
+    isDecided,
+    async (seed) => kvtest([...flags, "--seed", String(seed)]),
+    3,
+  );
   const verdict = jsonOf(run.stdout);
   expect(
     [run.exitCode, verdict.status],
-    run.stderr + JSON.stringify(verdict.verdicts.map(({ checker, status, because }) => [checker, status, because])),
+    run.stderr +
+      JSON.stringify(
+        verdict.verdicts.map(({ checker, status, because }) => [checker, status, because]),
+      ),
   ).toEqual([0, "valid"]);
-  for (const file of ["config.json", "faults.json", "history.jsonl", "verdict.json", "report.html", "logs/n1.log"]) {
+  for (const file of [
+    "config.json",
+    "faults.json",
+    "history.jsonl",
+    "verdict.json",
+    "report.html",
+    "logs/n1.log",
+  ]) {
     expect([file, existsSync(join(verdict.dir, file))]).toEqual([file, true]);
   }
   const kinds = new Set(

@@ -1,4 +1,7 @@
-/** SIGKILL at random moments of a run in sandboxes, from its set-up to its faults, as an ordinary user. */
+/**
+ * SIGKILL at random moments of a run in sandboxes, from its set-up to its faults, as an ordinary
+ * user.
+ */
 
 import { spawn } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -13,7 +16,8 @@ import { freshDir } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
 
 const ROUNDS = 30;
-const FAULTS = "at 0s pause n1 for 60s; at 0s isolate n2 for 60s; at 0s starve n3 share=0.5 for 60s";
+const FAULTS =
+  "at 0s pause n1 for 60s; at 0s isolate n2 for 60s; at 0s starve n3 share=0.5 for 60s";
 /** Programs that appear one after the other: the probe, the network, the sandboxes, the nodes. */
 const STAGES = ["unshare", "nsenter", "cat", "etcd", "stopped"] as const;
 
@@ -25,8 +29,13 @@ test("SIGKILL leaves no process, namespace, mount or device, and bystanders alon
       writeFileSync(join(dir, "precious"), "precious");
       // Everything that the run starts inherits its home. Namespaces end with their last process.
       const listOwn = async () =>
-        (await listProcesses()).filter((one) => !hasEnded(one) && readVariable(one.pid, "HOME") === dir);
-      const running = kvtestAsUser(["run", "--db", "etcd", "--time-limit", "90", "--faults", FAULTS], dir);
+        (await listProcesses()).filter(
+          (one) => !hasEnded(one) && readVariable(one.pid, "HOME") === dir,
+        );
+      const running = kvtestAsUser(
+        ["run", "--db", "etcd", "--time-limit", "90", "--faults", FAULTS],
+        dir,
+      );
       const stage = round % STAGES.length;
       const hasReached = async () =>
         (await listOwn()).some(({ name, state }) =>
@@ -38,11 +47,11 @@ test("SIGKILL leaves no process, namespace, mount or device, and bystanders alon
       await expect.poll(listOwn, { timeout: 60_000, message: `round ${round}` }).toEqual([]);
       expect(readFileSync("/proc/self/mounts", "utf8")).not.toContain(dir);
       expect(JSON.stringify(networkInterfaces())).not.toContain("198.18.0.254");
-      expect([readFileSync(join(dir, "precious"), "utf8"), bystander.exitCode, bystander.signalCode]).toEqual([
-        "precious",
-        null,
-        null,
-      ]);
+      expect([
+        readFileSync(join(dir, "precious"), "utf8"),
+        bystander.exitCode,
+        bystander.signalCode,
+      ]).toEqual(["precious", null, null]);
       rmSync(dir, { recursive: true });
       console.log(`round ${round + 1}: killed after ${STAGES[stage]}, nothing is left`);
     }

@@ -1,4 +1,7 @@
-/** The trials that combine faults or change the load find the defects that need them, and do not accuse the correct store. */
+/**
+ * The trials that combine faults or change the load find the defects that need them, and do not
+ * accuse the correct store.
+ */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,7 +13,13 @@ const defineDatabase = (store: string) => ({
   name: "raft",
   start: {
     command: "node",
-    args: [join(import.meta.dirname, `../run/${store}-store.mjs`), "{name}", "{port}", "{data}", "{peers}"],
+    args: [
+      join(import.meta.dirname, `../run/${store}-store.mjs`),
+      "{name}",
+      "{port}",
+      "{data}",
+      "{peers}",
+    ],
   },
   http: {
     read: { path: "/kv/{key}" },
@@ -26,13 +35,18 @@ function runGate({ store = "raft", bug = "", seed = 1 }, ...args: readonly strin
   const database = defineDatabase(store);
   const dir = freshDir();
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run: { rate: 200 } }));
-  return runInProject(dir, ["ci", "--quiet", "--fail-fast", "--seed", String(seed), ...args], { BUGS: bug });
+  return runInProject(dir, ["ci", "--quiet", "--fail-fast", "--seed", String(seed), ...args], {
+    BUGS: bug,
+  });
 }
 
-test.each(["raft", "pre-vote"])("the store %s without a defect passes the whole plan", async (store) => {
-  const { exitCode, output } = await runGate({ store });
-  expect(exitCode, output).toBe(0);
-});
+test.each(["raft", "pre-vote"])(
+  "the store %s without a defect passes the whole plan",
+  async (store) => {
+    const { exitCode, output } = await runGate({ store });
+    expect(exitCode, output).toBe(0);
+  },
+);
 
 /** These defects are races, which a trial wins in most runs. */
 const SEEDS = 6;
@@ -46,13 +60,15 @@ test.each([
   ["retry-at-new-leader", "late replies"],
 ])("%s is found by the trial %s", async (bug, trial) => {
   const codes: (number | undefined)[] = [];
-  while (codes.length < SEEDS && !codes.includes(1))
+  while (codes.length < SEEDS && !codes.includes(1)) {
     codes.push((await runGate({ bug, seed: codes.length + 1 }, "--only", trial)).exitCode);
+  }
   console.log(`${bug}: exit codes ${codes.join(", ")}`);
   expect(codes).toContain(1);
 });
 
-// The defect forgets-vote is missing, because its trial wins the race in only about one run of fifteen.
+// The defect forgets-vote is missing, because its trial wins the race in only about one run of
+// fifteen.
 test.each([
   "commits-stale-tail",
   "skips-timed-out-write",
@@ -63,8 +79,9 @@ test.each([
   "unknown-is-refused",
 ])("%s is found by the whole plan", async (bug) => {
   const codes: (number | undefined)[] = [];
-  while (codes.length < SEEDS && !codes.includes(1))
+  while (codes.length < SEEDS && !codes.includes(1)) {
     codes.push((await runGate({ store: "pre-vote", bug, seed: codes.length + 1 })).exitCode);
+  }
   console.log(`${bug}: exit codes ${codes.join(", ")}`);
   expect(codes).toContain(1);
 });

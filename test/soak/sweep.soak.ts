@@ -8,7 +8,17 @@ import { freshDir, kvtest } from "../cli/kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 
-const QUORUMS = ["sweep", "--mode", "quorum", "--nodes", "3", "--read-quorum", "1..2", "--write-quorum", "1..2"];
+const QUORUMS = [
+  "sweep",
+  "--mode",
+  "quorum",
+  "--nodes",
+  "3",
+  "--read-quorum",
+  "1..2",
+  "--write-quorum",
+  "1..2",
+];
 const CALM = [
   "--set",
   "read-repair=off",
@@ -31,10 +41,18 @@ test.each([
 
 test("a sweep measures the staleness of every quorum", async () => {
   const dir = freshDir();
-  const { exitCode, stdout } = await kvtest([...QUORUMS, ...CALM, "--time-limit", "4", "--seed", "3", "--json"], dir);
+  const { exitCode, stdout } = await kvtest(
+    [...QUORUMS, ...CALM, "--time-limit", "4", "--seed", "3", "--json"],
+    dir,
+  );
   expect(exitCode).toBe(1);
   const report = JSON.parse(stdout) as SweepOutput;
-  expect(report.settings.map(({ name }) => name)).toEqual(["R=1 W=1", "R=2 W=1", "R=1 W=2", "R=2 W=2"]);
+  expect(report.settings.map(({ name }) => name)).toEqual([
+    "R=1 W=1",
+    "R=2 W=1",
+    "R=1 W=2",
+    "R=2 W=2",
+  ]);
   const share = (n: number): number => report.settings[n]?.properties[0]?.amount ?? Number.NaN;
   // R=1 W=1 is measurably stale. Overlapping quorums are not.
   expect(share(0)).toBeGreaterThan(0.05);

@@ -1,6 +1,17 @@
-/** Installs versions of databases for the soak tests, without root, into a cache that later runs use again. */
+/**
+ * Installs versions of databases for the soak tests, without root, into a cache that later runs use
+ * again.
+ */
 
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -12,7 +23,11 @@ export interface Version {
   readonly debian?: string;
 }
 
-const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "kvtest", "versions");
+const CACHE = join(
+  process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
+  "kvtest",
+  "versions",
+);
 
 /** The folder with the programs, for `--db-bin`. */
 export async function install(wanted: Version): Promise<string> {
@@ -21,7 +36,9 @@ export async function install(wanted: Version): Promise<string> {
   if (!existsSync(done)) {
     mkdirSync(CACHE, { recursive: true });
     rmSync(dir, { recursive: true, force: true });
-    await (wanted.debian === undefined ? installFromConda(wanted, dir) : unpackFromDebian(wanted, dir));
+    await (wanted.debian === undefined
+      ? installFromConda(wanted, dir)
+      : unpackFromDebian(wanted, dir));
     writeFileSync(done, "");
   }
   return ["bin", "usr/sbin", "usr/bin"].map((folder) => join(dir, folder)).find(existsSync)!;
@@ -30,25 +47,38 @@ export async function install(wanted: Version): Promise<string> {
 const installFromConda = ({ package: name, version }: Version, dir: string) =>
   execa`micromamba create --yes --quiet --prefix ${dir} --override-channels --channel conda-forge ${name}=${version}`;
 
-/** For programs without libraries of their own. Uses the machine's mirror, but not its list of packages. */
-async function unpackFromDebian({ package: name, version, debian = "" }: Version, dir: string): Promise<void> {
+/**
+ * For programs without libraries of their own. Uses the machine's mirror, but not its list of
+ * packages.
+ */
+async function unpackFromDebian(
+  { package: name, version, debian = "" }: Version,
+  dir: string,
+): Promise<void> {
   const { stdout } = await execa`apt-get indextargets --format $(REPO_URI) ${"Label: Debian"}`;
   const cwd = mkdtempSync(`${dir}-`);
   try {
     mkdirSync(join(cwd, "lists/partial"), { recursive: true });
     const key = "[signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]";
-    writeFileSync(join(cwd, "sources.list"), `deb ${key} ${stdout.split("\n")[0]} ${debian} main\n`);
+    writeFileSync(
+      join(cwd, "sources.list"),
+      `deb ${key} ${stdout.split("\n")[0]} ${debian} main\n`,
+    );
     const places = {
       "Etc::SourceList": "sources.list",
       "Etc::SourceParts": "none",
       "State::Lists": "lists",
       Cache: ".",
     };
-    const options = Object.entries(places).map(([option, path]) => `-oDir::${option}=${join(cwd, path)}`);
+    const options = Object.entries(places).map(
+      ([option, path]) => `-oDir::${option}=${join(cwd, path)}`,
+    );
     await execa({ cwd })`apt-get ${options} update`;
     await execa({ cwd })`apt-get ${options} download ${name}/${debian}`;
     const file = readdirSync(cwd).find((one) => one.startsWith(`${name}_${version}-`));
-    if (file === undefined) throw new Error(`Debian ${debian} does not have ${name} ${version} any more`);
+    if (file === undefined) {
+      throw new Error(`Debian ${debian} does not have ${name} ${version} any more`);
+    }
     await execa({ cwd })`dpkg-deb --extract ${file} files`;
     renameSync(join(cwd, "files"), dir);
   } finally {

@@ -1,7 +1,8 @@
 import { defineConfig } from "vitest/config";
 import { UNIT_TESTS } from "../unit.config.js";
 
-// Runs for hours: real clusters, and the unit tests with new seeds. `npm run soak -- modes` runs one file.
+// Runs for hours: real clusters, and the unit tests with new seeds. `npm run soak -- modes` runs
+// one file.
 export default defineConfig({
   test: {
     include: ["test/soak/**/*.soak.ts", ...UNIT_TESTS],

@@ -9,14 +9,27 @@ const TRANSACTIONAL = [...WORKLOADS.values()]
   .map((preset) => preset())
   .flatMap(({ name, mapping, check }) => (mapping && check ? { workload: name, check } : []));
 
-type RunResult = readonly [exitCode: number | undefined, because: string, witness: readonly number[]];
+type RunResult = readonly [
+  exitCode: number | undefined,
+  because: string,
+  witness: readonly number[],
+];
 
 async function runOnce(seed: number, flags: readonly string[]): Promise<RunResult> {
   const out = freshDir();
-  const { exitCode, stdout } = await kvtest(["run", ...flags, "--seed", String(seed), "--out", out, "--json"]);
+  const { exitCode, stdout } = await kvtest([
+    "run",
+    ...flags,
+    "--seed",
+    String(seed),
+    "--out",
+    out,
+    "--json",
+  ]);
   expect(listProcesses(out)).toEqual([]);
   const verdict = JSON.parse(stdout) as RunVerdict;
-  const witness = verdict.verdicts.find(({ checker }) => checker === verdict.claims[0])?.witness ?? [];
+  const witness =
+    verdict.verdicts.find(({ checker }) => checker === verdict.claims[0])?.witness ?? [];
   return [exitCode, verdict.because, witness];
 }
 
@@ -27,7 +40,10 @@ const runDecided = (...flags: readonly string[]): Promise<RunResult> =>
     (seed) => runOnce(seed, flags),
     4,
   );
-/** Repeats the run with other seeds until it is invalid: on a busy machine, operations may not overlap. */
+/**
+ * Repeats the run with other seeds until it is invalid: on a busy machine, operations may not
+ * overlap.
+ */
 const firstInvalid = (...flags: readonly string[]): Promise<RunResult> =>
   repeatUntil(
     ([exitCode]) => exitCode === 1,
@@ -40,7 +56,8 @@ for (const { workload, check } of TRANSACTIONAL) {
     const flags = ["--workload", workload, "--time-limit", "1.5"];
     const checker = checkerForWorkload(check.name) ?? "";
     // By default, a run claims only the guarantees of the selected isolation level.
-    const claim = checker === "isolation" ? ["--expect", "strict-serializable"] : ["--expect", checker];
+    const claim =
+      checker === "isolation" ? ["--expect", "strict-serializable"] : ["--expect", checker];
     const weak = ["--isolation", "read-committed", ...claim];
     const [bad, good] = await Promise.all([firstInvalid(...flags, ...weak), runDecided(...flags)]);
     expect(bad).toEqual([1, expect.stringContaining(`${checker}: `), bad[2]]);
@@ -50,7 +67,16 @@ for (const { workload, check } of TRANSACTIONAL) {
 }
 
 /** Followers serve read-only transactions, with different replication delays. */
-const LAGGING = ["--read-from", "any", "--write-quorum", "0", "--replication-delay", "1..200", "--time-limit", "2"];
+const LAGGING = [
+  "--read-from",
+  "any",
+  "--write-quorum",
+  "0",
+  "--replication-delay",
+  "1..200",
+  "--time-limit",
+  "2",
+];
 
 const runLagging = (workloads: readonly string[], run = runDecided) =>
   Promise.all(

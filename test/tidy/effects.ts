@@ -5,7 +5,11 @@ import { PURE } from "./imports.js";
 import { isCode, isIn, lineOf, type Rule, type Source, syntaxOf, walk } from "./source.js";
 
 /** Except for src/cli, these are separate programs, whose output kvtest reads. */
-const MAY_PRINT: readonly string[] = ["src/cli", "src/reference/server/main", "src/cluster/host-agent"];
+const MAY_PRINT: readonly string[] = [
+  "src/cli",
+  "src/reference/server/main",
+  "src/cluster/host-agent",
+];
 const PRINTING = /^console\.|^process\.(stdout|stderr)$/;
 
 /** Only src/cli prints. Other code returns values. */
@@ -35,18 +39,29 @@ const UNSEEDED: { readonly [path: string]: string } = {
 
 export const draws: Rule = (source) =>
   shipped(source) && !Object.hasOwn(UNSEEDED, source.path)
-    ? uses(source, /^Math\.random$/, (what) => `uses ${what}: random numbers must come from the seed`)
+    ? uses(
+        source,
+        /^Math\.random$/,
+        (what) => `uses ${what}: random numbers must come from the seed`,
+      )
     : [];
 
-const shipped = (source: Source): boolean => isCode(source) && /^(checker|nemesis|src)\//.test(source.path);
+const shipped = (source: Source): boolean =>
+  isCode(source) && /^(checker|nemesis|src)\//.test(source.path);
 
-function uses(source: Source, pattern: RegExp, describe: (what: string) => string): readonly string[] {
+function uses(
+  source: Source,
+  pattern: RegExp,
+  describe: (what: string) => string,
+): readonly string[] {
   const syntax = syntaxOf(source);
   const problems: string[] = [];
   walk(syntax, (node) => {
     if (!ts.isPropertyAccessExpression(node)) return;
     const what = `${node.expression.getText(syntax)}.${node.name.text}`;
-    if (pattern.test(what)) problems.push(`${source.path}:${lineOf(syntax, node)}: ${describe(what)}`);
+    if (pattern.test(what)) {
+      problems.push(`${source.path}:${lineOf(syntax, node)}: ${describe(what)}`);
+    }
   });
   return problems;
 }

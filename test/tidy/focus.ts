@@ -24,15 +24,20 @@ export const focus: Rule = (source) => {
   return problems;
 };
 
-/** `npm test` is the same on every machine, so only system tests may depend on what is installed. */
+/**
+ * `npm test` is the same on every machine, so only system tests may depend on what is installed.
+ */
 export const unconditional: Rule = (source) => {
   if (!source.path.endsWith(".test.ts")) return [];
   const syntax = syntaxOf(source);
   const problems: string[] = [];
   walk(syntax, (node) => {
     if (!ts.isPropertyAccessExpression(node) || !TEST.test(node.expression.getText(syntax))) return;
-    if (["skip", "skipIf", "runIf", "todo"].includes(node.name.text))
-      problems.push(`${source.path}:${lineOf(syntax, node)}: a test that may be skipped belongs into *.system.ts`);
+    if (["skip", "skipIf", "runIf", "todo"].includes(node.name.text)) {
+      problems.push(
+        `${source.path}:${lineOf(syntax, node)}: a test that may be skipped belongs into *.system.ts`,
+      );
+    }
   });
   return problems;
 };

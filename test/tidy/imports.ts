@@ -52,7 +52,8 @@ const PARTS = [...LEVELS.flat(), ...Object.keys(ONLY)].toSorted((a, b) => b.leng
 
 const partOf = (path: string): string | null => PARTS.find((part) => isIn(path, part)) ?? null;
 /** A part inside a part with a level has the same level. */
-const levelOf = (path: string): number => LEVELS.findIndex((level) => level.some((part) => isIn(path, part)));
+const levelOf = (path: string): number =>
+  LEVELS.findIndex((level) => level.some((part) => isIn(path, part)));
 
 /** All imported modules: import, export from, import(), and import("...") in types. */
 function importsOf(source: Source): readonly string[] {
@@ -60,9 +61,11 @@ function importsOf(source: Source): readonly string[] {
   walk(syntaxOf(source), (node) => {
     let named: ts.Expression | undefined;
     if (ts.isImportDeclaration(node) || ts.isExportDeclaration(node)) named = node.moduleSpecifier;
-    else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) named = node.argument.literal;
-    else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword)
+    else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument)) {
+      named = node.argument.literal;
+    } else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) {
       named = node.arguments[0];
+    }
 
     if (named !== undefined && ts.isStringLiteralLike(named)) names.push(named.text);
   });
@@ -76,7 +79,10 @@ export const imports: Rule = (source) => {
   return importsOf(source)
     .map((name) => [name, findProblem(name)] as const)
     .filter(([, reason]) => reason !== null)
-    .map(([name, reason]) => `${source.path}: may not import ${name}${reason === "" ? "" : ` (${reason})`}`);
+    .map(
+      ([name, reason]) =>
+        `${source.path}: may not import ${name}${reason === "" ? "" : ` (${reason})`}`,
+    );
 };
 
 function external(from: string, name: string): string | null {
@@ -94,11 +100,16 @@ function relative(from: string, name: string): string | null {
   if (Object.hasOwn(PRIVATE, to) && PRIVATE[to] !== from) return `only ${PRIVATE[to]} does`;
   const [importer, imported] = [partOf(from), partOf(to)];
   if (importer === null) return from.startsWith("src/") ? "this part has no level" : null;
-  if (imported === null)
-    return to.startsWith("src/") ? "the imported part has no level" : "outside of the source folders";
+  if (imported === null) {
+    return to.startsWith("src/")
+      ? "the imported part has no level"
+      : "outside of the source folders";
+  }
   if (importer === imported) return null;
   const only = ONLY[importer];
-  if (only !== undefined) return only.includes(imported) ? null : `${importer} may import only ${only.join(", ")}`;
+  if (only !== undefined) {
+    return only.includes(imported) ? null : `${importer} may import only ${only.join(", ")}`;
+  }
   if (imported === SERVER) return "the replica is another program";
   const [own, level] = [levelOf(from), levelOf(to)];
   return isIn(imported, importer) || level < own
@@ -129,6 +140,9 @@ export const packages =
         .filter((name) => shipped || name.split("/")[0] !== manifest.name)
         .map((name) => name.split("/", name.startsWith("@") ? 2 : 1).join("/"))
         .filter((name) => !Object.hasOwn(present, name))
-        .map((name) => `${source.path}: imports ${name}, which is not among the ${shipped ? "" : "dev"}dependencies`)
+        .map(
+          (name) =>
+            `${source.path}: imports ${name}, which is not among the ${shipped ? "" : "dev"}dependencies`,
+        )
     );
   };

@@ -12,10 +12,14 @@ export const names: Rule = (source) => {
   const folders = posix.dirname(source.path).split("/");
   if (!isCode(source)) return [];
   for (const name of [file, ...folders]) {
-    if (EMPTY_WORDS.test(name)) problems.push(`${source.path}: "${name}" does not describe the content`);
+    if (EMPTY_WORDS.test(name)) {
+      problems.push(`${source.path}: "${name}" does not describe the content`);
+    }
   }
   if (file === "index" && !ENTRY_POINTS.includes(source.path)) {
-    problems.push(`${source.path}: only entry points are called index (${ENTRY_POINTS.join(", ")})`);
+    problems.push(
+      `${source.path}: only entry points are called index (${ENTRY_POINTS.join(", ")})`,
+    );
   }
   return problems;
 };

@@ -34,4 +34,5 @@ export function walk(node: ts.Node, visit: (node: ts.Node) => void): void {
 }
 
 /** Whether the file is in this folder, or is this file. The part has no file extension. */
-export const isIn = (path: string, part: string): boolean => path === `${part}.ts` || path.startsWith(`${part}/`);
+export const isIn = (path: string, part: string): boolean =>
+  path === `${part}.ts` || path.startsWith(`${part}/`);

@@ -2,7 +2,9 @@
 
 import type { Rule } from "./source.js";
 
-/** Old names and their replacements. Ordinary words are not listed, because they have other uses. */
+/**
+ * Old names and their replacements. Ordinary words are not listed, because they have other uses.
+ */
 const OLD_NAMES: { readonly [old: string]: string } = {
   asUsual: "a verb",
   bitten: "took effect",
@@ -29,7 +31,9 @@ export const words: Rule = ({ path, text }) =>
     ? []
     : text.split("\n").flatMap((line, i) =>
         Array.from(line.matchAll(PATTERN), ([old]) => {
-          const name = Object.keys(OLD_NAMES).find((known) => known.toLowerCase() === old.toLowerCase())!;
+          const name = Object.keys(OLD_NAMES).find(
+            (known) => known.toLowerCase() === old.toLowerCase(),
+          )!;
           return `${path}:${i + 1}: "${old}": write ${OLD_NAMES[name]}`;
         }),
       );

@@ -36,7 +36,11 @@ const next = (name, [target]) => {
   if (isOwn || target instanceof URL || (typeof target === "number" && target <= 2)) return null;
   if (isRepeated(name) || ++calls !== FAILING) return null;
   report(`call ${calls} fails: ${name} ${target}`);
-  return Object.assign(new Error(`EIO: i/o error, ${name} '${target}'`), { code: "EIO", errno: -5, syscall: name });
+  return Object.assign(new Error(`EIO: i/o error, ${name} '${target}'`), {
+    code: "EIO",
+    errno: -5,
+    syscall: name,
+  });
 };
 
 /** Whether a synchronous call is in progress: `writeFileSync` calls `openSync`, in some versions of Node. */
@@ -51,7 +55,9 @@ function patch(object, name, fail) {
     isNested = name.endsWith("Sync");
     try {
       if (error === null) return original.apply(this, args);
-      if (name === "writeFileSync") original(args[0], args[1].slice(0, args[1].length / 2), args[2]);
+      if (name === "writeFileSync") {
+        original(args[0], args[1].slice(0, args[1].length / 2), args[2]);
+      }
       if (name === "writeSync") original(args[0], args[1].slice(args[2] ?? 0, args[1].length / 2));
     } finally {
       isNested = false;

@@ -1,4 +1,7 @@
-/** Runs kvtest once for each of its file system calls, and lets that call fail. The idea is that of curl's torture tests. */
+/**
+ * Runs kvtest once for each of its file system calls, and lets that call fail. The idea is that of
+ * curl's torture tests.
+ */
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -25,13 +28,23 @@ async function runWithFailure(args: readonly string[], call: number): Promise<Fa
   const out = join(freshDir(), "runs");
   const command = ["--require", preload, program, ...args, "--out", out];
   const env = { KVTEST_FAIL_CALL: String(call) };
-  const { exitCode, stdout, stderr } = await execa(process.execPath, command, { reject: false, env });
-  return { out, exitCode, stdout, stderr, calls: Number(/file system calls: (\d+)/.exec(stderr)?.[1] ?? 0) };
+  const { exitCode, stdout, stderr } = await execa(process.execPath, command, {
+    reject: false,
+    env,
+  });
+  return {
+    out,
+    exitCode,
+    stdout,
+    stderr,
+    calls: Number(/file system calls: (\d+)/.exec(stderr)?.[1] ?? 0),
+  };
 }
 
 /**
- * Expects that every run with a failing call has the exit code of the run without failures, or 254, and that no file is
- * incomplete and no process is left. Returns the number of runs with and without a verdict.
+ * Expects that every run with a failing call has the exit code of the run without failures, or 254,
+ * and that no file is incomplete and no process is left. Returns the number of runs with and
+ * without a verdict.
  */
 export async function torture(
   args: readonly string[],
@@ -51,7 +64,9 @@ export async function torture(
       count[run.exitCode === exitCode ? "withVerdict" : "withoutVerdict"]++;
       expect(findDamage(run.out), run.stderr).toEqual([]);
       // The guardian of the nodes exits a moment after kvtest.
-      await expect.poll(() => listProcesses(run.out), { timeout: 10_000, message: run.stderr }).toEqual([]);
+      await expect
+        .poll(() => listProcesses(run.out), { timeout: 10_000, message: run.stderr })
+        .toEqual([]);
     }
   };
   await Promise.all(Array.from({ length: PARALLEL }, worker));
@@ -60,7 +75,9 @@ export async function torture(
 
 /** Files that are incomplete, and faults that were not reverted. */
 function findDamage(out: string): readonly string[] {
-  const runs = existsSync(out) ? readdirSync(out).filter((name) => !["latest", "index.html"].includes(name)) : [];
+  const runs = existsSync(out)
+    ? readdirSync(out).filter((name) => !["latest", "index.html"].includes(name))
+    : [];
   return runs.flatMap((name) => {
     const dir = join(out, name);
     const files = readdirSync(dir);
@@ -71,7 +88,9 @@ function findDamage(out: string): readonly string[] {
 }
 
 const listOpenFaults = (dir: string): readonly string[] =>
-  listJournals(dir).flatMap((file) => readUndoJournal(file).open.map(({ undo }) => describeUndo(undo)));
+  listJournals(dir).flatMap((file) =>
+    readUndoJournal(file).open.map(({ undo }) => describeUndo(undo)),
+  );
 
 function isComplete(file: string): boolean {
   if (!/\.jsonl?$/.test(file)) return true;

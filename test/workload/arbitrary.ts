@@ -1,4 +1,7 @@
-/** Random generators built from all combinators, to test the generator laws. They need at least two threads. */
+/**
+ * Random generators built from all combinators, to test the generator laws. They need at least two
+ * threads.
+ */
 
 import * as fc from "fast-check";
 import { limit, timeLimit, untilOk, untilResult } from "../../src/workload/bounds.js";
@@ -52,7 +55,10 @@ const leaf = fc.oneof(
       generateStatefulOps<number>({
         seed,
         state: 0,
-        op: (n, _pick, thread, issued) => [{ f: "write", key: "y", value: [n, thread, issued] }, issued + 1],
+        op: (n, _pick, thread, issued) => [
+          { f: "write", key: "y", value: [n, thread, issued] },
+          issued + 1,
+        ],
       }),
     ),
   ),
@@ -60,10 +66,16 @@ const leaf = fc.oneof(
   fc.constant(sample("repeatOp", repeatOp({ f: "cas", key: "x", value: [1, 2] }))),
 );
 
-const one = (name: string, child: fc.Arbitrary<Sample>, wrap: (n: number, child: Generator) => Generator) =>
+const one = (
+  name: string,
+  child: fc.Arbitrary<Sample>,
+  wrap: (n: number, child: Generator) => Generator,
+) =>
   fc
     .tuple(counts, child)
-    .map(([n, { description, generator }]) => sample(`${name}(${n}, ${description})`, wrap(n, generator)));
+    .map(([n, { description, generator }]) =>
+      sample(`${name}(${n}, ${description})`, wrap(n, generator)),
+    );
 
 const many = (
   name: string,
@@ -88,7 +100,9 @@ export const trees: fc.Arbitrary<Sample> = fc.letrec<{ tree: Sample; node: Sampl
       one("limit", t, limit),
       one("timeLimit", t, (n, child) => timeLimit(n * 1e6, child)),
       one("untilOk", t, (_, child) => untilOk(child)),
-      one("untilResult", t, (n, child) => untilResult(child, (value) => n % 2 === 0 || value === null)),
+      one("untilResult", t, (n, child) =>
+        untilResult(child, (value) => n % 2 === 0 || value === null),
+      ),
       one("pace", t, (n, child) => pace(200 * (n + 1), child)),
       many("mix", t, (children, n) =>
         mix(
@@ -99,7 +113,9 @@ export const trees: fc.Arbitrary<Sample> = fc.letrec<{ tree: Sample; node: Sampl
       many("andThen", t, (children) => andThen(...children)),
       many("phases", t, (children) => phases(...children)),
       one("eachThread", t, (_, child) => eachThread(child)),
-      one("eachThread with limits", t, (n, child) => eachThread((thread) => limit(thread + n, child))),
+      one("eachThread with limits", t, (n, child) =>
+        eachThread((thread) => limit(thread + n, child)),
+      ),
       one("concurrentKeys", t, (n, child) =>
         concurrentKeys(
           2,
@@ -107,7 +123,9 @@ export const trees: fc.Arbitrary<Sample> = fc.letrec<{ tree: Sample; node: Sampl
           () => limit(3, child),
         ),
       ),
-      one("keySlots", leaf, (n, child) => keySlots({ seed: n, slots: n + 1, skew: 1, child: () => limit(2, child) })),
+      one("keySlots", leaf, (n, child) =>
+        keySlots({ seed: n, slots: n + 1, skew: 1, child: () => limit(2, child) }),
+      ),
     ),
   };
 }).tree;

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
 import { limit, timeLimit, untilOk } from "../../src/workload/bounds.js";
-import { generateOps, generateObservingOps, once, repeatOp } from "../../src/workload/generate-ops.js";
+import {
+  generateOps,
+  generateObservingOps,
+  once,
+  repeatOp,
+} from "../../src/workload/generate-ops.js";
 import type { GeneratorContext, Generator } from "../../src/workload/generator.js";
 import { concurrentKeys } from "../../src/workload/keys.js";
 import { mix } from "../../src/workload/mix.js";
@@ -11,7 +16,12 @@ import { andThen, phases } from "../../src/workload/sequence.js";
 import { keySlots } from "../../src/workload/slots.js";
 import { PENDING_STEP } from "../../src/workload/step.js";
 import { eachThread } from "../../src/workload/threads.js";
-import { atomicRegisters, unreliableStore, reliableStore, instantStore } from "./simulated-stores.js";
+import {
+  atomicRegisters,
+  unreliableStore,
+  reliableStore,
+  instantStore,
+} from "./simulated-stores.js";
 
 const MS = 1e6;
 const named = (f: string): Generator => repeatOp({ f, key: null, value: null });
@@ -21,8 +31,13 @@ const names = (generator: Generator, concurrency = 1, opsMax = 20) =>
   invoked(simulateHistory(generator, instantStore(), { concurrency, opsMax }))
     .map(({ f }) => f)
     .join("");
-const count = (events: readonly OpEvent[], f: string) => invoked(events).filter((event) => event.f === f).length;
-const at = (time: number, free = [0, 1], processes = [0, 1]): GeneratorContext => ({ time, free, processes });
+const count = (events: readonly OpEvent[], f: string) =>
+  invoked(events).filter((event) => event.f === f).length;
+const at = (time: number, free = [0, 1], processes = [0, 1]): GeneratorContext => ({
+  time,
+  free,
+  processes,
+});
 
 test("generateOps: operation n depends on n only, not on results", () => {
   const events = simulateHistory(
@@ -30,7 +45,9 @@ test("generateOps: operation n depends on n only, not on results", () => {
     unreliableStore(),
     { concurrency: 3, opsMax: 50 },
   );
-  expect(invoked(events).map(({ value }) => value)).toEqual(Array.from({ length: 50 }, (_, n) => n));
+  expect(invoked(events).map(({ value }) => value)).toEqual(
+    Array.from({ length: 50 }, (_, n) => n),
+  );
 });
 
 test("generateOps: all free processes are used", () => {
@@ -73,13 +90,19 @@ test("timeLimit: the time starts at the first call of next, even without an oper
 });
 
 test("timeLimit: one client with 1 ms per operation issues 10 operations in 10 ms", () => {
-  expect(simulateHistory(timeLimit(10 * MS, named("a")), reliableStore(MS), { concurrency: 1 })).toHaveLength(20);
+  expect(
+    simulateHistory(timeLimit(10 * MS, named("a")), reliableStore(MS), { concurrency: 1 }),
+  ).toHaveLength(20);
 });
 
 test("timeLimit: an overdue operation is not issued after the end", () => {
-  const { events, exhausted } = simulateGenerator(timeLimit(10 * MS, pace(1000, named("a"))), reliableStore(7 * MS), {
-    concurrency: 1,
-  });
+  const { events, exhausted } = simulateGenerator(
+    timeLimit(10 * MS, pace(1000, named("a"))),
+    reliableStore(7 * MS),
+    {
+      concurrency: 1,
+    },
+  );
   expect(invoked(events).map(({ time }) => time)).toEqual([0, 7 * MS]);
   expect(exhausted).toBe(true);
 });
@@ -87,7 +110,9 @@ test("timeLimit: an overdue operation is not issued after the end", () => {
 test("untilOk: ends only after a success of one of its own operations", () => {
   // With unreliableStore, operations return ok, fail and info in rotation.
   const both = (own: Generator) =>
-    simulateHistory(phases(limit(2, named("a")), untilOk(own)), unreliableStore(), { concurrency: 1 });
+    simulateHistory(phases(limit(2, named("a")), untilOk(own)), unreliableStore(), {
+      concurrency: 1,
+    });
   expect(count(both(named("b")), "b")).toBe(2);
   const foreign = untilOk(named("b")).update({
     index: 0,
@@ -123,7 +148,10 @@ test("pace: operation n is due at n / rate, even if the store is slow", () => {
 });
 
 test("pace: after a stall, all overdue operations are issued immediately, and the schedule continues", () => {
-  const stall = { ...reliableStore(MS), timing: (n: number) => ({ effectNs: n < 2 ? 35 * MS : 0, replyNs: 0 }) };
+  const stall = {
+    ...reliableStore(MS),
+    timing: (n: number) => ({ effectNs: n < 2 ? 35 * MS : 0, replyNs: 0 }),
+  };
   const events = simulateHistory(pace(100, limit(6, named("a"))), stall, { concurrency: 2 });
   expect(invoked(events).map(({ time }) => time / MS)).toEqual([0, 10, 35, 35, 40, 50]);
 });
@@ -170,16 +198,25 @@ test("andThen: runs generators in sequence, and their operations can overlap", (
   const both = andThen(limit(2, named("a")), limit(0, named("x")), limit(2, named("b")));
   expect(names(both)).toBe("aabb");
   const events = simulateHistory(both, reliableStore(MS), { concurrency: 3 });
-  expect(events.map(({ type, f }) => `${type} ${f}`).slice(0, 4)).toEqual(["invoke a", "invoke a", "invoke b", "ok a"]);
+  expect(events.map(({ type, f }) => `${type} ${f}`).slice(0, 4)).toEqual([
+    "invoke a",
+    "invoke a",
+    "invoke b",
+    "ok a",
+  ]);
 });
 
 test("andThen: ten thousand empty parts do not overflow the stack", () => {
-  expect(names(andThen(...Array.from({ length: 10_000 }, () => limit(0, never)), limit(1, named("a"))))).toBe("a");
+  expect(
+    names(andThen(...Array.from({ length: 10_000 }, () => limit(0, never)), limit(1, named("a")))),
+  ).toBe("a");
 });
 
 test("phases: a phase starts when all processes are free, and operations of different phases never overlap", () => {
   const three = phases(limit(5, named("a")), limit(5, named("b")), limit(5, named("c")));
-  const events = simulateHistory(three, atomicRegisters({ seed: 1, latencyNs: MS, lost: 0.3 }), { concurrency: 4 });
+  const events = simulateHistory(three, atomicRegisters({ seed: 1, latencyNs: MS, lost: 0.3 }), {
+    concurrency: 4,
+  });
   let open = 0;
   let phase = "a";
   for (const { type, f } of events) {
@@ -200,21 +237,26 @@ test("phases: time limits of a phase start with the phase", () => {
 });
 
 test("eachThread: runs a copy of the generator, or a separate one, on every thread", () => {
-  const copies = simulateHistory(eachThread(limit(3, named("a"))), unreliableStore(), { concurrency: 4 });
+  const copies = simulateHistory(eachThread(limit(3, named("a"))), unreliableStore(), {
+    concurrency: 4,
+  });
   const own = simulateHistory(
     eachThread((thread) => limit(thread, named("a"))),
     reliableStore(),
     { concurrency: 4 },
   );
   for (const thread of [0, 1, 2, 3]) {
-    const mine = (events: readonly OpEvent[]) => invoked(events).filter(({ process }) => process % 4 === thread).length;
+    const mine = (events: readonly OpEvent[]) =>
+      invoked(events).filter(({ process }) => process % 4 === thread).length;
     expect(mine(copies)).toBe(3);
     expect(mine(own)).toBe(thread);
   }
 });
 
 test("eachThread: a success ends only the copy of its thread", () => {
-  const tries = simulateHistory(eachThread(untilOk(named("a"))), unreliableStore(), { concurrency: 3 });
+  const tries = simulateHistory(eachThread(untilOk(named("a"))), unreliableStore(), {
+    concurrency: 3,
+  });
   const ends = tries.filter(({ type }) => type !== "invoke");
   for (const thread of [0, 1, 2]) {
     expect(ends.findLast(({ process }) => process % 3 === thread)?.type).toBe("ok");
@@ -228,7 +270,9 @@ test("concurrentKeys: each key belongs to one group of threads and is replaced b
     (i) => (i < 20 ? `k${i}` : null),
     () => limit(10, named("w")),
   );
-  const { events, exhausted } = simulateGenerator(keys, atomicRegisters({ seed: 1, lost: 0.2 }), { concurrency: 7 });
+  const { events, exhausted } = simulateGenerator(keys, atomicRegisters({ seed: 1, lost: 0.2 }), {
+    concurrency: 7,
+  });
   expect(exhausted).toBe(true);
   for (let i = 0; i < 20; i++) {
     const mine = invoked(events).filter(({ key }) => key === `k${i}`);
@@ -244,7 +288,9 @@ test("concurrentKeys: uses as many keys at a time as there are groups", () => {
     (i) => `k${i}`,
     () => limit(10, named("w")),
   );
-  const recent = invoked(simulateHistory(keys, reliableStore(MS), { concurrency: 6, opsMax: 300 })).slice(0, 6);
+  const recent = invoked(
+    simulateHistory(keys, reliableStore(MS), { concurrency: 6, opsMax: 300 }),
+  ).slice(0, 6);
   expect(new Set(recent.map(({ key }) => key))).toEqual(new Set(["k0", "k1", "k2"]));
 });
 
@@ -259,7 +305,9 @@ const countForeignEvents = (isOwn: (thread: number) => boolean) =>
 
 test("eachThread: each copy receives events of its own thread only", () => {
   const counters = eachThread((thread) => countForeignEvents((other) => other === thread));
-  const events = invoked(simulateHistory(counters, unreliableStore(), { concurrency: 4, opsMax: 200 }));
+  const events = invoked(
+    simulateHistory(counters, unreliableStore(), { concurrency: 4, opsMax: 200 }),
+  );
   expect(new Set(events.map(({ process }) => process % 4)).size).toBe(4);
   expect(events.filter(({ value }) => value !== 0)).toEqual([]);
 });
@@ -276,18 +324,25 @@ const listForeignKeys = (key: string) =>
 test("the generator of a key receives events of that key only", () => {
   for (const generator of [
     concurrentKeys(1, ["a", "b", "c"], (key) => limit(5, listForeignKeys(key))),
-    keySlots({ seed: 1, slots: 3, skew: 0, child: (number) => limit(5, listForeignKeys(`k${number}`)) }),
+    keySlots({
+      seed: 1,
+      slots: 3,
+      skew: 0,
+      child: (number) => limit(5, listForeignKeys(`k${number}`)),
+    }),
   ]) {
-    for (const { value } of invoked(simulateHistory(generator, reliableStore(), { concurrency: 2, opsMax: 100 }))) {
+    for (const { value } of invoked(
+      simulateHistory(generator, reliableStore(), { concurrency: 2, opsMax: 100 }),
+    )) {
       expect(value).toEqual([]);
     }
   }
 });
 
 test("keySlots: a child without operations causes an error instead of an endless loop", () => {
-  expect(() => names(keySlots({ seed: 1, slots: 2, skew: 0, child: () => limit(0, never) }))).toThrow(
-    "has no operation",
-  );
+  expect(() =>
+    names(keySlots({ seed: 1, slots: 2, skew: 0, child: () => limit(0, never) })),
+  ).toThrow("has no operation");
   expect(() =>
     names(
       concurrentKeys(

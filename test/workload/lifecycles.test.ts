@@ -16,7 +16,9 @@ const withFaults = (child: Generator): Generator => ({
   update: (event) => withFaults(child.update(event)),
 });
 
-/** The writes that succeed during one fault. `fails` gets the number of operations since it began. */
+/**
+ * The writes that succeed during one fault. `fails` gets the number of operations since it began.
+ */
 function listWritten(fails: (key: string | null, since: number) => boolean) {
   const store: SimulatedStore = {
     timing: () => ({ effectNs: OPERATION_NS, replyNs: 0 }),
@@ -28,7 +30,8 @@ function listWritten(fails: (key: string | null, since: number) => boolean) {
   const ops = generateOps(1, (n) => ({ f: n % 2 === 0 ? "read" : "write", key: "k", value: n }));
   const options = { concurrency: 1, opsMax: 2 * OPERATIONS_PER_FAULT };
   return simulateHistory(withFaults(addLifecycles(ops, true)), store, options).filter(
-    ({ f, type, time }) => f === "write" && type === "ok" && time > OPERATIONS_PER_FAULT * OPERATION_NS,
+    ({ f, type, time }) =>
+      f === "write" && type === "ok" && time > OPERATIONS_PER_FAULT * OPERATION_NS,
   );
 }
 

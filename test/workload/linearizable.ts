@@ -1,6 +1,6 @@
 /**
- * Checks by brute force whether the history of one register is linearizable. For short histories only. Shares no code
- * with the checker.
+ * Checks by brute force whether the history of one register is linearizable. For short histories
+ * only. Shares no code with the checker.
  */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
@@ -45,7 +45,10 @@ function apply({ f, argument, result }: Interval, value: Json): Json | undefined
   return from === value ? to : undefined;
 }
 
-/** Operations of unknown outcome have an open end. Failed operations and reads without a reply are left out. */
+/**
+ * Operations of unknown outcome have an open end. Failed operations and reads without a reply are
+ * left out.
+ */
 function intervals(events: readonly OpEvent[]): readonly Interval[] {
   const ops: Interval[] = [];
   for (const { index, process, type, f, value } of events) {

@@ -5,7 +5,13 @@ import { generateOps, repeatOp } from "../../src/workload/generate-ops.js";
 import type { Generator } from "../../src/workload/generator.js";
 import { simulateHistory, simulateGenerator, validateInvocation } from "./simulate-generator.js";
 import { PENDING_STEP } from "../../src/workload/step.js";
-import { atomicRegisters, unreliableStore, reliableStore, instantStore, staleRegisters } from "./simulated-stores.js";
+import {
+  atomicRegisters,
+  unreliableStore,
+  reliableStore,
+  instantStore,
+  staleRegisters,
+} from "./simulated-stores.js";
 import { isLinearizable } from "./linearizable.js";
 import { rounds } from "../rounds.js";
 
@@ -19,7 +25,10 @@ test("instantStore: every operation succeeds immediately", () => {
 });
 
 test("reliableStore: every operation succeeds after the same time, with all processes in use", () => {
-  const { events, time } = simulateGenerator(limit(6, reads), reliableStore(10), { concurrency: 2, startNs: 100 });
+  const { events, time } = simulateGenerator(limit(6, reads), reliableStore(10), {
+    concurrency: 2,
+    startNs: 100,
+  });
   expect(time).toBe(130);
   expect(ends(events).map((event) => event.time)).toEqual([110, 110, 120, 120, 130, 130]);
 });
@@ -46,7 +55,9 @@ test("each process has one open operation at a time and none after info, and ind
   const retired = new Set<number>();
   expect(events.map(({ index }) => index)).toEqual(events.map((_, i) => i));
   for (const { index, process, type } of events) {
-    if (retired.has(process) || open.has(process) !== (type !== "invoke")) throw new Error(`invalid event #${index}`);
+    if (retired.has(process) || open.has(process) !== (type !== "invoke")) {
+      throw new Error(`invalid event #${index}`);
+    }
     if (type === "invoke") open.add(process);
     else open.delete(process);
     if (type === "info") retired.add(process);
@@ -56,10 +67,16 @@ test("each process has one open operation at a time and none after info, and ind
 
 test("the simulation rejects an operation of a busy process, and a generator that waits without an open operation", () => {
   const ignoresBusy: Generator = {
-    next: ({ time }) => ({ kind: "op", op: { process: 0, f: "read", key: "x", value: null, time }, next: ignoresBusy }),
+    next: ({ time }) => ({
+      kind: "op",
+      op: { process: 0, f: "read", key: "x", value: null, time },
+      next: ignoresBusy,
+    }),
     update: () => ignoresBusy,
   };
-  expect(() => simulateHistory(ignoresBusy, reliableStore(), { concurrency: 2 })).toThrow("process 0 is not free");
+  expect(() => simulateHistory(ignoresBusy, reliableStore(), { concurrency: 2 })).toThrow(
+    "process 0 is not free",
+  );
   const idle: Generator = { next: () => PENDING_STEP, update: () => idle };
   expect(() => simulateHistory(idle, reliableStore(), { concurrency: 2 })).toThrow(
     "waits at 0 ns although no operation is open",
@@ -72,12 +89,12 @@ test("the simulation rejects an operation of a busy process, and a generator tha
 
 test("all problems of an operation are reported", () => {
   const context = { time: 0, free: [0], processes: [0, 1] };
-  expect(validateInvocation({ process: 0, f: "read", key: null, value: null, time: 0 }, context)).toEqual([]);
-  expect(validateInvocation({ process: 7, f: "", key: null, value: null, time: Number.NaN }, context)).toEqual([
-    "process 7 does not exist",
-    "f is empty",
-    "time is NaN, expected ns >= 0",
-  ]);
+  expect(
+    validateInvocation({ process: 0, f: "read", key: null, value: null, time: 0 }, context),
+  ).toEqual([]);
+  expect(
+    validateInvocation({ process: 7, f: "", key: null, value: null, time: Number.NaN }, context),
+  ).toEqual(["process 7 does not exist", "f is empty", "time is NaN, expected ns >= 0"]);
 });
 
 /** Eighteen operations of three clients on one register, with values 0 .. 2 or unique values. */
@@ -97,10 +114,18 @@ for (const unique of [false, true]) {
     let caught = 0;
     let withReads = 0;
     for (let seed = 0; seed < rounds(600); seed++) {
-      const atomic = simulateHistory(short(seed, unique), atomicRegisters({ seed, lost: 0.1 }), { concurrency: 3 });
+      const atomic = simulateHistory(short(seed, unique), atomicRegisters({ seed, lost: 0.1 }), {
+        concurrency: 3,
+      });
       expect(isLinearizable(atomic), `seed ${seed}`).toBe(true);
-      if (ends(atomic).some(({ f, value, type }) => f === "read" && type === "ok" && value !== null)) withReads++;
-      const stale = simulateHistory(short(seed, unique), staleRegisters({ seed, stale: 0.5 }), { concurrency: 3 });
+      if (
+        ends(atomic).some(({ f, value, type }) => f === "read" && type === "ok" && value !== null)
+      ) {
+        withReads++;
+      }
+      const stale = simulateHistory(short(seed, unique), staleRegisters({ seed, stale: 0.5 }), {
+        concurrency: 3,
+      });
       if (!isLinearizable(stale)) caught++;
     }
     expect(withReads).toBeGreaterThan(rounds(400));
@@ -112,7 +137,10 @@ test("a write without a reply takes effect in some cases, but not always", () =>
   const writes = generateOps(1, (n) =>
     n % 2 === 0 ? { f: "write", key: "x", value: n } : { f: "read", key: "x", value: null },
   );
-  const events = simulateHistory(writes, atomicRegisters({ seed: 1, lost: 0.5 }), { concurrency: 1, opsMax: 400 });
+  const events = simulateHistory(writes, atomicRegisters({ seed: 1, lost: 0.5 }), {
+    concurrency: 1,
+    opsMax: 400,
+  });
   const counts = { effective: 0, ineffective: 0 };
   for (const [i, event] of events.entries()) {
     const after = events[i + 2];

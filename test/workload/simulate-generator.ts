@@ -1,6 +1,6 @@
 /**
- * Runs a generator against a simulated store in virtual time, to test workloads without a cluster. The stores are in
- * simulated-stores.ts and transactional-store.ts.
+ * Runs a generator against a simulated store in virtual time, to test workloads without a cluster.
+ * The stores are in simulated-stores.ts and transactional-store.ts.
  */
 
 import type { EventType, Json, OpEvent } from "../../checker/history/event.js";
@@ -16,7 +16,10 @@ export interface StoreReply {
 
 /** Simulates the system under test. Stateful: create a new one for every simulation. */
 export interface SimulatedStore {
-  /** Of the n-th operation: ns from its invocation until it takes effect, and from then until the reply. */
+  /**
+   * Of the n-th operation: ns from its invocation until it takes effect, and from then until the
+   * reply.
+   */
   timing(n: number): { readonly effectNs: number; readonly replyNs: number };
   /** Executes an operation. Called in the order in which operations take effect. */
   apply(op: OpEvent, n: number): StoreReply;
@@ -65,7 +68,8 @@ export function simulateGenerator(
   let operations = 0;
   let waits = 0;
   while (operations < opsMax) {
-    // Process completions that are due first. Otherwise operations would appear concurrent that are not.
+    // Process completions that are due first. Otherwise operations would appear concurrent that are
+    // not.
     run.processDue();
     const step = run.ask();
     if (step.kind === "done") break;
@@ -75,8 +79,11 @@ export function simulateGenerator(
       waits = 0;
       continue;
     }
-    if (++waits > WAITS_MAX)
-      throw new Error(`the generator waited ${WAITS_MAX} times in a row without an operation, last at ${run.time} ns`);
+    if (++waits > WAITS_MAX) {
+      throw new Error(
+        `the generator waited ${WAITS_MAX} times in a row without an operation, last at ${run.time} ns`,
+      );
+    }
     run.waitUntil(step.kind === "op" ? step.op.time : step.until);
   }
   const exhausted = operations < opsMax;
@@ -123,7 +130,9 @@ class Simulation {
     if (step.kind === "pending" && step.next !== undefined) this.generator = step.next;
     if (step.kind === "op") {
       const problems = validateInvocation(step.op, context);
-      if (problems.length > 0) throw new Error(`invalid operation: ${JSON.stringify(step.op)}: ${problems.join("; ")}`);
+      if (problems.length > 0) {
+        throw new Error(`invalid operation: ${JSON.stringify(step.op)}: ${problems.join("; ")}`);
+      }
     }
     return step;
   }
@@ -137,7 +146,10 @@ class Simulation {
     this.open.push({ op, n, effectAt, replyAt: effectAt + replyNs, answer: null });
   }
 
-  /** Processes effects and replies until the current time, in order; of two at the same time, an effect comes first. */
+  /**
+   * Processes effects and replies until the current time, in order; of two at the same time, an
+   * effect comes first.
+   */
   processDue(): void {
     for (;;) {
       const due = this.nextDue();
@@ -150,8 +162,12 @@ class Simulation {
   /** Advances the time to the next effect or reply, or to `until` if that is earlier. */
   waitUntil(until: number | null): void {
     const at = earlierTime(until, this.nextDue()?.at ?? null);
-    if (at === null) throw new Error(`the generator waits at ${this.time} ns although no operation is open`);
-    if (at <= this.time) throw new Error(`the generator is pending until ${until} ns, but it is ${this.time} ns`);
+    if (at === null) {
+      throw new Error(`the generator waits at ${this.time} ns although no operation is open`);
+    }
+    if (at <= this.time) {
+      throw new Error(`the generator is pending until ${until} ns, but it is ${this.time} ns`);
+    }
     this.time = at;
   }
 
@@ -167,7 +183,9 @@ class Simulation {
     for (const open of this.open) {
       const at = open.answer === null ? open.effectAt : open.replyAt;
       const isEarlier =
-        best === null || at < best.at || (at === best.at && open.answer === null && best.open.answer !== null);
+        best === null ||
+        at < best.at ||
+        (at === best.at && open.answer === null && best.open.answer !== null);
       if (isEarlier) best = { open, at };
     }
     return best;
@@ -204,9 +222,12 @@ class Simulation {
 /** Returns every problem; empty if the operation can be invoked. */
 export function validateInvocation(op: Invocation, context: GeneratorContext): readonly string[] {
   const problems: string[] = [];
-  if (!context.processes.includes(op.process)) problems.push(`process ${op.process} does not exist`);
-  else if (!context.free.includes(op.process)) problems.push(`process ${op.process} is not free`);
+  if (!context.processes.includes(op.process)) {
+    problems.push(`process ${op.process} does not exist`);
+  } else if (!context.free.includes(op.process)) problems.push(`process ${op.process} is not free`);
   if (op.f === "") problems.push("f is empty");
-  if (!Number.isFinite(op.time) || op.time < 0) problems.push(`time is ${op.time}, expected ns >= 0`);
+  if (!Number.isFinite(op.time) || op.time < 0) {
+    problems.push(`time is ${op.time}, expected ns >= 0`);
+  }
   return problems;
 }

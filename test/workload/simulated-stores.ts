@@ -1,6 +1,7 @@
 /**
- * Simulated stores for tests of generators. The first three ignore the operation, like Jepsen's `quick`, `perfect` and
- * `imperfect`; `atomicRegisters` is linearizable and `staleRegisters` is not.
+ * Simulated stores for tests of generators. The first three ignore the operation, like Jepsen's
+ * `quick`, `perfect` and `imperfect`; `atomicRegisters` is linearizable and `staleRegisters` is
+ * not.
  */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
@@ -11,7 +12,10 @@ import { draw } from "../../checker/base/random.js";
 const success = (op: OpEvent): StoreReply => ({ type: "ok", value: op.value });
 
 /** Every operation succeeds immediately. */
-export const instantStore = (): SimulatedStore => ({ timing: () => ({ effectNs: 0, replyNs: 0 }), apply: success });
+export const instantStore = (): SimulatedStore => ({
+  timing: () => ({ effectNs: 0, replyNs: 0 }),
+  apply: success,
+});
 
 /** Every operation succeeds after `latencyNs`. */
 export const reliableStore = (latencyNs = 10_000_000): SimulatedStore => ({
@@ -32,23 +36,35 @@ export const unreliableStore = (latencyNs = 10_000_000): SimulatedStore => ({
 
 export interface RegisterStoreOptions {
   readonly seed: number;
-  /** Bound of two random delays, until the operation takes effect and from then until the reply, ns. Default 1 ms. */
+  /**
+   * Bound of two random delays, until the operation takes effect and from then until the reply, ns.
+   * Default 1 ms.
+   */
   readonly latencyNs?: number;
-  /** Share of operations whose reply is lost: `info`, for reads `fail`. Half of them took effect. Default 0. */
+  /**
+   * Share of operations whose reply is lost: `info`, for reads `fail`. Half of them took effect.
+   * Default 0.
+   */
   readonly lost?: number;
 }
 
-/** One atomic register per key: every operation takes effect at one point in time within its interval. Linearizable. */
+/**
+ * One atomic register per key: every operation takes effect at one point in time within its
+ * interval. Linearizable.
+ */
 export function atomicRegisters(options: RegisterStoreOptions): SimulatedStore {
   const values = new Map<string | null, Json>();
   return registers(options, values, (op) => values.get(op.key) ?? null);
 }
 
 /**
- * As `atomicRegisters`, but the share `stale` of the reads returns the value before the last change, like a lagging
- * replica. Not linearizable if such a read starts after the change was acknowledged.
+ * As `atomicRegisters`, but the share `stale` of the reads returns the value before the last
+ * change, like a lagging replica. Not linearizable if such a read starts after the change was
+ * acknowledged.
  */
-export function staleRegisters(options: RegisterStoreOptions & { readonly stale: number }): SimulatedStore {
+export function staleRegisters(
+  options: RegisterStoreOptions & { readonly stale: number },
+): SimulatedStore {
   const values = new Map<string | null, Json>();
   const previous = new Map<string | null, Json>();
   const recording = {
@@ -104,7 +120,9 @@ function execute(op: OpEvent, values: Values, read: () => Json): StoreReply {
   }
   if (op.f === "cas" && Array.isArray(op.value)) {
     const [from, to]: readonly Json[] = op.value;
-    if ((values.get(op.key) ?? null) !== from) return { type: "fail", value: op.value, error: "mismatch: simulated" };
+    if ((values.get(op.key) ?? null) !== from) {
+      return { type: "fail", value: op.value, error: "mismatch: simulated" };
+    }
     values.set(op.key, to ?? null);
     return success(op);
   }

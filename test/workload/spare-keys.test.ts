@@ -1,4 +1,7 @@
-/** A wrong reply to a client in trouble stays visible until the read-back, however long the workload goes on. */
+/**
+ * A wrong reply to a client in trouble stays visible until the read-back, however long the workload
+ * goes on.
+ */
 
 import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
@@ -11,8 +14,14 @@ const concurrency = 10;
 /** The numbers of the operations during which the node of the first client has trouble. */
 const [FROM, UNTIL] = [500, 1500];
 
-/** What that node does with its nth write. `later` takes writes that it carries out when the trouble is over. */
-type Trouble = (op: OpEvent, node: { nth: number; apply: () => StoreReply; later: OpEvent[] }) => StoreReply;
+/**
+ * What that node does with its nth write. `later` takes writes that it carries out when the trouble
+ * is over.
+ */
+type Trouble = (
+  op: OpEvent,
+  node: { nth: number; apply: () => StoreReply; later: OpEvent[] },
+) => StoreReply;
 
 const timeOut = ({ value }: OpEvent): StoreReply => ({ type: "info", value, error: "timeout" });
 const beDown = ({ value }: OpEvent): StoreReply => ({ type: "fail", value, error: "unreachable" });
@@ -31,11 +40,23 @@ function run(trouble: Trouble, seed: number, cas = true): readonly (readonly OpE
       return op.f === "read" ? beDown(op) : trouble(op, { nth: nth++, apply, later });
     },
   };
-  const generator = workloads.uniqueRegister({ cas }).generator!({ seed, concurrency, isThorough: true });
+  const generator = workloads.uniqueRegister({ cas }).generator!({
+    seed,
+    concurrency,
+    isThorough: true,
+  });
   const events = simulateHistory(generator, store, { concurrency, opsMax: 2 * UNTIL });
   const keys = new Set(events.map(({ key }) => key).filter((key) => key?.startsWith("s")));
   return [...keys].map((key) => {
-    const read: OpEvent = { index: events.length, time: 0, process: -1, type: "invoke", f: "read", key, value: null };
+    const read: OpEvent = {
+      index: events.length,
+      time: 0,
+      process: -1,
+      type: "invoke",
+      f: "read",
+      key,
+      value: null,
+    };
     const answer = { ...read, ...registers.apply(read, 0), index: read.index + 1 };
     return [...events.filter((event) => event.key === key), read, answer];
   });
@@ -55,7 +76,9 @@ const CASES: readonly (readonly [string, (isBroken: boolean) => Trouble])[] = [
     (isBroken) =>
       (op, { later }) => {
         later.push(op);
-        return isBroken && op.f === "cas" ? { type: "fail", value: op.value, error: "mismatch" } : timeOut(op);
+        return isBroken && op.f === "cas"
+          ? { type: "fail", value: op.value, error: "mismatch" }
+          : timeOut(op);
       },
   ],
   [
@@ -69,12 +92,15 @@ const CASES: readonly (readonly [string, (isBroken: boolean) => Trouble])[] = [
   ],
 ];
 
-test.each(CASES)("a spare key shows a node that %s, and none accuses its correct twin", (_, create) => {
-  for (let seed = 1; seed <= 10; seed++) {
-    expect(run(create(true), seed).every(isLinearizable), `seed ${seed}`).toBe(false);
-    expect(run(create(false), seed).every(isLinearizable), `seed ${seed}`).toBe(true);
-  }
-});
+test.each(CASES)(
+  "a spare key shows a node that %s, and none accuses its correct twin",
+  (_, create) => {
+    for (let seed = 1; seed <= 10; seed++) {
+      expect(run(create(true), seed).every(isLinearizable), `seed ${seed}`).toBe(false);
+      expect(run(create(false), seed).every(isLinearizable), `seed ${seed}`).toBe(true);
+    }
+  },
+);
 
 test("a long fault uses up one stock of spare keys and no more", () => {
   expect(run(timeOut, 1)).toHaveLength(2 * concurrency);

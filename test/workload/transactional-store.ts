@@ -1,4 +1,7 @@
-/** A simulated transactional store for tests of workloads and checkers: serializable, or with a planted anomaly. */
+/**
+ * A simulated transactional store for tests of workloads and checkers: serializable, or with a
+ * planted anomaly.
+ */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { TxnMapping } from "../../src/workload/workload.js";
@@ -9,18 +12,25 @@ import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
 export interface TxnStoreOptions {
   readonly seed: number;
   readonly mapping: TxnMapping;
-  /** Bound of two random delays, until the operation takes effect and from then until the reply, ns. Default 1 ms. */
+  /**
+   * Bound of two random delays, until the operation takes effect and from then until the reply, ns.
+   * Default 1 ms.
+   */
   readonly latencyNs?: number;
-  /** Share of operations whose reply is lost: `info`, for reads `fail`. Half of them took effect. Default 0. */
+  /**
+   * Share of operations whose reply is lost: `info`, for reads `fail`. Half of them took effect.
+   * Default 0.
+   */
   readonly lost?: number;
   /** The anomaly in a share of the transactions. Default: none. */
   readonly anomaly?: { readonly kind: TxnAnomaly; readonly share: number };
 }
 
 /**
- * stale: the transaction reads an older state, and its writes overwrite the current one (lost update). fractured: each
- * key is read from a different state. forgotten: the transaction is acknowledged but its writes are dropped. repeated:
- * the writes are applied twice. aborted: the reply is `fail` although the transaction was committed.
+ * stale: the transaction reads an older state, and its writes overwrite the current one (lost
+ * update). fractured: each key is read from a different state. forgotten: the transaction is
+ * acknowledged but its writes are dropped. repeated: the writes are applied twice. aborted: the
+ * reply is `fail` although the transaction was committed.
  */
 export type TxnAnomaly = "stale" | "fractured" | "forgotten" | "repeated" | "aborted";
 
@@ -57,16 +67,21 @@ export function transactionalStore(options: TxnStoreOptions): SimulatedStore {
     return commits - age + uniformIndex(draw(seed, n, label), age + 1);
   };
   const execute = (op: OpEvent, n: number): StoreReply => {
-    const planted = anomaly !== undefined && draw(seed, n, "world/lie") < anomaly.share ? anomaly.kind : null;
+    const planted =
+      anomaly !== undefined && draw(seed, n, "world/lie") < anomaly.share ? anomaly.kind : null;
     const steps = dialect.steps(op.f, op.value);
     const base = planted === "stale" ? drawCommit(n, "world/moment") : commits;
-    const commitOf = (key: string): number => (planted === "fractured" ? drawCommit(n, `world/moment ${key}`) : base);
+    const commitOf = (key: string): number =>
+      planted === "fractured" ? drawCommit(n, `world/moment ${key}`) : base;
     const done = applySteps(steps, versions, (key) => readAt(key, commitOf(key)));
     if (done === null) return { type: "fail", value: op.value, error: "mismatch: simulated" };
     if (planted !== "forgotten") commit(done.writes);
-    if (planted === "repeated") commit(applySteps(steps, versions, (key) => readAt(key, commits))?.writes ?? new Map());
-    if (planted === "aborted" && done.writes.size > 0)
+    if (planted === "repeated") {
+      commit(applySteps(steps, versions, (key) => readAt(key, commits))?.writes ?? new Map());
+    }
+    if (planted === "aborted" && done.writes.size > 0) {
       return { type: "fail", value: op.value, error: "conflict: simulated" };
+    }
     return { type: "ok", value: dialect.result(op.f, op.value, done.answers) };
   };
   return {
@@ -77,7 +92,11 @@ export function transactionalStore(options: TxnStoreOptions): SimulatedStore {
     apply(op, n) {
       const u = draw(seed, n, "world/lost");
       const isRead = isReadOnlyTxn(dialect.steps(op.f, op.value));
-      const lostReply: StoreReply = { type: isRead ? "fail" : "info", value: op.value, error: "timeout: simulated" };
+      const lostReply: StoreReply = {
+        type: isRead ? "fail" : "info",
+        value: op.value,
+        error: "timeout: simulated",
+      };
       if (u < lost / 2) return lostReply;
       const answer = execute(op, n);
       return u < lost ? lostReply : answer;
@@ -99,8 +118,12 @@ function applySteps(
     const list: readonly Json[] = Array.isArray(held) ? held : [];
     if (f === "r") answers.push([f, key, held]);
     else if (f === "scan") {
-      const keys = [...stored.keys(), ...writes.keys()].filter((one) => one >= key && one < step[2]);
-      const rows = keys.map((one) => [one, writes.has(one) ? writes.get(one)! : read(one)] as const);
+      const keys = [...stored.keys(), ...writes.keys()].filter(
+        (one) => one >= key && one < step[2],
+      );
+      const rows = keys.map(
+        (one) => [one, writes.has(one) ? writes.get(one)! : read(one)] as const,
+      );
       answers.push([f, key, Object.fromEntries(rows.filter(([, value]) => value !== null))]);
     } else if (f === "delete") {
       if (held === null) return null;
@@ -118,7 +141,9 @@ function applySteps(
       answers.push([f, key, list[0] ?? null]);
       if (list.length > 0) writes.set(key, list.slice(1));
     }
-    if (f === "w" || f === "append" || f === "include" || f === "add") answers.push([f, key, step[2]]);
+    if (f === "w" || f === "append" || f === "include" || f === "add") {
+      answers.push([f, key, step[2]]);
+    }
   }
   return { writes, answers };
 }

@@ -43,16 +43,27 @@ function events(
   anomaly?: { kind: TxnAnomaly; share: number },
   operations = 400,
 ): readonly OpEvent[] {
-  const { main, final, mapping, keysOf } = startWorkload(config, { seed, concurrency: CONCURRENCY });
+  const { main, final, mapping, keysOf } = startWorkload(config, {
+    seed,
+    concurrency: CONCURRENCY,
+  });
   if (mapping === null) throw new Error(`${config.name} has no transactions`);
-  const store = transactionalStore({ seed, mapping, lost: 0.03, ...(anomaly === undefined ? {} : { anomaly }) });
+  const store = transactionalStore({
+    seed,
+    mapping,
+    lost: 0.03,
+    ...(anomaly === undefined ? {} : { anomaly }),
+  });
   const keys = new Set<string>();
   const apply: SimulatedStore["apply"] = (op, n) => {
     for (const key of keysOf(op)) keys.add(key);
     return store.apply(op, n);
   };
   // The final phase depends on the keys of the main phase, so it is created when that has ended.
-  const finalPhase: Generator = { next: (context) => final([...keys]).next(context), update: () => finalPhase };
+  const finalPhase: Generator = {
+    next: (context) => final([...keys]).next(context),
+    update: () => finalPhase,
+  };
   return simulateHistory(
     phases(limit(operations, main), finalPhase),
     { ...store, apply },
@@ -115,21 +126,27 @@ const ANOMALIES: readonly (readonly [(typeof transactional)[number], TxnAnomaly,
   ["eventual-counter", "repeated", 0.2],
 ];
 
-test.each(ANOMALIES)("%s: a store with some %s transactions is invalid, with a witness", (name, kind, share) => {
-  const seeds = rounds(10);
-  let caught = 0;
-  for (let seed = 0; seed < seeds; seed++) {
-    const config = configOf({ workload: name, ...(name === "total-queue" && { delivery: "exactly-once" }) });
-    const history = events(config, seed, { kind, share });
-    const { status, witness, because } = checkEvents(config, history);
-    if (status !== "invalid") continue;
-    caught++;
-    expect(witness.length).toBeGreaterThan(0);
-    expect(Math.max(...witness)).toBeLessThan(history.length);
-    expect(because).not.toBe("");
-  }
-  expect(caught).toBeGreaterThan(seeds / 2);
-});
+test.each(ANOMALIES)(
+  "%s: a store with some %s transactions is invalid, with a witness",
+  (name, kind, share) => {
+    const seeds = rounds(10);
+    let caught = 0;
+    for (let seed = 0; seed < seeds; seed++) {
+      const config = configOf({
+        workload: name,
+        ...(name === "total-queue" && { delivery: "exactly-once" }),
+      });
+      const history = events(config, seed, { kind, share });
+      const { status, witness, because } = checkEvents(config, history);
+      if (status !== "invalid") continue;
+      caught++;
+      expect(witness.length).toBeGreaterThan(0);
+      expect(Math.max(...witness)).toBeLessThan(history.length);
+      expect(because).not.toBe("");
+    }
+    expect(caught).toBeGreaterThan(seeds / 2);
+  },
+);
 
 test("every workload with transactions is tested with an anomaly", () => {
   expect(new Set(ANOMALIES.map(([name]) => name))).toEqual(new Set(transactional));
@@ -173,7 +190,9 @@ test("a claim without a checker is unknown", () => {
 test("the same seed gives the same operations, another seed gives others", () => {
   for (const workload of transactional) {
     const config = configOf({ workload });
-    const [first, again, other] = [1, 1, 2].map((seed) => JSON.stringify(events(config, seed, undefined, 100)));
+    const [first, again, other] = [1, 1, 2].map((seed) =>
+      JSON.stringify(events(config, seed, undefined, 100)),
+    );
     expect(again).toBe(first);
     if (workload !== "unique-ids") expect(other).not.toBe(first);
   }
@@ -197,10 +216,14 @@ test("the limits for transaction lengths and writes per key hold, and no value i
         .slice(0, 500)
         .map(mopsOf);
       expect(new Set(txns.map(({ length }) => length))).toEqual(new Set([2, 3, 4, 5, 6]));
-      const writes = txns.flat().filter(([f]) => f === (workload === "list-append" ? "append" : "w"));
+      const writes = txns
+        .flat()
+        .filter(([f]) => f === (workload === "list-append" ? "append" : "w"));
       const reads = txns.flat().filter(([f]) => f === "r");
       expect(writes.length / (writes.length + reads.length)).toBeCloseTo(0.5, 1);
-      expect(new Set(writes.map(([, key, value]) => `${key} ${String(value)}`)).size).toBe(writes.length);
+      expect(new Set(writes.map(([, key, value]) => `${key} ${String(value)}`)).size).toBe(
+        writes.length,
+      );
       expect(Math.max(...writes.map(([, , value]) => Number(value)))).toBe(7);
       expect(new Set(writes.map(([, key]) => key)).size).toBeGreaterThanOrEqual(writes.length / 7);
     }
@@ -213,7 +236,12 @@ test("keys follow the selected distribution", () => {
     ["uniform", [0.25, 0.25, 0.25, 0.25]],
     ["zipf", [0.48, 0.24, 0.16, 0.12]],
   ] as const) {
-    const config = configOf({ workload: "rw-register", keyDist, keyCount: "4", maxWritesPerKey: "100000" });
+    const config = configOf({
+      workload: "rw-register",
+      keyDist,
+      keyCount: "4",
+      maxWritesPerKey: "100000",
+    });
     const mops = invoked(events(config, 5, undefined, 1500))
       .slice(0, 1500)
       .flatMap(mopsOf);
@@ -232,9 +260,13 @@ test("the final phase reads every key that was used", () => {
       for (const count of [0, 1, 7, 8, 9, 61]) {
         const keys = Array.from({ length: count }, (_, i) => `k${i}`);
         if (mapping === null) throw new Error("no transactions");
-        const { events: reads, exhausted } = simulateGenerator(final(keys), transactionalStore({ seed: 1, mapping }), {
-          concurrency,
-        });
+        const { events: reads, exhausted } = simulateGenerator(
+          final(keys),
+          transactionalStore({ seed: 1, mapping }),
+          {
+            concurrency,
+          },
+        );
         expect(exhausted).toBe(true);
         expect(invoked(reads).flatMap(keysOf).toSorted()).toEqual(keys.toSorted());
       }
@@ -250,7 +282,10 @@ test("the final phase empties a queue, even if replies are lost", () => {
 
 test("total-queue keeps so many elements waiting that a few lost replies cannot explain an emptied queue", () => {
   for (let seed = 0; seed < rounds(10); seed++) {
-    const ops = invoked(events(configOf({ workload: "total-queue" }), seed, undefined, 1000)).slice(0, 1000);
+    const ops = invoked(events(configOf({ workload: "total-queue" }), seed, undefined, 1000)).slice(
+      0,
+      1000,
+    );
     const enqueues = ops.filter(({ f }) => f === "enqueue").length;
     expect(enqueues - (ops.length - enqueues)).toBeGreaterThan(5 * CONCURRENCY);
   }
@@ -259,6 +294,8 @@ test("total-queue keeps so many elements waiting that a few lost replies cannot 
 test("all workloads need transactions, except for registers and those with methods of their own", () => {
   for (const workload of WORKLOADS.keys()) {
     const config = configOf({ workload });
-    expect(startWorkload(config, { seed: 1, concurrency: 2 }).mapping === null).toBe(!transactional.includes(workload));
+    expect(startWorkload(config, { seed: 1, concurrency: 2 }).mapping === null).toBe(
+      !transactional.includes(workload),
+    );
   }
 });

@@ -21,5 +21,7 @@ test("a vector returns the values that were set, for every depth of the tree, an
 });
 
 test("a vector rejects an index out of bounds", () => {
-  for (const i of [-1, 3, 1.5]) expect(() => vector(3).set(i, 0)).toThrow(`vector: index ${i}, expected 0 .. 2`);
+  for (const i of [-1, 3, 1.5]) {
+    expect(() => vector(3).set(i, 0)).toThrow(`vector: index ${i}, expected 0 .. 2`);
+  }
 });

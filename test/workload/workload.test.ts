@@ -6,18 +6,32 @@ import { pace } from "../../src/workload/pacing.js";
 import { workloads } from "../../src/workload/presets.js";
 import { isLinearizable } from "./linearizable.js";
 import { simulateHistory, simulateGenerator, type SimulatedStore } from "./simulate-generator.js";
-import { atomicRegisters, unreliableStore, instantStore, staleRegisters } from "./simulated-stores.js";
+import {
+  atomicRegisters,
+  unreliableStore,
+  instantStore,
+  staleRegisters,
+} from "./simulated-stores.js";
 
 type RegisterName = "register" | "unique-register";
 type RegisterOptions = NonNullable<Parameters<typeof workloads.uniqueRegister>[0]>;
 
 function create(name: RegisterName, options: RegisterOptions = {}, seed = 1, concurrency = 10) {
-  const { generator, readBack: final } = (name === "register" ? workloads.register : workloads.uniqueRegister)(options);
+  const { generator, readBack: final } = (
+    name === "register" ? workloads.register : workloads.uniqueRegister
+  )(options);
   const parameters = { seed, concurrency };
-  return { main: generator!(parameters), final: (keys: readonly string[]) => final!(keys, parameters) };
+  return {
+    main: generator!(parameters),
+    final: (keys: readonly string[]) => final!(keys, parameters),
+  };
 }
-const run = (name: RegisterName, store: SimulatedStore, options: RegisterOptions = {}, opsMax = 4_000) =>
-  simulateHistory(create(name, options).main, store, { concurrency: 10, opsMax });
+const run = (
+  name: RegisterName,
+  store: SimulatedStore,
+  options: RegisterOptions = {},
+  opsMax = 4_000,
+) => simulateHistory(create(name, options).main, store, { concurrency: 10, opsMax });
 const lossy = (seed = 1) => atomicRegisters({ seed, lost: 0.05 });
 
 const invoked = (events: readonly OpEvent[]) => events.filter(({ type }) => type === "invoke");
@@ -62,7 +76,10 @@ test("about 60 % of the operations are reads, 25 % writes and 15 % cas, and the 
 });
 
 test("a single client issues all kinds of operations", () => {
-  const events = simulateHistory(create("register", {}, 1, 1).main, lossy(), { concurrency: 1, opsMax: 500 });
+  const events = simulateHistory(create("register", {}, 1, 1).main, lossy(), {
+    concurrency: 1,
+    opsMax: 500,
+  });
   expect(new Set(events.map(({ f }) => f))).toEqual(new Set(["read", "write", "cas"]));
 });
 
@@ -111,7 +128,10 @@ test("a fresh key replaces a key after opsPerKey operations, and the number of k
 });
 
 const stream = (seed: number) =>
-  simulateHistory(create("unique-register", { opsPerKey: 30 }, seed).main, lossy(), { concurrency: 10, opsMax: 500 });
+  simulateHistory(create("unique-register", { opsPerKey: 30 }, seed).main, lossy(), {
+    concurrency: 10,
+    opsMax: 500,
+  });
 
 test("the same seed gives the same operations, another seed gives others", () => {
   expect(stream(1)).toEqual(stream(1));
@@ -127,7 +147,9 @@ test("with atomic registers every key is linearizable, and with stale reads many
     const options = { keys: 8, opsPerKey: 20 };
     const keysOk = (store: SimulatedStore) => {
       const events = run(name, store, options, 2_000);
-      return keysOf(events).map((key) => isLinearizable(events.filter((event) => event.key === key)));
+      return keysOf(events).map((key) =>
+        isLinearizable(events.filter((event) => event.key === key)),
+      );
     };
     expect(keysOk(lossy())).not.toContain(false);
     const stale = keysOk(staleRegisters({ seed: 1, stale: 0.3 }));
@@ -138,7 +160,10 @@ test("with atomic registers every key is linearizable, and with stale reads many
 
 test("an open loop with a low rate uses every thread", () => {
   const { main } = create("register");
-  const events = simulateHistory(pace(100, main), atomicRegisters({ seed: 3 }), { concurrency: 10, opsMax: 300 });
+  const events = simulateHistory(pace(100, main), atomicRegisters({ seed: 3 }), {
+    concurrency: 10,
+    opsMax: 300,
+  });
   expect(new Set(events.map(({ process }) => process % 10)).size).toBe(10);
 });
 
@@ -148,16 +173,24 @@ test("in the final phase, every thread reads every used key once", () => {
   const main = simulateHistory(limit(2_000, workload.main), store, { concurrency: 10 });
   const keys = keysOf(main);
   expect(keys.length).toBeGreaterThan(20);
-  const { events, exhausted } = simulateGenerator(workload.final(keys), instantStore(), { concurrency: 10 });
+  const { events, exhausted } = simulateGenerator(workload.final(keys), instantStore(), {
+    concurrency: 10,
+  });
   expect(exhausted).toBe(true);
-  const reads = invoked(events).map(({ process, f, key, value }) => JSON.stringify([process, f, key, value]));
-  const expected = keys.flatMap((key) => Array.from({ length: 10 }, (_, p) => JSON.stringify([p, "read", key, null])));
+  const reads = invoked(events).map(({ process, f, key, value }) =>
+    JSON.stringify([process, f, key, value]),
+  );
+  const expected = keys.flatMap((key) =>
+    Array.from({ length: 10 }, (_, p) => JSON.stringify([p, "read", key, null])),
+  );
   expect(reads.toSorted()).toEqual(expected.toSorted());
 });
 
 test("a failed final read is repeated until it succeeds", () => {
   const keys = ["a", "b", "c"];
-  const ends = simulateHistory(finalReads(keys, 2), atomicRegisters({ seed: 5, lost: 0.8 }), { concurrency: 2 });
+  const ends = simulateHistory(finalReads(keys, 2), atomicRegisters({ seed: 5, lost: 0.8 }), {
+    concurrency: 2,
+  });
   expect(
     ends
       .filter(({ type }) => type === "ok")
@@ -175,11 +208,16 @@ test("the threads of a node share the final reads, so that each key is read once
     [2, 5],
   ] as const) {
     const reads = invoked(
-      simulateHistory(finalReads(keys, concurrency, nodes), instantStore(), { concurrency, opsMax: 50_000 }),
+      simulateHistory(finalReads(keys, concurrency, nodes), instantStore(), {
+        concurrency,
+        opsMax: 50_000,
+      }),
     );
     const expected = keys.flatMap((key) =>
       Array.from({ length: Math.min(nodes, concurrency) }, (_, node) => `${key} ${node}`),
     );
-    expect(reads.map(({ key, process }) => `${key} ${process % nodes}`).sort()).toEqual(expected.sort());
+    expect(reads.map(({ key, process }) => `${key} ${process % nodes}`).sort()).toEqual(
+      expected.sort(),
+    );
   }
 });

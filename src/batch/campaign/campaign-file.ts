@@ -1,4 +1,6 @@
-/** The results of one shard of a campaign: a header, then a line for each finished block of runs. */
+/**
+ * The results of one shard of a campaign: a header, then a line for each finished block of runs.
+ */
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -25,7 +27,9 @@ const headerSchema = z.object({
   program: programStateSchema,
   startedAt: z.string(),
   shard: z.object({ index: countSchema, count: z.int().positive().max(SHARDS_MAX) }),
-  /** Seed number j of the campaign is `seed` + j. It belongs to shard j modulo the number of shards. */
+  /**
+   * Seed number j of the campaign is `seed` + j. It belongs to shard j modulo the number of shards.
+   */
   seed: countSchema,
   tests: z
     .array(
@@ -68,7 +72,10 @@ const blockSchema = z.object({
   kind: z.literal("block"),
   /** Index in the header. */
   test: countSchema,
-  /** Where the shard continues: how many of its seeds had begun, and the places among them of those that had not ended. */
+  /**
+   * Where the shard continues: how many of its seeds had begun, and the places among them of those
+   * that had not ended.
+   */
   begun: countSchema,
   unfinished: z.array(countSchema).readonly(),
   runs: countSchema,
@@ -100,7 +107,10 @@ const blockSchema = z.object({
 });
 export type CampaignBlock = Readonly<z.output<typeof blockSchema>>;
 
-/** The first drawn test with a kind of failure was run again: `recurred` of `runs` had a failure of the same checker. */
+/**
+ * The first drawn test with a kind of failure was run again: `recurred` of `runs` had a failure of
+ * the same checker.
+ */
 const repeatSchema = z.object({
   kind: z.literal("repeat"),
   test: countSchema,
@@ -108,8 +118,13 @@ const repeatSchema = z.object({
   seed: countSchema,
   runs: countSchema,
   recurred: countSchema,
-  /** The shortest series of trials that showed it again, of `of` in all. The runs are those of this series. Null: none did. */
-  shortest: z.object({ trials: z.array(z.string()), of: countSchema, command: z.string() }).nullable(),
+  /**
+   * The shortest series of trials that showed it again, of `of` in all. The runs are those of this
+   * series. Null: none did.
+   */
+  shortest: z
+    .object({ trials: z.array(z.string()), of: countSchema, command: z.string() })
+    .nullable(),
   tookMs: z.number(),
 });
 export type RepeatedFailure = Readonly<z.output<typeof repeatSchema>>;
@@ -141,8 +156,15 @@ const budgetSchema = z.object({
 });
 export type CampaignBudget = Readonly<z.output<typeof budgetSchema>>;
 
-/** Written whenever a shard starts or continues. `unknownMax`: the share of the runs of a test that may prove nothing. */
-const beginSchema = z.object({ kind: z.literal("begin"), budget: budgetSchema, unknownMax: z.number().min(0).max(1) });
+/**
+ * Written whenever a shard starts or continues. `unknownMax`: the share of the runs of a test that
+ * may prove nothing.
+ */
+const beginSchema = z.object({
+  kind: z.literal("begin"),
+  budget: budgetSchema,
+  unknownMax: z.number().min(0).max(1),
+});
 /** The budget is used up or `--fail-fast` ended the shard, and the program is still the same. */
 const endSchema = z.object({ kind: z.literal("end") });
 
@@ -169,7 +191,8 @@ export interface ShardFile {
   readonly damaged: readonly number[];
 }
 
-export const shardFileName = ({ index, count }: Shard): string => `results-${index + 1}-of-${count}.jsonl`;
+export const shardFileName = ({ index, count }: Shard): string =>
+  `results-${index + 1}-of-${count}.jsonl`;
 const SHARD_FILE = /^results-\d+-of-\d+\.jsonl$/;
 
 export const openShardFile: (file: string) => (line: Line) => void = openResults;
@@ -195,7 +218,9 @@ export function readShardFile(file: string): ShardFile | { readonly problem: str
 export function findShardFiles(paths: readonly string[]): readonly string[] {
   return paths.flatMap((path) => {
     if (!statSync(path).isDirectory()) return [path];
-    const entries = readdirSync(path, { withFileTypes: true }).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    const entries = readdirSync(path, { withFileTypes: true }).toSorted((a, b) =>
+      a.name < b.name ? -1 : 1,
+    );
     return entries.flatMap((entry) => {
       const inner = join(path, entry.name);
       if (entry.isDirectory()) return entry.name === "runs" ? [] : findShardFiles([inner]);

@@ -1,7 +1,13 @@
 /** Renders a campaign as a page, and as lines for the terminal. */
 
 import { formatCount } from "../../../checker/base/text.js";
-import { formatDuration, formatList, formatNumber, formatPercent, escapeInvisible } from "../../diagnosis/format.js";
+import {
+  formatDuration,
+  formatList,
+  formatNumber,
+  formatPercent,
+  escapeInvisible,
+} from "../../diagnosis/format.js";
 import { type Content, type Html, html } from "../../report/chart/html.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
@@ -72,24 +78,39 @@ export function renderCampaign(report: CampaignReport): string {
         EXERCISED_NOTE,
         html`<dl>${describeRuns(tests).map(([what, amount]) => html`<dt>${what}</dt><dd>${amount}</dd>`)}</dl>`,
       ),
-      ...(commits.length === 0 ? [] : [renderSection("history", "Commits", HISTORY_NOTE, historyTable(report))]),
-      ...(known.length === 0 ? [] : [renderSection("known", "Known failures", null, knownTable(known))]),
+      ...(commits.length === 0
+        ? []
+        : [renderSection("history", "Commits", HISTORY_NOTE, historyTable(report))]),
+      ...(known.length === 0
+        ? []
+        : [renderSection("known", "Known failures", null, knownTable(known))]),
     ],
   });
 }
 
-const TITLES = { valid: "No violation found", invalid: "Violations found", unknown: "Inconclusive" } as const;
+const TITLES = {
+  valid: "No violation found",
+  invalid: "Violations found",
+  unknown: "Inconclusive",
+} as const;
 const RATE_NOTE = "Rate: violations among the runs that proved something, with the 95 % interval.";
-const VACUOUS_NOTE = "Vacuous runs proved nothing, because a fault had no effect or no operation succeeded.";
+const VACUOUS_NOTE =
+  "Vacuous runs proved nothing, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
   "Faults count if they took effect. Restarts and leader changes are lower bounds: a crash loop counts once, and the leader is asked up to ten times a second. A minute is one of a shard, with all its parallel runs.";
 const CHECKLIST_NOTE =
   "A pair is covered once its faults have taken effect in a valid run of the checklist. Runs with random faults do not count.";
 const HISTORY_NOTE = "Runs with a violation, of those that proved something.";
 
-const listProblems = (report: CampaignReport): readonly string[] => [...report.problems, ...listOpenQuestions(report)];
+const listProblems = (report: CampaignReport): readonly string[] => [
+  ...report.problems,
+  ...listOpenQuestions(report),
+];
 
-/** The result in a few sentences. Those of an inconclusive campaign begin with the reason, and give no bound. */
+/**
+ * The result in a few sentences. Those of an inconclusive campaign begin with the reason, and give
+ * no bound.
+ */
 function describeCampaign(report: CampaignReport): string {
   const { tests, unknownMax } = report;
   const recurred = listRepeated(report, "invalid").length;
@@ -107,13 +128,16 @@ function describeCampaign(report: CampaignReport): string {
   const [problem] = listProblems(report);
   const listed = tests.flatMap(({ checklist }) => checklist?.workloads ?? []);
   const sentences = [
-    ...(status === "unknown" && problem !== undefined ? [`${problem}${problem.endsWith("?") ? "" : "."}`] : []),
+    ...(status === "unknown" && problem !== undefined
+      ? [`${problem}${problem.endsWith("?") ? "" : "."}`]
+      : []),
     ...(violated.length === 0
       ? []
       : [
           `${tests.length === 1 ? "A claim was violated" : `${formatCount(violated.length, "test")} of ${formatNumber(claiming.length)} violated a claim`}: ${listSome(
             violated.map(
-              ({ name, invalid, judged: of }) => `${name} in ${formatNumber(invalid)} of ${formatCount(of, "run")}`,
+              ({ name, invalid, judged: of }) =>
+                `${name} in ${formatNumber(invalid)} of ${formatCount(of, "run")}`,
             ),
           )}.`,
         ]),
@@ -123,7 +147,9 @@ function describeCampaign(report: CampaignReport): string {
           `Every claim held in ${formatCount(judged, "run")}. At most ${formatPercent(most)} of such runs show a violation (95 % confidence).`,
         ]
       : []),
-    ...(silent.length === 0 ? [] : [`No run proved anything for ${listSome(silent.map(({ name }) => name))}.`]),
+    ...(silent.length === 0
+      ? []
+      : [`No run proved anything for ${listSome(silent.map(({ name }) => name))}.`]),
     ...(failed === 0 ? [] : [`${formatCount(failed, "run")} ended without a result.`]),
     ...(withBug.length === 0
       ? []
@@ -137,9 +163,13 @@ function describeCampaign(report: CampaignReport): string {
         ]),
     ...(unpromised === 0
       ? []
-      : [`${formatCount(unpromised, "run")} failed under faults that are not promised, which is no violation.`]),
+      : [
+          `${formatCount(unpromised, "run")} failed under faults that are not promised, which is no violation.`,
+        ]),
     ...(status === "valid" && listed.length > 0 ? [`The runs covered ${countPairs(listed)}.`] : []),
-    ...(status === "unknown" && judged > 0 ? [`No claim was violated in ${formatCount(judged, "run")}.`] : []),
+    ...(status === "unknown" && judged > 0
+      ? [`No claim was violated in ${formatCount(judged, "run")}.`]
+      : []),
   ];
   return sentences.join(" ");
 }
@@ -166,7 +196,8 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
     return `${rate < 10 ? rate.toFixed(1) : formatNumber(Math.round(rate))} ${what}`;
   };
   const hasPeers = Object.keys(nodes).some((size) => size !== "1");
-  const leader = leaderChanges === null ? "changes not measured" : formatCount(leaderChanges, "change");
+  const leader =
+    leaderChanges === null ? "changes not measured" : formatCount(leaderChanges, "change");
   const rates = [
     ...(leaderChanges === null || !hasPeers ? [] : [perMinute(leaderChanges, "leader changes")]),
     perMinute(
@@ -178,11 +209,17 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
   const failover = [
     ...(all.failovers === 0
       ? []
-      : [`${formatDuration(all.failoversMs / all.failovers)}, the mean of ${formatNumber(all.failovers)}`]),
-    ...(all.missedFailovers === 0 ? [] : [`none in time in ${formatCount(all.missedFailovers, "trial")}`]),
+      : [
+          `${formatDuration(all.failoversMs / all.failovers)}, the mean of ${formatNumber(all.failovers)}`,
+        ]),
+    ...(all.missedFailovers === 0
+      ? []
+      : [`none in time in ${formatCount(all.missedFailovers, "trial")}`]),
   ];
   if (operations === 0) return [["operations", "none"]];
-  const clusters = Object.entries(nodes).map(([size, runs]) => `${size} in ${formatCount(runs, "run")}`);
+  const clusters = Object.entries(nodes).map(
+    ([size, runs]) => `${size} in ${formatCount(runs, "run")}`,
+  );
   const thrown = tests.flatMap((test) => test.thrown);
   const uncaught = `uncaught exceptions in the client library in ${formatCount(thrown.length, "run")}, for example`;
   const inconclusive = tests.find((test) => test.inconclusive !== null)?.inconclusive;
@@ -190,15 +227,22 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
     ["workloads", listCounts(workloads)],
     ["nodes", clusters.join(", ")],
     ["trials", formatNumber(all.trials)],
-    ["operations", `${formatNumber(operations)}, of which ${formatPercent(succeeded / operations)} succeeded`],
+    [
+      "operations",
+      `${formatNumber(operations)}, of which ${formatPercent(succeeded / operations)} succeeded`,
+    ],
     ["faults", listCounts(faults) || "none"],
     ...(listCounts(idle) === "" ? [] : [["no effect", `another ${listCounts(idle)}`] as const]),
     ["restarts", formatNumber(restarts)],
     ...(hasPeers ? [["leader", leader] as const] : []),
     ...(failover.length === 0 ? [] : [["failover", failover.join("; ")] as const]),
     ["per minute", rates.join(", ")],
-    ...thrown.slice(0, 1).map((message) => ["client", `${uncaught}: ${escapeInvisible(message)}`] as const),
-    ...(inconclusive ? [["unknown", `for example ${inconclusive.command}: ${inconclusive.because}`] as const] : []),
+    ...thrown
+      .slice(0, 1)
+      .map((message) => ["client", `${uncaught}: ${escapeInvisible(message)}`] as const),
+    ...(inconclusive
+      ? [["unknown", `for example ${inconclusive.command}: ${inconclusive.because}`] as const]
+      : []),
   ];
 }
 
@@ -214,10 +258,16 @@ const countSituations = ({ covered, missing }: WorkloadCoverage): string =>
 /** Sentences about the workloads and the situations that were never tested. */
 function describeGaps(workloads: readonly WorkloadCoverage[]): readonly string[] {
   const tested = new Set(workloads.flatMap(({ covered }) => covered));
-  const situations = new Set(workloads.flatMap(({ missing }) => missing).filter((name) => !tested.has(name)));
-  const idle = workloads.filter(({ covered }) => covered.length === 0).map(({ workload }) => workload);
+  const situations = new Set(
+    workloads.flatMap(({ missing }) => missing).filter((name) => !tested.has(name)),
+  );
+  const idle = workloads
+    .filter(({ covered }) => covered.length === 0)
+    .map(({ workload }) => workload);
   return [
-    idle.length === 0 ? "Every workload has met a situation." : `Workloads not covered: ${idle.join(", ")}.`,
+    idle.length === 0
+      ? "Every workload has met a situation."
+      : `Workloads not covered: ${idle.join(", ")}.`,
     situations.size === 0
       ? "Every situation has met a workload."
       : `Situations not covered: ${[...situations].join(", ")}.`,
@@ -227,7 +277,9 @@ function describeGaps(workloads: readonly WorkloadCoverage[]): readonly string[]
 /** Names the situations that were covered or those that were not, whichever are fewer. */
 function nameSituations({ covered, missing }: WorkloadCoverage): string {
   if (missing.length === 0) return "all";
-  return covered.length < missing.length ? `only: ${covered.join(", ")}` : `all except: ${missing.join(", ")}`;
+  return covered.length < missing.length
+    ? `only: ${covered.join(", ")}`
+    : `all except: ${missing.join(", ")}`;
 }
 
 function renderChecklist({ name, checklist }: TestReport, id: string): Html | null {
@@ -247,7 +299,10 @@ function renderChecklist({ name, checklist }: TestReport, id: string): Html | nu
   );
 }
 
-const describeFrequency = ({ violated, foundAfterMs, findMs, repeated }: ViolationReport, test: TestReport): string =>
+const describeFrequency = (
+  { violated, foundAfterMs, findMs, repeated }: ViolationReport,
+  test: TestReport,
+): string =>
   [
     `${formatCount(violated, "run")}, the first after ${formatCost(foundAfterMs)}, one for every ${formatCost(findMs)} of computing time`,
     ...(repeated === null
@@ -261,13 +316,20 @@ const describeShortest = ({ trials, of }: NonNullable<RepeatedFailure["shortest"
   `with ${trials.length} of its ${formatCount(of, "trial")}: ${trials.length > LISTED_MAX ? "..., " : ""}${trials.slice(-LISTED_MAX).join("; ")}`;
 
 /** One line for the terminal. `spentMs`: the time of the shard so far. */
-export function formatProgress(name: string, done: CampaignBlock | RepeatedFailure, spentMs: number): string {
+export function formatProgress(
+  name: string,
+  done: CampaignBlock | RepeatedFailure,
+  spentMs: number,
+): string {
   const seconds = Math.round(spentMs / 1000);
   const start = `  ${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}  ${name}: `;
-  if (done.kind === "repeat")
+  if (done.kind === "repeat") {
     return `${start}${done.title} recurred in ${done.recurred} of ${formatCount(done.runs, "repetition")}`;
+  }
   const { runs, invalid, vacuous, unknown, failed, error, refuted, exercised } = done;
-  const [workload, nodes] = [exercised.workloads, exercised.nodes].map((counts) => Object.keys(counts).join());
+  const [workload, nodes] = [exercised.workloads, exercised.nodes].map((counts) =>
+    Object.keys(counts).join(),
+  );
   const titles = Object.keys(refuted);
   return [
     start +
@@ -310,7 +372,19 @@ function testsTable(tests: readonly TestReport[]): Html {
 }
 
 function testCells(test: TestReport): readonly Content[] {
-  const { name, judged, invalid, interval, costMs, runs, vacuous, unknown, failed, error, expected } = test;
+  const {
+    name,
+    judged,
+    invalid,
+    interval,
+    costMs,
+    runs,
+    vacuous,
+    unknown,
+    failed,
+    error,
+    expected,
+  } = test;
   const isKnown = expected === "invalid";
   let state: "valid" | "unknown" | "invalid" = "invalid";
   if (judged === 0 || (isKnown && invalid === 0)) state = "unknown";
@@ -323,9 +397,11 @@ function testCells(test: TestReport): readonly Content[] {
 
   let violationRate: Html;
   if (interval === null) violationRate = NONE;
-  else if (invalid === 0) violationRate = html`<small>at most ${formatPercent(interval[1])}</small>`;
-  else
+  else if (invalid === 0) {
+    violationRate = html`<small>at most ${formatPercent(interval[1])}</small>`;
+  } else {
     violationRate = html`${formatPercent(invalid / judged)}<small>${formatPercent(interval[0])} to ${formatPercent(interval[1])}</small>`;
+  }
 
   return [
     html`${name}${isKnown ? html`<small>known bug</small>` : null}`,
@@ -339,7 +415,12 @@ function testCells(test: TestReport): readonly Content[] {
   ];
 }
 
-function renderViolation(test: TestReport, found: ViolationReport, id: string, commits: readonly string[]): Html {
+function renderViolation(
+  test: TestReport,
+  found: ViolationReport,
+  id: string,
+  commits: readonly string[],
+): Html {
   const [quickest, ...others] = found.failures;
   const simplest = found.failures.toSorted((a, b) => a.picture.length - b.picture.length)[0];
   const shortest = found.repeated?.shortest ?? null;
@@ -434,7 +515,10 @@ export function formatCampaign(report: CampaignReport): string {
         `      ${describeFrequency(found, test)}`,
         ...found.failures.slice(0, 1).map(({ command }) => `      ${command}`),
         ...(found.repeated?.shortest
-          ? [`      ${describeShortest(found.repeated.shortest)}`, `      ${found.repeated.shortest.command}`]
+          ? [
+              `      ${describeShortest(found.repeated.shortest)}`,
+              `      ${found.repeated.shortest.command}`,
+            ]
           : []),
       ]),
       ...formatChecklist(test),

@@ -20,7 +20,10 @@ import type {
 
 export interface CampaignReport {
   readonly header: CampaignHeader;
-  /** What keeps the campaign from being complete: missing or unfinished shards, damaged lines, mixed campaigns. */
+  /**
+   * What keeps the campaign from being complete: missing or unfinished shards, damaged lines, mixed
+   * campaigns.
+   */
   readonly problems: readonly string[];
   readonly shards: { readonly reported: number; readonly count: number };
   readonly runs: number;
@@ -37,7 +40,15 @@ export interface CampaignReport {
 
 type RunCounts = Pick<
   CampaignBlock,
-  "runs" | "valid" | "invalid" | "unpromised" | "vacuous" | "unknown" | "failed" | "costMs" | "tookMs"
+  | "runs"
+  | "valid"
+  | "invalid"
+  | "unpromised"
+  | "vacuous"
+  | "unknown"
+  | "failed"
+  | "costMs"
+  | "tookMs"
 >;
 
 export interface TestReport extends RunCounts {
@@ -48,7 +59,10 @@ export interface TestReport extends RunCounts {
   readonly command: string;
   readonly exercised: Exercised;
   /** `cluster`: the options of the cluster that the checklist runs on. Null: the test has none. */
-  readonly checklist: { readonly cluster: string; readonly workloads: readonly WorkloadCoverage[] } | null;
+  readonly checklist: {
+    readonly cluster: string;
+    readonly workloads: readonly WorkloadCoverage[];
+  } | null;
   /** The first run without a verdict. */
   readonly inconclusive: CampaignBlock["inconclusive"];
   /** Of each run in which a client library threw an uncaught exception, the first one. */
@@ -57,12 +71,20 @@ export interface TestReport extends RunCounts {
   readonly error: string | null;
   /** Runs that refuted a claim or confirmed all of them. */
   readonly judged: number;
-  /** 95 % Wilson interval of the share of judged runs that refuted a claim; null: no run was judged. */
+  /**
+   * 95 % Wilson interval of the share of judged runs that refuted a claim; null: no run was judged.
+   */
   readonly interval: readonly [number, number] | null;
   readonly violations: readonly ViolationReport[];
-  /** Runs of a drawn test after whose faults the database did not serve its clients again; null: there were none. */
+  /**
+   * Runs of a drawn test after whose faults the database did not serve its clients again; null:
+   * there were none.
+   */
   readonly stalls: ViolationReport | null;
-  /** Findings under faults that the database does not promise to survive. They do not decide the campaign. */
+  /**
+   * Findings under faults that the database does not promise to survive. They do not decide the
+   * campaign.
+   */
   readonly apart: readonly ViolationReport[];
   /** For each of `commits`: the runs that refuted a claim, and all judged runs. */
   readonly history: readonly { readonly violated: number; readonly judged: number }[];
@@ -94,7 +116,10 @@ export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
   const latest = campaigns.at(-1);
   if (latest === undefined) throw new Error("a campaign without files");
   const { header } = latest;
-  const commits = campaigns.length > 1 ? campaigns.map((campaign) => shortCommit(campaign.header.program.commit)) : [];
+  const commits =
+    campaigns.length > 1
+      ? campaigns.map((campaign) => shortCommit(campaign.header.program.commit))
+      : [];
   const tests = header.tests.map((test) => reportTest(test, campaigns, commits));
   const known = [...latest.byShard.values()].flatMap((file) => file.known);
   return {
@@ -106,7 +131,9 @@ export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
     tests,
     unknownMax: Math.min(...latest.files.map(({ goal }) => goal?.unknownMax ?? 0)),
     // A later attempt replaces an earlier one.
-    known: known.filter((one, i) => known.findLastIndex((other) => isSameFailure(one, other)) === i),
+    known: known.filter(
+      (one, i) => known.findLastIndex((other) => isSameFailure(one, other)) === i,
+    ),
     commits,
   };
 }
@@ -121,7 +148,9 @@ interface Campaign {
 function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
   const groups: ShardFile[][] = [];
   for (const file of files) {
-    const group = groups.find(([first]) => first !== undefined && findDifference(first.header, file.header) === null);
+    const group = groups.find(
+      ([first]) => first !== undefined && findDifference(first.header, file.header) === null,
+    );
     if (group === undefined) groups.push([file]);
     else group.push(file);
   }
@@ -136,10 +165,16 @@ function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
     .toSorted((a, b) => (a.header.startedAt < b.header.startedAt ? -1 : 1));
 }
 
-function findProblems({ header, files, byShard }: Campaign, earlier: readonly Campaign[]): readonly string[] {
+function findProblems(
+  { header, files, byShard }: Campaign,
+  earlier: readonly Campaign[],
+): readonly string[] {
   const { count } = header.shard;
-  const missing = Array.from({ length: count }, (_, index) => index).filter((index) => !byShard.has(index));
-  const at = header.program.commit === null ? "" : ` of commit ${shortCommit(header.program.commit)}`;
+  const missing = Array.from({ length: count }, (_, index) => index).filter(
+    (index) => !byShard.has(index),
+  );
+  const at =
+    header.program.commit === null ? "" : ` of commit ${shortCommit(header.program.commit)}`;
   const repeated = [...byShard.keys()].flatMap((index) => {
     const same = files.filter((file) => file.header.shard.index === index);
     return same.length < 2
@@ -149,7 +184,9 @@ function findProblems({ header, files, byShard }: Campaign, earlier: readonly Ca
         ];
   });
   const incomplete = [...byShard.values()].flatMap(({ file, damaged, isFinished, blocks }) => [
-    ...(damaged.length === 0 ? [] : [`${file}: line ${damaged[0]} is damaged, or several processes wrote to the file`]),
+    ...(damaged.length === 0
+      ? []
+      : [`${file}: line ${damaged[0]} is damaged, or several processes wrote to the file`]),
     ...(isFinished
       ? []
       : [
@@ -164,7 +201,9 @@ function findProblems({ header, files, byShard }: Campaign, earlier: readonly Ca
     .flatMap((other) => {
       const difference = findDifference(other.header, header);
       const [a, b] = [other, { files }].map((campaign) => campaign.files[0]?.file ?? "");
-      return difference === null ? [] : [`${a} and ${b} belong to different campaigns: ${difference}`];
+      return difference === null
+        ? []
+        : [`${a} and ${b} belong to different campaigns: ${difference}`];
     });
   return [
     ...(missing.length === 0
@@ -181,7 +220,9 @@ function findProblems({ header, files, byShard }: Campaign, earlier: readonly Ca
 
 const blocksOf = ({ byShard, header }: Campaign, name: string): readonly CampaignBlock[] => {
   const test = header.tests.findIndex((one) => one.name === name);
-  return [...byShard.values()].flatMap(({ blocks }) => blocks.filter((block) => block.test === test));
+  return [...byShard.values()].flatMap(({ blocks }) =>
+    blocks.filter((block) => block.test === test),
+  );
 };
 
 const sumOf = (blocks: readonly CampaignBlock[], field: keyof RunCounts): number =>
@@ -206,31 +247,48 @@ function reportTest(
   const refutedBy = (title: string, of: readonly CampaignBlock[]): number =>
     of.reduce((sum, { refuted }) => sum + (refuted[title] ?? 0), 0);
   const failures = blocks.flatMap((block) => block.failures);
-  const kinds = [...new Map(failures.map(({ title, checker }) => [title, checker]))].map(([title, checker]) => {
-    const violated = refutedBy(title, blocks);
-    const shown = commits.filter((_, i) => refutedBy(title, byCampaign[i] ?? []) > 0);
-    const same = failures.filter((failure) => failure.title === title);
-    const [best] = repeats.filter((one) => one.title === title).toSorted((a, b) => b.recurred - a.recurred);
-    const rank = ({ seed }: CampaignFailure): number => Number(seed !== best?.seed);
-    return {
-      title,
-      checker,
-      violated,
-      findMs: costMs / violated,
-      foundAfterMs: same.reduce((least, { foundAfterMs }) => Math.min(least, foundAfterMs), Infinity),
-      repeated:
-        best === undefined
-          ? null
-          : { seed: best.seed, runs: best.runs, recurred: best.recurred, shortest: best.shortest },
-      failures: same.toSorted((a, b) => rank(a) - rank(b) || a.costMs - b.costMs).slice(0, FAILURES_MAX),
-      firstCommit: shown[0] ?? null,
-      lastCommit: shown.at(-1) ?? null,
-    };
-  });
+  const kinds = [...new Map(failures.map(({ title, checker }) => [title, checker]))].map(
+    ([title, checker]) => {
+      const violated = refutedBy(title, blocks);
+      const shown = commits.filter((_, i) => refutedBy(title, byCampaign[i] ?? []) > 0);
+      const same = failures.filter((failure) => failure.title === title);
+      const [best] = repeats
+        .filter((one) => one.title === title)
+        .toSorted((a, b) => b.recurred - a.recurred);
+      const rank = ({ seed }: CampaignFailure): number => Number(seed !== best?.seed);
+      return {
+        title,
+        checker,
+        violated,
+        findMs: costMs / violated,
+        foundAfterMs: same.reduce(
+          (least, { foundAfterMs }) => Math.min(least, foundAfterMs),
+          Infinity,
+        ),
+        repeated:
+          best === undefined
+            ? null
+            : {
+                seed: best.seed,
+                runs: best.runs,
+                recurred: best.recurred,
+                shortest: best.shortest,
+              },
+        failures: same
+          .toSorted((a, b) => rank(a) - rank(b) || a.costMs - b.costMs)
+          .slice(0, FAILURES_MAX),
+        firstCommit: shown[0] ?? null,
+        lastCommit: shown.at(-1) ?? null,
+      };
+    },
+  );
   const passed = blocks.flatMap((block) => block.passed);
   return {
     ...test,
-    checklist: test.checklist && { ...test.checklist, workloads: measureCoverage(test.checklist, passed) },
+    checklist: test.checklist && {
+      ...test.checklist,
+      workloads: measureCoverage(test.checklist, passed),
+    },
     runs: sumOf(blocks, "runs"),
     valid,
     invalid,
@@ -256,24 +314,50 @@ function reportTest(
   };
 }
 
-/** The failures that a later campaign repeats first: new ones, and known ones that are not shown to be fixed. */
-export function listKnownFailures({ header, tests, known }: CampaignReport): readonly KnownFailure[] {
+/**
+ * The failures that a later campaign repeats first: new ones, and known ones that are not shown to
+ * be fixed.
+ */
+export function listKnownFailures({
+  header,
+  tests,
+  known,
+}: CampaignReport): readonly KnownFailure[] {
   const found = tests.flatMap(({ name, violations }) =>
     violations.flatMap(({ checker, failures }) =>
-      failures.map(({ seed, listed }) => ({ test: name, checker, seed, listed, commit: header.program.commit })),
+      failures.map(({ seed, listed }) => ({
+        test: name,
+        checker,
+        seed,
+        listed,
+        commit: header.program.commit,
+      })),
     ),
   );
-  const open = known.filter((one) => one.status !== "valid" && !found.some((other) => isSameFailure(one, other)));
+  const open = known.filter(
+    (one) => one.status !== "valid" && !found.some((other) => isSameFailure(one, other)),
+  );
   return [
-    ...open.map(({ test, checker, seed, listed, commit }) => ({ test, checker, seed, listed, commit })),
+    ...open.map(({ test, checker, seed, listed, commit }) => ({
+      test,
+      checker,
+      seed,
+      listed,
+      commit,
+    })),
     ...found,
   ];
 }
 
 /** Known failures that ended like this, in tests that do not document a bug. */
-export const listRepeated = ({ known, tests }: CampaignReport, status: Validity): readonly RecheckedFailure[] =>
+export const listRepeated = (
+  { known, tests }: CampaignReport,
+  status: Validity,
+): readonly RecheckedFailure[] =>
   known.filter(
-    (one) => one.status === status && tests.some(({ name, expected }) => name === one.test && expected === "valid"),
+    (one) =>
+      one.status === status &&
+      tests.some(({ name, expected }) => name === one.test && expected === "valid"),
   );
 
 /** Whether a test that should be valid was not, with a new seed or with that of a known failure. */
@@ -290,22 +374,37 @@ export const listOpenQuestions = (report: CampaignReport): readonly string[] => 
         `${name}: ${vacuous + unknown} of ${formatCount(runs, "run")} proved nothing (--allow-unknown accepts ${report.unknownMax === 0 ? "none" : formatPercent(report.unknownMax)})`,
     ),
   ...report.tests
-    .filter(({ stalls }) => stalls !== null && (stalls.violated > 1 || stalls.repeated?.recurred !== 0))
-    .map(({ name }) => `${name}: the database did not recover after the faults, and that was no exception`),
-  // A single run may do without them, but if they never work, the nodes may have another way to talk.
+    .filter(
+      ({ stalls }) => stalls !== null && (stalls.violated > 1 || stalls.repeated?.recurred !== 0),
+    )
+    .map(
+      ({ name }) =>
+        `${name}: the database did not recover after the faults, and that was no exception`,
+    ),
+  // A single run may do without them, but if they never work, the nodes may have another way to
+  // talk.
   ...report.tests
-    .filter(({ drawn, exercised: { faults, idle } }) => drawn && "partition" in idle && !("partition" in faults))
+    .filter(
+      ({ drawn, exercised: { faults, idle } }) =>
+        drawn && "partition" in idle && !("partition" in faults),
+    )
     .map(({ name }) => `${name}: no partition had an effect`),
   ...listRepeated(report, "unknown").map(
     ({ test, seed }) => `${test}: the known failure with seed ${seed} ended without a verdict`,
   ),
 ];
 
-/** valid: the campaign is complete, and its runs confirm what each test expects. invalid: a run refutes that. */
+/**
+ * valid: the campaign is complete, and its runs confirm what each test expects. invalid: a run
+ * refutes that.
+ */
 export function judgeCampaign(report: CampaignReport): Validity {
   if (hasViolation(report)) return "invalid";
   const isOpen = report.tests.some(
-    ({ expected, judged, invalid, failed }) => judged === 0 || failed > 0 || (expected === "invalid" && invalid === 0),
+    ({ expected, judged, invalid, failed }) =>
+      judged === 0 || failed > 0 || (expected === "invalid" && invalid === 0),
   );
-  return isOpen || report.problems.length > 0 || listOpenQuestions(report).length > 0 ? "unknown" : "valid";
+  return isOpen || report.problems.length > 0 || listOpenQuestions(report).length > 0
+    ? "unknown"
+    : "valid";
 }

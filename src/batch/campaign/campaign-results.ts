@@ -10,12 +10,20 @@ import {
   readShardFile,
   type ShardFile,
 } from "./campaign-file.js";
-import { type CampaignReport, hasViolation, listOpenQuestions, reportCampaign } from "./campaign-report.js";
+import {
+  type CampaignReport,
+  hasViolation,
+  listOpenQuestions,
+  reportCampaign,
+} from "./campaign-report.js";
 import { findChangeSince } from "./program-state.js";
 import { UsageError } from "../../core/usage-error.js";
 import { readInput } from "../../core/inputs.js";
 
-/** Judges the runs of one shard of several. Whether the campaign passes is decided by `mergeResults`. */
+/**
+ * Judges the runs of one shard of several. Whether the campaign passes is decided by
+ * `mergeResults`.
+ */
 export function judgeShard(file: string) {
   const read = readShardFile(file);
   if ("problem" in read) throw new UsageError("cannot read the results:", [read.problem]);
@@ -24,7 +32,9 @@ export function judgeShard(file: string) {
     ...(read.isFinished && read.damaged.length === 0
       ? []
       : [findChangeSince(read.header.program) ?? "the shard did not finish"]),
-    ...report.tests.flatMap(({ name, failed, error }) => (failed === 0 ? [] : [`${name}: ${error}`])),
+    ...report.tests.flatMap(({ name, failed, error }) =>
+      failed === 0 ? [] : [`${name}: ${error}`],
+    ),
     ...listOpenQuestions(report),
   ];
   const status = toValidity({ isViolated: hasViolation(report), isUndecided: problems.length > 0 });
@@ -62,17 +72,26 @@ const withLinksFrom = (page: string, shard: ShardFile): ShardFile => {
 };
 
 /**
- * Combines the results of all shards. `html`: the page that will link to their runs. `unknownMax`: replaces the share of
- * unknown runs that the shards allowed. @throws UsageError if there are no results
+ * Combines the results of all shards. `html`: the page that will link to their runs. `unknownMax`:
+ * replaces the share of unknown runs that the shards allowed.
+ * @throws UsageError if there are no results
  */
-export function mergeResults(paths: readonly string[], html?: string, unknownMax?: number): CampaignReport {
+export function mergeResults(
+  paths: readonly string[],
+  html?: string,
+  unknownMax?: number,
+): CampaignReport {
   const found = findShardFiles(paths);
-  if (found.length === 0) throw new UsageError("cannot merge:", [`${paths.join(", ")}: no results of a campaign`]);
+  if (found.length === 0) {
+    throw new UsageError("cannot merge:", [`${paths.join(", ")}: no results of a campaign`]);
+  }
   const read = found.map(readShardFile);
   const unreadable = read.flatMap((file) => ("problem" in file ? [file.problem] : []));
   const files = read.flatMap((file) => ("problem" in file ? [] : [file]));
   if (files.length === 0) throw new UsageError("cannot merge:", unreadable);
-  const merged = reportCampaign(html === undefined ? files : files.map((file) => withLinksFrom(dirname(html), file)));
+  const merged = reportCampaign(
+    html === undefined ? files : files.map((file) => withLinksFrom(dirname(html), file)),
+  );
   const change = findChangeSince(merged.header.program);
   return {
     ...merged,

@@ -1,4 +1,6 @@
-/** Which shard of a campaign this process is: from --shard, or from the environment of a scheduler. */
+/**
+ * Which shard of a campaign this process is: from --shard, or from the environment of a scheduler.
+ */
 
 import { type Shard, SHARDS_MAX } from "./campaign-file.js";
 
@@ -39,9 +41,17 @@ export function readShard(
   if (scheduler === undefined) return WHOLE;
   const { name, index: indexName, count: countName } = scheduler;
   const countFrom = isSet(env[SHARDS]) || countName === null ? SHARDS : countName;
-  const [index, count] = [env[indexName], env[countFrom]].map((text) => (isSet(text) ? Number(text) : Number.NaN));
+  const [index, count] = [env[indexName], env[countFrom]].map((text) =>
+    isSet(text) ? Number(text) : Number.NaN,
+  );
   // A greater index comes from an array with gaps, such as one that repeats a single task.
-  if (index === undefined || count === undefined || !isCount(index, 0) || !isCount(count, 1) || index > count) {
+  if (
+    index === undefined ||
+    count === undefined ||
+    !isCount(index, 0) ||
+    !isCount(count, 1) ||
+    index > count
+  ) {
     problems.push(
       `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${isSet(env[countFrom]) ? `"${env[countFrom]}"` : "not set"} (set ${SHARDS} to the number of shards, or pass --shard k/n)`,
     );
@@ -51,4 +61,5 @@ export function readShard(
 }
 
 const isSet = (text: string | undefined): boolean => text !== undefined && text !== "";
-const isCount = (value: number, min: number): boolean => Number.isInteger(value) && value >= min && value <= SHARDS_MAX;
+const isCount = (value: number, min: number): boolean =>
+  Number.isInteger(value) && value >= min && value <= SHARDS_MAX;

@@ -1,6 +1,7 @@
 /**
- * Runs one shard of a campaign: the same tests with many seeds. There is no coordinator. A shard owns every n-th seed and
- * runs all tests with it, so any scheduler can start the shards, on any machines and in any order.
+ * Runs one shard of a campaign: the same tests with many seeds. There is no coordinator. A shard
+ * owns every n-th seed and runs all tests with it, so any scheduler can start the shards, on any
+ * machines and in any order.
  */
 
 import { existsSync, rmSync } from "node:fs";
@@ -55,7 +56,10 @@ export interface CampaignRun extends Pick<RunRequest, "mayShareCluster"> {
   readonly command: string;
   readonly suite?: SuiteTestReference;
   readonly listed?: ChecklistRun;
-  /** Its faults that the database does not promise to survive. What it finds is then no violation. Default: none. */
+  /**
+   * Its faults that the database does not promise to survive. What it finds is then no violation.
+   * Default: none.
+   */
   readonly unpromised?: readonly Hazard[];
 }
 
@@ -77,7 +81,10 @@ export interface RunShardOptions {
   readonly onProgress: (done: CampaignBlock | RepeatedFailure, spentMs: number) => void;
 }
 
-/** How often the results of simulations are written. A shard that is killed loses as much, and the real runs in progress. */
+/**
+ * How often the results of simulations are written. A shard that is killed loses as much, and the
+ * real runs in progress.
+ */
 const BLOCK_MS = 10_000;
 /** Kept failures of each kind in a block, and kept folders of real runs for each kind. */
 const FAILURES_MAX = 4;
@@ -99,8 +106,12 @@ export async function runShard(
   if (earlier !== null) {
     if ("problem" in earlier) return earlier;
     const difference = findDifference(earlier.header, hideInJson(complete));
-    if (difference !== null) return { problem: `${file} belongs to another campaign: ${difference}` };
-    if (earlier.damaged.length > 0) return { problem: `${file}: line ${earlier.damaged[0]} is damaged` };
+    if (difference !== null) {
+      return { problem: `${file} belongs to another campaign: ${difference}` };
+    }
+    if (earlier.damaged.length > 0) {
+      return { problem: `${file}: line ${earlier.damaged[0]} is damaged` };
+    }
   }
   const append = openShardFile(file);
   if (earlier === null) append(complete);
@@ -179,12 +190,19 @@ class ShardRun {
   readonly #append: ShardContext["append"];
   readonly #runner: Runner;
   readonly #repeats: RepeatedFailure[];
-  /** Aborted at the first violation if that ends the campaign. A real run could otherwise go on for minutes. */
+  /**
+   * Aborted at the first violation if that ends the campaign. A real run could otherwise go on for
+   * minutes.
+   */
   readonly #found = new AbortController();
   /** When the last line was written. The time since then belongs to the next one. */
   #writtenAt = performance.now();
 
-  constructor(options: RunShardOptions, { file, append, runner }: ShardContext, earlier: ShardFile | null) {
+  constructor(
+    options: RunShardOptions,
+    { file, append, runner }: ShardContext,
+    earlier: ShardFile | null,
+  ) {
     this.#options = options;
     this.#file = file;
     this.#append = append;
@@ -208,7 +226,10 @@ class ShardRun {
   }
 
   get #spentMs(): number {
-    const writtenMs = [...this.#progress, ...this.#repeats].reduce((sum, { tookMs }) => sum + tookMs, 0);
+    const writtenMs = [...this.#progress, ...this.#repeats].reduce(
+      (sum, { tookMs }) => sum + tookMs,
+      0,
+    );
     return writtenMs + performance.now() - this.#writtenAt;
   }
 
@@ -218,7 +239,10 @@ class ShardRun {
     return Math.round(this.#writtenAt - before);
   }
 
-  /** Repeats known failures, each in one shard. `done`: those that were repeated before an interruption. */
+  /**
+   * Repeats known failures, each in one shard. `done`: those that were repeated before an
+   * interruption.
+   */
   async recheck(done: readonly KnownFailure[]): Promise<void> {
     const { known, header, tests, signal } = this.#options;
     const { index, count } = header.shard;
@@ -247,7 +271,11 @@ class ShardRun {
       for (let next = findings.shift(); next !== undefined; next = findings.shift()) {
         // Those that wait get their part of the time.
         const turns = 1 + Math.floor(findings.length / jobs);
-        await this.#repeat(next.progress, next.failure, this.#spentMs + (untilMs - this.#spentMs) / turns);
+        await this.#repeat(
+          next.progress,
+          next.failure,
+          this.#spentMs + (untilMs - this.#spentMs) / turns,
+        );
       }
     });
     return !signal.aborted;
@@ -269,17 +297,27 @@ class ShardRun {
     );
   }
 
-  /** Of each kind the failure with the lowest seed, so that the choice does not depend on which run ended first. */
+  /**
+   * Of each kind the failure with the lowest seed, so that the choice does not depend on which run
+   * ended first.
+   */
   #listUnrepeated() {
     return this.#progress.flatMap((progress, index) => {
-      const titles = new Set(this.#repeats.flatMap(({ test, title }) => (test === index ? title : [])));
+      const titles = new Set(
+        this.#repeats.flatMap(({ test, title }) => (test === index ? title : [])),
+      );
       const isNew = ({ title }: CampaignFailure): boolean => titles.size < titles.add(title).size;
       const failures = progress.failures.toSorted((a, b) => a.seed - b.seed);
-      return progress.test.drawn ? failures.filter(isNew).map((failure) => ({ progress, failure })) : [];
+      return progress.test.drawn
+        ? failures.filter(isNew).map((failure) => ({ progress, failure }))
+        : [];
     });
   }
 
-  /** Runs one seed after the other, each time for the test with the fewest so far, until the budget is used up. */
+  /**
+   * Runs one seed after the other, each time for the test with the fewest so far, until the budget
+   * is used up.
+   */
   async #search(): Promise<void> {
     const { budget, header, failFast } = this.#options;
     const seedsMax = budget.runs === null ? Infinity : ownedSeeds(budget.runs, header.shard);
@@ -304,12 +342,20 @@ class ShardRun {
       unfinished.delete(place);
       unwritten.push(ended);
       if (failFast && this.#hasViolation) this.#found.abort();
-      if (!test.simulated || progress.done === 0 || performance.now() - this.#writtenAt >= BLOCK_MS)
+      if (
+        !test.simulated ||
+        progress.done === 0 ||
+        performance.now() - this.#writtenAt >= BLOCK_MS
+      ) {
         this.#writeBlock(progress);
+      }
     }
   }
 
-  /** Looks for the shortest series of the trials of a failure that shows it again, and says how often that does. */
+  /**
+   * Looks for the shortest series of the trials of a failure that shows it again, and says how
+   * often that does.
+   */
   async #repeat({ test }: TestProgress, failure: CampaignFailure, untilMs: number): Promise<void> {
     const { signal, onProgress } = this.#options;
     const { title, checker, seed } = failure;
@@ -325,7 +371,11 @@ class ShardRun {
     const withSeed = (one: PlannedTest, offset: number): PlannedTest =>
       test.simulated ? { ...one, test: { ...one.test, seed: (seed + offset) % 2 ** 32 } } : one;
     const runSeries = async (one: PlannedTest, isKept: boolean): Promise<Ended | null> => {
-      const ended = await this.#runOnce(test, { ...drawn, test: one, command: formatLikeCommand(one) }, isKept);
+      const ended = await this.#runOnce(
+        test,
+        { ...drawn, test: one, command: formatLikeCommand(one) },
+        isKept,
+      );
       if (ended?.findings.some((found) => found.checker === checker)) return ended;
       if (ended !== null) this.#removeFolder(ended);
       return null;
@@ -342,11 +392,18 @@ class ShardRun {
       } while (++tries < REPEATS[test.simulated ? "simulated" : "real"] && !isOver());
       runs += tries;
       if (shown.length === 0) return false;
-      for (const other of [...shown.slice(1), ...(best ? [best] : [])]) this.#removeFolder(other.ended);
+      for (const other of [...shown.slice(1), ...(best ? [best] : [])]) {
+        this.#removeFolder(other.ended);
+      }
       best = { runs: tries, recurred: shown.length, ...shown[0]! };
       return true;
     };
-    await findShortestSeries({ planned: drawn.test, trials: trials.slice(0, failure.trial + 1), reproduces, isOver });
+    await findShortestSeries({
+      planned: drawn.test,
+      trials: trials.slice(0, failure.trial + 1),
+      reproduces,
+      isOver,
+    });
     const kept = best && (test.simulated ? await runSeries(best.test, true) : best.ended);
     if (signal.aborted) return;
     const shortest = best &&
@@ -356,14 +413,21 @@ class ShardRun {
         command: kept.like!,
       };
     const index = this.#progress.findIndex((one) => one.test === test);
-    const counts = { runs: best?.runs ?? runs, recurred: best?.recurred ?? 0, tookMs: this.#takeTime() };
+    const counts = {
+      runs: best?.runs ?? runs,
+      recurred: best?.recurred ?? 0,
+      tookMs: this.#takeTime(),
+    };
     const repeat = { kind: "repeat", test: index, title, seed, shortest, ...counts } as const;
     this.#repeats.push(repeat);
     this.#append(repeat);
     onProgress(repeat, this.#spentMs);
   }
 
-  /** Writes the runs that have ended. None waits for an earlier one, so an interruption loses no finding. */
+  /**
+   * Writes the runs that have ended. None waits for an earlier one, so an interruption loses no
+   * finding.
+   */
   #writeBlock(progress: TestProgress): void {
     const { begun, unfinished, unwritten } = progress;
     const ended = unwritten.splice(0).toSorted((a, b) => a.seed - b.seed);
@@ -389,8 +453,11 @@ class ShardRun {
     ended: readonly Ended[],
   ): Omit<CampaignBlock, "kind" | "test" | "begun" | "unfinished" | "tookMs"> {
     const outcomes = ended.flatMap(({ result }) => result ?? []);
-    const judged = ended.flatMap(({ result, findings }) => (findings[0]?.checker === UNPROMISED ? [] : (result ?? [])));
-    const counted = (status: RunOutcome["status"]): number => judged.filter((one) => one.status === status).length;
+    const judged = ended.flatMap(({ result, findings }) =>
+      findings[0]?.checker === UNPROMISED ? [] : (result ?? []),
+    );
+    const counted = (status: RunOutcome["status"]): number =>
+      judged.filter((one) => one.status === status).length;
     const vacuous = judged.filter((one) => one.vacuous !== null).length;
     const failures = ended.flatMap((one) =>
       one.findings.map((found) => ({
@@ -424,11 +491,16 @@ class ShardRun {
       vacuous,
       unknown: counted("unknown") - vacuous,
       failed: ended.length - outcomes.length,
-      error: failed === undefined ? null : `${failed.error}${progress.test.drawn ? `, in ${failed.command}` : ""}`,
+      error:
+        failed === undefined
+          ? null
+          : `${failed.error}${progress.test.drawn ? `, in ${failed.command}` : ""}`,
       costMs: Math.round(ended.reduce((sum, { costMs }) => sum + costMs, 0)),
       exercised: sumExercised(outcomes.map(({ exercised }) => exercised)),
       passed: ended.flatMap(({ listed, result }) =>
-        listed && result?.status === "valid" ? { workload: listed.workload, situations: [...result.situations] } : [],
+        listed && result?.status === "valid"
+          ? { workload: listed.workload, situations: [...result.situations] }
+          : [],
       ),
       inconclusive: open?.result ? { because: open.result.because, command: open.command } : null,
       thrown: ended.flatMap(({ thrown }) => thrown ?? []),
@@ -446,11 +518,14 @@ class ShardRun {
     const kept = new Set<string>();
     for (const failure of failures) {
       const isWanted =
-        earlier.filter(({ title, dir }) => title === failure.title && dir !== null).length < FAILURES_MAX;
+        earlier.filter(({ title, dir }) => title === failure.title && dir !== null).length <
+        FAILURES_MAX;
       const dir = isWanted ? failure.dir : null;
       if (dir !== null) kept.add(dir);
       // Only its directory has the trials of a real run. Its options would draw others.
-      const command = (test.drawn && dir !== null && ended.find((one) => one.dir === dir)?.like) || failure.command;
+      const command =
+        (test.drawn && dir !== null && ended.find((one) => one.dir === dir)?.like) ||
+        failure.command;
       earlier.push({ ...failure, command, dir: dir === null ? null : `runs/${basename(dir)}` });
     }
     for (const one of ended) if (one.dir !== null && !kept.has(one.dir)) this.#removeFolder(one);
@@ -462,7 +537,11 @@ class ShardRun {
   }
 
   /** Returns null if the run was interrupted. `isKept`: it gets a directory. */
-  async #runOnce(test: CampaignTest, run: CampaignRun, isKept = !test.simulated): Promise<Ended | null> {
+  async #runOnce(
+    test: CampaignTest,
+    run: CampaignRun,
+    isKept = !test.simulated,
+  ): Promise<Ended | null> {
     const { test: planned, command, suite, listed, mayShareCluster } = run;
     const like = formatLikeCommand(planned);
     const out = join(dirname(this.#file), "runs");
@@ -472,8 +551,9 @@ class ShardRun {
     const stop = test.simulated ? undefined : this.#found.signal;
     let ended = await this.#runner.evaluate({ ...request, mayShareCluster }, "outcome", stop);
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
-    if (ended?.result === null && test.drawn && !test.simulated)
+    if (ended?.result === null && test.drawn && !test.simulated) {
       ended = await this.#runner.evaluate(request, "outcome", stop);
+    }
     return (
       ended && {
         ...ended,
@@ -488,11 +568,20 @@ class ShardRun {
   }
 }
 
-function listFindings({ drawn }: CampaignTest, { unpromised = [] }: CampaignRun, result: RunOutcome | null) {
-  // Drawn tests may end without a verdict now and then, so a database that stays down needs a rule of its own.
+function listFindings(
+  { drawn }: CampaignTest,
+  { unpromised = [] }: CampaignRun,
+  result: RunOutcome | null,
+) {
+  // Drawn tests may end without a verdict now and then, so a database that stays down needs a rule
+  // of its own.
   const found = drawn && result?.stall ? [result.stall] : (result?.violations ?? []);
   if (unpromised.length === 0) return found;
-  return found.map((one) => ({ ...one, checker: UNPROMISED, title: `with ${unpromised.join(", ")}: ${one.title}` }));
+  return found.map((one) => ({
+    ...one,
+    checker: UNPROMISED,
+    title: `with ${unpromised.join(", ")}: ${one.title}`,
+  }));
 }
 
 /** Seed number `place` of this shard. */
@@ -500,4 +589,5 @@ const seedAt = ({ seed, shard }: Pick<CampaignHeader, "seed" | "shard">, place: 
   (seed + shard.index + place * shard.count) % 2 ** 32;
 
 /** How many of the first `seeds` seeds of a campaign belong to the shard. */
-const ownedSeeds = (seeds: number, { index, count }: Shard): number => Math.max(0, Math.ceil((seeds - index) / count));
+const ownedSeeds = (seeds: number, { index, count }: Shard): number =>
+  Math.max(0, Math.ceil((seeds - index) / count));

@@ -1,13 +1,16 @@
 /**
- * The checklist of a campaign pairs each workload with each situation of the standard plan. This file divides it into runs, and
- * says how much of it they have covered. Pure.
+ * The checklist of a campaign pairs each workload with each situation of the standard plan. This
+ * file divides it into runs, and says how much of it they have covered. Pure.
  */
 
 import * as z from "zod";
 import { addTo } from "../../../checker/base/lists.js";
 import { createDraw, shuffle } from "../../../nemesis/schedule/draw.js";
 
-/** The options of `kvtest run` that a workload has besides those of the checklist. They may name its preset. Absent: none. */
+/**
+ * The options of `kvtest run` that a workload has besides those of the checklist. They may name its
+ * preset. Absent: none.
+ */
 const optionsSchema = z.record(z.string(), z.string()).optional();
 
 export const checklistSchema = z.object({
@@ -19,8 +22,13 @@ export const checklistSchema = z.object({
       /** Workloads of one kind test the same part of a database. */
       kind: z.string(),
       options: optionsSchema,
-      /** The families of trials in its standard plan, each with the longest time that its trials may take. */
-      situations: z.array(z.object({ name: z.string(), forMs: z.number(), isFullSpeed: z.boolean() })),
+      /**
+       * The families of trials in its standard plan, each with the longest time that its trials may
+       * take.
+       */
+      situations: z.array(
+        z.object({ name: z.string(), forMs: z.number(), isFullSpeed: z.boolean() }),
+      ),
     }),
   ),
 });
@@ -35,33 +43,51 @@ export const checklistRunSchema = z.object({
 });
 export type ChecklistRun = Readonly<z.output<typeof checklistRunSchema>>;
 
-/** The baseline of a run and the check of its history should take a small part of the time, and no workload should wait long for its turn. */
+/**
+ * The baseline of a run and the check of its history should take a small part of the time, and no
+ * workload should wait long for its turn.
+ */
 const RUN_MS = 20_000;
 
 /**
- * The first runs of a campaign, which have each pair once. Null: this run is drawn at random, as are all after the last.
+ * The first runs of a campaign, which have each pair once. Null: this run is drawn at random, as
+ * are all after the last.
  *
- * At first the workloads of a kind share its situations, so that every workload has a turn and every kind meets every situation.
- * The other pairs can take hours, so they alternate with random runs. The kinds always take turns, and begin with the
- * situations at full speed, which give races the most chances in the least time.
+ * At first the workloads of a kind share its situations, so that every workload has a turn and
+ * every kind meets every situation. The other pairs can take hours, so they alternate with random
+ * runs. The kinds always take turns, and begin with the situations at full speed, which give races
+ * the most chances in the least time.
  */
-export function orderChecklist({ workloads }: Checklist, seed: number): readonly (ChecklistRun | null)[] {
+export function orderChecklist(
+  { workloads }: Checklist,
+  seed: number,
+): readonly (ChecklistRun | null)[] {
   const pick = createDraw(seed, 0, "checklist");
   const kinds = new Map<string, Workload[]>();
-  for (const workload of shuffle(workloads, pick, "workloads")) addTo(kinds, workload.kind, workload);
+  for (const workload of shuffle(workloads, pick, "workloads")) {
+    addTo(kinds, workload.kind, workload);
+  }
   const listRuns = (isShare: boolean): readonly ChecklistRun[] =>
     takeTurns(
       [...kinds].map(([kind, members]) => {
-        const all = new Map(members.flatMap(({ situations }) => situations.map((one) => [one.name, one] as const)));
+        const all = new Map(
+          members.flatMap(({ situations }) => situations.map((one) => [one.name, one] as const)),
+        );
         const order = shuffle([...all.values()], pick, kind).toSorted(
           (a, b) => Number(b.isFullSpeed) - Number(a.isFullSpeed),
         );
         return takeTurns(
           members.map(({ name: workload, options, situations }, member) => {
             const own = order.flatMap(({ name }, i) =>
-              (i % members.length === member) === isShare ? situations.filter((one) => one.name === name) : [],
+              (i % members.length === member) === isShare
+                ? situations.filter((one) => one.name === name)
+                : [],
             );
-            return divide(own).map((names) => ({ workload, ...(options && { options }), situations: names }));
+            return divide(own).map((names) => ({
+              workload,
+              ...(options && { options }),
+              situations: names,
+            }));
           }),
         );
       }),
@@ -104,7 +130,9 @@ export const measureCoverage = (
   passed: readonly ChecklistRun[],
 ): readonly WorkloadCoverage[] =>
   workloads.map(({ name: workload, situations }) => {
-    const tested = new Set(passed.flatMap((run) => (run.workload === workload ? run.situations : [])));
+    const tested = new Set(
+      passed.flatMap((run) => (run.workload === workload ? run.situations : [])),
+    );
     const names = situations.map(({ name }) => name);
     return {
       workload,

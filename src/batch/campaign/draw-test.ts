@@ -1,9 +1,11 @@
 /**
- * Draws the test of a seed, as options of `kvtest run`. Swarm testing (Groce et al., "Swarm Testing", ISSTA 2012): tests that each
- * use a few features find more bugs than tests that use all, because features mask each other.
+ * Draws the test of a seed, as options of `kvtest run`. Swarm testing (Groce et al., "Swarm
+ * Testing", ISSTA 2012): tests that each use a few features find more bugs than tests that use all,
+ * because features mask each other.
  *
- * Nothing here knows a database or a bug. Candidates come from the records of databases, workloads and faults, and each is planned
- * as `kvtest run` would plan it. One that is refused, or that expects nothing, is drawn again. The run draws its own trials.
+ * Nothing here knows a database or a bug. Candidates come from the records of databases, workloads
+ * and faults, and each is planned as `kvtest run` would plan it. One that is refused, or that
+ * expects nothing, is drawn again. The run draws its own trials.
  */
 
 import { addTo } from "../../../checker/base/lists.js";
@@ -21,7 +23,13 @@ import {
   WORKLOAD_PREFIX,
 } from "../../config/options.js";
 import { readDatabaseSettings } from "../../config/placement.js";
-import { planTest, configureCluster, planOnCluster, type PlanContext, replanTest } from "../../config/plan.js";
+import {
+  planTest,
+  configureCluster,
+  planOnCluster,
+  type PlanContext,
+  replanTest,
+} from "../../config/plan.js";
 import { createPlan } from "../../config/choose-plan.js";
 import { PLANNED_KINDS } from "../../plan/situations.js";
 import {
@@ -57,12 +65,22 @@ export interface DrawRequest {
   readonly hazard?: Hazard;
   /** The time that is left, ms. It shortens a real run. Default: enough. */
   readonly leftMs?: number;
-  /** The test has this workload and these situations, on the cluster of the checklist. Default: they are drawn too. */
+  /**
+   * The test has this workload and these situations, on the cluster of the checklist. Default: they
+   * are drawn too.
+   */
   readonly listed?: ChecklistRun;
 }
 
-/** `given`: options that every test has. The same arguments give the same test on machines that support the same faults. */
-export function drawTest(source: LoadedTest, given: Setting, request: DrawRequest): ParseResult<DrawnTest> {
+/**
+ * `given`: options that every test has. The same arguments give the same test on machines that
+ * support the same faults.
+ */
+export function drawTest(
+  source: LoadedTest,
+  given: Setting,
+  request: DrawRequest,
+): ParseResult<DrawnTest> {
   const { seed } = request;
   const problems: (readonly string[])[] = [];
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
@@ -79,11 +97,11 @@ export function drawTest(source: LoadedTest, given: Setting, request: DrawReques
 }
 
 /**
- * Each workload that a campaign may draw, with the situations of its standard plan. One of them also gets all other kinds of faults,
- * and the other numbers of nodes that the database offers.
+ * Each workload that a campaign may draw, with the situations of its standard plan. One of them
+ * also gets all other kinds of faults, and the other numbers of nodes that the database offers.
  *
- * Null: the options say which trials a run has or
- * how long it takes, or it is simulated. Simulations are so many that random trials soon have every situation, at a lower cost.
+ * Null: the options say which trials a run has or how long it takes, or it is simulated.
+ * Simulations are so many that random trials soon have every situation, at a lower cost.
  */
 export function createChecklist(source: LoadedTest, given: Setting): Checklist | null {
   // Nothing is drawn yet: this request only selects the cluster of the checklist.
@@ -92,10 +110,14 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
   const subject = new Draft(source, given, request, { pick, spread: pick }).describeChecklist();
   if (subject === null) return null;
   const listSituations = (workload: string, options?: Setting) => {
-    const whole = drawTest(source, given, { seed: 0, listed: { workload, options, situations: ["all"] } });
+    const whole = drawTest(source, given, {
+      seed: 0,
+      listed: { workload, options, situations: ["all"] },
+    });
     const families = new Map<string, Trial[]>();
-    for (const trial of whole.ok ? createPlan(whole.value.planned).known : [])
+    for (const trial of whole.ok ? createPlan(whole.value.planned).known : []) {
       addTo(families, trial.family ?? trial.name, trial);
+    }
     return [...families].map(([name, trials]) => ({
       name,
       forMs: sumDurations(trials),
@@ -103,9 +125,14 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
     }));
   };
   const workloads = subject.tests
-    .map((test) => ({ name: test.workload.name, kind: findKind(test), situations: listSituations(test.workload.name) }))
+    .map((test) => ({
+      name: test.workload.name,
+      kind: findKind(test),
+      situations: listSituations(test.workload.name),
+    }))
     .filter(({ situations }) => situations.length > 0);
-  // Other sizes and other faults test what lies below all workloads. So one is enough, and distinct values show every lost write.
+  // Other sizes and other faults test what lies below all workloads. So one is enough, and distinct
+  // values show every lost write.
   const base = workloads.find(({ name }) => name === "unique-register") ?? workloads[0];
   if (base === undefined) return null;
   const usualSize = subject.tests[0]!.nodes.length;
@@ -121,22 +148,37 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
   return { cluster: subject.cluster, workloads: [...workloads, ...variants] };
 }
 
-/** Irrational steps, so that all combinations of these choices come up at the right frequency within a few seeds. */
-const STEPS = { workload: 0.618_033_988_7, nodes: 0.414_213_562_4, kinds: 0.732_050_807_6, cluster: 0.645_751_311_1 };
+/**
+ * Irrational steps, so that all combinations of these choices come up at the right frequency within
+ * a few seeds.
+ */
+const STEPS = {
+  workload: 0.618_033_988_7,
+  nodes: 0.414_213_562_4,
+  kinds: 0.732_050_807_6,
+  cluster: 0.645_751_311_1,
+};
 type Spread = (choice: keyof typeof STEPS) => number;
 
-/** A Kronecker sequence. Ten minutes allow only some dozen real runs, and independent draws would leave gaps. */
+/**
+ * A Kronecker sequence. Ten minutes allow only some dozen real runs, and independent draws would
+ * leave gaps.
+ */
 const spreadEvenly =
   (seed: number): Spread =>
   (choice) =>
     (seed * STEPS[choice]) % 1;
 
-const NOTHING_PROMISED = "the database promises nothing with these options: say what to check with --expect";
+const NOTHING_PROMISED =
+  "the database promises nothing with these options: say what to check with --expect";
 
 /** Options of a definition's `run` that are only suggestions. */
 const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials", "nemesisInterval"];
 
-/** Trying every workload and fault takes as long as a short simulation, and many seeds have the same cluster. */
+/**
+ * Trying every workload and fault takes as long as a short simulation, and many seeds have the same
+ * cluster.
+ */
 type Remembered<T> = WeakMap<LoadedTest, Map<string, T>>;
 const WORKLOADS_OF: Remembered<readonly TestSpec[]> = new WeakMap();
 const FAULTS_OF: Remembered<readonly PossibleFault[]> = new WeakMap();
@@ -161,7 +203,10 @@ class Draft {
   readonly #pick: LabelledDraw;
   readonly #spread: Spread;
   #options: Setting;
-  /** The options that decide which faults are possible: the given ones, the cluster and the name of the workload. */
+  /**
+   * The options that decide which faults are possible: the given ones, the cluster and the name of
+   * the workload.
+   */
   #subject: Setting = {};
   /** What the test's file or the definition decides. */
   #inherited: GivenOptions;
@@ -170,7 +215,12 @@ class Draft {
   /** The numbers of nodes that were drawn from. */
   #sizes: readonly number[] = [];
 
-  constructor(source: LoadedTest, given: Setting, request: DrawRequest, draws: { pick: LabelledDraw; spread: Spread }) {
+  constructor(
+    source: LoadedTest,
+    given: Setting,
+    request: DrawRequest,
+    draws: { pick: LabelledDraw; spread: Spread },
+  ) {
     this.#source = source;
     this.#seed = request.seed;
     this.#request = request;
@@ -195,11 +245,20 @@ class Draft {
     if (!planned.ok) return planned;
     if (!expectsSomething(planned.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
     const { test } = planned.value;
-    const nemesis = { ...test.nemesis, ...(this.#optional.length > 0 && { optional: this.#optional }) };
-    return { ok: true, value: { planned: { ...planned.value, test: { ...test, nemesis } }, setting: this.#options } };
+    const nemesis = {
+      ...test.nemesis,
+      ...(this.#optional.length > 0 && { optional: this.#optional }),
+    };
+    return {
+      ok: true,
+      value: { planned: { ...planned.value, test: { ...test, nemesis } }, setting: this.#options },
+    };
   }
 
-  /** The options of the cluster, and a test without faults for each workload. Null: the campaign has no checklist. */
+  /**
+   * The options of the cluster, and a test without faults for each workload. Null: the campaign has
+   * no checklist.
+   */
   describeChecklist(): {
     readonly cluster: string;
     readonly sizes: readonly number[];
@@ -207,54 +266,73 @@ class Draft {
   } | null {
     const cluster = this.#drawCluster([]);
     if (cluster === null || cluster.placement.simulated === true) return null;
-    const isFixed = ["faults", "random", "nemesisInterval", "timeLimit", "operations"].some((name) => this.#has(name));
+    const isFixed = ["faults", "random", "nemesisInterval", "timeLimit", "operations"].some(
+      (name) => this.#has(name),
+    );
     if (isFixed || "trials" in this.#options || this.#givenKinds === "none") return null;
     const options = formatArguments(this.#options);
-    if (!this.#bringsWorkload(cluster) && !this.#has("workload"))
+    if (!this.#bringsWorkload(cluster) && !this.#has("workload")) {
       return { cluster: options, sizes: this.#sizes, tests: this.#listWorkloads(cluster) };
+    }
     const only = this.#planCalm(cluster);
     return only.ok ? { cluster: options, sizes: this.#sizes, tests: [only.value.test] } : null;
   }
 
   #load(more: Setting = {}): LoadedTest {
-    return withOptions(this.#source, { ...toOptions({ ...this.#options, ...more }), seed: this.#seed });
+    return withOptions(this.#source, {
+      ...toOptions({ ...this.#options, ...more }),
+      seed: this.#seed,
+    });
   }
 
   #has(name: string): boolean {
     const field = toField(name);
-    const isSet = (written: string): boolean => [field, `set ${toKebabCase(field)}`].includes(written);
+    const isSet = (written: string): boolean =>
+      [field, `set ${toKebabCase(field)}`].includes(written);
     const settings = Object.keys(this.#inherited.set ?? {}).map((setting) => `set ${setting}`);
-    return this.#inherited[field] !== undefined || [...Object.keys(this.#options), ...settings].some(isSet);
+    return (
+      this.#inherited[field] !== undefined ||
+      [...Object.keys(this.#options), ...settings].some(isSet)
+    );
   }
 
   /** Unless the option has a value already. */
   #add(options: { readonly [name: string]: string | number | null }): void {
-    for (const [name, value] of Object.entries(options))
-      if (value !== null && !this.#has(name)) this.#options = { ...this.#options, [toField(name)]: String(value) };
+    for (const [name, value] of Object.entries(options)) {
+      if (value !== null && !this.#has(name)) {
+        this.#options = { ...this.#options, [toField(name)]: String(value) };
+      }
+    }
   }
 
   #choose(choices: Choices, pick: LabelledDraw, prefix = ""): void {
-    for (const [name, values] of Object.entries(choices)) this.#add({ [prefix + name]: pickOne(values, pick(name)) });
+    for (const [name, values] of Object.entries(choices)) {
+      this.#add({ [prefix + name]: pickOne(values, pick(name)) });
+    }
   }
 
   /** Null after adding problems. */
   #drawCluster(problems: string[]): PlanContext | null {
     const { database } = this.#source;
-    const clusters = database.listChoices?.(readDatabaseSettings(database, this.#load().options, problems)) ?? [];
+    const clusters =
+      database.listChoices?.(readDatabaseSettings(database, this.#load().options, problems)) ?? [];
     // The checklist runs on the first of all choices.
     const pick: LabelledDraw = (name) => {
       if (this.#request.listed) return 0;
       return name === "nodes" || name === "cluster" ? this.#spread(name) : this.#pick(name);
     };
-    const { nodes = [null], ...settings }: Choices = clusters.length === 0 ? {} : pickOne(clusters, pick("cluster"));
+    const { nodes = [null], ...settings }: Choices =
+      clusters.length === 0 ? {} : pickOne(clusters, pick("cluster"));
     // These name the nodes, or count them.
-    const isPlaced = ["nodes", "faults", "hosts", "datacenters", "readQuorum", "writeQuorum"].some((name) =>
-      this.#has(name),
+    const isPlaced = ["nodes", "faults", "hosts", "datacenters", "readQuorum", "writeQuorum"].some(
+      (name) => this.#has(name),
     );
     this.#sizes = isPlaced ? [] : nodes.filter((size) => size !== null).map(Number);
     const listedSize = this.#request.listed?.options?.["nodes"];
     this.#choose(
-      isPlaced ? settings : { nodes: this.#sizes.includes(Number(listedSize)) ? [listedSize!] : nodes, ...settings },
+      isPlaced
+        ? settings
+        : { nodes: this.#sizes.includes(Number(listedSize)) ? [listedSize!] : nodes, ...settings },
       pick,
     );
     const cluster = configureCluster(this.#load(), this.#seed, problems);
@@ -268,7 +346,10 @@ class Draft {
 
   /** The test so far, without faults. */
   #planCalm(cluster: PlanContext, more?: Setting): ParseResult<PlannedTest> {
-    return planOnCluster({ ...this.#source, options: withoutFaults(this.#load(more).options) }, cluster);
+    return planOnCluster(
+      { ...this.#source, options: withoutFaults(this.#load(more).options) },
+      cluster,
+    );
   }
 
   /** A program with workloads of its own has no way to say which it supports. */
@@ -276,7 +357,10 @@ class Draft {
     return this.#source.workload !== undefined || database.workloads !== undefined;
   }
 
-  /** A test without faults for each workload that the cluster supports, and of which something is expected. */
+  /**
+   * A test without faults for each workload that the cluster supports, and of which something is
+   * expected.
+   */
   #listWorkloads(cluster: PlanContext): readonly TestSpec[] {
     const tests = remember(WORKLOADS_OF, this.#source, this.#options, () =>
       [...WORKLOADS.keys()].flatMap((workload) => {
@@ -286,7 +370,9 @@ class Draft {
     );
     // Weaker models than linearizability often stay undecided if values repeat.
     const telling = tests.filter(({ claims, workload: { name } }) =>
-      claims.some((claim) => claim !== "converges" && !(claim === "consistency" && name === "register")),
+      claims.some(
+        (claim) => claim !== "converges" && !(claim === "consistency" && name === "register"),
+      ),
     );
     return telling.length > 0 ? telling : tests;
   }
@@ -298,13 +384,18 @@ class Draft {
     if (this.#bringsWorkload(cluster)) return this.#planCalm(cluster);
     const tests = this.#has("workload") ? [] : this.#listWorkloads(cluster);
     const { listed } = this.#request;
-    if (tests.length > 0)
+    if (tests.length > 0) {
       this.#add({
-        workload: listed?.options?.["workload"] ?? listed?.workload ?? chooseWorkload(tests, this.#spread("workload")),
+        workload:
+          listed?.options?.["workload"] ??
+          listed?.workload ??
+          chooseWorkload(tests, this.#spread("workload")),
       });
+    }
     this.#subject = this.#options;
     const name = this.#options["workload"] ?? String(this.#inherited["workload"]);
-    // A delete is a write of null, and a definition does not say whether its store reads that back as absent.
+    // A delete is a write of null, and a definition does not say whether its store reads that back
+    // as absent.
     const options = Object.entries(WORKLOADS.get(name)?.options ?? {}).filter(
       ([option]) => option !== "deleteRate" || database.info.name === REFERENCE,
     );
@@ -316,14 +407,27 @@ class Draft {
   }
 
   #drawLoad({ test, database }: PlannedTest): void {
-    const between = (low: number, high: number, label: string): number => low * (high / low) ** this.#pick(label);
+    const between = (low: number, high: number, label: string): number =>
+      low * (high / low) ** this.#pick(label);
     // Each node has a client that writes and one that reads.
-    this.#add({ concurrency: Math.max(2 * test.nodes.length, pickOne([4, 10, 16, 32], this.#pick("concurrency"))) });
-    const hasLimit = this.#has("timeLimit") || this.#has("faults") || this.#request.listed !== undefined;
+    this.#add({
+      concurrency: Math.max(
+        2 * test.nodes.length,
+        pickOne([4, 10, 16, 32], this.#pick("concurrency")),
+      ),
+    });
+    const hasLimit =
+      this.#has("timeLimit") || this.#has("faults") || this.#request.listed !== undefined;
     if (test.simulated !== true) {
       // Starting a cluster and checking its history should take a small part of the time.
-      const limitMs = Math.min(2 * test.timeLimitMs, Math.max(RUN_MIN_MS, this.#request.leftMs ?? Infinity));
-      this.#add({ timeLimit: hasLimit ? null : formatMs(limitMs), rate: pickOne(["max", "300"], this.#pick("rate")) });
+      const limitMs = Math.min(
+        2 * test.timeLimitMs,
+        Math.max(RUN_MIN_MS, this.#request.leftMs ?? Infinity),
+      );
+      this.#add({
+        timeLimit: hasLimit ? null : formatMs(limitMs),
+        rate: pickOne(["max", "300"], this.#pick("rate")),
+      });
       return;
     }
     // A simulation costs its operations, and not its time.
@@ -332,7 +436,9 @@ class Draft {
       timeLimit: hasLimit ? null : formatMs(limitMs),
       rate: Math.ceil((1000 * between(250, 1200, "rate")) / limitMs),
       // Without faults, an operation must have the time for its messages.
-      timeout: formatMs(Math.max(between(250, 1000, "timeout"), 2 * (database.support.delayMs ?? 0))),
+      timeout: formatMs(
+        Math.max(between(250, 1000, "timeout"), 2 * (database.support.delayMs ?? 0)),
+      ),
     });
   }
 
@@ -346,28 +452,63 @@ class Draft {
     const { listed, hazard } = this.#request;
     if (listed !== undefined) {
       const nemesis = given ?? listed.options?.["nemesis"];
-      if (nemesis !== given) this.#optional = DRAWN_KINDS.filter((kind) => !PLANNED_KINDS.includes(kind));
-      this.#options = { ...this.#options, ...(nemesis && { nemesis }), trials: listed.situations.join(",") };
+      if (nemesis !== given) {
+        this.#optional = DRAWN_KINDS.filter((kind) => !PLANNED_KINDS.includes(kind));
+      }
+      this.#options = {
+        ...this.#options,
+        ...(nemesis && { nemesis }),
+        trials: listed.situations.join(","),
+      };
       return null;
     }
-    if (this.#has("faults") || given === "none" || (given === undefined && "trials" in this.#options)) return null;
-    const possible = remember(FAULTS_OF, this.#source, this.#subject, () => listPossibleFaults(planned, replanTest));
-    const promised = possible.filter(({ keepsClaims }) => keepsClaims || planned.test.checkers !== undefined);
+    if (
+      this.#has("faults") ||
+      given === "none" ||
+      (given === undefined && "trials" in this.#options)
+    ) {
+      return null;
+    }
+    const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
+      listPossibleFaults(planned, replanTest),
+    );
+    const promised = possible.filter(
+      ({ keepsClaims }) => keepsClaims || planned.test.checkers !== undefined,
+    );
     const chosen =
       given === undefined || given === "all"
-        ? drawSome(promised, given === "all" || this.#spread("kinds") > 0.5 ? 1 : 0.5, this.#pick, "kinds")
-        : given.split(",").map((kind) => possible.find((one) => one.kind === kind) ?? { kind, params: {} });
+        ? drawSome(
+            promised,
+            given === "all" || this.#spread("kinds") > 0.5 ? 1 : 0.5,
+            this.#pick,
+            "kinds",
+          )
+        : given
+            .split(",")
+            .map((kind) => possible.find((one) => one.kind === kind) ?? { kind, params: {} });
     const added = hazard === undefined ? undefined : findHazard(planned, hazard, replanTest);
-    if (added === null) return `--with-faults ${hazard}: this cluster does not support it (see kvtest doctor)`;
-    const faults = [...chosen.filter(({ kind }) => kind !== added?.kind), ...(added ? [added] : [])];
+    if (added === null) {
+      return `--with-faults ${hazard}: this cluster does not support it (see kvtest doctor)`;
+    }
+    const faults = [
+      ...chosen.filter(({ kind }) => kind !== added?.kind),
+      ...(added ? [added] : []),
+    ];
     const kinds = faults.map(({ kind }) => kind);
     if (kinds.length === 0) return null;
     if (given === undefined && kinds.length > 1) this.#optional = kinds;
     this.#options = { ...this.#options, nemesis: kinds.join(",") };
-    if (!this.#has("nemesisInterval") && !("trials" in this.#options)) this.#options = { ...this.#options, random: "" };
+    if (!this.#has("nemesisInterval") && !("trials" in this.#options)) {
+      this.#options = { ...this.#options, random: "" };
+    }
     // The first word is the usual one, such as SIGKILL.
-    for (const [param, words] of faults.flatMap(({ params }) => Object.entries<readonly string[]>(params))) {
-      const some = this.#pick(`usual/${param}`) < 0.5 ? words.slice(0, 1) : drawSome(words, 0.5, this.#pick, param);
+    for (const [param, words] of faults.flatMap(({ params }) =>
+      Object.entries<readonly string[]>(params),
+    )) {
+      const some =
+        this.#pick(`usual/${param}`) < 0.5
+          ? words.slice(0, 1)
+          : drawSome(words, 0.5, this.#pick, param);
       this.#add({ [param]: some.join(",") });
     }
     return null;
@@ -378,12 +519,20 @@ class Draft {
 export const RUN_MIN_MS = 5000;
 
 /** Each item with this probability, and at least one if there is any. */
-function drawSome<T>(all: readonly T[], rate: number, pick: LabelledDraw, label: string): readonly T[] {
+function drawSome<T>(
+  all: readonly T[],
+  rate: number,
+  pick: LabelledDraw,
+  label: string,
+): readonly T[] {
   const some = all.filter((_, i) => pick(`${label}/${i}`) < rate);
   return some.length > 0 || all.length === 0 ? some : [pickOne(all, pick(label))];
 }
 
-/** The checker of its workload. Those for single anomalies of transactions count as one kind, beside the one for all. */
+/**
+ * The checker of its workload. Those for single anomalies of transactions count as one kind, beside
+ * the one for all.
+ */
 function findKind({ workload: { name, check } }: TestSpec): string {
   const checker = check && checkerForWorkload(check.name);
   const isNarrow = checker !== "isolation" && WORKLOADS.get(name)?.().mapping !== undefined;

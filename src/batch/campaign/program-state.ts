@@ -1,4 +1,7 @@
-/** Identifies the program that a campaign tests, so that its results are never taken for those of another. */
+/**
+ * Identifies the program that a campaign tests, so that its results are never taken for those of
+ * another.
+ */
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -13,9 +16,15 @@ const digests = z.record(z.string(), z.string());
 export const programStateSchema = z.object({
   /** The commit of the working directory; null: not a Git repository. */
   commit: z.string().nullable(),
-  /** Digests of the source files that the commit does not describe, by their paths from the working directory. */
+  /**
+   * Digests of the source files that the commit does not describe, by their paths from the working
+   * directory.
+   */
   sources: digests,
-  /** Digests of the files that start commands name. Every machine may have built its own, so they count only on `host`. */
+  /**
+   * Digests of the files that start commands name. Every machine may have built its own, so they
+   * count only on `host`.
+   */
   programs: digests,
   host: z.string(),
 });
@@ -70,15 +79,22 @@ export function compareProgramStates(a: ProgramState, b: ProgramState): string |
   return changed[0] === undefined ? null : `${changed[0]} has changed`;
 }
 
-/** How the working directory differs from a recorded state, as far as it has the program at all; null: it does not. */
+/**
+ * How the working directory differs from a recorded state, as far as it has the program at all;
+ * null: it does not.
+ */
 export function findChangeSince(state: ProgramState): string | null {
   const commit = git("rev-parse", "HEAD")?.trim() ?? null;
-  const files = Object.entries({ ...state.sources, ...(state.host === hostname() ? state.programs : {}) });
+  const files = Object.entries({
+    ...state.sources,
+    ...(state.host === hostname() ? state.programs : {}),
+  });
   const changed = files.find(([file, was]) => ![was, MISSING].includes(digest(file)))?.[0];
   if (changed !== undefined) return `${changed} has changed`;
   if (commit === null || state.commit === null) return null;
-  if (commit !== state.commit)
+  if (commit !== state.commit) {
     return `it tested commit ${shortCommit(state.commit)}, and this is ${shortCommit(commit)}`;
+  }
   const edited = listChangedFiles().find((file) => !Object.hasOwn(state.sources, file));
   return edited === undefined ? null : `${edited} has changed`;
 }
@@ -97,24 +113,35 @@ function listChangedFiles(): readonly string[] {
 function listFiles(root: string): readonly string[] {
   const folders: string[] = [root];
   const files: string[] = [];
-  for (const folder of folders)
+  for (const folder of folders) {
     for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
       if (entry.isFile()) files.push(join(folder, entry.name));
-      else if (entry.isDirectory() && !SKIPPED_FOLDER.test(entry.name) && folders.length < FOLDERS_MAX)
+      else if (
+        entry.isDirectory() &&
+        !SKIPPED_FOLDER.test(entry.name) &&
+        folders.length < FOLDERS_MAX
+      ) {
         folders.push(join(folder, entry.name));
+      }
     }
+  }
   return files;
 }
 
 const MISSING = "missing";
 const isFile = (file: string): boolean => attempt(() => statSync(file).isFile()) === true;
 const digest = (file: string): string =>
-  (isFile(file) ? attempt(() => createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 16)) : null) ??
-  MISSING;
+  (isFile(file)
+    ? attempt(() => createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 16))
+    : null) ?? MISSING;
 
 const git = (...args: readonly string[]): string | null =>
   attempt(() =>
-    execFileSync("git", args, { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"], maxBuffer: 2 ** 28 }),
+    execFileSync("git", args, {
+      encoding: "utf8",
+      stdio: ["ignore", "pipe", "ignore"],
+      maxBuffer: 2 ** 28,
+    }),
   );
 
 function attempt<T>(act: () => T): T | null {

@@ -1,4 +1,7 @@
-/** What a campaign keeps of a run: whether it refuted a claim, and the violation in words and as a drawing. */
+/**
+ * What a campaign keeps of a run: whether it refuted a claim, and the violation in words and as a
+ * drawing.
+ */
 
 import * as z from "zod";
 import { isArray, isObject, type Json } from "../../../checker/base/json.js";
@@ -42,7 +45,10 @@ export const exercised = z.object({
   /** Null: not measured. */
   leaderChanges: z.int().nonnegative().nullable(),
   trials: z.int().nonnegative(),
-  /** Trials that waited for the cluster to go on without a node: those in which it did, their sum in ms, and the others. */
+  /**
+   * Trials that waited for the cluster to go on without a node: those in which it did, their sum in
+   * ms, and the others.
+   */
   failovers: z.int().nonnegative(),
   failoversMs: z.number(),
   missedFailovers: z.int().nonnegative(),
@@ -53,12 +59,14 @@ export const exercised = z.object({
 export type Exercised = Readonly<z.output<typeof exercised>>;
 
 export function sumExercised(all: readonly Exercised[]): Exercised {
-  const sum = (field: Exclude<keyof Exercised, "workloads" | "nodes" | "faults" | "idle">): number =>
-    all.reduce((total, one) => total + (one[field] ?? 0), 0);
+  const sum = (
+    field: Exclude<keyof Exercised, "workloads" | "nodes" | "faults" | "idle">,
+  ): number => all.reduce((total, one) => total + (one[field] ?? 0), 0);
   const merge = (field: "workloads" | "nodes" | "faults" | "idle"): Exercised["faults"] => {
     const merged = new Map<string, number>();
-    for (const [name, count] of all.flatMap((one) => Object.entries(one[field])))
+    for (const [name, count] of all.flatMap((one) => Object.entries(one[field]))) {
       merged.set(name, (merged.get(name) ?? 0) + count);
+    }
     return Object.fromEntries(merged);
   };
   return {
@@ -67,7 +75,9 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
     faults: merge("faults"),
     idle: merge("idle"),
     restarts: sum("restarts"),
-    leaderChanges: all.some(({ leaderChanges }) => leaderChanges !== null) ? sum("leaderChanges") : null,
+    leaderChanges: all.some(({ leaderChanges }) => leaderChanges !== null)
+      ? sum("leaderChanges")
+      : null,
     trials: sum("trials"),
     failovers: sum("failovers"),
     failoversMs: sum("failoversMs"),
@@ -80,20 +90,32 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
 /** Reported like a violation, but it proves nothing unless it recurs. */
 export const NO_RECOVERY = "completed";
 
-/** Stands for the checker of whatever was found under faults that the database does not promise to survive. */
+/**
+ * Stands for the checker of whatever was found under faults that the database does not promise to
+ * survive.
+ */
 export const UNPROMISED = "unpromised";
 
 export interface RunOutcome {
   readonly status: RunVerdict["status"];
-  /** Why the run proves nothing although no claim is refuted: a fault had no effect, or no operation succeeded. */
+  /**
+   * Why the run proves nothing although no claim is refuted: a fault had no effect, or no operation
+   * succeeded.
+   */
   readonly vacuous: string | null;
   readonly because: string;
   /** One for each distinct defect. */
   readonly violations: readonly FoundViolation[];
-  /** The database did not serve its clients again after the faults; null: it did, or the run is invalid. */
+  /**
+   * The database did not serve its clients again after the faults; null: it did, or the run is
+   * invalid.
+   */
   readonly stall: FoundViolation | null;
   readonly exercised: Exercised;
-  /** The families of trials in which every fault took effect, and which got all the writes that they need. */
+  /**
+   * The families of trials in which every fault took effect, and which got all the writes that they
+   * need.
+   */
   readonly situations: readonly string[];
 }
 
@@ -105,7 +127,8 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
   const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
   const incomplete = claimed.find(
     // Those of this checker.
-    ({ checker, details }) => checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
+    ({ checker, details }) =>
+      checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
   );
   const trials = listTrials(history);
   const findTrial = (checker: string): number => {
@@ -130,7 +153,8 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
     exercised: measureExercised(config, history),
     situations: listEffectiveFamilies(history),
     status: verdict.status,
-    vacuous: verdict.status === "unknown" && coverage?.status === "unknown" ? coverage.because : null,
+    vacuous:
+      verdict.status === "unknown" && coverage?.status === "unknown" ? coverage.because : null,
     because: verdict.because,
     violations: violations.map(({ violation, picture }) => ({
       checker: violation.checker,
@@ -146,7 +170,9 @@ const fieldOf = (value: Json | undefined, name: string): Json | undefined =>
   isObject(value) ? value[name] : undefined;
 
 const listEnded = (history: History, isEffective: boolean) =>
-  history.faults.filter(({ phase, value }) => phase === "end" && fieldOf(value, "effective") === isEffective);
+  history.faults.filter(
+    ({ phase, value }) => phase === "end" && fieldOf(value, "effective") === isEffective,
+  );
 
 function listEffectiveFamilies(history: History): readonly string[] {
   const effective = new Set(listEnded(history, true).map(({ fault }) => fault));
@@ -166,7 +192,9 @@ function measureExercised(config: JudgedHistory["config"], history: History): Ex
     .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && RESTARTING.includes(f))
     .map(({ value }) => fieldOf(value, "nodes"));
   const leaders = listLeaderships(history).map(({ node }) => node);
-  const waits = (history.run ?? []).filter(({ f }) => f === "failover").map(({ value }) => fieldOf(value, "ms"));
+  const waits = (history.run ?? [])
+    .filter(({ f }) => f === "failover")
+    .map(({ value }) => fieldOf(value, "ms"));
   const failovers = waits.filter((ms) => typeof ms === "number");
   const outcomes = columnsOf(history).type.filter((_, row) => markLoad(history)[row] === 1);
   return {
@@ -175,7 +203,10 @@ function measureExercised(config: JudgedHistory["config"], history: History): Ex
     faults: Object.fromEntries(countEach(effective.map(({ f }) => f))),
     idle: Object.fromEntries(countEach(listEnded(history, false).map(({ f }) => f))),
     restarts: stopped.reduce<number>((sum, nodes) => sum + (isArray(nodes) ? nodes.length : 0), 0),
-    leaderChanges: leaders.length === 0 ? null : leaders.filter((node, i) => i > 0 && node !== leaders[i - 1]).length,
+    leaderChanges:
+      leaders.length === 0
+        ? null
+        : leaders.filter((node, i) => i > 0 && node !== leaders[i - 1]).length,
     trials: listTrials(history).length,
     failovers: failovers.length,
     failoversMs: failovers.reduce((sum, ms) => sum + ms, 0),
@@ -185,4 +216,6 @@ function measureExercised(config: JudgedHistory["config"], history: History): Ex
   };
 }
 
-const RESTARTING: readonly string[] = FAULT_KINDS.filter((kind) => definitionOf(kind).stopsNodes === true);
+const RESTARTING: readonly string[] = FAULT_KINDS.filter(
+  (kind) => definitionOf(kind).stopsNodes === true,
+);

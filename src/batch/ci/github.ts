@@ -1,9 +1,15 @@
-/** Formats the results for GitHub Actions: annotations of the suite file, and a job summary in Markdown. */
+/**
+ * Formats the results for GitHub Actions: annotations of the suite file, and a job summary in
+ * Markdown.
+ */
 
 import type { SuiteTest } from "../../config/suite.js";
 import type { TestResult } from "./run-suite.js";
 
-/** Returns workflow commands, one per line: errors for tests that did not pass, warnings for flaky ones. */
+/**
+ * Returns workflow commands, one per line: errors for tests that did not pass, warnings for flaky
+ * ones.
+ */
 export function formatAnnotations(
   results: readonly TestResult[],
   { file, tests }: { readonly file: string; readonly tests: readonly Pick<SuiteTest, "line">[] },
@@ -12,19 +18,26 @@ export function formatAnnotations(
     const { name, index, outcome, because, flaky, attempts } = result;
     if (outcome === "pass" && !flaky) return [];
     const line = tests[index]?.line ?? null;
-    const place = [`file=${escapeProperty(file)}`, ...(line === null ? [] : [`line=${line}`])].join(",");
+    const place = [`file=${escapeProperty(file)}`, ...(line === null ? [] : [`line=${line}`])].join(
+      ",",
+    );
     const level = outcome === "pass" ? "warning" : "error";
     const first = attempts[0]?.because ?? "";
-    const reason = flaky ? `flaky: passed at attempt ${attempts.length}; before: ${first}` : because;
+    const reason = flaky
+      ? `flaky: passed at attempt ${attempts.length}; before: ${first}`
+      : because;
     const text = `${reason}\nreproduce: ${attempts.at(flaky ? 0 : -1)?.command}`;
-    return [`::${level} ${place},title=${escapeProperty(`kvtest: ${name}`)}::${escapeMessage(text)}`];
+    return [
+      `::${level} ${place},title=${escapeProperty(`kvtest: ${name}`)}::${escapeMessage(text)}`,
+    ];
   });
 }
 
 /** A command ends at a line break, and a property also at a comma or colon. */
 const escapeMessage = (text: string): string =>
   text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");
-const escapeProperty = (text: string): string => escapeMessage(text).replaceAll(":", "%3A").replaceAll(",", "%2C");
+const escapeProperty = (text: string): string =>
+  escapeMessage(text).replaceAll(":", "%3A").replaceAll(",", "%2C");
 
 const OUTCOME_LABELS = { pass: "passed", fail: "failed", unknown: "unknown" } as const;
 const CELL_MAX = 400;

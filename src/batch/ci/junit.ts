@@ -3,8 +3,15 @@
 import { escapeInvisible } from "../../diagnosis/format.js";
 import type { Attempt, TestResult } from "./run-suite.js";
 
-/** Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does. `skipped`: the names of tests. */
-export function formatJunit(suite: string, results: readonly TestResult[], skipped: readonly string[] = []): string {
+/**
+ * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.
+ * `skipped`: the names of tests.
+ */
+export function formatJunit(
+  suite: string,
+  results: readonly TestResult[],
+  skipped: readonly string[] = [],
+): string {
   const count = (outcome: TestResult["outcome"]): number =>
     results.filter((result) => result.outcome === outcome).length;
   const seconds = formatSeconds(results.flatMap(({ attempts }) => attempts));
@@ -25,7 +32,10 @@ ${cases.join("\n")}
 `;
 }
 
-function formatTestCase(suite: string, { name, attempts, outcome, because, flaky, expect }: TestResult): string {
+function formatTestCase(
+  suite: string,
+  { name, attempts, outcome, because, flaky, expect }: TestResult,
+): string {
   const earlier = attempts.slice(0, -1).map((attempt) => {
     const element = flaky ? "flakyFailure" : "rerunFailure";
     return `      <${element} type="${attempt.outcome}" message="${escapeAttribute(attempt.because)}"/>`;
@@ -33,13 +43,17 @@ function formatTestCase(suite: string, { name, attempts, outcome, because, flaky
   const text = escapeText([because, "", ...(attempts.at(-1)?.details ?? [])].join("\n").trimEnd());
   let last: string[];
   if (outcome === "pass") last = [];
-  else if (outcome === "fail")
+  else if (outcome === "fail") {
     last = [`      <failure type="failed" message="${escapeAttribute(because)}">${text}</failure>`];
-  else last = [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
+  } else {
+    last = [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
+  }
 
   const out = [
     ...(expect.length === 0 ? [] : [`expected: ${expect.join("; ")}`]),
-    ...(attempts.at(-1)?.outline?.untested ?? []).map(({ what, why }) => `not tested: ${what.join(", ")} (${why})`),
+    ...(attempts.at(-1)?.outline?.untested ?? []).map(
+      ({ what, why }) => `not tested: ${what.join(", ")} (${why})`,
+    ),
     ...attempts.map(
       ({ dir, otherDirs, seed, because, command }) =>
         `${dir === null ? "" : `${[dir, ...otherDirs].join(", ")} (seed ${seed}): `}${because}\nreproduce: ${command}`,

@@ -15,7 +15,10 @@ import { diagnose, type IllustratedViolation } from "../../diagnosis/violations.
 import { createLimitChecker } from "../../check/limits.js";
 import type { RunResult } from "../../run/result.js";
 
-/** Text in any supported format, events (`index`, `time` and `key` are optional), or a history of paired operations. */
+/**
+ * Text in any supported format, events (`index`, `time` and `key` are optional), or a history of
+ * paired operations.
+ */
 export type HistoryLike = string | Iterable<Partial<HistoryEvent>> | History;
 
 export interface MatcherResult {
@@ -24,7 +27,10 @@ export interface MatcherResult {
 }
 
 /** Options of the checkers. */
-export type MatcherOptions = Pick<CheckOptions, "stepsMax" | "model" | "workload" | "initial" | "map" | "mapRecord">;
+export type MatcherOptions = Pick<
+  CheckOptions,
+  "stepsMax" | "model" | "workload" | "initial" | "map" | "mapRecord"
+>;
 
 const OPTIONS_OF_READING = ["initial", "map", "mapRecord"];
 const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = {
@@ -35,24 +41,38 @@ const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = 
 export const toHistory = (given: unknown): History => load(given, {}).history;
 
 function load(given: unknown, options: MatcherOptions): ReadHistory {
-  if (given instanceof Promise)
-    throw new TypeError("the matcher got a promise: an await is missing, as in expect(await runTest(test))");
+  if (given instanceof Promise) {
+    throw new TypeError(
+      "the matcher got a promise: an await is missing, as in expect(await runTest(test))",
+    );
+  }
   if (typeof given === "string" || isHistory(given)) return loadHistory(given, options);
   if (given !== null && typeof given === "object" && Symbol.iterator in given) {
-    // Through the reader, which checks events and completes them: `index`, `time` and `key` are optional in JSON lines.
-    return loadHistory(Array.from(given as Iterable<unknown>, (event) => JSON.stringify(event)).join("\n"), options);
+    // Through the reader, which checks events and completes them: `index`, `time` and `key` are
+    // optional in JSON lines.
+    return loadHistory(
+      Array.from(given as Iterable<unknown>, (event) => JSON.stringify(event)).join("\n"),
+      options,
+    );
   }
-  throw new TypeError(`invalid history: expected text, events or paired operations, got ${typeof given}`);
+  throw new TypeError(
+    `invalid history: expected text, events or paired operations, got ${typeof given}`,
+  );
 }
 
 const isHistory = (given: unknown): given is History =>
   given !== null && typeof given === "object" && "operations" in given && "faults" in given;
 
 /** `claim` null: what `kvtest check` requires of this kind of history. */
-function decideClaim(read: ReadHistory, claim: ClaimName | null, options: MatcherOptions): RunVerdict {
+function decideClaim(
+  read: ReadHistory,
+  claim: ClaimName | null,
+  options: MatcherOptions,
+): RunVerdict {
   // Transactions are linearizable if they are strictly serializable.
   const strict = { workload: { consistency: ["strict-serializable"] } };
-  const isOfTransactions = claim === "linearizable" && "consistency" in (chooseWorkload(read, options) ?? {});
+  const isOfTransactions =
+    claim === "linearizable" && "consistency" in (chooseWorkload(read, options) ?? {});
   let asked: CheckOptions;
   if (claim === null) asked = {};
   else if (isOfTransactions) asked = strict;
@@ -76,7 +96,8 @@ function illustrate(verdict: RunVerdict, violations: readonly IllustratedViolati
 }
 
 /**
- * An unknown verdict fails the matcher with and without `.not`. So does a history without a successful read and write.
+ * An unknown verdict fails the matcher with and without `.not`. So does a history without a
+ * successful read and write.
  */
 function matchClaim(
   claim: ClaimName | null,
@@ -84,18 +105,30 @@ function matchClaim(
   isNot: boolean,
   [given, options]: readonly [unknown, MatcherOptions | undefined],
 ): MatcherResult {
-  const accepted = [...(OPTIONS_OF_CLAIM[claim ?? "linearizable"] ?? []), ...(claim === null ? ["workload"] : [])];
-  for (const [name, value] of Object.entries(options ?? {}))
-    if (value !== undefined && !accepted.includes(name) && !OPTIONS_OF_READING.includes(name))
+  const accepted = [
+    ...(OPTIONS_OF_CLAIM[claim ?? "linearizable"] ?? []),
+    ...(claim === null ? ["workload"] : []),
+  ];
+  for (const [name, value] of Object.entries(options ?? {})) {
+    if (value !== undefined && !accepted.includes(name) && !OPTIONS_OF_READING.includes(name)) {
       throw new TypeError(
         `the option ${name} has no effect on this matcher (expected ${accepted.join(" or ") || "none"})`,
       );
+    }
+  }
   const verdict = decideClaim(load(given, options ?? {}), claim, options ?? {});
   return toResult(verdict, `the history ${verb}`, what, isNot);
 }
 
-function toResult({ status, because }: RunVerdict, subject: string, what: string, isNot: boolean): MatcherResult {
-  if (status === "unknown") return { pass: isNot, message: () => `unknown whether ${subject} ${what}: ${because}` };
+function toResult(
+  { status, because }: RunVerdict,
+  subject: string,
+  what: string,
+  isNot: boolean,
+): MatcherResult {
+  if (status === "unknown") {
+    return { pass: isNot, message: () => `unknown whether ${subject} ${what}: ${because}` };
+  }
   return {
     pass: status === "valid",
     message: () => `expected that ${subject} ${isNot ? "not " : ""}${what}: ${because}`,
@@ -110,20 +143,35 @@ interface Context {
 }
 
 export const matchers = {
-  /** Expects a valid result of `runTest`, or a history with what `kvtest check` requires: linearizable objects, serializable transactions, a constant total of accounts, ... */
+  /**
+   * Expects a valid result of `runTest`, or a history with what `kvtest check` requires:
+   * linearizable objects, serializable transactions, a constant total of accounts, ...
+   */
   toBeValid(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
     if (isRunResult(given)) {
-      if (options !== undefined) throw new TypeError("a run has been checked already, so toBeValid takes no options");
+      if (options !== undefined) {
+        throw new TypeError("a run has been checked already, so toBeValid takes no options");
+      }
       const verdict = illustrate(given.verdict, given.violations);
       const where = `report: ${given.dir}/report.html\nreproduce: ${given.rerun ?? given.config.command}`;
       const because = verdict.status === "valid" ? verdict.because : `${verdict.because}\n${where}`;
-      return toResult({ ...verdict, because }, `the run in ${given.dir} is`, "valid", this.isNot === true);
+      return toResult(
+        { ...verdict, because },
+        `the run in ${given.dir} is`,
+        "valid",
+        this.isNot === true,
+      );
     }
     return matchClaim(null, ["is", "valid"], this.isNot === true, [given, options]);
   },
-  /** Expects a sequential order of the operations that respects real time and explains all results. */
+  /**
+   * Expects a sequential order of the operations that respects real time and explains all results.
+   */
   toBeLinearizable(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("linearizable", ["is", "linearizable"], this.isNot === true, [given, options]);
+    return matchClaim("linearizable", ["is", "linearizable"], this.isNot === true, [
+      given,
+      options,
+    ]);
   },
   /** Expects that no read returned a value that was provably overwritten before. */
   toHaveFreshReads(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
@@ -131,7 +179,10 @@ export const matchers = {
   },
   /** Expects that the replicas agree in the end. The history needs `dump` operations. */
   toConverge(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("converges", ["shows that", "its replicas converge"], this.isNot === true, [given, options]);
+    return matchClaim("converges", ["shows that", "its replicas converge"], this.isNot === true, [
+      given,
+      options,
+    ]);
   },
   /** Expects a limit, written as in a suite: "p99 < 50ms during partition", "stale reads < 1 %". */
   toMeetLimit(this: Context, given: unknown, limit: string): MatcherResult {

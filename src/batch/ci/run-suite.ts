@@ -79,8 +79,15 @@ interface RunSuiteOptions extends Pick<Sharing, "jobs" | "onProgress"> {
   readonly command: (test: SuiteTest, seed: number) => string;
 }
 
-/** Stands for a test that could not run to its end, or for all tests after a mistake, so that a CI server shows it. */
-export function describeFailure(because: string, name = "kvtest ci", command = "npx kvtest ci"): TestResult {
+/**
+ * Stands for a test that could not run to its end, or for all tests after a mistake, so that a CI
+ * server shows it.
+ */
+export function describeFailure(
+  because: string,
+  name = "kvtest ci",
+  command = "npx kvtest ci",
+): TestResult {
   const failure = { outcome: "unknown", because: hideSecrets(because) } as const;
   const attempt = {
     ...failure,
@@ -92,13 +99,22 @@ export function describeFailure(because: string, name = "kvtest ci", command = "
     details: [],
     tookMs: 0,
   } as const;
-  return { ...failure, name, index: 0, expected: "valid", expect: [], flaky: false, attempts: [attempt] };
+  return {
+    ...failure,
+    name,
+    index: 0,
+    expected: "valid",
+    expect: [],
+    flaky: false,
+    attempts: [attempt],
+  };
 }
 
 /** Returns the completed results when the signal is aborted, or after a failure with `failFast`. */
 export const runSuite = (options: RunSuiteOptions): Promise<readonly TestResult[]> =>
-  withRunner({ label: resolve(options.file), signal: options.signal, output: "inherit" }, (runner) =>
-    runTests(runner, options),
+  withRunner(
+    { label: resolve(options.file), signal: options.signal, output: "inherit" },
+    (runner) => runTests(runner, options),
   );
 
 async function runTests(runner: Runner, options: RunSuiteOptions): Promise<readonly TestResult[]> {
@@ -107,14 +123,21 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
     const attempts: Attempt[] = [];
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
-      const attempt = await runAttempt({ runner, test, isWanted, earlier: attempts.length }, options);
+      const attempt = await runAttempt(
+        { runner, test, isWanted, earlier: attempts.length },
+        options,
+      );
       attempts.push(attempt);
       if (!shouldRetry(test, attempts)) break;
     }
     const last = attempts.at(-1);
     // Of an interrupted test, only a proven violation counts.
-    if (last === undefined || (options.signal.aborted && (last.verdict !== "invalid" || last.outcome !== "fail")))
+    if (
+      last === undefined ||
+      (options.signal.aborted && (last.verdict !== "invalid" || last.outcome !== "fail"))
+    ) {
       break;
+    }
     const { outcome, because } = last;
     const flaky = outcome === "pass" && attempts.length > 1;
     const { name, expected } = test;
@@ -148,7 +171,8 @@ async function runAttempt(
   options: RunSuiteOptions,
 ): Promise<Attempt> {
   const began = performance.now();
-  // A retry uses another seed unless the suite sets one, since the same operations would likely be inconclusive again.
+  // A retry uses another seed unless the suite sets one, since the same operations would likely be
+  // inconclusive again.
   const seed = (test.planned.test.seed + (test.isSeeded ? 0 : earlier)) % 2 ** 32;
   const took = (): number => Math.round(performance.now() - began);
   const command = hideInCommand(options.command(test, seed));
@@ -158,7 +182,8 @@ async function runAttempt(
     let unfinished: readonly string[] = [];
     const onProgress: Sharing["onProgress"] = (progress, clusters) => {
       const { done, all } = progress;
-      unfinished = done < all ? [`The test ended after ${done} of ${formatCount(all, "trial")}.`] : [];
+      unfinished =
+        done < all ? [`The test ended after ${done} of ${formatCount(all, "trial")}.`] : [];
       options.onProgress(progress, clusters);
     };
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
@@ -167,11 +192,18 @@ async function runAttempt(
       : [await runner.run(planned, common)];
     const joined = joinRuns(test, runs);
     updateLatestLink(out, basename(joined.dir));
-    return { ...joined, details: [...joined.details, ...unfinished], seed, command, tookMs: took() };
+    return {
+      ...joined,
+      details: [...joined.details, ...unfinished],
+      seed,
+      command,
+      tookMs: took(),
+    };
   } catch (error) {
     // Such as a definition that does not fit its store.
     if (error instanceof UsageError) throw error;
-    // For example, the database did not start. That refutes no claim, and no policy accepts it. The remaining tests still run.
+    // For example, the database did not start. That refutes no claim, and no policy accepts it. The
+    // remaining tests still run.
     const because = `the run failed: ${errorMessage(error)}`;
     return { ...describeFailure(because).attempts[0]!, seed, command, tookMs: took() };
   }
@@ -185,7 +217,10 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
   const violations = worst
     .flatMap((run) => run.violations)
-    .filter((one, i, all) => all.findIndex(({ violation }) => violation.title === one.violation.title) === i);
+    .filter(
+      (one, i, all) =>
+        all.findIndex(({ violation }) => violation.title === one.violation.title) === i,
+    );
   const table = joinTables(runs.map((run) => run.table));
   const outlines = worst.map((run) => outlineVerdict({ ...run, violations }));
   const allowed = [...new Set(outlines.flatMap((outline) => outline.allowed))];
@@ -199,15 +234,22 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   };
 }
 
-const withoutLimits = ({ verdicts, claims }: RunVerdict, limits: readonly string[] = []): Validity =>
-  worstValidity(verdicts.filter(({ checker }) => claims.includes(checker) && !limits.includes(checker)));
+const withoutLimits = (
+  { verdicts, claims }: RunVerdict,
+  limits: readonly string[] = [],
+): Validity =>
+  worstValidity(
+    verdicts.filter(({ checker }) => claims.includes(checker) && !limits.includes(checker)),
+  );
 
 /** Compares the verdict with the expected one. */
 export function decideOutcome(
   test: Pick<SuiteTest, "expected" | "unknown">,
   { status, because }: Pick<RunVerdict, "status" | "because">,
 ): { readonly outcome: TestOutcome; readonly because: string } {
-  if (status === "unknown") return { outcome: test.unknown === "pass" ? "pass" : "unknown", because };
+  if (status === "unknown") {
+    return { outcome: test.unknown === "pass" ? "pass" : "unknown", because };
+  }
   if (test.expected === "valid") return { outcome: status === "valid" ? "pass" : "fail", because };
   return status === "invalid"
     ? { outcome: "pass", because: `invalid, as expected: ${because}` }
@@ -215,8 +257,8 @@ export function decideOutcome(
 }
 
 /**
- * Whether to repeat the test. A proven violation is final. An unknown verdict may be decided by another run, and a limit may
- * have been missed because the machine was busy.
+ * Whether to repeat the test. A proven violation is final. An unknown verdict may be decided by
+ * another run, and a limit may have been missed because the machine was busy.
  */
 export function shouldRetry(
   test: Pick<SuiteTest, "retries" | "unknown" | "expected">,

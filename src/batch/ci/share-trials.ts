@@ -1,6 +1,7 @@
 /**
- * Runs the trials of one test on several clusters at once. A trial mostly waits, and is complete in itself, so this costs no coverage.
- * Each cluster is a run of its own, with its baseline, its verdict and its report.
+ * Runs the trials of one test on several clusters at once. A trial mostly waits, and is complete in
+ * itself, so this costs no coverage. Each cluster is a run of its own, with its baseline, its
+ * verdict and its report.
  */
 
 import { rmSync } from "node:fs";
@@ -24,15 +25,20 @@ export interface Sharing {
   readonly onProgress: (progress: TrialProgress, clusters: number) => void;
 }
 
-/** A simulation is quick and must repeat itself exactly, and a limit is a statement about the whole run. */
+/**
+ * A simulation is quick and must repeat itself exactly, and a limit is a statement about the whole
+ * run.
+ */
 export const canShareTrials = ({ test }: PlannedTest): boolean =>
   test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;
 
 /**
- * Resolves with the runs that together decide the test; there is at least one. Clusters may disturb each other, so the trials of those
- * that end without a verdict run once more on a cluster that has the machine to itself. That also covers a store that cannot run twice.
+ * Resolves with the runs that together decide the test; there is at least one. Clusters may disturb
+ * each other, so the trials of those that end without a verdict run once more on a cluster that has
+ * the machine to itself. That also covers a store that cannot run twice.
  *
- * @throws what `runTest` throws, unless another cluster has found a violation or has made up for the one that failed
+ * @throws what `runTest` throws, unless another cluster has found a violation or has made up for
+ * the one that failed
  */
 export async function shareTrials(
   runner: Runner,
@@ -41,10 +47,17 @@ export async function shareTrials(
 ): Promise<readonly RunResult[]> {
   const shared = new SharedTest(runner, test, options);
   const jobs = await limitJobs(test, options.jobs);
-  await runSideBySide(jobs ?? 1, async (grow) => void (await shared.runCluster(jobs === null ? grow : null)));
+  await runSideBySide(
+    jobs ?? 1,
+    async (grow) => void (await shared.runCluster(jobs === null ? grow : null)),
+  );
   const counted =
-    shared.clusters.length === 1 || options.signal?.aborted === true ? shared.clusters : await shared.settle();
-  const failed = counted.some(isInvalid) ? undefined : counted.find(({ result }) => result === null);
+    shared.clusters.length === 1 || options.signal?.aborted === true
+      ? shared.clusters
+      : await shared.settle();
+  const failed = counted.some(isInvalid)
+    ? undefined
+    : counted.find(({ result }) => result === null);
   if (failed !== undefined) throw failed.error;
   return counted.flatMap(({ result }) => result ?? []);
 }
@@ -52,9 +65,11 @@ export async function shareTrials(
 /** Null: as many as the machine has room for. */
 async function limitJobs({ test }: PlannedTest, jobs: number | null): Promise<number | null> {
   if (test.database.isAttached === true || test.network === "hosts") return 1;
-  // Without namespaces, two clusters of an unknown store might find each other, or use the same files.
+  // Without namespaces, two clusters of an unknown store might find each other, or use the same
+  // files.
   const isContained =
-    test.database.name === REFERENCE || (await chooseNetwork(test, null, () => undefined)) === "outside";
+    test.database.name === REFERENCE ||
+    (await chooseNetwork(test, null, () => undefined)) === "outside";
   return jobs ?? (isContained ? null : 1);
 }
 
@@ -89,7 +104,10 @@ class SharedTest {
     this.#queue = new TrialQueue(options.isWanted);
   }
 
-  /** Starts a cluster, and runs trials on it until none is left. `grow` raises the number of clusters; null: that is fixed. */
+  /**
+   * Starts a cluster, and runs trials on it until none is left. `grow` raises the number of
+   * clusters; null: that is fixed.
+   */
   async runCluster(grow: ((count: number) => void) | null): Promise<Cluster> {
     const { jobs: _jobs, isWanted: _isWanted, onProgress, ...options } = this.#options;
     const stop = new AbortController();
@@ -106,50 +124,68 @@ class SharedTest {
     const pickTrial = async (trials: readonly Trial[]): Promise<number | null> => {
       const index = this.#queue.pick(cluster, trials, performance.now());
       const { progress } = this.#queue;
-      if (grow !== null && cluster === this.clusters[0]) growing ??= this.#keepGrowing(grow, trials);
+      if (grow !== null && cluster === this.clusters[0]) {
+        growing ??= this.#keepGrowing(grow, trials);
+      }
       if (!this.#queue.hasTaken(cluster)) stop.abort();
       onProgress(progress, this.clusters.filter(isRunning).length);
       return index;
     };
     try {
-      cluster.result = await this.#runner.run(this.#test, { ...options, signal: stop.signal, pickTrial });
+      cluster.result = await this.#runner.run(this.#test, {
+        ...options,
+        signal: stop.signal,
+        pickTrial,
+      });
     } catch (error) {
       cluster.error = error;
     }
     clearInterval(growing);
     cluster.endedMs = performance.now();
-    if (options.failFast === true && isInvalid(cluster))
+    if (options.failFast === true && isInvalid(cluster)) {
       for (const other of this.clusters.filter(isRunning)) other.stop.abort();
+    }
     return cluster;
   }
 
-  /** Called when the first cluster is ready. Adds one cluster at a time, so that each shows its cost before the next one starts. */
+  /**
+   * Called when the first cluster is ready. Adds one cluster at a time, so that each shows its cost
+   * before the next one starts.
+   */
   #keepGrowing(grow: (count: number) => void, trials: readonly Trial[]): NodeJS.Timeout {
     const startMs = performance.now() - this.clusters[0]!.startedMs;
     const countAffordable = watchMachine(this.clusters);
     return setInterval(() => {
       const { open, meanMs } = this.#queue.progress;
-      // A cluster is worth starting only if there is at least as much work for it as its start takes.
+      // A cluster is worth starting only if there is at least as much work for it as its start
+      // takes.
       const useful = open * Math.min(1, (meanMs ?? sumDurations(trials) / trials.length) / startMs);
       grow(Math.min(this.clusters.length + 1, Math.round(Math.min(useful, countAffordable()))));
     }, GROWTH_INTERVAL_MS);
   }
 
-  /** After several clusters have ended: returns those that count, and makes up for those without a verdict. */
+  /**
+   * After several clusters have ended: returns those that count, and makes up for those without a
+   * verdict.
+   */
   async settle(): Promise<readonly Cluster[]> {
     const needed = this.clusters.filter((one) => isInvalid(one) || !one.stop.signal.aborted);
-    for (const { result } of this.clusters.filter((one) => !needed.includes(one)))
+    for (const { result } of this.clusters.filter((one) => !needed.includes(one))) {
       if (result !== null) rmSync(result.dir, { recursive: true, force: true });
+    }
     if (needed.some(isInvalid)) return needed;
     const valid = needed.filter(isValid);
     const undecided = needed.filter((one) => !isValid(one));
     const { observer } = this.#options;
-    for (const { result, error } of undecided)
+    for (const { result, error } of undecided) {
       observer?.note?.(
         `A cluster that ran beside others has no verdict: ${result?.verdict.because ?? hideSecrets(errorMessage(error))}`,
       );
+    }
     if (valid.length > 0 && !undecided.some((one) => this.#queue.hasTaken(one))) return valid;
-    observer?.note?.("The trials without a verdict run again on a single cluster. --jobs 1 does that from the start.");
+    observer?.note?.(
+      "The trials without a verdict run again on a single cluster. --jobs 1 does that from the start.",
+    );
     for (const cluster of undecided) this.#queue.release(cluster);
     return [...valid, await this.runCluster(null)];
   }
@@ -161,8 +197,9 @@ const isRunning = ({ endedMs }: Cluster): boolean => endedMs === null;
 const MEMORY_SHARE = 0.5;
 
 /**
- * Returns a function that says how many clusters fit on this machine, by the processor time and the memory that were used since
- * now. Other programs count as part of the clusters, so a machine that is busy anyway gets few.
+ * Returns a function that says how many clusters fit on this machine, by the processor time and the
+ * memory that were used since now. Other programs count as part of the clusters, so a machine that
+ * is busy anyway gets few.
  */
 function watchMachine(clusters: readonly Cluster[]): () => number {
   const sumIdleMs = (): number => cpus().reduce((ms, { times }) => ms + times.idle, 0);
@@ -170,9 +207,13 @@ function watchMachine(clusters: readonly Cluster[]): () => number {
   return () => {
     const nowMs = performance.now();
     const busyMs = cpus().length * (nowMs - since.ms) - (sumIdleMs() - since.idleMs);
-    const clusterMs = clusters.reduce((ms, one) => ms + (one.endedMs ?? nowMs) - Math.max(one.startedMs, since.ms), 0);
+    const clusterMs = clusters.reduce(
+      (ms, one) => ms + (one.endedMs ?? nowMs) - Math.max(one.startedMs, since.ms),
+      0,
+    );
     const bytesEach = (clusters[0]!.freeBytes - freemem()) / clusters.filter(isRunning).length;
-    // The first trial runs at full speed and takes all that the machine has. Most others wait, which leaves room for a second cluster.
+    // The first trial runs at full speed and takes all that the machine has. Most others wait,
+    // which leaves room for a second cluster.
     return Math.min(
       Math.max(2, (availableParallelism() * clusterMs) / Math.max(1, busyMs)),
       (MEMORY_SHARE * clusters[0]!.freeBytes) / Math.max(1, bytesEach),

@@ -31,7 +31,10 @@ export interface FinishedSuite {
   readonly interrupted: boolean;
 }
 
-/** Returns the path of the page. `out` has the runs of the suite. A failure is only a warning, so that it hides no result. */
+/**
+ * Returns the path of the page. `out` has the runs of the suite. A failure is only a warning, so
+ * that it hides no result.
+ */
 export function writeSuitePage(
   out: string,
   suite: FinishedSuite,
@@ -54,9 +57,21 @@ const OUTCOMES = ["fail", "unknown", "pass"] as const;
 const LABELS = { fail: "failed", unknown: "unknown", pass: "passed" } as const;
 const STATUSES = { fail: "invalid", unknown: "unknown", pass: "valid" } as const;
 
-const COLUMNS = [{ title: "Test" }, { title: "Result" }, { title: "Time", isNumber: true }, { title: "Report" }];
+const COLUMNS = [
+  { title: "Test" },
+  { title: "Result" },
+  { title: "Time", isNumber: true },
+  { title: "Report" },
+];
 
-function renderSuite({ file, startedAt, seed, tests, results, interrupted }: FinishedSuite): string {
+function renderSuite({
+  file,
+  startedAt,
+  seed,
+  tests,
+  results,
+  interrupted,
+}: FinishedSuite): string {
   const select = (outcome: TestOutcome) => results.filter((result) => result.outcome === outcome);
   const sorted = OUTCOMES.flatMap(select);
   const unfinished = tests.filter(({ index }) => !results.some((result) => result.index === index));
@@ -68,7 +83,12 @@ function renderSuite({ file, startedAt, seed, tests, results, interrupted }: Fin
   const specs = tests.map(({ test }) => test.planned.test);
   const rows = [
     ...sorted.map(listCells),
-    ...unfinished.map(({ test }) => [test.name, renderLabel("unknown", "not finished"), NONE, NONE]),
+    ...unfinished.map(({ test }) => [
+      test.name,
+      renderLabel("unknown", "not finished"),
+      NONE,
+      NONE,
+    ]),
   ];
   return renderExperimentPage({
     kind: "suite",
@@ -77,7 +97,9 @@ function renderSuite({ file, startedAt, seed, tests, results, interrupted }: Fin
     settings: file,
     faults: [...new Set(specs.flatMap(({ nemesis }) => nemesis.faults))],
     status: interrupted && worst === "valid" ? "unknown" : worst,
-    title: counts.flatMap(({ count, label }) => (count === 0 ? [] : `${count} ${label}`)).join(", "),
+    title: counts
+      .flatMap(({ count, label }) => (count === 0 ? [] : `${count} ${label}`))
+      .join(", "),
     because: explainResult(sorted, interrupted),
     facts: [html`<code>${file}</code>`, formatCount(tests.length, "test"), `seed ${seed}`],
     sections: [
@@ -89,7 +111,9 @@ function renderSuite({ file, startedAt, seed, tests, results, interrupted }: Fin
 
 function explainResult(results: readonly TestResult[], isInterrupted: boolean): string {
   const listNames = (outcome: TestOutcome): string =>
-    formatList([...new Set(results.filter((one) => one.outcome === outcome).map(({ name }) => `"${name}"`))]);
+    formatList([
+      ...new Set(results.filter((one) => one.outcome === outcome).map(({ name }) => `"${name}"`)),
+    ]);
   const sentences = [
     isInterrupted && "The suite was interrupted. Run it again to get the results that are missing.",
     listNames("fail") && `${listNames("fail")} failed.`,
@@ -102,12 +126,25 @@ function explainResult(results: readonly TestResult[], isInterrupted: boolean): 
 const renderLabel = (status: Validity, text: string): Html =>
   html`<span class="verdict ${status}">${renderVerdictIcon(status)} ${text}</span>`;
 
-function listCells({ name, outcome, flaky, expected, expect, attempts }: TestResult): readonly Content[] {
+function listCells({
+  name,
+  outcome,
+  flaky,
+  expected,
+  expect,
+  attempts,
+}: TestResult): readonly Content[] {
   const label = flaky ? `flaky: passed at attempt ${attempts.length}` : LABELS[outcome];
-  const note = expected === "invalid" ? "a violation is expected" : `expected: ${expect.join(", ") || "nothing"}`;
+  const note =
+    expected === "invalid"
+      ? "a violation is expected"
+      : `expected: ${expect.join(", ") || "nothing"}`;
   const links = attempts.flatMap(({ dir, otherDirs }, i) =>
     [dir, ...otherDirs].map((one, cluster) => {
-      const parts = [attempts.length > 1 && `attempt ${i + 1}`, otherDirs.length > 0 && `cluster ${cluster + 1}`];
+      const parts = [
+        attempts.length > 1 && `attempt ${i + 1}`,
+        otherDirs.length > 0 && `cluster ${cluster + 1}`,
+      ];
       return renderLink(one, parts.filter(Boolean).join(", ") || "report");
     }),
   );
@@ -121,13 +158,17 @@ function listCells({ name, outcome, flaky, expected, expect, attempts }: TestRes
 
 /** The directories of the runs are next to that of the suite. */
 const renderLink = (dir: string | null, text: string): Html | null =>
-  dir === null ? null : html`<a href="../${encodeURIComponent(basename(dir))}/${PAGE_FILES.run}">${text}</a> `;
+  dir === null
+    ? null
+    : html`<a href="../${encodeURIComponent(basename(dir))}/${PAGE_FILES.run}">${text}</a> `;
 
 function renderEvidence({ name, because, attempts }: TestResult, id: string): Html {
   const last = attempts.at(-1)!;
   const { outline } = last;
   const isClean = last.outcome === "pass" && last.verdict === "valid" && outline !== undefined;
-  const untested = new Set(outline?.untested.map(({ what, why }) => `${formatList(what)} (${why})`));
+  const untested = new Set(
+    outline?.untested.map(({ what, why }) => `${formatList(what)} (${why})`),
+  );
   return renderSection(
     id,
     name,

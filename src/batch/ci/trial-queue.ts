@@ -27,15 +27,22 @@ export class TrialQueue<Cluster> {
   }
 
   /**
-   * Ends the trial that this cluster has, and returns the index of its next one, or null. `trials` is its whole plan. That may differ
-   * from those of other clusters, if only some of them have found a leader; the trials of all plans are then run.
+   * Ends the trial that this cluster has, and returns the index of its next one, or null. `trials`
+   * is its whole plan. That may differ from those of other clusters, if only some of them have
+   * found a leader; the trials of all plans are then run.
    */
   pick(cluster: Cluster, trials: readonly Trial[], nowMs: number): number | null {
     for (const taken of this.#listTaken(cluster)) taken.tookMs ??= nowMs - taken.beganMs;
-    const keys = trials.map(({ name }, i) => `${name} ${trials.slice(0, i).filter((one) => one.name === name).length}`);
-    const open = [...trials.keys()].filter((i) => this.#isWanted(trials[i]!) && !this.#trials.get(keys[i]!));
+    const keys = trials.map(
+      ({ name }, i) => `${name} ${trials.slice(0, i).filter((one) => one.name === name).length}`,
+    );
+    const open = [...trials.keys()].filter(
+      (i) => this.#isWanted(trials[i]!) && !this.#trials.get(keys[i]!),
+    );
     const index = open[0] ?? null;
-    for (const i of open) this.#trials.set(keys[i]!, i === index ? { cluster, beganMs: nowMs, tookMs: null } : null);
+    for (const i of open) {
+      this.#trials.set(keys[i]!, i === index ? { cluster, beganMs: nowMs, tookMs: null } : null);
+    }
     return index;
   }
 
@@ -45,7 +52,9 @@ export class TrialQueue<Cluster> {
 
   /** Lets another cluster run the trials of this one again. */
   release(cluster: Cluster): void {
-    for (const [key, taken] of this.#trials) if (taken?.cluster === cluster) this.#trials.set(key, null);
+    for (const [key, taken] of this.#trials) {
+      if (taken?.cluster === cluster) this.#trials.set(key, null);
+    }
   }
 
   get progress(): TrialProgress {

@@ -1,4 +1,7 @@
-/** What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate and keys. */
+/**
+ * What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate
+ * and keys.
+ */
 
 import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
 import type { PlannedTest } from "../../config/loaded-test.js";
@@ -41,13 +44,21 @@ const RATE_STEP = 1.5;
 /** The rates to try, in ascending geometric steps up to `rate`. */
 function ratesToTry(rate: number): readonly number[] {
   const rates = [rate];
-  for (let next = Math.ceil(rate / RATE_STEP); next < (rates[0] ?? 0); next = Math.ceil(next / RATE_STEP))
+  for (
+    let next = Math.ceil(rate / RATE_STEP);
+    next < (rates[0] ?? 0);
+    next = Math.ceil(next / RATE_STEP)
+  ) {
     rates.unshift(next);
+  }
   return rates;
 }
-const rateOf = ({ rate }: TestSpec): number | null => (rate === null ? null : ratesToTry(rate).length - 1);
+const rateOf = ({ rate }: TestSpec): number | null =>
+  rate === null ? null : ratesToTry(rate).length - 1;
 export const countKeys = ({ workload }: TestSpec): number | null =>
-  workload.isBuiltIn && typeof workload.options["keys"] === "number" ? workload.options["keys"] : null;
+  workload.isBuiltIn && typeof workload.options["keys"] === "number"
+    ? workload.options["keys"]
+    : null;
 
 /** The candidate that leaves the test unchanged. */
 export const largestCandidate = (planned: PlannedTest): Candidate => ({
@@ -61,13 +72,14 @@ export const largestCandidate = (planned: PlannedTest): Candidate => ({
 });
 
 /**
- * All candidates that are not larger than the test. fast-check shrinks the fields in this order, so the first ones are
- * those that save the most time or make the result easier to understand.
+ * All candidates that are not larger than the test. fast-check shrinks the fields in this order, so
+ * the first ones are those that save the most time or make the result easier to understand.
  */
 export const candidates = (planned: PlannedTest): Arbitrary<Candidate> =>
   record({
     tenths: integer({ min: TENTHS_MIN, max: tenthsOf(planned) }),
-    // No minimum length: with one, fast-check would never remove the last node. `applyCandidate` rejects an empty list.
+    // No minimum length: with one, fast-check would never remove the last node. `applyCandidate`
+    // rejects an empty list.
     nodes: subarray(planned.test.nodes.map((_, i) => i)),
     faults: subarray(listPlannedFaults(planned).map((_, i) => i)),
     clients: integer({ min: 1, max: planned.test.concurrency }),
@@ -80,8 +92,9 @@ const between = (min: number, max: number | null): Arbitrary<number | null> =>
   max === null ? constant(null) : integer({ min, max });
 
 /**
- * Whether `a` is at most `b` in everything that makes a violation more likely. The number of keys must be equal,
- * because fewer keys also make a violation more likely: more operations then conflict.
+ * Whether `a` is at most `b` in everything that makes a violation more likely. The number of keys
+ * must be equal, because fewer keys also make a violation more likely: more operations then
+ * conflict.
  */
 export const isAtMost = (a: Candidate, b: Candidate): boolean =>
   a.keys === b.keys &&
@@ -89,11 +102,13 @@ export const isAtMost = (a: Candidate, b: Candidate): boolean =>
   a.clients <= b.clients &&
   (a.rate ?? 0) <= (b.rate ?? 0) &&
   a.nodes.every((node) => b.nodes.includes(node)) &&
-  a.faults.every((fault) => b.faults.includes(fault) && (a.sixteenths[fault] ?? 0) <= (b.sixteenths[fault] ?? 0));
+  a.faults.every(
+    (fault) => b.faults.includes(fault) && (a.sixteenths[fault] ?? 0) <= (b.sixteenths[fault] ?? 0),
+  );
 
 /**
- * Reduces a test to a candidate. Drops faults that would start after the time limit. Returns null if no such test is
- * possible.
+ * Reduces a test to a candidate. Drops faults that would start after the time limit. Returns null
+ * if no such test is possible.
  */
 export function applyCandidate(planned: PlannedTest, candidate: Candidate): PlannedTest | null {
   const { test } = planned;
@@ -104,7 +119,10 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
       const index = ids.indexOf(fault.id);
       if (!faults.includes(index)) return null;
       const share = (sixteenths[index] ?? 16) / 16;
-      return { ...fault, forMs: share === 1 ? fault.forMs : Math.max(FAULT_MIN_MS, Math.round(share * fault.forMs)) };
+      return {
+        ...fault,
+        forMs: share === 1 ? fault.forMs : Math.max(FAULT_MIN_MS, Math.round(share * fault.forMs)),
+      };
     }),
   );
   const written = limitTime(shortened, tenths * 100);
@@ -113,7 +131,8 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
     ...test,
     timeLimitMs: sumDurations(written),
     concurrency: clients,
-    rate: test.rate === null || rate === null ? test.rate : (ratesToTry(test.rate)[rate] ?? test.rate),
+    rate:
+      test.rate === null || rate === null ? test.rate : (ratesToTry(test.rate)[rate] ?? test.rate),
     workload: keys === null ? workload : { ...workload, options: { ...workload.options, keys } },
   };
   const restored = restoreTest(planned.loaded, { test: smaller, written });

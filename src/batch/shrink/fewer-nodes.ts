@@ -1,7 +1,7 @@
 /**
- * Restricts a test to a subset of its nodes. The remaining nodes are renamed to n1, n2, ... in order, as in any cluster
- * of that size. Faults keep only their effect on the remaining nodes, and quorums are scaled so that a majority stays a
- * majority.
+ * Restricts a test to a subset of its nodes. The remaining nodes are renamed to n1, n2, ... in
+ * order, as in any cluster of that size. Faults keep only their effect on the remaining nodes, and
+ * quorums are scaled so that a majority stays a majority.
  */
 
 import { restrictFault } from "../../../nemesis/schedule/restrict-fault.js";
@@ -10,12 +10,16 @@ import { restoreTest } from "../../config/plan.js";
 import { renameIfCalm } from "../../plan/written-plan.js";
 import { changeFaults, listRoles } from "../../core/trial.js";
 
-/** `kept`: indices into the nodes of the test. Returns null if the database cannot run with so few nodes. */
+/**
+ * `kept`: indices into the nodes of the test. Returns null if the database cannot run with so few
+ * nodes.
+ */
 export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): PlannedTest | null {
   const { test, written, database, loaded } = planned;
   const { nodes } = test;
   const { fixedLeader, hub } = database.support;
-  // The node that leads from the start must remain. A database that cannot adapt itself may rely on its first one.
+  // The node that leads from the start must remain. A database that cannot adapt itself may rely on
+  // its first one.
   const required = fixedLeader ?? hub ?? (database.restrict === undefined ? nodes[0] : undefined);
   const remaining = nodes.filter((node, i) => node === required || kept.includes(i));
   if (remaining.length === nodes.length) return planned;

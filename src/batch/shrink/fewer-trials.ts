@@ -16,7 +16,10 @@ export interface SeriesSearch {
 /** Leaving out single trials takes a run for each. */
 const THINNED_MAX = 8;
 
-/** Tries the last 1, 2, 4, ... trials, and then leaves out single ones. Null: none of the series that were tried showed it. */
+/**
+ * Tries the last 1, 2, 4, ... trials, and then leaves out single ones. Null: none of the series
+ * that were tried showed it.
+ */
 export async function findShortestSeries({
   planned,
   trials: all,
@@ -32,7 +35,9 @@ export async function findShortestSeries({
   // The last one alone has been tried.
   for (const trial of series.length > THINNED_MAX ? [] : series.toReversed()) {
     const fewer = series.filter((one) => one !== trial);
-    if (fewer.some((one) => one !== all.at(-1)) && !isOver() && (await reproduces(toTest(fewer)))) series = fewer;
+    if (fewer.some((one) => one !== all.at(-1)) && !isOver() && (await reproduces(toTest(fewer)))) {
+      series = fewer;
+    }
   }
   return toTest(series);
 }

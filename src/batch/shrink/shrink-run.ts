@@ -1,4 +1,7 @@
-/** Shrinks the test of an invalid run, in simulations if they fail too, and measures how often the smallest one fails. */
+/**
+ * Shrinks the test of an invalid run, in simulations if they fail too, and measures how often the
+ * smallest one fails.
+ */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -10,7 +13,12 @@ import { restoreTest } from "../../config/plan.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import { runTest } from "../../config/run-test.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
-import { shrinkTest, type ShrunkTest, type CandidateResult, type ReproduceViolation } from "./shrink.js";
+import {
+  shrinkTest,
+  type ShrunkTest,
+  type CandidateResult,
+  type ReproduceViolation,
+} from "./shrink.js";
 
 /** Runs per candidate, and of the smallest test, unless the user says otherwise. */
 export const TRIES = { simulated: 10, real: 3, result: 10 } as const;
@@ -61,7 +69,12 @@ async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult 
   const plannedTest = simulation.value;
   const attempts = tries ?? TRIES.simulated;
   const reproduce = reproduceInSimulation(invalidRun.violated, attempts, stop);
-  const found = await shrinkTest({ plannedTest, reproduce, signal: stop, onCandidate: context.onCandidate });
+  const found = await shrinkTest({
+    plannedTest,
+    reproduce,
+    signal: stop,
+    onCandidate: context.onCandidate,
+  });
   if (found === null) {
     context.onFallback();
     return null;
@@ -69,8 +82,13 @@ async function shrinkInSimulation(context: ShrinkContext): Promise<ShrinkResult 
   const confirm = tries ?? TRIES.result;
   let failures = 0;
   for (let i = 0; i < confirm; i++) {
-    const one = { ...found.plannedTest, test: { ...found.plannedTest.test, seed: (found.seed + i) % 2 ** 32 } };
-    if ((await reproduceInSimulation(invalidRun.violated, 1, context.run.signal)(one)) !== null) failures++;
+    const one = {
+      ...found.plannedTest,
+      test: { ...found.plannedTest.test, seed: (found.seed + i) % 2 ** 32 },
+    };
+    if ((await reproduceInSimulation(invalidRun.violated, 1, context.run.signal)(one)) !== null) {
+      failures++;
+    }
   }
   const last = await runOnce(context, found.plannedTest, found.seed, context.run.out);
   const dir = refutesAny(last.verdict, invalidRun.violated) ? last.dir : null;
@@ -88,8 +106,16 @@ async function shrinkInRuns(context: ShrinkContext): Promise<ShrinkResult | null
   if (!real.ok) return null;
   const plannedTest = real.value;
   const attempts = tries ?? TRIES.real;
-  const reproduce = reproduceWith(invalidRun.violated, attempts, stop, (one) => runAndDelete(context, one));
-  const found = await shrinkTest({ plannedTest, reproduce, signal: stop, isCostly: true, onCandidate });
+  const reproduce = reproduceWith(invalidRun.violated, attempts, stop, (one) =>
+    runAndDelete(context, one),
+  );
+  const found = await shrinkTest({
+    plannedTest,
+    reproduce,
+    signal: stop,
+    isCostly: true,
+    onCandidate,
+  });
   if (found === null) return null;
   const confirm = tries ?? TRIES.result;
   let failures = 0;
@@ -116,9 +142,18 @@ async function runAndDelete(context: ShrinkContext, one: PlannedTest): Promise<R
   }
 }
 
-function runOnce({ invalidRun: { suite }, run }: ShrinkContext, planned: PlannedTest, seed: number, out: string) {
+function runOnce(
+  { invalidRun: { suite }, run }: ShrinkContext,
+  planned: PlannedTest,
+  seed: number,
+  out: string,
+) {
   const { test } = planned;
-  const own = { ...test, seed, nemesis: { ...test.nemesis, faults: listFaultNames(createPlan(planned).known) } };
+  const own = {
+    ...test,
+    seed,
+    nemesis: { ...test.nemesis, faults: listFaultNames(createPlan(planned).known) },
+  };
   return runTest({ ...planned, test: own }, { ...run, suite, out });
 }
 
@@ -142,7 +177,9 @@ const reproduceWith =
   async (planned) => {
     for (let i = 0; i < attempts && !signal.aborted; i++) {
       const seed = (planned.test.seed + i) % 2 ** 32;
-      if (refutesAny(await judge({ ...planned, test: { ...planned.test, seed } }), claims)) return seed;
+      if (refutesAny(await judge({ ...planned, test: { ...planned.test, seed } }), claims)) {
+        return seed;
+      }
     }
     return null;
   };

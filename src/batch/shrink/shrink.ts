@@ -1,15 +1,21 @@
 /**
  * Shrinks a test that found a violation: fewer nodes, faults and clients, and shorter times.
  *
- * fast-check does the shrinking, on the choices that make up the test instead of on its schedule (MacIver and
- * Donaldson, "Test-Case Reduction via Test-Case Generation", 2020). Every change shifts the later random draws, so a
- * single seed often misses a violation that is still possible. A candidate therefore counts if one of several seeds
- * reproduces it.
+ * fast-check does the shrinking, on the choices that make up the test instead of on its schedule
+ * (MacIver and Donaldson, "Test-Case Reduction via Test-Case Generation", 2020). Every change
+ * shifts the later random draws, so a single seed often misses a violation that is still possible.
+ * A candidate therefore counts if one of several seeds reproduces it.
  */
 
 import { asyncProperty, check } from "fast-check";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import { type Candidate, candidates, isAtMost, applyCandidate, largestCandidate } from "./candidate.js";
+import {
+  type Candidate,
+  candidates,
+  isAtMost,
+  applyCandidate,
+  largestCandidate,
+} from "./candidate.js";
 
 /** Tries to reproduce the violation. Returns the seed of the run that did, or null. */
 export type ReproduceViolation = (plannedTest: PlannedTest) => Promise<number | null>;
@@ -17,7 +23,10 @@ export type ReproduceViolation = (plannedTest: PlannedTest) => Promise<number | 
 export interface ShrinkOptions {
   readonly plannedTest: PlannedTest;
   readonly reproduce: ReproduceViolation;
-  /** Skip a candidate if a larger one did not reproduce the violation. For real runs, which take long. */
+  /**
+   * Skip a candidate if a larger one did not reproduce the violation. For real runs, which take
+   * long.
+   */
   readonly isCostly?: boolean;
   /** Called for every candidate that was tried. */
   readonly onCandidate: (result: CandidateResult) => void;
@@ -54,13 +63,16 @@ export async function shrinkTest(options: ShrinkOptions): Promise<ShrunkTest | n
   const passes = async (candidate: Candidate): Promise<boolean> => {
     const smaller = applyCandidate(original, candidate);
     if (smaller === null) return true;
-    // Different candidates can give the same test, for example if they differ only in faults that never start.
+    // Different candidates can give the same test, for example if they differ only in faults that
+    // never start.
     const name = JSON.stringify([smaller.test, smaller.written]);
     if (signal.aborted || seen.has(name)) return true;
     if (isCostly && notReproduced.some((other) => isAtMost(candidate, other))) return true;
     seen.add(name);
     // Start with the last successful seed, which is the most likely to succeed again.
-    const seed = await reproduce(best === null ? smaller : { ...smaller, test: { ...smaller.test, seed: best.seed } });
+    const seed = await reproduce(
+      best === null ? smaller : { ...smaller, test: { ...smaller.test, seed: best.seed } },
+    );
     onCandidate({ plannedTest: smaller, seed, count: ++count });
     if (seed === null) {
       notReproduced.push(candidate);

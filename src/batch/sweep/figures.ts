@@ -1,4 +1,7 @@
-/** What a sweep keeps of one run. It measures nothing itself: the figures are those of the run's verdict and report. */
+/**
+ * What a sweep keeps of one run. It measures nothing itself: the figures are those of the run's
+ * verdict and report.
+ */
 
 import * as z from "zod";
 import { isEvidence, nameProperty } from "../../../checker/judge.js";
@@ -13,7 +16,11 @@ import { ADVICE, findNextStep } from "../../diagnosis/next-step.js";
 import type { JudgedHistory } from "../../run/result.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
-const latencyValue = z.object({ ms: z.number(), isLowerBound: z.boolean(), hasFewSamples: z.boolean() });
+const latencyValue = z.object({
+  ms: z.number(),
+  isLowerBound: z.boolean(),
+  hasFewSamples: z.boolean(),
+});
 const latency = z.object({ samples: z.number(), p50: latencyValue, p99: latencyValue }).nullable();
 const measured = z.number().nullable();
 
@@ -42,9 +49,18 @@ export const runFigures = z.object({
   status,
   /** What the run required, and linearizability. */
   checks: z.array(
-    z.object({ checker: z.string(), name: z.string(), status, because: z.string(), isClaimed: z.boolean() }),
+    z.object({
+      checker: z.string(),
+      name: z.string(),
+      status,
+      because: z.string(),
+      isClaimed: z.boolean(),
+    }),
   ),
-  /** Why the run is no evidence, such as a fault without effect; null: it is. `isFailure`: a node crashed. */
+  /**
+   * Why the run is no evidence, such as a fault without effect; null: it is. `isFailure`: a node
+   * crashed.
+   */
   problem: z.object({ because: z.string(), isFailure: z.boolean() }).nullable(),
   /** What to do about an unknown verdict. Absent for others. */
   advice: z.string().optional(),
@@ -52,7 +68,9 @@ export const runFigures = z.object({
   /** Here and below, null means "not measured". */
   read: kindFigures.nullable(),
   write: kindFigures.nullable(),
-  stale: z.object({ reads: z.number(), count: z.number(), inversions: z.number(), maxMs: measured }).nullable(),
+  stale: z
+    .object({ reads: z.number(), count: z.number(), inversions: z.number(), maxMs: measured })
+    .nullable(),
   lost: z.object({ count: z.number(), possibly: z.number() }).nullable(),
 });
 export type RunFigures = Readonly<z.output<typeof runFigures>>;
@@ -72,10 +90,15 @@ const BECAUSE_MAX = 300;
 export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   const { read, write, faults } = measurePerformance(history);
   const { fresh } = readCheckerDetails(verdict);
-  const isClaimed = ({ checker }: { readonly checker: string }): boolean => verdict.claims.includes(checker);
+  const isClaimed = ({ checker }: { readonly checker: string }): boolean =>
+    verdict.claims.includes(checker);
   // A database that promises nothing is compared like any other.
-  const evidence = verdict.verdicts.filter((one) => isEvidence(one) && isClaimed(one) && one.checker !== "expected");
-  const problem = evidence.find((one) => one.status === "invalid") ?? evidence.find((one) => one.status !== "valid");
+  const evidence = verdict.verdicts.filter(
+    (one) => isEvidence(one) && isClaimed(one) && one.checker !== "expected",
+  );
+  const problem =
+    evidence.find((one) => one.status === "invalid") ??
+    evidence.find((one) => one.status !== "valid");
   const nextStep = findNextStep(verdict);
   return {
     status: verdict.status,
@@ -113,9 +136,14 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
 }
 
 const measureSent = ({ ok, fail, info, unsent }: Figures): number | null =>
-  unsent === null || ok + fail + info + unsent === 0 ? null : 1 - unsent / (ok + fail + info + unsent);
+  unsent === null || ok + fail + info + unsent === 0
+    ? null
+    : 1 - unsent / (ok + fail + info + unsent);
 
-const selectFigures = (all: KindFigures, trials: readonly RecordedTrial[]): z.output<typeof kindFigures> => ({
+const selectFigures = (
+  all: KindFigures,
+  trials: readonly RecordedTrial[],
+): z.output<typeof kindFigures> => ({
   ok: all.ok,
   throughput: all.throughput,
   latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
@@ -125,5 +153,9 @@ const selectFigures = (all: KindFigures, trials: readonly RecordedTrial[]): z.ou
     return { name, family, hasRoles: cast !== undefined, longestOutageMs, hasStopped };
   }),
   sent: measureSent(all.outsideFaults ?? all),
-  datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({ name, latency: own, availability })),
+  datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({
+    name,
+    latency: own,
+    availability,
+  })),
 });

@@ -1,6 +1,14 @@
-/** Decides for each setting of a sweep whether a property is guaranteed, was violated, or was only not seen. */
+/**
+ * Decides for each setting of a sweep whether a property is guaranteed, was violated, or was only
+ * not seen.
+ */
 
-import { formatCount, formatDuration, formatNumber, formatPercent } from "../../../checker/base/text.js";
+import {
+  formatCount,
+  formatDuration,
+  formatNumber,
+  formatPercent,
+} from "../../../checker/base/text.js";
 import { parseConsistencyName } from "../../../checker/consistency/models.js";
 import { describeLostWrites } from "../../../checker/run/lost-writes.js";
 import { parseExpectation } from "../../core/expectation.js";
@@ -12,7 +20,9 @@ export const STALE = "stale reads";
 export const LOST = "lost writes";
 
 export interface Property {
-  /** `stale reads`, `lost writes`, or what a run checked, such as `linearizable` or `p99 < 50ms`. */
+  /**
+   * `stale reads`, `lost writes`, or what a run checked, such as `linearizable` or `p99 < 50ms`.
+   */
   readonly name: string;
   /** Whether the recommended setting must have it. */
   readonly isExpected: boolean;
@@ -22,7 +32,10 @@ export interface Property {
   readonly text: string;
   /** Why it is guaranteed, or more about what was seen. May be empty. */
   readonly detail: string;
-  /** The share of stale reads, or the number of lost writes; null for other properties, and if it was not measured. */
+  /**
+   * The share of stale reads, or the number of lost writes; null for other properties, and if it
+   * was not measured.
+   */
   readonly amount: number | null;
   /** A run that violates it. `dir`: its folder within `runs/`, if it has one. */
   readonly example: (SweepTask & { readonly dir: string | null }) | null;
@@ -46,7 +59,10 @@ interface Evidence extends Pick<Property, "name" | "isExpected" | "amount" | "de
 }
 
 /** All settings get the same properties, in the same order. */
-export function judgeProperties(plan: SweepPlan, settings: readonly SettingRuns[]): readonly (readonly Property[])[] {
+export function judgeProperties(
+  plan: SweepPlan,
+  settings: readonly SettingRuns[],
+): readonly (readonly Property[])[] {
   const all = settings.flatMap(({ runs }) => runs);
   const isDefault = plan.fixed["expect"] === undefined;
   const hasRegisters = all.some(({ stale }) => stale !== null);
@@ -54,10 +70,14 @@ export function judgeProperties(plan: SweepPlan, settings: readonly SettingRuns[
   for (const { name, checker, isClaimed } of all.flatMap((run) => run.checks)) {
     // Other workloads than registers have no stale reads, but a check of their own.
     const isBuiltIn = ["linearizable", "consistency", "converges", "durable"].includes(checker);
-    const isExpected = isClaimed && (!isDefault || !isBuiltIn || (!hasRegisters && checker !== "converges"));
-    const isViolated = all.some((run) => run.checks.some((one) => one.name === name && one.status === "invalid"));
-    if (isExpected || checker === "linearizable" || (checker === "converges" && isViolated))
+    const isExpected =
+      isClaimed && (!isDefault || !isBuiltIn || (!hasRegisters && checker !== "converges"));
+    const isViolated = all.some((run) =>
+      run.checks.some((one) => one.name === name && one.status === "invalid"),
+    );
+    if (isExpected || checker === "linearizable" || (checker === "converges" && isViolated)) {
       checks.set(name, isExpected || checks.get(name) === true);
+    }
   }
   const hasLosses = hasRegisters || checks.size === 0 || all.some(({ lost }) => lost !== null);
   const evidence = settings.map(({ runs }) => [
@@ -75,7 +95,9 @@ export function judgeProperties(plan: SweepPlan, settings: readonly SettingRuns[
   };
   // A promise that one setting broke is worth nothing for the others.
   const broken = new Set(
-    evidence.flatMap((own, i) => own.filter(({ violating }) => violating.length > 0).map((one) => reasonOf(one, i))),
+    evidence.flatMap((own, i) =>
+      own.filter(({ violating }) => violating.length > 0).map((one) => reasonOf(one, i)),
+    ),
   );
   return evidence.map((own, i) =>
     own.map((one) => judgeProperty(one, broken.has(reasonOf(one, i)) ? null : reasonOf(one, i))),
@@ -86,21 +108,25 @@ function judgeProperty(evidence: Evidence, guarantee: string | null): Property {
   const { name, isExpected, amount, detail, violating, found, checked, needs } = evidence;
   const common = { name, isExpected, amount, detail, example: null };
   const run = violating.find(({ dir }) => dir !== null) ?? violating[0];
-  if (run !== undefined)
+  if (run !== undefined) {
     return {
       ...common,
       state: "violated",
       text: found,
       example: { setting: run.setting, repeat: run.repeat, dir: run.dir },
     };
+  }
   const promise = name === STALE || name === LOST ? "ruled out" : "guaranteed";
-  if (guarantee !== null) return { ...common, state: "guaranteed", text: promise, detail: guarantee };
+  if (guarantee !== null) {
+    return { ...common, state: "guaranteed", text: promise, detail: guarantee };
+  }
   if (checked === null) return { ...common, state: "not measured", text: "not measured" };
   if (needs === "limit") return { ...common, state: "met", text: `met in ${checked}` };
   return { ...common, state: "not seen", text: `not seen in ${checked}` };
 }
 
-const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
+const sum = (values: readonly number[]): number =>
+  values.reduce((total, value) => total + value, 0);
 
 function collectStaleReads(runs: readonly MeasuredRun[], isExpected: boolean): Evidence {
   const all = runs.flatMap(({ stale }) => stale ?? []);
@@ -109,10 +135,11 @@ function collectStaleReads(runs: readonly MeasuredRun[], isExpected: boolean): E
   const inversions = sum(all.map((one) => one.inversions));
   const maxMs = Math.max(0, ...all.map((one) => one.maxMs ?? 0));
   let detail = "";
-  if (count > 0)
+  if (count > 0) {
     detail = `${formatNumber(count)} of ${formatNumber(reads)}, up to ${formatDuration(maxMs)} out of date`;
-  else if (inversions > 0)
+  } else if (inversions > 0) {
     detail = `but ${formatCount(inversions, "read")} missed a write in progress that another read had returned`;
+  }
 
   return {
     name: STALE,
@@ -153,7 +180,8 @@ function collectChecks(runs: readonly MeasuredRun[], name: string, isExpected: b
   const violating = runs.filter((run) => checkOf(run)?.status === "invalid");
   const valid = runs.filter((run) => checkOf(run)?.status === "valid");
   const operations = sum(valid.map(({ read, write }) => (read?.ok ?? 0) + (write?.ok ?? 0)));
-  const [first] = violating.length > 0 ? violating : runs.filter((run) => checkOf(run)?.status === "unknown");
+  const [first] =
+    violating.length > 0 ? violating : runs.filter((run) => checkOf(run)?.status === "unknown");
   return {
     name,
     isExpected,
@@ -162,7 +190,8 @@ function collectChecks(runs: readonly MeasuredRun[], name: string, isExpected: b
     violating,
     found: `violated in ${violating.length} of ${formatCount(runs.length, "run")}`,
     // A run that could not be decided may hide a violation.
-    checked: runs.length === 0 || valid.length < runs.length ? null : formatCount(operations, "operation"),
+    checked:
+      runs.length === 0 || valid.length < runs.length ? null : formatCount(operations, "operation"),
     detail: first === undefined ? "" : checkOf(first)!.because,
   };
 }
@@ -176,5 +205,7 @@ function findNeeded(name: string): Evidence["needs"] {
   }
   if (name === "fresh" || name === "durable") return name;
   // Linearizability implies every model of registers.
-  return name.split(", ").every((model) => parseConsistencyName(model).kind !== "problem") ? "linearizable" : null;
+  return name.split(", ").every((model) => parseConsistencyName(model).kind !== "problem")
+    ? "linearizable"
+    : null;
 }

@@ -1,8 +1,9 @@
 /**
  * Answers "which setting should I use?", once for all faults of a sweep. Pure.
  *
- * Settings that guarantee what is expected come first, then those that survive the most trials, and of these the fastest.
- * One whose run was invalid is never recommended. A setting in which nothing was seen is named only if none is guaranteed, and is never called safe.
+ * Settings that guarantee what is expected come first, then those that survive the most trials, and
+ * of these the fastest. One whose run was invalid is never recommended. A setting in which nothing
+ * was seen is named only if none is guaranteed, and is never called safe.
  */
 
 import { formatList, formatPercent } from "../../../checker/base/text.js";
@@ -27,7 +28,12 @@ export interface SweepReport extends SweepSummary {
 const UNEQUAL_LOAD = 1.1;
 const NAMES_MAX = 6;
 
-export function recommendSetting({ settings, faults, finished, planned }: SweepSummary): Recommendation {
+export function recommendSetting({
+  settings,
+  faults,
+  finished,
+  planned,
+}: SweepSummary): Recommendation {
   const working = settings.filter(({ works }) => works);
   const intact = working.filter(
     (one) => one.invalid === null && count(one, "violated") + count(one, "not measured") === 0,
@@ -94,14 +100,16 @@ export function recommendSetting({ settings, faults, finished, planned }: SweepS
       ...chosen.properties
         .filter(({ isExpected, state }) => !isExpected && state === "violated")
         .map(
-          ({ name, text }) => `You did not ask for ${describeWish({ name })}, and it does not provide that (${text}).`,
+          ({ name, text }) =>
+            `You did not ask for ${describeWish({ name })}, and it does not provide that (${text}).`,
         ),
       ...notes,
     ],
   };
 }
 
-const expectedOf = ({ properties }: SettingSummary): readonly Property[] => properties.filter((one) => one.isExpected);
+const expectedOf = ({ properties }: SettingSummary): readonly Property[] =>
+  properties.filter((one) => one.isExpected);
 
 const count = (setting: SettingSummary, state: Property["state"]): number =>
   expectedOf(setting).filter((one) => one.state === state).length;
@@ -123,11 +131,15 @@ function keepLeast(
 }
 
 function chooseBest(settings: readonly SettingSummary[]): SettingSummary | undefined {
-  const mostAvailable = keepLeast(settings, ({ trials }) => trials.filter(({ survives }) => !survives).length);
+  const mostAvailable = keepLeast(
+    settings,
+    ({ trials }) => trials.filter(({ survives }) => !survives).length,
+  );
   return keepLeast(mostAvailable, latencyOf)[0];
 }
 
-const nameOf = ({ name, meaning }: SettingSummary): string => (meaning === "" ? name : `${name} (${meaning})`);
+const nameOf = ({ name, meaning }: SettingSummary): string =>
+  meaning === "" ? name : `${name} (${meaning})`;
 
 const describeWish = ({ name }: Pick<Property, "name">): string => {
   if (name === STALE) return "fresh reads";
@@ -154,17 +166,24 @@ function describeRisks(setting: SettingSummary): string {
     if (state === "guaranteed" || state === "met") return [];
     if (state === "not measured") return `${name} could not be measured`;
     const isCount = name === STALE || name === LOST;
-    if (state === "not seen") return `${isCount ? name : `violations of ${name}`} are not ruled out (${text})`;
+    if (state === "not seen") {
+      return `${isCount ? name : `violations of ${name}`} are not ruled out (${text})`;
+    }
     if (name === STALE) return `${text} were stale`;
     return name === LOST ? `it lost ${text}` : `${name} was ${text}`;
   });
   return (
     formatList(risks) ||
-    (setting.invalid === null ? "it is slower" : `it gives ${describeGoal(setting)}, but breaks another promise`)
+    (setting.invalid === null
+      ? "it is slower"
+      : `it gives ${describeGoal(setting)}, but breaks another promise`)
   );
 }
 
-/** The table does not show every check of a run, so this says why the exit code is 1, and why a good row may be passed over. */
+/**
+ * The table does not show every check of a run, so this says why the exit code is 1, and why a good
+ * row may be passed over.
+ */
 function describeInvalid(settings: readonly SettingSummary[]): readonly string[] {
   return [...new Set(settings.flatMap(({ invalid }) => invalid ?? []))].map((reason) => {
     const names = listNames(settings.filter(({ invalid }) => invalid === reason));
@@ -184,16 +203,21 @@ function describeUnknown(settings: readonly SettingSummary[]): readonly string[]
 function listNames(settings: readonly SettingSummary[]): string {
   const names = settings.map(({ name }) => name);
   return formatList(
-    names.length > NAMES_MAX ? [...names.slice(0, NAMES_MAX - 1), `${names.length - NAMES_MAX + 1} more`] : names,
+    names.length > NAMES_MAX
+      ? [...names.slice(0, NAMES_MAX - 1), `${names.length - NAMES_MAX + 1} more`]
+      : names,
   );
 }
 
 /** A setting whose clients are busy sends less, which flatters its latency. */
 function describeUnequalLoad(settings: readonly SettingSummary[]): readonly string[] {
-  const sentBy = ({ read, write }: SettingSummary): number => Math.min(read.sent ?? 1, write.sent ?? 1);
+  const sentBy = ({ read, write }: SettingSummary): number =>
+    Math.min(read.sent ?? 1, write.sent ?? 1);
   const least = keepLeast(settings, sentBy)[0];
   const most = keepLeast(settings, (one) => -sentBy(one))[0];
-  if (least === undefined || most === undefined || UNEQUAL_LOAD * sentBy(least) >= sentBy(most)) return [];
+  if (least === undefined || most === undefined || UNEQUAL_LOAD * sentBy(least) >= sentBy(most)) {
+    return [];
+  }
   return [
     `The settings did not get the same load: even without faults, the clients could send only ${formatPercent(sentBy(least))} of it with ${least.name}, ` +
       `but ${formatPercent(sentBy(most))} with ${most.name}. Lower --rate, or raise --concurrency.`,

@@ -56,13 +56,26 @@ export function runSweep(options: RunSweepOptions): Promise<void> {
   );
 }
 
-function toRequest({ dir, plan, databases, withReports = false }: RunSweepOptions, task: SweepTask): RunRequest {
-  const planned = planSetting(databases, { ...plan.fixed, ...plan.settings[task.setting] }, findTaskSeed(plan, task));
+function toRequest(
+  { dir, plan, databases, withReports = false }: RunSweepOptions,
+  task: SweepTask,
+): RunRequest {
+  const planned = planSetting(
+    databases,
+    { ...plan.fixed, ...plan.settings[task.setting] },
+    findTaskSeed(plan, task),
+  );
   if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
-  if (planned.value.test.simulated === true && !withReports) return { test: planned.value, kept: null };
+  if (planned.value.test.simulated === true && !withReports) {
+    return { test: planned.value, kept: null };
+  }
   // Recording messages would distort the latencies that a sweep measures.
   return {
     test: planned.value,
-    kept: { out: join(dir, SWEEP_FILES.runs), command: formatTaskCommand(plan, task), messages: "none" },
+    kept: {
+      out: join(dir, SWEEP_FILES.runs),
+      command: formatTaskCommand(plan, task),
+      messages: "none",
+    },
   };
 }

@@ -25,7 +25,10 @@ export interface SweepAxis {
   readonly values: readonly string[];
 }
 
-/** Options of a test in camel case, `db`, and `set NAME` for each setting. A switch that is on has an empty value. */
+/**
+ * Options of a test in camel case, `db`, and `set NAME` for each setting. A switch that is on has
+ * an empty value.
+ */
 export type Setting = { readonly [field: string]: string };
 
 const SET = "set ";
@@ -84,9 +87,12 @@ export function readAxes(
     const isRange = schema !== undefined && readMeta(schema).placeholder === "<min..max>";
     // All expectations apply to every run. A setting may be empty.
     const values =
-      written === "" || field === "expect" ? [written] : parseValues(written, isRange, field.startsWith(SET));
-    if ("problem" in values) problems.push(`${formatArguments({ [field]: written })}: ${values.problem}`);
-    else if (values.length > 1) axes.push({ flag: field, values });
+      written === "" || field === "expect"
+        ? [written]
+        : parseValues(written, isRange, field.startsWith(SET));
+    if ("problem" in values) {
+      problems.push(`${formatArguments({ [field]: written })}: ${values.problem}`);
+    } else if (values.length > 1) axes.push({ flag: field, values });
     else fixed[field] = values[0] ?? "";
   }
   return { axes, fixed };
@@ -98,14 +104,21 @@ export type Databases = ReadonlyMap<string, LoadedTest>;
 /** Executes the code of the files that the settings name. @throws UsageError */
 export async function loadDatabases(settings: readonly Setting[]): Promise<Databases> {
   const databases = new Map<string, LoadedTest>();
-  for (const name of new Set(settings.map(({ db = REFERENCE }) => db)))
+  for (const name of new Set(settings.map(({ db = REFERENCE }) => db))) {
     databases.set(name, await requireDatabase(name));
+  }
   return databases;
 }
 
 /** The test that `kvtest run` makes of this setting. `databases`: has its database. */
-export const planSetting = (databases: Databases, setting: Setting, seed: number): ParseResult<PlannedTest> =>
-  planTest(withOptions(databases.get(setting["db"] ?? REFERENCE)!, { ...toOptions(setting), seed }));
+export const planSetting = (
+  databases: Databases,
+  setting: Setting,
+  seed: number,
+): ParseResult<PlannedTest> =>
+  planTest(
+    withOptions(databases.get(setting["db"] ?? REFERENCE)!, { ...toOptions(setting), seed }),
+  );
 
 const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
 
@@ -113,10 +126,11 @@ const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
 export const SETTINGS_MAX = 10_000;
 
 /**
- * Parses the values of a flag, separated by commas. `1..5` means 1, 2, 3, 4, 5 and `100..500/100` has a step of 100.
- * `+` stands for a comma within one value: `none,partition+kill` are two values.
+ * Parses the values of a flag, separated by commas. `1..5` means 1, 2, 3, 4, 5 and `100..500/100`
+ * has a step of 100. `+` stands for a comma within one value: `none,partition+kill` are two values.
  *
- * `isRange`: values of this flag have the form a..b themselves and are not expanded. `isText`: other values may have two dots, as paths do.
+ * `isRange`: values of this flag have the form a..b themselves and are not expanded. `isText`:
+ * other values may have two dots, as paths do.
  */
 export function parseValues(
   text: string,
@@ -125,24 +139,32 @@ export function parseValues(
 ): readonly string[] | { readonly problem: string } {
   const parts = text.split(",").map((part) => part.trim());
   // "eu=3,us=3" is a single value, and so is "read=90,write=10".
-  const values = parts.length > 1 && parts.every((part) => /^[^+]+=[^+]+$/.test(part)) ? [parts.join("+")] : parts;
+  const values =
+    parts.length > 1 && parts.every((part) => /^[^+]+=[^+]+$/.test(part))
+      ? [parts.join("+")]
+      : parts;
   if (values.some((value) => value === "")) return { problem: `empty value in "${text}"` };
   const all: string[] = [];
   for (const value of values) {
     const match = isRange ? null : RANGE.exec(value);
     if (match === null) {
-      if (!isRange && !isText && value.includes(".."))
+      if (!isRange && !isText && value.includes("..")) {
         return { problem: `invalid range: "${value}" (expected whole numbers, such as 1..5)` };
+      }
       all.push(value.replaceAll("+", ","));
       continue;
     }
     const from = Number(match[1]);
     const to = Number(match[2]);
     const step = Number(match[3] ?? 1);
-    if (from > to || step === 0)
-      return { problem: `invalid range: "${value}" (expected ascending numbers and a step of at least 1)` };
-    if ((to - from) / step > SETTINGS_MAX)
+    if (from > to || step === 0) {
+      return {
+        problem: `invalid range: "${value}" (expected ascending numbers and a step of at least 1)`,
+      };
+    }
+    if ((to - from) / step > SETTINGS_MAX) {
       return { problem: `too many values: "${value}" (expected at most ${SETTINGS_MAX})` };
+    }
     for (let n = from; n <= to; n += step) all.push(String(n));
   }
   return [...new Set(all)];
@@ -160,14 +182,27 @@ export function combineSettings(axes: readonly SweepAxis[]): readonly Setting[] 
 /** `read-quorum 1, write-quorum 2`; "as given" for an empty setting. */
 export const formatSetting = (setting: Setting): string =>
   Object.entries(setting)
-    .map(([flag, value]) => (flag.startsWith(SET) ? `${flag}=${value}` : `${toKebabCase(flag)} ${value}`))
+    .map(([flag, value]) =>
+      flag.startsWith(SET) ? `${flag}=${value}` : `${toKebabCase(flag)} ${value}`,
+    )
     .join(", ") || "as given";
 
 /** The usual symbols for quorums and replicas. */
-const SYMBOLS: { readonly [flag: string]: string } = { readQuorum: "R", writeQuorum: "W", "set replicas": "N" };
+const SYMBOLS: { readonly [flag: string]: string } = {
+  readQuorum: "R",
+  writeQuorum: "W",
+  "set replicas": "N",
+};
 
 /** Flags whose values say what they are. */
-const SELF_EXPLANATORY: readonly string[] = ["mode", "set consistency-level", "db", "dbImage", "workload", "isolation"];
+const SELF_EXPLANATORY: readonly string[] = [
+  "mode",
+  "set consistency-level",
+  "db",
+  "dbImage",
+  "workload",
+  "isolation",
+];
 
 /** `R=1 W=2 partition`: the read quorum comes first, as in R + W > N, and the faults last. */
 export const formatSettingShort = (setting: Setting): string =>
@@ -176,7 +211,8 @@ export const formatSettingShort = (setting: Setting): string =>
     .map(([flag, value]) => {
       if (flag === "nemesis") return value === "none" ? "no faults" : value.replaceAll(",", "+");
       if (SELF_EXPLANATORY.includes(flag)) return value;
-      const name = SYMBOLS[flag] ?? (flag.startsWith(SET) ? flag.slice(SET.length) : toKebabCase(flag));
+      const name =
+        SYMBOLS[flag] ?? (flag.startsWith(SET) ? flag.slice(SET.length) : toKebabCase(flag));
       return `${name}=${value}`;
     })
     .join(" ") || "this setting";

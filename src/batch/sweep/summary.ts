@@ -1,6 +1,7 @@
 /**
- * Summarizes the runs of a sweep, for `sweep.json`, the page and the terminal. A database is configured before the faults
- * are known, so runs that differ only in their faults belong to one setting.
+ * Summarizes the runs of a sweep, for `sweep.json`, the page and the terminal. A database is
+ * configured before the faults are known, so runs that differ only in their faults belong to one
+ * setting.
  */
 
 import { addTo } from "../../../checker/base/lists.js";
@@ -111,7 +112,9 @@ export function summarizeSweep(
   runs: readonly MeasuredRun[],
 ): SweepSummary {
   const all = plan.settings;
-  const varying = [...new Set(all.flatMap(Object.keys))].filter((key) => new Set(all.map((one) => one[key])).size > 1);
+  const varying = [...new Set(all.flatMap(Object.keys))].filter(
+    (key) => new Set(all.map((one) => one[key])).size > 1,
+  );
   const keys = varying.filter((key) => !isAboutFaults(key));
   const select = (index: number, some: readonly string[]): Setting =>
     Object.fromEntries(some.map((key) => [key, all[index]?.[key] ?? ""]));
@@ -121,7 +124,10 @@ export function summarizeSweep(
     indexes.flatMap((index) => bySetting.get(index) ?? []);
   const properties = judgeProperties(
     plan,
-    groups.map((group) => ({ runs: runsOf(group), guarantees: group.map((index) => described[index]!.guarantees) })),
+    groups.map((group) => ({
+      runs: runsOf(group),
+      guarantees: group.map((index) => described[index]!.guarantees),
+    })),
   );
   const trials = compareTrials(groups.map(runsOf));
   const settings = groups.map((group, i): SettingSummary => {
@@ -161,7 +167,10 @@ export function summarizeSweep(
     format: 4,
     plan,
     database: [...new Set(described.map(({ database }) => database))].join("; "),
-    status: worstValidity([...runs, ...(runs.length < planned ? [{ status: "unknown" as const }] : [])]),
+    status: worstValidity([
+      ...runs,
+      ...(runs.length < planned ? [{ status: "unknown" as const }] : []),
+    ]),
     planned,
     finished: runs.length,
     faults: [
@@ -200,30 +209,44 @@ function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindS
 }
 
 /**
- * The trials that all settings had. Settings with other nodes or leaders call them differently. Then, and if no node has a role, the
- * trials that differ only in the node that they hit count as one, such as "one node down".
+ * The trials that all settings had. Settings with other nodes or leaders call them differently.
+ * Then, and if no node has a role, the trials that differ only in the node that they hit count as
+ * one, such as "one node down".
  */
-function compareTrials(settings: readonly (readonly MeasuredRun[])[]): readonly (readonly TrialSummary[])[] {
+function compareTrials(
+  settings: readonly (readonly MeasuredRun[])[],
+): readonly (readonly TrialSummary[])[] {
   const listTrials = (runs: readonly MeasuredRun[], kind: OperationKind) =>
     runs.flatMap((run) => run[kind]?.trials ?? []);
   const lists = settings
     .map((runs) => [...listTrials(runs, "read"), ...listTrials(runs, "write")])
     .filter((trials) => trials.length > 0);
   const [first = []] = lists;
-  const listNames = (trials: typeof first): string => [...new Set(trials.map(({ name }) => name))].sort().join();
+  const listNames = (trials: typeof first): string =>
+    [...new Set(trials.map(({ name }) => name))].sort().join();
   const keepsRoles =
-    first.some(({ hasRoles }) => hasRoles) && lists.every((trials) => listNames(trials) === listNames(first));
-  const generalize = ({ name, family }: (typeof first)[number]): string => (keepsRoles ? name : family);
+    first.some(({ hasRoles }) => hasRoles) &&
+    lists.every((trials) => listNames(trials) === listNames(first));
+  const generalize = ({ name, family }: (typeof first)[number]): string =>
+    keepsRoles ? name : family;
   const shared = [...new Set(first.map(generalize))]
     .sort()
     .filter((name) => lists.every((trials) => trials.map(generalize).includes(name)));
   return settings.map((runs) =>
     shared.map((name) => {
-      const select = (kind: OperationKind) => listTrials(runs, kind).filter((trial) => generalize(trial) === name);
+      const select = (kind: OperationKind) =>
+        listTrials(runs, kind).filter((trial) => generalize(trial) === name);
       const read = select("read");
       const write = select("write");
-      const measured = [...read, ...write].filter(({ longestOutageMs }) => longestOutageMs !== null);
-      return { name, read, write, survives: measured.length > 0 && measured.every(({ hasStopped }) => !hasStopped) };
+      const measured = [...read, ...write].filter(
+        ({ longestOutageMs }) => longestOutageMs !== null,
+      );
+      return {
+        name,
+        read,
+        write,
+        survives: measured.length > 0 && measured.every(({ hasStopped }) => !hasStopped),
+      };
     }),
   );
 }
@@ -243,8 +266,8 @@ function explainInvalid({ problem, checks }: MeasuredRun): string {
 /** A run is also unknown if nothing is expected of it. */
 function explainUnknown({ problem, checks, advice }: MeasuredRun): string {
   const reason =
-    (problem ?? checks.find(({ isClaimed, status }) => isClaimed && status === "unknown"))?.because ??
-    "the database promises nothing with this setting and these faults";
+    (problem ?? checks.find(({ isClaimed, status }) => isClaimed && status === "unknown"))
+      ?.because ?? "the database promises nothing with this setting and these faults";
   return `${reason.replace(/\.$/, "")}. ${advice ?? ""}`.trim();
 }
 
@@ -258,7 +281,11 @@ function summarizeDatacenters(runs: readonly MeasuredRun[]): SettingSummary["dat
     };
   };
   const names = new Set([...places("read"), ...places("write")].map(({ name }) => name));
-  return [...names].map((name) => ({ name, read: summarize("read", name), write: summarize("write", name) }));
+  return [...names].map((name) => ({
+    name,
+    read: summarize("read", name),
+    write: summarize("write", name),
+  }));
 }
 
 /** Samples that a median and a 99th percentile need, as in a single run. */
@@ -281,7 +308,10 @@ function meanOf(values: readonly (number | null)[]): number | null {
   return all.length === 0 ? null : all.reduce((sum, value) => sum + value, 0) / all.length;
 }
 
-function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key): ReadonlyMap<Key, readonly Item[]> {
+function groupBy<Item, Key>(
+  items: Iterable<Item>,
+  keyOf: (item: Item) => Key,
+): ReadonlyMap<Key, readonly Item[]> {
   const groups = new Map<Key, Item[]>();
   for (const item of items) addTo(groups, keyOf(item), item);
   return groups;

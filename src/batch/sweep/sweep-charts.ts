@@ -1,6 +1,6 @@
 /**
- * The charts of a sweep: each figure against the setting. One numeric option gives lines, two give a grid, and anything else
- * gives bars.
+ * The charts of a sweep: each figure against the setting. One numeric option gives lines, two give
+ * a grid, and anything else gives bars.
  */
 
 import type { TopLevelSpec } from "vega-lite";
@@ -20,7 +20,12 @@ export interface SweepChart extends Chart {
 }
 
 /** How a point is drawn. A zero that was only not seen must not look like a guarantee. */
-const MARKS = { measured: "circle", "or more": "triangle-up", "ruled out": "square", "not seen": "diamond" } as const;
+const MARKS = {
+  measured: "circle",
+  "or more": "triangle-up",
+  "ruled out": "square",
+  "not seen": "diamond",
+} as const;
 
 interface Value {
   readonly value: number;
@@ -47,13 +52,21 @@ export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
     ...(isClosedLoop(plan) ? [THROUGHPUT] : []),
     latencyFigure("write"),
     latencyFigure("read"),
-    propertyFigure(STALE, "Stale reads", "% of reads", (share) => [share * 100, formatPercent(share)]),
-    propertyFigure(LOST, "Lost writes", "acknowledged writes", (count) => [count, formatNumber(count)]),
+    propertyFigure(STALE, "Stale reads", "% of reads", (share) => [
+      share * 100,
+      formatPercent(share),
+    ]),
+    propertyFigure(LOST, "Lost writes", "acknowledged writes", (count) => [
+      count,
+      formatNumber(count),
+    ]),
   ];
   return figures
     .filter((figure) => settings.some((one) => figure.of(one) !== null))
     .map((figure) => {
-      const values = settings.map((one) => `${one.name}: ${figure.of(one)?.text ?? "not measured"}`);
+      const values = settings.map(
+        (one) => `${one.name}: ${figure.of(one)?.text ?? "not measured"}`,
+      );
       const label = `${figure.title}. ${values.join("; ")}`.replaceAll("\u00a0", " ");
       const spec = (width: number): TopLevelSpec => ({
         config: CHART_CONFIG,
@@ -82,10 +95,21 @@ function latencyFigure(kind: OperationKind): Figure {
     (setting) => {
       const found = setting[kind].latency?.[name];
       if (found === undefined) return null;
-      return { value: found.ms, text: formatLatency(found), mark: found.isLowerBound ? "or more" : "measured" };
+      return {
+        value: found.ms,
+        text: formatLatency(found),
+        mark: found.isLowerBound ? "or more" : "measured",
+      };
     };
   const title = `Median latency of ${kind}s`;
-  return { id: `${kind}-latency`, title, unit: "ms", colour: "var(--write)", of: select("p50"), p99: select("p99") };
+  return {
+    id: `${kind}-latency`,
+    title,
+    unit: "ms",
+    colour: "var(--write)",
+    of: select("p50"),
+    p99: select("p99"),
+  };
 }
 
 const propertyFigure = (
@@ -123,10 +147,21 @@ function drawFigure(figure: Figure, report: SweepReport, width: number): Drawing
     .filter((one) => valuesOf(one).every((value) => /^\d+(\.\d+)?$/.test(value)))
     .sort((a, b) => Number(b.key === "writeQuorum") - Number(a.key === "writeQuorum"));
   const [x, y] = numeric;
-  if (x !== undefined && y !== undefined && dimensions.length === 2 && valuesOf(x).length <= GRID_COLUMNS_MAX)
+  if (
+    x !== undefined &&
+    y !== undefined &&
+    dimensions.length === 2 &&
+    valuesOf(x).length <= GRID_COLUMNS_MAX
+  ) {
     return drawGrid(figure, report, [x, y], width / valuesOf(x).length);
-  if (x !== undefined && valuesOf(x).length > 2 && settings.length / valuesOf(x).length <= LINES_MAX)
+  }
+  if (
+    x !== undefined &&
+    valuesOf(x).length > 2 &&
+    settings.length / valuesOf(x).length <= LINES_MAX
+  ) {
     return drawLines(figure, settings, x);
+  }
   return drawBars(figure, settings);
 }
 
@@ -177,14 +212,21 @@ function drawGrid(
         mark: { type: "text", fontSize: cellWidth < 80 ? 10 : 13 },
         encoding: {
           text: { field: "text" },
-          color: { condition: { test: "datum.isUnproven", value: "var(--dim)" }, value: "var(--ink)" },
+          color: {
+            condition: { test: "datum.isUnproven", value: "var(--dim)" },
+            value: "var(--ink)",
+          },
         },
       },
     ],
   };
 }
 
-function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, title }: Dimension): Drawing {
+function drawLines(
+  figure: Figure,
+  settings: readonly SettingSummary[],
+  { key, title }: Dimension,
+): Drawing {
   const values = settings.flatMap((one) => {
     const { [key]: x, ...rest } = one.setting;
     const group = Object.keys(rest).length === 0 ? "" : formatSettingShort(rest);
@@ -212,7 +254,11 @@ function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, t
     height: 190,
     data: { values },
     encoding: {
-      x: { field: "x", type: "ordinal", axis: { title, labelAngle: 0, labelOverlap: true, labelColor: "var(--ink)" } },
+      x: {
+        field: "x",
+        type: "ordinal",
+        axis: { title, labelAngle: 0, labelOverlap: true, labelColor: "var(--ink)" },
+      },
       y: {
         field: "value",
         type: "quantitative",
@@ -225,11 +271,15 @@ function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, t
         mark: { type: "line" },
         encoding: {
           color,
-          // Lines often coincide, so the one below is wider. With the field of the colour, Vega would merge their legends.
+          // Lines often coincide, so the one below is wider. With the field of the colour, Vega
+          // would merge their legends.
           strokeWidth: {
             field: "width",
             type: "ordinal",
-            scale: { domain: groups, range: groups.map((_, i) => (i === 0 && groups.length > 1 ? 5 : 2)) },
+            scale: {
+              domain: groups,
+              range: groups.map((_, i) => (i === 0 && groups.length > 1 ? 5 : 2)),
+            },
             legend: null,
           },
           strokeDash: {
@@ -248,7 +298,9 @@ function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, t
             field: "mark",
             type: "nominal",
             scale: { domain: marks.map(([mark]) => mark), range: marks.map(([, shape]) => shape) },
-            legend: marks.every(([mark]) => mark === "measured") ? null : { ...legend, symbolFillColor: "var(--dim)" },
+            legend: marks.every(([mark]) => mark === "measured")
+              ? null
+              : { ...legend, symbolFillColor: "var(--dim)" },
           },
         },
       },
@@ -262,7 +314,10 @@ function drawLines(figure: Figure, settings: readonly SettingSummary[], { key, t
 }
 
 function drawBars(figure: Figure, settings: readonly SettingSummary[]): Drawing {
-  const values = settings.map((one) => ({ name: one.name, ...(figure.of(one) ?? { value: 0, text: "not measured" }) }));
+  const values = settings.map((one) => ({
+    name: one.name,
+    ...(figure.of(one) ?? { value: 0, text: "not measured" }),
+  }));
   const top = Math.max(...values.map(({ value }) => value));
   return {
     height: 24 * values.length,
@@ -275,11 +330,19 @@ function drawBars(figure: Figure, settings: readonly SettingSummary[]): Drawing 
         axis: { title: null, labelColor: "var(--ink)", labelLimit: 180 },
       },
       // The room on the right is for the labels.
-      x: { field: "value", type: "quantitative", scale: { domain: [0, top === 0 ? 1 : top * 1.45] }, axis: null },
+      x: {
+        field: "value",
+        type: "quantitative",
+        scale: { domain: [0, top === 0 ? 1 : top * 1.45] },
+        axis: null,
+      },
     },
     layer: [
       { mark: { type: "bar", height: 14, color: figure.colour } },
-      { mark: { type: "text", align: "left", dx: 5, color: "var(--ink)" }, encoding: { text: { field: "text" } } },
+      {
+        mark: { type: "text", align: "left", dx: 5, color: "var(--ink)" },
+        encoding: { text: { field: "text" } },
+      },
     ],
   };
 }

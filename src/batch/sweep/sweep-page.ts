@@ -1,4 +1,7 @@
-/** Renders a sweep: the recommendation, the table of the terminal, each figure against the setting, and the details. */
+/**
+ * Renders a sweep: the recommendation, the table of the terminal, each figure against the setting,
+ * and the details.
+ */
 
 import { formatCount, formatNumber, formatPercent } from "../../../checker/base/text.js";
 import { describeTrialService, FEW_SAMPLES_NOTE } from "../../../checker/run/performance-text.js";
@@ -6,7 +9,12 @@ import { capitalize, formatList } from "../../diagnosis/format.js";
 import { type Content, html, type Html } from "../../report/chart/html.js";
 import { renderChart } from "../../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
-import { NONE, renderExperimentPage, renderExperimentTable, renderSection } from "../../report/runs-page.js";
+import {
+  NONE,
+  renderExperimentPage,
+  renderExperimentTable,
+  renderSection,
+} from "../../report/runs-page.js";
 import type { Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { formatArguments } from "./settings.js";
@@ -22,10 +30,11 @@ export async function renderSweep(report: SweepReport): Promise<string> {
   const { settings, plan, recommendation, finished, planned, faults, database } = report;
   const [first = "", ...others] = recommendation.sentences;
   const charts: Html[] = [];
-  for (const chart of listSweepCharts(report))
+  for (const chart of listSweepCharts(report)) {
     charts.push(
       html`<figure><figcaption><h3>${chart.title}</h3></figcaption>${await renderChart(chart, CHART_WIDTHS)}</figure>`,
     );
+  }
   const folders = settings.flatMap((setting) => setting.folders);
   return renderExperimentPage({
     kind: "sweep",
@@ -39,7 +48,9 @@ export async function renderSweep(report: SweepReport): Promise<string> {
     more: others,
     facts: [
       formatCount(settings.length, "setting"),
-      finished < planned ? `${formatNumber(finished)} of ${formatCount(planned, "run")}` : formatCount(planned, "run"),
+      finished < planned
+        ? `${formatNumber(finished)} of ${formatCount(planned, "run")}`
+        : formatCount(planned, "run"),
       faults.length === 0 ? "no faults" : `faults: ${formatList(faults)}`,
       html`<code>${formatArguments(plan.fixed)}</code>`,
     ],
@@ -57,7 +68,10 @@ export async function renderSweep(report: SweepReport): Promise<string> {
           ]),
       renderSection("by-setting", "Details", DETAILS_NOTE, renderDetails(report)),
       ...renderParts("trials", "Available during each trial", TRIALS_NOTE, settings, (one) =>
-        one.trials.map(({ name, read, write }) => [name, describeTrialService(read, write) || NONE]),
+        one.trials.map(({ name, read, write }) => [
+          name,
+          describeTrialService(read, write) || NONE,
+        ]),
       ),
       ...renderParts("datacenters", "By data centre", DATACENTERS_NOTE, settings, (one) =>
         one.datacenters.map(({ name, read, write }) => [
@@ -87,7 +101,8 @@ const describeCharts = ({ plan }: SweepReport): string =>
 const DETAILS_NOTE = `Half of the operations are faster than p50, and 99 % faster than p99. A read is stale if it missed an acknowledged write. > means "at least", because operations timed out. ${FEW_SAMPLES_NOTE}.`;
 const TRIALS_NOTE =
   "Whether a client that reached a working node could read and write during the fault, and after how long. The worst run counts.";
-const DATACENTERS_NOTE = "Latency (p50 / p99) and availability for the clients in each data centre.";
+const DATACENTERS_NOTE =
+  "Latency (p50 / p99) and availability for the clients in each data centre.";
 
 function renderOverview(report: SweepReport): Html {
   const { head, rows, legend } = tabulateSweep(report);
@@ -109,13 +124,17 @@ function renderOverview(report: SweepReport): Html {
 
 function renderDetails({ settings, plan }: SweepReport): Html {
   const numbers = ["Write p50 / p99", "Read p50 / p99"];
-  const properties = (settings[0]?.properties ?? []).map(({ name }) => ({ title: capitalize(name) }));
+  const properties = (settings[0]?.properties ?? []).map(({ name }) => ({
+    title: capitalize(name),
+  }));
   return renderExperimentTable(
     "Details",
     [{ title: "Setting" }, ...numbers.map((title) => ({ title, isNumber: true })), ...properties],
     settings.map((one) => [
       html`${one.name}${renderNote(one.meaning)}${
-        one.runs < one.planned ? renderNote(`${one.runs} of ${formatCount(one.planned, "run")}`) : null
+        one.runs < one.planned
+          ? renderNote(`${one.runs} of ${formatCount(one.planned, "run")}`)
+          : null
       }${one.problems.slice(0, 1).map((problem) => html`<details><summary>inconclusive run</summary>${renderNote(problem)}</details>`)}`,
       ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? NONE),
       ...one.properties.map((property) => renderProperty(property, plan)),
@@ -123,15 +142,19 @@ function renderDetails({ settings, plan }: SweepReport): Html {
   );
 }
 
-const renderNote = (text: string): Html | null => (text === "" ? null : html`<small>${text}</small>`);
+const renderNote = (text: string): Html | null =>
+  text === "" ? null : html`<small>${text}</small>`;
 
 function renderProperty({ state, text, detail, amount, example }: Property, plan: SweepPlan): Html {
-  if (state === "guaranteed" || state === "met")
+  if (state === "guaranteed" || state === "met") {
     return html`<span class="verdict valid">${renderVerdictIcon("valid")} ${text}</span>${renderNote(detail)}`;
+  }
   if (example === null) return html`<span class="none">${text}</span>${renderNote(detail)}`;
   const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} violated</span>`;
   const facts = renderNote(amount === null || detail === "" ? text : `${text}: ${detail}`);
-  if (example.dir !== null) return html`<a href="runs/${example.dir}/report.html">${label}</a>${facts}`;
+  if (example.dir !== null) {
+    return html`<a href="runs/${example.dir}/report.html">${label}</a>${facts}`;
+  }
   const command = formatTaskCommand(plan, example);
   return html`<details><summary>${label}</summary><pre tabindex="0">${command}</pre></details>${facts}`;
 }
@@ -147,12 +170,18 @@ function renderParts(
   const parts = settings.map((one) => new Map(partsOf(one)));
   const names = [...new Set(parts.flatMap((own) => [...own.keys()]))];
   if (names.length === 0) return [];
-  const rows = settings.map((one, i) => [one.name, ...names.map((name) => parts[i]!.get(name) ?? NONE)]);
+  const rows = settings.map((one, i) => [
+    one.name,
+    ...names.map((name) => parts[i]!.get(name) ?? NONE),
+  ]);
   const columns = ["Setting", ...names].map((name) => ({ title: name }));
   return [renderSection(id, title, note, renderExperimentTable(title, columns, rows))];
 }
 
 function renderPlace(kind: string, { latency, availability }: PlaceSummary): Html {
-  const parts = [formatPercentiles(latency), availability === null ? null : formatPercent(availability)];
+  const parts = [
+    formatPercentiles(latency),
+    availability === null ? null : formatPercent(availability),
+  ];
   return html`<div><span class="none">${kind}</span> ${parts.filter((part) => part !== null).join(", ") || "not measured"}</div>`;
 }

@@ -1,6 +1,6 @@
 /**
- * The folder of a sweep: its plan and the list of finished runs. A resumed sweep writes to the folder, which may come from
- * somebody else, so a folder with links in it is refused.
+ * The folder of a sweep: its plan and the list of finished runs. A resumed sweep writes to the
+ * folder, which may come from somebody else, so a folder with links in it is refused.
  */
 
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
@@ -36,7 +36,8 @@ export interface SweepPlan {
   readonly axes: readonly string[];
   readonly settings: readonly Setting[];
   /**
-   * Runs per setting. Run n of every setting uses seed + n, so that settings are compared with the same random draws.
+   * Runs per setting. Run n of every setting uses seed + n, so that settings are compared with the
+   * same random draws.
    */
   readonly repeat: number;
   readonly seed: number;
@@ -99,14 +100,19 @@ export function createSweep(
   return { dir, plan: whole };
 }
 
-export const writePlan = (dir: string, plan: SweepPlan): void => writeJson(join(dir, SWEEP_FILES.plan), plan);
+export const writePlan = (dir: string, plan: SweepPlan): void =>
+  writeJson(join(dir, SWEEP_FILES.plan), plan);
 
 /** Returns a problem if the folder does not contain a sweep. */
 export function readPlan(dir: string): SweepPlan | { readonly problem: string } {
   const file = join(dir, SWEEP_FILES.plan);
   if (!existsSync(file)) return { problem: `${file}: no such file` };
-  const unsafe = readdirSync(dir, { withFileTypes: true }).find((entry) => !entry.isFile() && !entry.isDirectory());
-  if (unsafe !== undefined) return { problem: `${join(dir, unsafe.name)}: expected a regular file or a directory` };
+  const unsafe = readdirSync(dir, { withFileTypes: true }).find(
+    (entry) => !entry.isFile() && !entry.isDirectory(),
+  );
+  if (unsafe !== undefined) {
+    return { problem: `${join(dir, unsafe.name)}: expected a regular file or a directory` };
+  }
   try {
     const parsed = plan.safeParse(JSON.parse(readInput(file)));
     if (parsed.success) return parsed.data;
@@ -118,34 +124,52 @@ export function readPlan(dir: string): SweepPlan | { readonly problem: string } 
   }
 }
 
-/** The finished tasks with results of this form. Skips damaged lines. If a task was repeated, the last result counts. */
-export function readFinished<Result>(dir: string, result: z.ZodType<Result>): readonly FinishedTask<Result>[] {
+/**
+ * The finished tasks with results of this form. Skips damaged lines. If a task was repeated, the
+ * last result counts.
+ */
+export function readFinished<Result>(
+  dir: string,
+  result: z.ZodType<Result>,
+): readonly FinishedTask<Result>[] {
   const file = join(dir, SWEEP_FILES.done);
   if (!existsSync(file)) return [];
   const byTask = new Map<string, FinishedTask<Result>>();
-  for (const line of readResults(file, finishedTask(result)).lines)
+  for (const line of readResults(file, finishedTask(result)).lines) {
     if (line !== undefined) byTask.set(taskId(line), line);
+  }
   return [...byTask.values()];
 }
 
-export const findTaskSeed = ({ seed }: SweepPlan, { repeat }: SweepTask): number => (seed + repeat) % 2 ** 32;
+export const findTaskSeed = ({ seed }: SweepPlan, { repeat }: SweepTask): number =>
+  (seed + repeat) % 2 ** 32;
 
 /** The command that repeats one run of the plan. */
 export const formatTaskCommand = (plan: SweepPlan, task: SweepTask): string =>
   `npx kvtest run ${formatArguments({ db: REFERENCE, ...plan.fixed, ...plan.settings[task.setting], seed: String(findTaskSeed(plan, task)) })}`;
 
-/** Whether each client sends its next operation at once. Otherwise the throughput is only the rate that was asked for. */
-export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean => fixed["rate"] === "max";
+/**
+ * Whether each client sends its next operation at once. Otherwise the throughput is only the rate
+ * that was asked for.
+ */
+export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean =>
+  fixed["rate"] === "max";
 
 const taskId = ({ setting, repeat }: SweepTask): string => `${setting} ${repeat}`;
 
 /**
- * The runs without a result, including failed ones. Repetitions are the outer loop, so that an interrupted sweep
- * covers every setting, and a temporarily slow machine affects all settings alike.
+ * The runs without a result, including failed ones. Repetitions are the outer loop, so that an
+ * interrupted sweep covers every setting, and a temporarily slow machine affects all settings
+ * alike.
  */
-export function remainingTasks({ settings, repeat }: SweepPlan, done: readonly FinishedTask[]): readonly SweepTask[] {
+export function remainingTasks(
+  { settings, repeat }: SweepPlan,
+  done: readonly FinishedTask[],
+): readonly SweepTask[] {
   const finished = new Set(done.filter(({ result }) => result !== null).map(taskId));
-  return Array.from({ length: repeat }, (_, n) => settings.map((__, setting) => ({ setting, repeat: n })))
+  return Array.from({ length: repeat }, (_, n) =>
+    settings.map((__, setting) => ({ setting, repeat: n })),
+  )
     .flat()
     .filter((task) => !finished.has(taskId(task)));
 }

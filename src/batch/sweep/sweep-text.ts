@@ -1,7 +1,11 @@
 /** The table that compares the settings of a sweep, for the terminal and the top of the page. */
 
 import { formatDuration, formatRate, formatTable } from "../../../checker/base/text.js";
-import { describeTrialService, FEW_SAMPLES_NOTE, formatLatency } from "../../../checker/run/performance-text.js";
+import {
+  describeTrialService,
+  FEW_SAMPLES_NOTE,
+  formatLatency,
+} from "../../../checker/run/performance-text.js";
 import { wrap } from "../../diagnosis/diagnosis-text.js";
 import { LOST, type Property, STALE } from "./properties.js";
 import { isClosedLoop } from "./sweep-plan.js";
@@ -18,7 +22,8 @@ interface SweepTable {
 const MISSING = "-";
 
 export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
-  const isShown = ({ name, isExpected }: Property): boolean => isExpected || name === STALE || name === LOST;
+  const isShown = ({ name, isExpected }: Property): boolean =>
+    isExpected || name === STALE || name === LOST;
   const failures = listFailures(settings, faults);
   const hasTrials = settings.some(({ trials }) => trials.length > 0);
   const head = [
@@ -36,13 +41,17 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
       .filter(isShown)
       .map(({ state, text }) => (state === "not seen" || state === "met" ? state : text)),
     ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
-    ...[one.write, one.read].map(({ latency }) => (latency === null ? MISSING : formatLatency(latency.p50))),
+    ...[one.write, one.read].map(({ latency }) =>
+      latency === null ? MISSING : formatLatency(latency.p50),
+    ),
     ...(hasTrials ? [describeSurvival(one, failures)] : []),
   ]);
   const cells = rows.flat();
   const [first] = settings;
   const legend = [
-    first !== undefined && first.meaning !== "" && `For example, ${first.name} stands for: ${first.meaning}.`,
+    first !== undefined &&
+      first.meaning !== "" &&
+      `For example, ${first.name} stands for: ${first.meaning}.`,
     head.includes(STALE) && "A stale read misses a write that had completed before it began.",
     head.includes(LOST) && "A lost write was acknowledged, and is gone.",
     "Write and read are median times without faults.",
@@ -58,7 +67,8 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
 /** The last column continues on further lines where it does not fit. */
 export function formatSweepTable(summary: SweepSummary, columns: number): readonly string[] {
   const { head, rows, legend } = tabulateSweep(summary);
-  const usedWidth = formatTable([head, ...rows].map((row) => [...row.slice(0, -1), "|"]))[0]!.length - 1;
+  const usedWidth =
+    formatTable([head, ...rows].map((row) => [...row.slice(0, -1), "|"]))[0]!.length - 1;
   const lines = [head, ...rows].flatMap((row) =>
     wrap(row.at(-1)!, Math.max(LAST_COLUMN_MIN, columns - usedWidth)).map((text, i) => [
       ...row.slice(0, -1).map((cell) => (i === 0 ? cell : "")),
@@ -71,29 +81,44 @@ export function formatSweepTable(summary: SweepSummary, columns: number): readon
 const LAST_COLUMN_MIN = 24;
 
 /**
- * The trials that tell the settings apart, the most often survived first. Trials that the same settings survive are named once, by the
- * shortest name that says more than a kind of fault or the number of a node.
+ * The trials that tell the settings apart, the most often survived first. Trials that the same
+ * settings survive are named once, by the shortest name that says more than a kind of fault or the
+ * number of a node.
  */
-function listFailures(settings: readonly SettingSummary[], kinds: readonly string[]): readonly string[] {
+function listFailures(
+  settings: readonly SettingSummary[],
+  kinds: readonly string[],
+): readonly string[] {
   const listSurvivors = (name: string): readonly number[] =>
-    settings.flatMap(({ trials }, i) => (trials.some((trial) => trial.name === name && trial.survives) ? i : []));
+    settings.flatMap(({ trials }, i) =>
+      trials.some((trial) => trial.name === name && trial.survives) ? i : [],
+    );
   const isVague = (name: string): number => Number(kinds.includes(name) || /\d/.test(name));
   const names = (settings[0]?.trials ?? []).map(({ name }) => name);
   const plainestLast = names.sort((a, b) => isVague(b) - isVague(a) || b.length - a.length);
   const bySurvivors = new Map(plainestLast.map((name) => [listSurvivors(name).join(), name]));
-  return [...bySurvivors.values()].sort((a, b) => listSurvivors(b).length - listSurvivors(a).length);
+  return [...bySurvivors.values()].sort(
+    (a, b) => listSurvivors(b).length - listSurvivors(a).length,
+  );
 }
 
 /** Such as `one node down, majority lost`, or `nothing: writes stop`. */
 function describeSurvival({ trials }: SettingSummary, failures: readonly string[]): string {
   const named = failures.map((name) => trials.find((trial) => trial.name === name)!);
-  const survived = named.filter(({ survives }) => survives).map(({ name }) => name.replaceAll(" ", "\u00a0"));
+  const survived = named
+    .filter(({ survives }) => survives)
+    .map(({ name }) => name.replaceAll(" ", "\u00a0"));
   if (survived.length === 0) {
     const service = describeTrialService(named[0]!.read, named[0]!.write);
     return service === "" ? MISSING : `nothing: ${service}`;
   }
-  const services = trials.flatMap(({ survives, read, write }) => (survives ? [...read, ...write] : []));
-  const pauseMs = services.reduce((ms, { longestOutageMs }) => Math.max(ms, longestOutageMs ?? 0), 0);
+  const services = trials.flatMap(({ survives, read, write }) =>
+    survives ? [...read, ...write] : [],
+  );
+  const pauseMs = services.reduce(
+    (ms, { longestOutageMs }) => Math.max(ms, longestOutageMs ?? 0),
+    0,
+  );
   return `${survived.join(", ")}${pauseMs === 0 ? "" : `, with pauses of up to ${formatDuration(pauseMs)}`}`;
 }
 
@@ -102,7 +127,9 @@ export const formatPercentiles = (latency: MeanLatency | null): string | null =>
 
 /** Successful reads and writes per second. */
 export const throughputOf = ({ read, write }: SettingSummary): number | null =>
-  read.throughput === null && write.throughput === null ? null : (read.throughput ?? 0) + (write.throughput ?? 0);
+  read.throughput === null && write.throughput === null
+    ? null
+    : (read.throughput ?? 0) + (write.throughput ?? 0);
 
 function formatThroughput(setting: SettingSummary): string | null {
   const perSecond = throughputOf(setting);

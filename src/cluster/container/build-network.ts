@@ -1,6 +1,7 @@
 /**
- * Runs a step of a build in a network of its own, so that it cannot reach the services on 127.0.0.1 of this machine.
- * Compilers download libraries, so slirp4netns connects it to the outside, as it does for podman without root.
+ * Runs a step of a build in a network of its own, so that it cannot reach the services on 127.0.0.1
+ * of this machine. Compilers download libraries, so slirp4netns connects it to the outside, as it
+ * does for podman without root.
  */
 
 import { once } from "node:events";
@@ -10,10 +11,16 @@ import type { wrapProgram } from "../../../nemesis/host/sandbox.js";
 
 /** Reserved for documentation, so it hides no real network. */
 const SUBNET = "--cidr=198.51.100.0/24";
-/** slirp4netns passes queries on to the name server of this machine, which may listen on its loopback. */
+/**
+ * slirp4netns passes queries on to the name server of this machine, which may listen on its
+ * loopback.
+ */
 export const RESOLV_CONF = "nameserver 198.51.100.3\n";
 
-/** The first line of the output says that the namespaces exist. The command starts when its input ends. */
+/**
+ * The first line of the output says that the namespaces exist. The command starts when its input
+ * ends.
+ */
 const AWAIT_NETWORK = 'PATH=$PATH:/usr/sbin:/sbin ip link set lo up; echo; read -r _; exec "$@"';
 const END_WITH_PARENT = ["--pdeathsig", "KILL"];
 
@@ -23,7 +30,10 @@ export interface StepResult {
 }
 
 /** In a PID namespace, everything that the command starts ends with it, and with this process. */
-export async function runContained({ words, env }: ReturnType<typeof wrapProgram>): Promise<StepResult> {
+export async function runContained({
+  words,
+  env,
+}: ReturnType<typeof wrapProgram>): Promise<StepResult> {
   const { execa } = await import("execa");
   const unshare = ["unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"];
   const args = [...END_WITH_PARENT, ...unshare, "sh", "-c", AWAIT_NETWORK, "sh", ...words];

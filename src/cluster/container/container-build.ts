@@ -1,4 +1,7 @@
-/** Carries out a Dockerfile without its base image: copies its files, and builds them with the programs of this machine. */
+/**
+ * Carries out a Dockerfile without its base image: copies its files, and builds them with the
+ * programs of this machine.
+ */
 
 import * as fs from "node:fs";
 import { createRequire } from "node:module";
@@ -26,10 +29,14 @@ const isEnvironment = (folder: string): boolean =>
 export function listCopies(from: string, to: string, isWanted = isProjectFile): readonly Copy[] {
   const names = fs.lstatSync(from).isDirectory() ? fs.readdirSync(from) : [];
   const inside = names.filter((name) => isWanted(join(from, name)));
-  return [{ from, to }, ...inside.flatMap((name) => listCopies(join(from, name), join(to, name), isWanted))];
+  return [
+    { from, to },
+    ...inside.flatMap((name) => listCopies(join(from, name), join(to, name), isWanted)),
+  ];
 }
 
-const isProjectFile = (path: string): boolean => !NOT_COPIED.test(basename(path)) && !isEnvironment(path);
+const isProjectFile = (path: string): boolean =>
+  !NOT_COPIED.test(basename(path)) && !isEnvironment(path);
 
 /** Changes whenever the result of copying does. */
 export const describeCopies = (copies: readonly Copy[]): unknown =>
@@ -81,7 +88,8 @@ const INSTALLATION = new RegExp(
   "g",
 );
 /** Without these steps an old program would be tested, or none. */
-const COMPILER = /\b(?:build|make|cmake|gcc|g\+\+|clang|javac|mvnw?|gradlew?|tsc|dotnet|go|cargo)(?:\s|$)/;
+const COMPILER =
+  /\b(?:build|make|cmake|gcc|g\+\+|clang|javac|mvnw?|gradlew?|tsc|dotnet|go|cargo)(?:\s|$)/;
 const NETWORK_SETTING = /^(?:(?:https?_|all_|no_|GO)proxy|GOSUMDB|SSL_CERT_(?:FILE|DIR))$/i;
 /** Kept between builds. */
 const CACHES = "/.cache";
@@ -92,8 +100,15 @@ export interface BuiltLayer {
   readonly notes: readonly string[];
 }
 
-/** `say` is called before anything that can take long. @throws ProgramError if a file is missing or a compiler fails */
-export async function buildOnMachine(build: Build, stage: Stage, say: (text: string) => void): Promise<BuiltLayer> {
+/**
+ * `say` is called before anything that can take long.
+ * @throws ProgramError if a file is missing or a compiler fails
+ */
+export async function buildOnMachine(
+  build: Build,
+  stage: Stage,
+  say: (text: string) => void,
+): Promise<BuiltLayer> {
   const { context } = build;
   const file = relative(".", locateDockerfile(build));
   const isIgnored = readIgnored(context);
@@ -101,22 +116,36 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
   const trees = root.listProgramTrees([modules]);
   const offline = explainOfflineBuild();
 
-  const listStep = (step: BuildStep & { kind: "copy" }, from: string, layer: string | null): readonly Copy[] =>
+  const listStep = (
+    step: BuildStep & { kind: "copy" },
+    from: string,
+    layer: string | null,
+  ): readonly Copy[] =>
     step.sources.flatMap((source) => {
       const matches = matchPaths(from, source);
-      if (matches.length === 0 && step.from === null && !/[*?]/.test(source))
-        throw new ProgramError(`${file}, line ${step.line}: ${join(relative(".", from), source)} does not exist`);
+      if (matches.length === 0 && step.from === null && !/[*?]/.test(source)) {
+        throw new ProgramError(
+          `${file}, line ${step.line}: ${join(relative(".", from), source)} does not exist`,
+        );
+      }
       const isInto = step.to.endsWith("/") || (layer !== null && isFolder(join(layer, step.to)));
-      const isWanted = step.from === null ? (path: string) => isProjectFile(path) && !isIgnored(path) : () => true;
+      const isWanted =
+        step.from === null ? (path: string) => isProjectFile(path) && !isIgnored(path) : () => true;
       return matches.flatMap((path) => {
-        const to = join("/", step.to, isInto && !isFolder(path) ? basename(path) : "").replace(/(?<=.)\/$/, "");
+        const to = join("/", step.to, isInto && !isFolder(path) ? basename(path) : "").replace(
+          /(?<=.)\/$/,
+          "",
+        );
         return listCopies(step.from === null ? fs.realpathSync(path) : path, to, isWanted);
       });
     });
 
   const run = async (step: BuildStep & { kind: "run" }, folder: string): Promise<string | null> => {
     const isShell = step.words[0] === "/bin/sh";
-    const script = (isShell ? step.words[2]! : step.words.join(" ")).replace(INSTALLATION, "$1 true ");
+    const script = (isShell ? step.words[2]! : step.words.join(" ")).replace(
+      INSTALLATION,
+      "$1 true ",
+    );
     if (/^(?:\s|&&|;|true|rm -\w+(?: \/(?:var|tmp|root)\S*)+)*$/.test(script)) return null;
     const shown = script.replace(/\s+/g, " ").trim();
     if (COMPILER.test(script)) say(`${file}, line ${step.line}: ${shown.slice(0, 100)}`);
@@ -128,14 +157,20 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
     fs.writeFileSync(join(machine, "etc/resolv.conf"), RESOLV_CONF);
     const compilers = join(locateCache(), "compilers");
     fs.mkdirSync(compilers, { recursive: true });
-    const mounts = [...root.mountTrees(trees), { kind: "write", from: compilers, path: CACHES } as const];
+    const mounts = [
+      ...root.mountTrees(trees),
+      { kind: "write", from: compilers, path: CACHES } as const,
+    ];
     // Compilers download libraries.
     const network = Object.entries(process.env).filter(([name]) => NETWORK_SETTING.test(name));
-    const caches = ["XDG_CACHE_HOME", "GOMODCACHE", "CARGO_HOME", "npm_config_cache"].map((name) => [
-      name,
-      join(CACHES, name),
-    ]);
-    const env = { ...root.listLocations(), ...Object.fromEntries([...network, ...caches]), ...step.env };
+    const caches = ["XDG_CACHE_HOME", "GOMODCACHE", "CARGO_HOME", "npm_config_cache"].map(
+      (name) => [name, join(CACHES, name)],
+    );
+    const env = {
+      ...root.listLocations(),
+      ...Object.fromEntries([...network, ...caches]),
+      ...step.env,
+    };
     const { failed, output } = await runContained(
       wrapProgram({
         words: isShell ? ["sh", "-c", script] : step.words,
@@ -146,22 +181,30 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
     if (!failed) return null;
     const lines = output.trim().split("\n");
     const problem = `${file}, line ${step.line} failed with the programs of this machine${offline === null ? "" : ` and without a network (${offline})`}`;
-    if (COMPILER.test(script)) throw new ProgramError([`${problem}: ${shown}`, ...lines.slice(-10)].join("\n    "));
+    if (COMPILER.test(script)) {
+      throw new ProgramError([`${problem}: ${shown}`, ...lines.slice(-10)].join("\n    "));
+    }
     return `${problem}, and was skipped: ${lines.at(-1)}`;
   };
 
   const buildStage = async ({ steps }: Stage): Promise<BuiltLayer> => {
     const sources = new Map<Stage | null, BuiltLayer>([[null, { layer: context, notes: [] }]]);
-    for (const step of steps)
-      if (step.kind === "copy" && step.from !== null && !sources.has(step.from))
+    for (const step of steps) {
+      if (step.kind === "copy" && step.from !== null && !sources.has(step.from)) {
         sources.set(step.from, await buildStage(step.from));
+      }
+    }
     const describe = (step: BuildStep): unknown =>
-      step.kind === "copy" ? describeCopies(listStep(step, sources.get(step.from)!.layer, null)) : step;
+      step.kind === "copy"
+        ? describeCopies(listStep(step, sources.get(step.from)!.layer, null))
+        : step;
     const cached = await findStage([steps.map(describe), trees, offline], async (folder, layer) => {
       const notes: (string | null)[] = [];
       for (const step of steps) {
         if (step.kind === "workdir") createFolder(layer, step.path);
-        if (step.kind === "foreign") notes.push(`${file}, line ${step.line} was skipped: it copies from elsewhere`);
+        if (step.kind === "foreign") {
+          notes.push(`${file}, line ${step.line} was skipped: it copies from elsewhere`);
+        }
         if (step.kind === "run") notes.push(await run(step, folder));
         if (step.kind !== "copy") continue;
         const copies = listStep(step, sources.get(step.from)!.layer, layer);
@@ -177,7 +220,10 @@ export async function buildOnMachine(build: Build, stage: Stage, say: (text: str
       }
       return notes.filter((note) => note !== null);
     });
-    return { ...cached, notes: [...[...sources.values()].flatMap(({ notes }) => notes), ...cached.notes] };
+    return {
+      ...cached,
+      notes: [...[...sources.values()].flatMap(({ notes }) => notes), ...cached.notes],
+    };
   };
   return buildStage(stage).catch((error: unknown) => {
     // From a pattern of COPY.
@@ -192,7 +238,10 @@ async function findStage(
 ): Promise<BuiltLayer> {
   const cached = await root.findCached(content, async (folder) => {
     fs.mkdirSync(join(folder, "files"));
-    fs.writeFileSync(join(folder, "notes"), (await create(folder, join(folder, "files"))).join("\n"));
+    fs.writeFileSync(
+      join(folder, "notes"),
+      (await create(folder, join(folder, "files"))).join("\n"),
+    );
   });
   const notes = fs.readFileSync(join(cached, "notes"), "utf8").split("\n");
   return { layer: join(cached, "files"), notes: notes.filter((note) => note !== "") };

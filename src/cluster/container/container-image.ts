@@ -1,11 +1,12 @@
 /**
  * Takes programs from a container image, for databases that are not installed.
  *
- * Nodes do not run in containers. The file system of the image is copied to a cache, and every node is an ordinary process
- * that has this copy as its root directory. So faults, networks and logs are the same as for installed programs, and all
- * mounts end with the process.
+ * Nodes do not run in containers. The file system of the image is copied to a cache, and every node
+ * is an ordinary process that has this copy as its root directory. So faults, networks and logs are
+ * the same as for installed programs, and all mounts end with the process.
  *
- * An image is untrusted: its links, permissions and environment must not affect anything outside of it.
+ * An image is untrusted: its links, permissions and environment must not affect anything outside of
+ * it.
  */
 
 import { createHash, randomUUID } from "node:crypto";
@@ -32,7 +33,8 @@ export interface ContainerImage extends ImageConfig {
   readonly root: string;
 }
 
-export const locateCache = (): string => join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "kvtest");
+export const locateCache = (): string =>
+  join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "kvtest");
 
 /** In the order of preference. */
 export const CONTAINER_ENGINES = ["docker", "podman"];
@@ -48,7 +50,10 @@ const opened = new Map(
   JSON.parse(process.env[IMAGES_VARIABLE] ?? "[]") as readonly [string, ContainerImage | string][],
 );
 
-/** The environment with which another process of kvtest needs no container engine for the images that were asked for. */
+/**
+ * The environment with which another process of kvtest needs no container engine for the images
+ * that were asked for.
+ */
 export const exportImages = (): { readonly [name: string]: string } => ({
   [IMAGES_VARIABLE]: JSON.stringify([...opened]),
 });
@@ -68,7 +73,10 @@ async function openOnce(key: string, open: () => Promise<ContainerImage>): Promi
 /** In the environment of the engines that this process runs. */
 const ENGINE_MARKER = "KVTEST_ENGINE";
 
-/** Without root, podman starts a process that holds its namespaces for ever. This ends the one that has our marker. */
+/**
+ * Without root, podman starts a process that holds its namespaces for ever. This ends the one that
+ * has our marker.
+ */
 const END_PAUSE = `for file in $(grep -lzx "${ENGINE_MARKER}=$${ENGINE_MARKER}" /proc/[0-9]*/environ); do
   if grep -qzx _PODMAN_PAUSE=1 "$file"; then kill "$(basename "$(dirname "$file")")"; fi
 done`;
@@ -82,7 +90,10 @@ function withEngine<T>(work: () => Promise<T>): Promise<T> {
   return work();
 }
 
-/** Pulls the image if necessary. `say` is called before anything that can take long. @throws ProgramError */
+/**
+ * Pulls the image if necessary. `say` is called before anything that can take long.
+ * @throws ProgramError
+ */
 export const openImage = (name: string, say: (text: string) => void): Promise<ContainerImage> =>
   openOnce(name, () => copyImage(name, say));
 
@@ -93,7 +104,10 @@ export const buildImage = (build: Build, say: (text: string) => void): Promise<C
     const file = relative(".", locateDockerfile(build));
     const tag = `localhost/kvtest-build:${id}`;
     const target = build.target === undefined ? [] : ["--target", build.target];
-    const args = Object.entries(build.args ?? {}).flatMap((pair) => ["--build-arg", pair.join("=")]);
+    const args = Object.entries(build.args ?? {}).flatMap((pair) => [
+      "--build-arg",
+      pair.join("="),
+    ]);
     const problems: string[] = [];
     for (const engine of requireEngines(file)) {
       say(`building ${file} with ${engine}`);
@@ -122,17 +136,29 @@ async function copyImage(
   say: (text: string) => void,
   engines?: readonly string[],
 ): Promise<ContainerImage> {
-  if (process.platform !== "linux") throw new ProgramError(`${name}: the programs of container images require Linux`);
-  const { engine, Id, Architecture, Config } = await findImage(name, say, engines ?? requireEngines(name));
+  if (process.platform !== "linux") {
+    throw new ProgramError(`${name}: the programs of container images require Linux`);
+  }
+  const { engine, Id, Architecture, Config } = await findImage(
+    name,
+    say,
+    engines ?? requireEngines(name),
+  );
   const architecture = ARCHITECTURES[process.arch] ?? process.arch;
-  if (Architecture !== architecture)
-    throw new ProgramError(`${name} is an image for ${Architecture}, but this machine is ${architecture}`);
+  if (Architecture !== architecture) {
+    throw new ProgramError(
+      `${name} is an image for ${Architecture}, but this machine is ${architecture}`,
+    );
+  }
   const obstacle = await explainNoSandbox();
-  if (obstacle !== null) throw new ProgramError(`programs of container images require user namespaces: ${obstacle}`);
+  if (obstacle !== null) {
+    throw new ProgramError(`programs of container images require user namespaces: ${obstacle}`);
+  }
   const id = Id.replace(/^sha256:/, "");
   const images = join(locateCache(), "images");
   mkdirSync(images, { recursive: true });
-  // The files of an image are made readable for the user of its programs, but they may be confidential.
+  // The files of an image are made readable for the user of its programs, but they may be
+  // confidential.
   chmodSync(images, 0o700);
   const root = join(images, id, "files");
   if (!existsSync(root)) {
@@ -202,7 +228,9 @@ async function findImage(
 
 function requireEngines(name: string): readonly string[] {
   const engines = CONTAINER_ENGINES.filter((engine) => findExecutable(engine) !== null);
-  if (engines.length === 0) throw new ProgramError(`${name}: container images require docker or podman`);
+  if (engines.length === 0) {
+    throw new ProgramError(`${name}: container images require docker or podman`);
+  }
   return engines;
 }
 
@@ -216,7 +244,10 @@ function quoteError(error: unknown): string {
 /** Folders whose contents do not come from the image. */
 const REPLACED_FOLDERS = ["dev", "proc", "sys", "tmp"];
 
-/** Creates a container, which is never started. Some images have no command, so it gets one. Prints "exported" on success. */
+/**
+ * Creates a container, which is never started. Some images have no command, so it gets one. Prints
+ * "exported" on success.
+ */
 const COPY = [
   'exec 3>&1; "$1" create --name "$2" "$3" - >/dev/null && { "$1" export "$2" && echo exported >&3; } |',
   '{ tar --extract --directory="$4" --no-same-owner --no-same-permissions --anchored',
@@ -231,14 +262,28 @@ async function exportImage(engine: string, id: string, root: string): Promise<vo
   const container = `kvtest-${randomUUID()}`;
   const incomplete = `${root}-${container}`;
   mkdirSync(incomplete, { recursive: true });
-  const copying = execa("sh", ["-c", COPY, "sh", engine, container, id, incomplete], { detached: true });
+  const copying = execa("sh", ["-c", COPY, "sh", engine, container, id, incomplete], {
+    detached: true,
+  });
   const cleanUp = runAtEnd(CLEAN_UP, String(copying.pid), engine, container, incomplete);
   try {
     const { stdout, stderr } = await copying;
     if (stdout !== "exported") throw new Error(stderr.trim() || `${engine} export failed`);
     // Neither follows links. Some distributions protect folders even from their owner.
     await execa("chmod", ["-R", "a-st,u+w,go-w,a+rX", incomplete]);
-    await execa("find", [incomplete, "!", "-type", "f", "!", "-type", "d", "!", "-type", "l", "-delete"]);
+    await execa("find", [
+      incomplete,
+      "!",
+      "-type",
+      "f",
+      "!",
+      "-type",
+      "d",
+      "!",
+      "-type",
+      "l",
+      "-delete",
+    ]);
     renameIntoPlace(incomplete, root);
   } finally {
     cleanUp.runNow();
@@ -262,20 +307,27 @@ export const listImageFolders = ({ root, path }: ContainerImage): readonly strin
 
 /** The path of a program inside of the image; null if the image does not contain it. */
 export function findInImage(image: ContainerImage, program: string): string | null {
-  const paths = program.startsWith("/") ? [program] : listImageFolders(image).map((one) => join(one, program));
+  const paths = program.startsWith("/")
+    ? [program]
+    : listImageFolders(image).map((one) => join(one, program));
   return paths.find((one) => locateInImage(image.root, one) !== null) ?? null;
 }
 
 const LINKS_MAX = 40;
 
-/** Where a path of the image is on this machine; null if it does not exist. Links are resolved inside of the image. */
+/**
+ * Where a path of the image is on this machine; null if it does not exist. Links are resolved
+ * inside of the image.
+ */
 function locateInImage(root: string, path: string): string | null {
   const rest = path.split("/");
   let reached = "/";
   for (let links = 0; rest.length > 0; ) {
     const next = join(reached, rest.shift()!);
     const status = lstatSync(join(root, next), { throwIfNoEntry: false });
-    if (status === undefined || links > LINKS_MAX || (status.isFile() && rest.length > 0)) return null;
+    if (status === undefined || links > LINKS_MAX || (status.isFile() && rest.length > 0)) {
+      return null;
+    }
     if (!status.isSymbolicLink()) {
       reached = next;
       continue;

@@ -1,8 +1,9 @@
 /**
  * The layers that make up the root directory of a container.
  *
- * The lowest layer is an image, or stands for this machine: it has links into /.machine, where the folders with the programs
- * of this machine are mounted read-only. So a Dockerfile can put files anywhere, also in /usr/src, and nothing outside changes.
+ * The lowest layer is an image, or stands for this machine: it has links into /.machine, where the
+ * folders with the programs of this machine are mounted read-only. So a Dockerfile can put files
+ * anywhere, also in /usr/src, and nothing outside changes.
  */
 
 import { createHash, randomUUID } from "node:crypto";
@@ -18,22 +19,52 @@ export const MACHINE = "/.machine";
 export const mountTrees = (trees: readonly string[]): readonly Mount[] =>
   trees.map((from) => ({ kind: "read", from, path: join(MACHINE, from) }));
 
-const SYSTEM_TREES = ["/usr", "/etc", "/opt", "/bin", "/sbin", "/lib", "/lib32", "/lib64", "/nix", "/snap"];
+const SYSTEM_TREES = [
+  "/usr",
+  "/etc",
+  "/opt",
+  "/bin",
+  "/sbin",
+  "/lib",
+  "/lib32",
+  "/lib64",
+  "/nix",
+  "/snap",
+];
 /** Libraries and toolchains, without the credentials next to them. */
 const HOME_TREES = [".local/lib", ".rustup", ".gem/ruby"];
 /** Have credentials or data besides their `bin`. */
 const MIXED_FOLDERS = [".local", ".cargo"];
 const SEARCH_PATHS = ["PATH", "PYTHONPATH", "NODE_PATH", "GOPATH", "LD_LIBRARY_PATH"];
 /** With these, the programs of this machine find their parts. */
-const LOCATIONS = [...SEARCH_PATHS, "HOME", "JAVA_HOME", "GOROOT", "RUSTUP_HOME", "PYENV_ROOT", "PYENV_VERSION"];
+const LOCATIONS = [
+  ...SEARCH_PATHS,
+  "HOME",
+  "JAVA_HOME",
+  "GOROOT",
+  "RUSTUP_HOME",
+  "PYENV_ROOT",
+  "PYENV_VERSION",
+];
 
-/** The only variables of the user that a container gets, and only with the programs of this machine. */
+/**
+ * The only variables of the user that a container gets, and only with the programs of this machine.
+ */
 export const listLocations = (): { readonly [name: string]: string } =>
-  Object.fromEntries(LOCATIONS.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])));
+  Object.fromEntries(
+    LOCATIONS.flatMap((name) =>
+      process.env[name] === undefined ? [] : [[name, process.env[name]]],
+    ),
+  );
 
-/** What programs of this machine need: the system, and what is around the folders of PATH. None contains another. */
+/**
+ * What programs of this machine need: the system, and what is around the folders of PATH. None
+ * contains another.
+ */
 export function listProgramTrees(more: readonly string[]): readonly string[] {
-  const searched = SEARCH_PATHS.flatMap((name) => process.env[name]?.split(delimiter) ?? []).filter(isAbsolute);
+  const searched = SEARCH_PATHS.flatMap((name) => process.env[name]?.split(delimiter) ?? []).filter(
+    isAbsolute,
+  );
   const inHome = (name: string): string => join(homedir(), name);
   // The interpreter of a virtual environment is a link, and so are the programs of pipx and uv.
   const local = inHome(".local/bin");
@@ -49,13 +80,25 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
     isWithin(homedir(), folder) || MIXED_FOLDERS.map(inHome).includes(folder);
   const around = [...searched, ...linked]
     .map((folder) =>
-      /^(?:\.?bin|shims)$/.test(basename(folder)) && !isPrivate(dirname(folder)) ? dirname(folder) : folder,
+      /^(?:\.?bin|shims)$/.test(basename(folder)) && !isPrivate(dirname(folder))
+        ? dirname(folder)
+        : folder,
     )
     .filter((folder) => !isPrivate(folder));
-  const existing = [...SYSTEM_TREES, ...HOME_TREES.map(inHome), ...around, ...more, "/etc/resolv.conf"].filter(isOpen);
-  const all = [...new Set(existing.flatMap((path) => [path.replace(/\/+$/, ""), fs.realpathSync(path)]))];
+  const existing = [
+    ...SYSTEM_TREES,
+    ...HOME_TREES.map(inHome),
+    ...around,
+    ...more,
+    "/etc/resolv.conf",
+  ].filter(isOpen);
+  const all = [
+    ...new Set(existing.flatMap((path) => [path.replace(/\/+$/, ""), fs.realpathSync(path)])),
+  ];
   return all.filter(
-    (path) => path.length > 1 && !all.some((other) => other.length > 1 && other !== path && isWithin(path, other)),
+    (path) =>
+      path.length > 1 &&
+      !all.some((other) => other.length > 1 && other !== path && isWithin(path, other)),
   );
 }
 
@@ -66,10 +109,14 @@ const EMPTY_FOLDERS = ["/run", "/var/lib", "/var/log", "/var/run", "/var/tmp", "
 export const STAND_INS = "/.kvtest";
 
 /**
- * Makes the lowest layer, which stands for this machine. Folders that the layers `above` have too are real ones, so that the
- * contents of both are visible.
+ * Makes the lowest layer, which stands for this machine. Folders that the layers `above` have too
+ * are real ones, so that the contents of both are visible.
  */
-export function linkMachine(layer: string, trees: readonly string[], above: readonly string[]): void {
+export function linkMachine(
+  layer: string,
+  trees: readonly string[],
+  above: readonly string[],
+): void {
   const link = (path: string): void => {
     const isShared = WRITABLE.includes(path) || above.some((other) => isFolder(join(other, path)));
     if (!isShared || !isFolder(path)) return fs.symlinkSync(join(MACHINE, path), join(layer, path));
@@ -80,8 +127,9 @@ export function linkMachine(layer: string, trees: readonly string[], above: read
     fs.mkdirSync(dirname(join(layer, tree)), { recursive: true });
     link(tree);
   }
-  for (const path of [...EMPTY_FOLDERS, STAND_INS])
+  for (const path of [...EMPTY_FOLDERS, STAND_INS]) {
     if (!trees.includes(path)) fs.mkdirSync(join(layer, path), { recursive: true });
+  }
   const python = findExecutable("python3");
   if (python !== null) fs.symlinkSync(python, join(layer, STAND_INS, "python"));
 }
@@ -89,19 +137,30 @@ export function linkMachine(layer: string, trees: readonly string[], above: read
 const UNUSED_MS = 7 * 24 * 3600 * 1000;
 
 /**
- * A folder in the cache, made by `create` unless one with the same `content` is there. Folders that have not been used for a
- * week are removed. Other users cannot reach them.
+ * A folder in the cache, made by `create` unless one with the same `content` is there. Folders that
+ * have not been used for a week are removed. Other users cannot reach them.
  */
-export async function findCached(content: unknown, create: (folder: string) => unknown): Promise<string> {
+export async function findCached(
+  content: unknown,
+  create: (folder: string) => unknown,
+): Promise<string> {
   const layers = join(locateCache(), "layers");
   fs.mkdirSync(layers, { recursive: true });
   fs.chmodSync(layers, 0o700);
-  const folder = join(layers, createHash("sha256").update(JSON.stringify(content)).digest("hex").slice(0, 32));
+  const folder = join(
+    layers,
+    createHash("sha256").update(JSON.stringify(content)).digest("hex").slice(0, 32),
+  );
   const remove = (path: string): void => fs.rmSync(path, { recursive: true, force: true });
   if (!fs.existsSync(folder)) {
-    for (const other of fs.readdirSync(layers).map((name) => join(layers, name)))
-      if (Date.now() - (fs.statSync(other, { throwIfNoEntry: false })?.mtimeMs ?? Date.now()) > UNUSED_MS)
+    for (const other of fs.readdirSync(layers).map((name) => join(layers, name))) {
+      if (
+        Date.now() - (fs.statSync(other, { throwIfNoEntry: false })?.mtimeMs ?? Date.now()) >
+        UNUSED_MS
+      ) {
         remove(other);
+      }
+    }
     const incomplete = `${folder}-${randomUUID()}`;
     try {
       fs.mkdirSync(incomplete);

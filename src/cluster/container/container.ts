@@ -1,6 +1,7 @@
 /**
- * Prepares nodes that have a file system of their own, as the services of a Compose file do. No container engine runs them:
- * they are processes in the sandboxes of kvtest, so faults, networks and logs are the same as for other nodes.
+ * Prepares nodes that have a file system of their own, as the services of a Compose file do. No
+ * container engine runs them: they are processes in the sandboxes of kvtest, so faults, networks
+ * and logs are the same as for other nodes.
  */
 
 import { existsSync, realpathSync, statSync } from "node:fs";
@@ -12,7 +13,13 @@ import { errorMessage } from "../../../checker/base/text.js";
 import { buildOnMachine, copyFiles, describeCopies, listCopies } from "./container-build.js";
 import { buildImage, type ContainerImage, openImage } from "./container-image.js";
 import * as root from "./container-root.js";
-import type { ClusterDefinition, LaunchCommand, NodeSpec, NodeDefinition, Container } from "../launch.js";
+import type {
+  ClusterDefinition,
+  LaunchCommand,
+  NodeSpec,
+  NodeDefinition,
+  Container,
+} from "../launch.js";
 import { type ImageConfig, locateDockerfile, readDockerfile } from "./dockerfile.js";
 import { chooseImageUser, ProgramError } from "../installed-program.js";
 import { fillLaunchTemplate, listNodes, resolveNode } from "../node-definition.js";
@@ -35,46 +42,67 @@ interface Programs {
 
 type Say = (text: string) => void;
 
-/** Paths must be absolute. `say` is called before anything that can take long. @throws ProgramError */
+/**
+ * Paths must be absolute. `say` is called before anything that can take long.
+ * @throws ProgramError
+ */
 export async function prepareContainers<Definition extends ClusterDefinition>(
   definition: Definition,
   say: Say,
 ): Promise<PreparedContainers<Definition>> {
-  if (process.platform !== "linux") throw new ProgramError(`the containers of ${definition.name} require Linux`);
+  if (process.platform !== "linux") {
+    throw new ProgramError(`the containers of ${definition.name} require Linux`);
+  }
   const nodes = { ...definition.nodes };
   const shared = new Map<string, Programs>();
   const namesByNote = new Map<string, readonly string[]>();
   for (const name of listNodes(definition, "replica", "router", "helper", "task")) {
     const node = resolveNode(definition, name);
     if (node.container === undefined) continue;
-    const source: Container = { ...(definition.bin !== undefined && { programs: "machine" }), ...node.container };
+    const source: Container = {
+      ...(definition.bin !== undefined && { programs: "machine" }),
+      ...node.container,
+    };
     const key = JSON.stringify([source.build ?? source.image, source.programs]);
     const programs = shared.get(key) ?? (await findPrograms(source, say));
     shared.set(key, programs);
-    for (const note of programs.notes) namesByNote.set(note, [...(namesByNote.get(note) ?? []), name]);
+    for (const note of programs.notes) {
+      namesByNote.set(note, [...(namesByNote.get(note) ?? []), name]);
+    }
     const [exposed] = programs.config.exposed;
     const port = node.port ?? (node.role === "task" ? undefined : exposed);
-    if (port === undefined && node.role !== "helper" && node.role !== "task")
+    if (port === undefined && node.role !== "helper" && node.role !== "task") {
       throw new ProgramError(
         `the port of ${name} is unknown (expected "port: 8000" in the definition, or "nodes: { ${name}: { role: none } }" to leave it out)`,
       );
-    nodes[name] = { ...node, port, start: await prepareStart({ definition, name, node, programs }) };
+    }
+    nodes[name] = {
+      ...node,
+      port,
+      start: await prepareStart({ definition, name, node, programs }),
+    };
   }
   const notes = [...namesByNote].map(([note, names]) => `${names.join(", ")}: ${note}`);
   return { definition: { ...definition, nodes }, notes };
 }
 
-async function findPrograms({ image: name = "", build, fallback, programs }: Container, say: Say): Promise<Programs> {
+async function findPrograms(
+  { image: name = "", build, fallback, programs }: Container,
+  say: Say,
+): Promise<Programs> {
   let why = "";
-  if (programs !== "machine")
+  if (programs !== "machine") {
     try {
       const image = await (build === undefined ? openImage(name, say) : buildImage(build, say));
       const config = { ...image, env: { ...image.env, PATH: image.path.join(":") } };
       return { config, image, layers: [image.root], notes: [] };
     } catch (error) {
-      if ((programs === "image" && fallback === undefined) || !(error instanceof ProgramError)) throw error;
+      if ((programs === "image" && fallback === undefined) || !(error instanceof ProgramError)) {
+        throw error;
+      }
       why = ` (${error.message.length > 120 ? `${error.message.slice(0, 120).replace(/\s\S*$/, "")} ...` : error.message})`;
     }
+  }
   if (build === undefined && fallback !== undefined) {
     const note = `${name} was not pulled${why}, so ${relative(".", locateDockerfile(fallback))} is built instead, from the files of ${relative(".", fallback.context) || "this folder"}`;
     const built = await findPrograms({ build: fallback, programs }, say).catch((error: unknown) => {
@@ -83,7 +111,9 @@ async function findPrograms({ image: name = "", build, fallback, programs }: Con
     return { ...built, notes: [note, ...built.notes] };
   }
   const note = (base: string): string => `the programs of this machine stand in for ${base}${why}`;
-  if (build === undefined) return { config: guessConfig(name), image: null, layers: [], notes: [note(name)] };
+  if (build === undefined) {
+    return { config: guessConfig(name), image: null, layers: [], notes: [note(name)] };
+  }
   let stage;
   try {
     stage = readDockerfile(build);
@@ -94,7 +124,9 @@ async function findPrograms({ image: name = "", build, fallback, programs }: Con
   return { config: stage, image: null, layers: [layer], notes: [note(stage.base), ...notes] };
 }
 
-/** By the name of a common image: its program, which takes the options of a command, and its port. */
+/**
+ * By the name of a common image: its program, which takes the options of a command, and its port.
+ */
 const KNOWN_IMAGES: { readonly [name: string]: readonly [string, number] } = {
   redis: ["redis-server", 6379],
   valkey: ["valkey-server", 6379],
@@ -112,7 +144,13 @@ export function isImageOfProgram(image: string): boolean {
 function guessConfig(image: string): ImageConfig {
   const name = basename(image).replace(/[:@].*/, "");
   const [program = name, port] = (Object.hasOwn(KNOWN_IMAGES, name) && KNOWN_IMAGES[name]) || [];
-  return { env: {}, workdir: "/", entrypoint: [], cmd: [program], exposed: port === undefined ? [] : [port] };
+  return {
+    env: {},
+    workdir: "/",
+    entrypoint: [],
+    cmd: [program],
+    exposed: port === undefined ? [] : [port],
+  };
 }
 
 interface ContainerNode {
@@ -127,42 +165,74 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
   const volumes = Object.entries(node.container?.volumes ?? {});
   const { config, image } = programs;
   const { start: template = {} } = node;
-  if (typeof template === "function")
+  if (typeof template === "function") {
     throw new ProgramError(`${name} has a container, so its start must be a template`);
+  }
   const workdir = resolve("/", config.workdir, template.cwd ?? ".");
   const missing = volumes.find(([, from]) => from !== null && !existsSync(from));
-  if (missing !== undefined)
+  if (missing !== undefined) {
     throw new ProgramError(`the volume ${missing[0]} of ${name}: ${missing[1]} does not exist`);
-  const copies = volumes.flatMap(([path, from]) => (from === null ? [] : listCopies(realpathSync(from), path)));
+  }
+  const copies = volumes.flatMap(([path, from]) =>
+    from === null ? [] : listCopies(realpathSync(from), path),
+  );
   const empty = volumes.flatMap(([path, from]) => (from === null ? [path] : [])).toSorted();
   const context = (node.container?.build ?? node.container?.fallback)?.context;
   const trees =
-    image === null ? root.listProgramTrees(context === undefined ? [] : [join(context, "node_modules")]) : [];
-  const own = await root.findCached([describeCopies(copies), empty, workdir, programs.layers, trees], (folder) => {
-    for (const path of [...empty, workdir]) createFolder(folder, resolve(`/top${path}`));
-    copyFiles(copies, join(folder, "top"));
-    if (image === null) root.linkMachine(join(folder, "machine"), trees, [join(folder, "top"), ...programs.layers]);
-  });
-  const layers = [join(own, "top"), ...programs.layers, ...(image === null ? [join(own, "machine")] : [])];
+    image === null
+      ? root.listProgramTrees(context === undefined ? [] : [join(context, "node_modules")])
+      : [];
+  const own = await root.findCached(
+    [describeCopies(copies), empty, workdir, programs.layers, trees],
+    (folder) => {
+      for (const path of [...empty, workdir]) createFolder(folder, resolve(`/top${path}`));
+      copyFiles(copies, join(folder, "top"));
+      if (image === null) {
+        root.linkMachine(join(folder, "machine"), trees, [join(folder, "top"), ...programs.layers]);
+      }
+    },
+  );
+  const layers = [
+    join(own, "top"),
+    ...programs.layers,
+    ...(image === null ? [join(own, "machine")] : []),
+  ];
   const user = image === null ? "mapped" : chooseImageUser();
-  for (const layer of user === "changed" ? layers : [])
+  for (const layer of user === "changed" ? layers : []) {
     if (statSync(layer).uid !== USER_ID) {
       const { execa } = await import("execa");
       await execa("chown", ["-R", "-h", `${USER_ID}:${USER_ID}`, layer]);
     }
+  }
 
   return (spec) => {
     const { command, args = [], env } = fillLaunchTemplate(definition, template, spec);
     const given = command === "" ? args : [command, ...args];
-    const keepsCmd = command === "" && (template.args === undefined || (image === null && isOptionsOnly(config, args)));
-    const words = command === "" ? [...config.entrypoint, ...(keepsCmd ? config.cmd : []), ...given] : given;
+    const keepsCmd =
+      command === "" &&
+      (template.args === undefined || (image === null && isOptionsOnly(config, args)));
+    const words =
+      command === "" ? [...config.entrypoint, ...(keepsCmd ? config.cmd : []), ...given] : given;
     // Output that waits in a buffer is lost at a kill, and has the wrong time in the report.
     const defaults = { HOSTNAME: name, PYTHONUNBUFFERED: "1", PYTHONDONTWRITEBYTECODE: "1" };
-    const all: Variables = { ...defaults, ...(image === null && root.listLocations()), ...config.env, ...env };
+    const all: Variables = {
+      ...defaults,
+      ...(image === null && root.listLocations()),
+      ...config.env,
+      ...env,
+    };
     const [program = "", ...rest] = image === null ? adaptToMachine(words, layers) : words;
-    const mounts = [...root.mountTrees(trees), ...empty.map((path) => ({ kind: "empty", path }) as const)];
+    const mounts = [
+      ...root.mountTrees(trees),
+      ...empty.map((path) => ({ kind: "empty", path }) as const),
+    ];
     const variables = { HOME: "/root", ...all, PATH: `${all["PATH"]}:${root.STAND_INS}` };
-    return { command: program, args: rest, env: variables, root: { layers, mounts, user, cwd: workdir } };
+    return {
+      command: program,
+      args: rest,
+      env: variables,
+      root: { layers, mounts, user, cwd: workdir },
+    };
   };
 }
 
@@ -173,7 +243,8 @@ const isOptionsOnly = ({ entrypoint }: ImageConfig, args: readonly string[]): bo
   entrypoint.length === 0 && args[0]?.startsWith("-") === true;
 
 /** Programs that only start the next one, in an environment that was not installed. */
-const LAUNCHER = /^(?:(?:uv|poetry|pipenv) run(?: --[\w-]+)*|(?:\S*\/)?(?:tini|dumb-init)(?: --)?) /;
+const LAUNCHER =
+  /^(?:(?:uv|poetry|pipenv) run(?: --[\w-]+)*|(?:\S*\/)?(?:tini|dumb-init)(?: --)?) /;
 
 /** Also finds a program that the image has in another folder than this machine. */
 function adaptToMachine(words: readonly string[], layers: readonly string[]): readonly string[] {
@@ -189,7 +260,8 @@ function adaptToMachine(words: readonly string[], layers: readonly string[]): re
 const MISSING: readonly (readonly [RegExp, (name: string) => string])[] = [
   [
     /No module named '?([\w-]+)/,
-    (name) => `the Python module ${name} (install the store's requirements, or activate its environment)`,
+    (name) =>
+      `the Python module ${name} (install the store's requirements, or activate its environment)`,
   ],
   [
     /Cannot find (?:module|package) '([^'./][^']*)'/,

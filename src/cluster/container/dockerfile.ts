@@ -33,9 +33,22 @@ export interface ImageConfig {
 
 export type BuildStep = { readonly line: number } & (
   | { readonly kind: "workdir"; readonly path: string }
-  /** `from`: null for the context. `to` is absolute; it ends with a slash if it is certainly a folder. */
-  | { readonly kind: "copy"; readonly from: Stage | null; readonly sources: readonly string[]; readonly to: string }
-  | { readonly kind: "run"; readonly words: readonly string[]; readonly env: Variables; readonly workdir: string }
+  /**
+   * `from`: null for the context. `to` is absolute; it ends with a slash if it is certainly a
+   * folder.
+   */
+  | {
+      readonly kind: "copy";
+      readonly from: Stage | null;
+      readonly sources: readonly string[];
+      readonly to: string;
+    }
+  | {
+      readonly kind: "run";
+      readonly words: readonly string[];
+      readonly env: Variables;
+      readonly workdir: string;
+    }
   /** It needs another image or a download. */
   | { readonly kind: "foreign"; readonly text: string }
 );
@@ -49,9 +62,13 @@ export interface Stage extends ImageConfig {
   readonly healthCheck: string;
 }
 
-export const locateDockerfile = ({ context, dockerfile = "Dockerfile" }: Build): string => resolve(context, dockerfile);
+export const locateDockerfile = ({ context, dockerfile = "Dockerfile" }: Build): string =>
+  resolve(context, dockerfile);
 
-/** The stage that is built. Its base image counts as empty, with the PATH of this machine. @throws if there is none */
+/**
+ * The stage that is built. Its base image counts as empty, with the PATH of this machine.
+ * @throws if there is none
+ */
 export function readDockerfile(build: Build): Stage {
   const { DockerfileParser } = loadParser();
   const file = locateDockerfile(build);
@@ -66,23 +83,30 @@ export function readDockerfile(build: Build): Stage {
     const stage = stages.get(names[0] ?? "");
     const variables = { ...args, ...stage?.env };
     const expand = (text: string): string =>
-      expandVariables(text, (name) => variables[name] ?? (name === "PATH" ? process.env["PATH"] : undefined));
+      expandVariables(
+        text,
+        (name) => variables[name] ?? (name === "PATH" ? process.env["PATH"] : undefined),
+      );
     let next = stage;
     if (instruction.getKeyword() === "FROM") {
       const [image = "", , name] = (instruction.getArgumentsContent() ?? "").split(/\s+/);
       const base = expandVariables(image, (one) => globalArgs[one]);
       next = stages.get(base.toLowerCase()) ?? { ...EMPTY_STAGE, base };
       [args, names] = [{}, [String(count++), ...(name === undefined ? [] : [name.toLowerCase()])]];
-    } else if (instruction.getKeyword() === "ARG")
+    } else if (instruction.getKeyword() === "ARG") {
       for (const [name, value] of readProperties(instruction, expand)) {
         const chosen = build.args?.[name] ?? value ?? globalArgs[name];
         if (chosen !== undefined) args[name] = chosen;
       }
-    else if (stage !== undefined) next = applyInstruction(stage, instruction, { stages, variables, expand });
+    } else if (stage !== undefined) {
+      next = applyInstruction(stage, instruction, { stages, variables, expand });
+    }
     if (next !== undefined) for (const name of names) stages.set(name, next);
   }
   const built = stages.get(build.target?.toLowerCase() ?? names[0] ?? "");
-  if (built === undefined) throw new Error(`${file} has no stage ${build.target ?? "(expected FROM)"}`);
+  if (built === undefined) {
+    throw new Error(`${file} has no stage ${build.target ?? "(expected FROM)"}`);
+  }
   return built;
 }
 
@@ -110,7 +134,11 @@ interface Scope {
   readonly expand: (text: string) => string;
 }
 
-function applyInstruction(stage: Stage, instruction: Instruction, { stages, variables, expand }: Scope): Stage {
+function applyInstruction(
+  stage: Stage,
+  instruction: Instruction,
+  { stages, variables, expand }: Scope,
+): Stage {
   const text = instruction.getArgumentsContent() ?? "";
   const line = instruction.getRange().start.line + 1;
   const add = (step: BuildStep): Stage => ({ ...stage, steps: [...stage.steps, step] });
@@ -118,7 +146,9 @@ function applyInstruction(stage: Stage, instruction: Instruction, { stages, vari
   const words = list ?? ["/bin/sh", "-c", text.startsWith("<<") ? `sh -e ${text}` : text];
   switch (instruction.getKeyword()) {
     case "ENV": {
-      const added = readProperties(instruction, expand).map(([name, value = ""]) => [name, value] as const);
+      const added = readProperties(instruction, expand).map(
+        ([name, value = ""]) => [name, value] as const,
+      );
       return { ...stage, env: { ...stage.env, ...Object.fromEntries(added) } };
     }
     case "WORKDIR": {
@@ -130,7 +160,9 @@ function applyInstruction(stage: Stage, instruction: Instruction, { stages, vari
       const flags = instruction instanceof loadParser().Copy ? instruction.getFlags() : [];
       const name = flags.find((flag) => flag.getName() === "from")?.getValue() ?? null;
       const from = name === null ? null : stages.get(expand(name).toLowerCase());
-      if (from === undefined || /^(?:<<|\w+:\/\/)/.test(text)) return add({ kind: "foreign", line, text });
+      if (from === undefined || /^(?:<<|\w+:\/\/)/.test(text)) {
+        return add({ kind: "foreign", line, text });
+      }
       const paths = (list ?? split(text)).map(expand);
       const isFolder = paths.length > 2 || /(?:\/|^\.|\/\.)$/.test(paths.at(-1) ?? "");
       const to = `${posix.resolve(stage.workdir, paths.at(-1) ?? ".")}${isFolder ? "/" : ""}`;
@@ -166,8 +198,11 @@ function readList(text: string): readonly string[] | null {
 
 /** Of ARG and ENV. */
 const readProperties = (instruction: Instruction, expand: Scope["expand"]) =>
-  (instruction instanceof loadParser().PropertyInstruction ? instruction.getProperties() : []).map((property) => {
-    const value = property.getValue() ?? undefined;
-    const isLiteral = value === undefined || property.getUnescapedValue()?.startsWith("'") === true;
-    return [property.getName(), isLiteral ? value : expand(value)] as const;
-  });
+  (instruction instanceof loadParser().PropertyInstruction ? instruction.getProperties() : []).map(
+    (property) => {
+      const value = property.getValue() ?? undefined;
+      const isLiteral =
+        value === undefined || property.getUnescapedValue()?.startsWith("'") === true;
+      return [property.getName(), isLiteral ? value : expand(value)] as const;
+    },
+  );

@@ -4,11 +4,12 @@
 export type LookUp = (name: string, hasDefault: boolean) => string | undefined;
 
 /** Up to three levels of braces. */
-const VARIABLE = /\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?[-+?])((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*))?\})/g;
+const VARIABLE =
+  /\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?[-+?])((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*))?\})/g;
 
 /**
- * Knows $A, ${A}, ${A:-default}, ${A:+other} and ${A:?message}, also without the colon, and $$ for a dollar sign (Compose
- * Specification, "Interpolation").
+ * Knows $A, ${A}, ${A:-default}, ${A:+other} and ${A:?message}, also without the colon, and $$ for
+ * a dollar sign (Compose Specification, "Interpolation").
  *
  * @param onValue called with what each variable with a value or a default stands for
  * @throws if a required variable is missing
@@ -25,8 +26,11 @@ export function expandVariables(
     const isSet = given !== undefined && (given !== "" || !operator.startsWith(":"));
     const expandWord = (): string => expandVariables(word, lookUp, onValue);
     if (operator.endsWith("+")) return isSet ? expandWord() : "";
-    if (!isSet && operator.endsWith("?"))
-      throw new Error(`${name} is required${word === "" ? "" : `: ${word}`} (set it with --set ${name}=VALUE)`);
+    if (!isSet && operator.endsWith("?")) {
+      throw new Error(
+        `${name} is required${word === "" ? "" : `: ${word}`} (set it with --set ${name}=VALUE)`,
+      );
+    }
     const value = isSet ? given : expandWord();
     onValue(name, value);
     return value;

@@ -1,4 +1,7 @@
-/** Reads a Compose file: replaces its variables, and brings each key that has several forms into one. */
+/**
+ * Reads a Compose file: replaces its variables, and brings each key that has several forms into
+ * one.
+ */
 
 import { existsSync } from "node:fs";
 import { homedir } from "node:os";
@@ -28,7 +31,10 @@ export interface ComposeFile {
   readonly notes: readonly string[];
 }
 
-/** Also reads `.env` and the override file next to it. `settings` have precedence. @throws with a line for each problem */
+/**
+ * Also reads `.env` and the override file next to it. `settings` have precedence.
+ * @throws with a line for each problem
+ */
 export function readComposeFile(file: string, settings: Variables): ComposeFile {
   const folder = dirname(resolve(file));
   const given = { ...readEnvFile(resolve(folder, ".env"), false), ...process.env, ...settings };
@@ -50,7 +56,9 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
       merge: true,
       logLevel: "error",
     });
-    if (!isObject(data) || !isObject(data["services"])) throw new Error(`${path}: expected "services"`);
+    if (!isObject(data) || !isObject(data["services"])) {
+      throw new Error(`${path}: expected "services"`);
+    }
     if ("include" in data) notes.add("not honoured: include");
     // It is plain data from YAML.
     return JSON.parse(JSON.stringify(data["services"]), expand) as RawServices;
@@ -60,27 +68,32 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
     if (base === undefined) return services[name];
     if (depth > 10) throw new Error(`services.${name}.extends: the services extend each other`);
     const from = base.file === undefined ? services : load(resolve(folder, base.file));
-    if (from[base.service] === undefined)
+    if (from[base.service] === undefined) {
       throw new Error(`services.${name}.extends: there is no service ${base.service}`);
+    }
     return merge(extend(from, base.service, depth + 1), services[name]);
   };
   const override = file.replace(/\.(ya?ml)$/, ".override.$1");
   const own = load(file);
   // Merging two objects gives an object.
-  const raw = override !== file && existsSync(override) ? (merge(own, load(override)) as RawServices) : own;
+  const raw =
+    override !== file && existsSync(override) ? (merge(own, load(override)) as RawServices) : own;
   const schema = createServiceSchema(folder, lookUp);
   const problems: string[] = [];
   const services = Object.keys(raw).flatMap((name) => {
     const service = isObject(raw[name]) ? extend(raw, name) : raw[name];
     const { data, error } = schema.safeParse(service);
-    for (const { path, message } of error?.issues ?? [])
+    for (const { path, message } of error?.issues ?? []) {
       problems.push(`${["services", name, ...path].join(".")}: ${message}`);
+    }
     if (data === undefined || !isObject(service)) return [];
     const otherKeys = Object.keys(service).filter((key) => !(key in schema.in.shape));
     return [[name, { ...data, otherKeys }] as const];
   });
   if (problems.length > 0) throw new Error(problems.join("\n"));
-  const variables = Object.fromEntries([...values].map(([name, all]) => [name, all.size === 1 ? [...all][0]! : ""]));
+  const variables = Object.fromEntries(
+    [...values].map(([name, all]) => [name, all.size === 1 ? [...all][0]! : ""]),
+  );
   return { services: Object.fromEntries(services), variables, notes: [...notes] };
 }
 
@@ -97,9 +110,16 @@ const extendsKey = z.object({
 
 function merge(below: unknown, above: unknown, key = ""): unknown {
   const [a, b] = key === "environment" ? [toPairs(below), toPairs(above)] : [below, above];
-  if (Array.isArray(a) && Array.isArray(b) && !["command", "entrypoint", "test"].includes(key)) return [...a, ...b];
+  if (Array.isArray(a) && Array.isArray(b) && !["command", "entrypoint", "test"].includes(key)) {
+    return [...a, ...b];
+  }
   if (!isObject(a) || !isObject(b)) return b;
-  return { ...a, ...Object.fromEntries(Object.entries(b).map(([name, value]) => [name, merge(a[name], value, name)])) };
+  return {
+    ...a,
+    ...Object.fromEntries(
+      Object.entries(b).map(([name, value]) => [name, merge(a[name], value, name)]),
+    ),
+  };
 }
 
 /** A list of NAME=VALUE as an object. A name alone has the value null. */
@@ -119,7 +139,10 @@ function readEnvFile(file: string, isRequired: boolean): Variables {
   const lookUp: LookUp = (name) => values[name] ?? process.env[name];
   // Only in braces, because passwords contain dollar signs.
   const expanded = Object.fromEntries(
-    Object.entries(values).map(([name, text]) => [name, text.includes("${") ? expandVariables(text, lookUp) : text]),
+    Object.entries(values).map(([name, text]) => [
+      name,
+      text.includes("${") ? expandVariables(text, lookUp) : text,
+    ]),
   );
   addSecrets(expanded, "any");
   return expanded;
@@ -133,11 +156,18 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
   const words = z.union([text, texts], "expected text or a list");
   const count = z.coerce.number().int().min(0);
   const instances = count.max(NAMED_NODES_MAX);
-  const variables = z.preprocess(toPairs, z.record(text, text.nullable()).nullish()).transform((pairs): Variables => {
-    const all = Object.entries(pairs ?? {}).map(([name, value]) => [name, value ?? lookUp(name)] as const);
-    return Object.fromEntries(all.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])));
-  });
-  const toObject = (key: string) => (value: unknown) => (typeof value === "string" ? { [key]: value } : value);
+  const variables = z
+    .preprocess(toPairs, z.record(text, text.nullable()).nullish())
+    .transform((pairs): Variables => {
+      const all = Object.entries(pairs ?? {}).map(
+        ([name, value]) => [name, value ?? lookUp(name)] as const,
+      );
+      return Object.fromEntries(
+        all.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+      );
+    });
+  const toObject = (key: string) => (value: unknown) =>
+    typeof value === "string" ? { [key]: value } : value;
   const toKeys = (value: unknown) =>
     Array.isArray(value) ? Object.fromEntries(value.map((name) => [name, null])) : value;
   const build = z.object({
@@ -149,7 +179,8 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
   const port = z.preprocess(
     (value) => {
       if (typeof value !== "string") return value;
-      const [, published, target, protocol] = /(?:(\d*)(?:-\d+)?:)?(\d+)(?:-\d+)?(?:\/(\w+))?$/.exec(value) ?? [];
+      const [, published, target, protocol] =
+        /(?:(\d*)(?:-\d+)?:)?(\d+)(?:-\d+)?(?:\/(\w+))?$/.exec(value) ?? [];
       return { published: published || undefined, target, protocol };
     },
     z.object({ target: count, published: count.optional(), protocol: text.default("tcp") }),
@@ -163,10 +194,16 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
           ? { target: first }
           : { source: first, target, read_only: String(/\bro\b/.test(mode)) };
       },
-      z.object({ type: text.optional(), source: text.optional(), target: text, read_only: text.optional() }),
+      z.object({
+        type: text.optional(),
+        source: text.optional(),
+        target: text,
+        read_only: text.optional(),
+      }),
     )
     .transform(({ type, source, target, read_only }) => {
-      const path = source !== undefined && (type === "bind" || /^[./~]/.test(source)) ? locate(source) : null;
+      const path =
+        source !== undefined && (type === "bind" || /^[./~]/.test(source)) ? locate(source) : null;
       return {
         source: path,
         identity: path ?? source ?? null,
@@ -175,7 +212,10 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
       };
     });
   const network = z.object({ aliases: texts.optional(), ipv4_address: text.optional() }).nullable();
-  const envFile = z.preprocess(toObject("path"), z.object({ path: text, required: text.optional() }));
+  const envFile = z.preprocess(
+    toObject("path"),
+    z.object({ path: text, required: text.optional() }),
+  );
   return z
     .object({
       image: text.optional(),
@@ -196,7 +236,9 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
         .default({})
         .transform(
           (all): Variables =>
-            Object.fromEntries(Object.entries(all).map(([name, one]) => [name, one?.condition ?? "service_started"])),
+            Object.fromEntries(
+              Object.entries(all).map(([name, one]) => [name, one?.condition ?? "service_started"]),
+            ),
         ),
       healthcheck: z.object({ test: words.optional(), disable: text.optional() }).optional(),
       restart: text.optional(),

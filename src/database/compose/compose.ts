@@ -40,12 +40,14 @@ export interface ComposeService {
 /** Starts nothing. @throws UsageError */
 export function listServices(file: string): readonly ComposeService[] {
   try {
-    return Object.entries(translateCompose(file).nodes).map(([name, { role = "replica", port, published = [] }]) => ({
-      name,
-      role,
-      port: port ?? null,
-      published,
-    }));
+    return Object.entries(translateCompose(file).nodes).map(
+      ([name, { role = "replica", port, published = [] }]) => ({
+        name,
+        role,
+        port: port ?? null,
+        published,
+      }),
+    );
   } catch (error) {
     throw new UsageError(`cannot use ${file}:`, errorMessage(error).split("\n"));
   }
@@ -77,7 +79,8 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
   const compose = readComposeFile(file, settings);
   const services = Object.entries(compose.services);
   const notes = new Map<string, readonly string[]>();
-  const note = (text: string, name: string) => notes.set(text, [...new Set(notes.get(text)).add(name)]);
+  const note = (text: string, name: string) =>
+    notes.set(text, [...new Set(notes.get(text)).add(name)]);
   const roles = guessRoles(compose, corrections);
   const started = services.filter(([name]) => roles.get(name) !== "none");
   const listInstances = (name: string): readonly string[] => {
@@ -86,87 +89,124 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     return count === 1 ? [name] : Array.from({ length: count }, (_, i) => `${name}-${i + 1}`);
   };
   // Nodes get other addresses than the fixed ones.
-  const addresses = new Map(started.flatMap(([name, { networks }]) => networks.addresses.map((ip) => [ip, name])));
+  const addresses = new Map(
+    started.flatMap(([name, { networks }]) => networks.addresses.map((ip) => [ip, name])),
+  );
   const toTemplate = (text: string): string =>
-    escapeBraces(text).replace(/\d+(?:\.\d+){3}/g, (ip) => (addresses.has(ip) ? `{${addresses.get(ip)}.host}` : ip));
+    escapeBraces(text).replace(/\d+(?:\.\d+){3}/g, (ip) =>
+      addresses.has(ip) ? `{${addresses.get(ip)}.host}` : ip,
+    );
   const imageVariables = new Set<string>();
   const beside = { context: dirname(resolve(file)) };
   const ownImage = findOwnImage(compose, roles, beside);
 
-  const nodes = services.flatMap(([name, service]): readonly (readonly [string, NodeDefinition])[] => {
-    const role = roles.get(name)!;
-    if (role !== "replica" && corrections[name]?.role === undefined) note(ROLE_NOTES[role], name);
-    if (role === "none") return [[name, { role }]];
-    // Compose builds an image once, and other services may use it by name.
-    const build =
-      service.build ?? services.find(([, other]) => other.image === service.image && other.build)?.[1].build;
-    if (build === undefined && service.image === undefined)
-      throw new Error(`services.${name}: expected build or image`);
-    const stage = build === undefined ? null : readDockerfile(build);
-    const fallback = build === undefined && service.image === ownImage ? beside : undefined;
-    for (const variable of Object.keys(stage?.env ?? {})) imageVariables.add(variable);
-    const hostNames = [name, service.container_name, service.hostname, ...service.networks.aliases].flatMap(
-      (one) => one ?? [],
-    );
-    // They become paths in the run directory, and lines of /etc/hosts.
-    const invalid = [...listInstances(name), ...hostNames].find((one) => !NODE_NAME.test(one) || one === CLIENTS);
-    if (invalid !== undefined)
-      throw new Error(
-        `invalid name of a service or host: ${JSON.stringify(invalid)} (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "${CLIENTS}")`,
+  const nodes = services.flatMap(
+    ([name, service]): readonly (readonly [string, NodeDefinition])[] => {
+      const role = roles.get(name)!;
+      if (role !== "replica" && corrections[name]?.role === undefined) note(ROLE_NOTES[role], name);
+      if (role === "none") return [[name, { role }]];
+      // Compose builds an image once, and other services may use it by name.
+      const build =
+        service.build ??
+        services.find(([, other]) => other.image === service.image && other.build)?.[1].build;
+      if (build === undefined && service.image === undefined) {
+        throw new Error(`services.${name}: expected build or image`);
+      }
+      const stage = build === undefined ? null : readDockerfile(build);
+      const fallback = build === undefined && service.image === ownImage ? beside : undefined;
+      for (const variable of Object.keys(stage?.env ?? {})) imageVariables.add(variable);
+      const hostNames = [
+        name,
+        service.container_name,
+        service.hostname,
+        ...service.networks.aliases,
+      ].flatMap((one) => one ?? []);
+      // They become paths in the run directory, and lines of /etc/hosts.
+      const invalid = [...listInstances(name), ...hostNames].find(
+        (one) => !NODE_NAME.test(one) || one === CLIENTS,
       );
-    const health = readHealthCheck(service, stage);
-    const port = role === "task" ? undefined : (health?.port ?? guessPort(service, stage, hostNames, compose));
-    if (health === null && corrections[name]?.ready === undefined)
-      note("not honoured: a health check without a URL (a node is ready when its port is open)", name);
-    for (const key of listIgnoredKeys(service, started)) note(`not honoured: ${key}`, name);
-    const volumes = service.volumes.flatMap((volume) => {
-      const { source, target, identity, isReadOnly } = volume;
-      if (/\/(?:node_modules|\.?venv|docker\.sock)$/.test(target)) return [];
-      if (!startsEmpty(volume, service, stage)) return [[target, source] as const];
-      const others = started.flatMap(([, other]) => (other === service ? [] : other.volumes));
-      if (identity !== null && !isReadOnly && others.some((other) => other.identity === identity))
-        note(`not honoured: sharing ${target} (each node has its own)`, name);
-      if (source !== null && existsSync(source))
-        note(`${target} starts empty, without the files of this machine (with :ro, the node gets a copy)`, name);
-      return [[target, null] as const];
-    });
-    const needs = (isStrict: boolean): readonly string[] =>
-      Object.entries(service.depends_on)
-        .filter(([other, condition]) => {
-          if (!roles.has(other)) throw new Error(`services.${name}.depends_on: there is no service ${other}`);
-          return roles.get(other) !== "none" && isStrict === (condition !== "service_started");
-        })
-        .flatMap(([other]) => listInstances(other));
-    const entrypoint = toWords(service.entrypoint);
-    const words = toWords(service.command);
-    const environment = { ...(service.hostname && { HOSTNAME: service.hostname }), ...service.environment };
-    // An empty entrypoint leaves the command alone.
-    const all = [...(entrypoint ?? []), ...(words ?? [])];
-    const [program, rest] = entrypoint === undefined ? [undefined, all] : [all[0], all.slice(1)];
-    const node: NodeDefinition = {
-      role,
-      start: {
-        ...(program && { command: toTemplate(program) }),
-        ...((program ?? words) !== undefined && { args: rest.map(toTemplate) }),
-        env: Object.fromEntries(Object.entries(environment).map(([key, value]) => [key, toTemplate(value)])),
-        ...(service.working_dir !== undefined && { cwd: service.working_dir }),
-      },
-      ...(port !== undefined && { port }),
-      ...(health && { ready: { http: health.path } }),
-      ...(isRestarted(service) && role !== "task" && { restart: true }),
-      after: needs(true),
-      soonAfter: needs(false),
-      hostNames: [...new Set(hostNames)],
-      published: service.ports.flatMap(({ published }) => published || []),
-      container: {
-        ...(build === undefined ? { image: service.image! } : { build }),
-        ...(fallback && { fallback }),
-        volumes: Object.fromEntries(volumes),
-        ...(programs && { programs }),
-      },
-    };
-    return listInstances(name).map((instance) => [instance, node]);
-  });
+      if (invalid !== undefined) {
+        throw new Error(
+          `invalid name of a service or host: ${JSON.stringify(invalid)} (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "${CLIENTS}")`,
+        );
+      }
+      const health = readHealthCheck(service, stage);
+      const port =
+        role === "task"
+          ? undefined
+          : (health?.port ?? guessPort(service, stage, hostNames, compose));
+      if (health === null && corrections[name]?.ready === undefined) {
+        note(
+          "not honoured: a health check without a URL (a node is ready when its port is open)",
+          name,
+        );
+      }
+      for (const key of listIgnoredKeys(service, started)) note(`not honoured: ${key}`, name);
+      const volumes = service.volumes.flatMap((volume) => {
+        const { source, target, identity, isReadOnly } = volume;
+        if (/\/(?:node_modules|\.?venv|docker\.sock)$/.test(target)) return [];
+        if (!startsEmpty(volume, service, stage)) return [[target, source] as const];
+        const others = started.flatMap(([, other]) => (other === service ? [] : other.volumes));
+        if (
+          identity !== null &&
+          !isReadOnly &&
+          others.some((other) => other.identity === identity)
+        ) {
+          note(`not honoured: sharing ${target} (each node has its own)`, name);
+        }
+        if (source !== null && existsSync(source)) {
+          note(
+            `${target} starts empty, without the files of this machine (with :ro, the node gets a copy)`,
+            name,
+          );
+        }
+        return [[target, null] as const];
+      });
+      const needs = (isStrict: boolean): readonly string[] =>
+        Object.entries(service.depends_on)
+          .filter(([other, condition]) => {
+            if (!roles.has(other)) {
+              throw new Error(`services.${name}.depends_on: there is no service ${other}`);
+            }
+            return roles.get(other) !== "none" && isStrict === (condition !== "service_started");
+          })
+          .flatMap(([other]) => listInstances(other));
+      const entrypoint = toWords(service.entrypoint);
+      const words = toWords(service.command);
+      const environment = {
+        ...(service.hostname && { HOSTNAME: service.hostname }),
+        ...service.environment,
+      };
+      // An empty entrypoint leaves the command alone.
+      const all = [...(entrypoint ?? []), ...(words ?? [])];
+      const [program, rest] = entrypoint === undefined ? [undefined, all] : [all[0], all.slice(1)];
+      const node: NodeDefinition = {
+        role,
+        start: {
+          ...(program && { command: toTemplate(program) }),
+          ...((program ?? words) !== undefined && { args: rest.map(toTemplate) }),
+          env: Object.fromEntries(
+            Object.entries(environment).map(([key, value]) => [key, toTemplate(value)]),
+          ),
+          ...(service.working_dir !== undefined && { cwd: service.working_dir }),
+        },
+        ...(port !== undefined && { port }),
+        ...(health && { ready: { http: health.path } }),
+        ...(isRestarted(service) && role !== "task" && { restart: true }),
+        after: needs(true),
+        soonAfter: needs(false),
+        hostNames: [...new Set(hostNames)],
+        published: service.ports.flatMap(({ published }) => published || []),
+        container: {
+          ...(build === undefined ? { image: service.image! } : { build }),
+          ...(fallback && { fallback }),
+          volumes: Object.fromEntries(volumes),
+          ...(programs && { programs }),
+        },
+      };
+      return listInstances(name).map((instance) => [instance, node]);
+    },
+  );
   const shown = relative(".", file);
   return {
     nodes: Object.fromEntries(inheritPorts(nodes)),
@@ -180,11 +220,20 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
   };
 }
 
-/** The image that the Dockerfile beside the Compose file stands for: the only one of the replicas that can be meant. Null: none. */
-function findOwnImage({ services }: ComposeFile, roles: ReadonlyMap<string, NodeRole>, beside: Build): string | null {
+/**
+ * The image that the Dockerfile beside the Compose file stands for: the only one of the replicas
+ * that can be meant. Null: none.
+ */
+function findOwnImage(
+  { services }: ComposeFile,
+  roles: ReadonlyMap<string, NodeRole>,
+  beside: Build,
+): string | null {
   const file = locateDockerfile(beside);
   const all = Object.entries(services);
-  if (!existsSync(file) || all.some(([, { build }]) => build && locateDockerfile(build) === file)) return null;
+  if (!existsSync(file) || all.some(([, { build }]) => build && locateDockerfile(build) === file)) {
+    return null;
+  }
   const images = all.flatMap(([name, { image, build }]) =>
     roles.get(name) === "replica" && !build ? (image ?? []) : [],
   );
@@ -193,13 +242,17 @@ function findOwnImage({ services }: ComposeFile, roles: ReadonlyMap<string, Node
     readInput(file)
       .match(/^\s*FROM\s.*/gim)
       ?.flatMap((line) => line.split(/\s+/)) ?? [];
-  const [only = null, ...more] = new Set(images.filter((image) => !bases.includes(image) && !isImageOfProgram(image)));
+  const [only = null, ...more] = new Set(
+    images.filter((image) => !bases.includes(image) && !isImageOfProgram(image)),
+  );
   return more.length === 0 ? only : null;
 }
 
 const ROLE_NOTES = {
-  router: 'taken for a router, so clients connect only there (otherwise write "role: replica" or "none" in nodes)',
-  helper: 'taken for a helper, without clients and faults (otherwise write "role: replica" in nodes)',
+  router:
+    'taken for a router, so clients connect only there (otherwise write "role: replica" or "none" in nodes)',
+  helper:
+    'taken for a helper, without clients and faults (otherwise write "role: replica" in nodes)',
   task: 'taken for a task that runs once before the test (otherwise write "role: helper" or "none" in nodes)',
   none: 'left out (to start it, write "role: replica" or "helper" in nodes)',
 } as const;
@@ -209,14 +262,21 @@ const OBSERVER = wordIn(
   "test(?:s|er|ing)?|bench(?:mark)?|(?:load|perf)(?:test|gen)\\w*|perf(?:ormance)?|analy\\w+|client|cli|locust|k6|" +
     "prometheus|grafana|jaeger|zipkin|loki|cadvisor|exporter|dashboard|frontend|ui",
 );
-const ROUTER = wordIn("router|gateway|proxy|haproxy|nginx|traefik|envoy|lb|(?:load)?balancer|coordinator");
+const ROUTER = wordIn(
+  "router|gateway|proxy|haproxy|nginx|traefik|envoy|lb|(?:load)?balancer|coordinator",
+);
 const TASK = wordIn("init|setup|bootstrap|migrat\\w+|seeder");
 
 /** From names, because Compose has no roles. The output says what was guessed. */
-function guessRoles({ services }: ComposeFile, corrections: ComposeOptions["corrections"]): Map<string, NodeRole> {
+function guessRoles(
+  { services }: ComposeFile,
+  corrections: ComposeOptions["corrections"],
+): Map<string, NodeRole> {
   const all = Object.entries(services);
   const findConditions = (name: string): readonly string[] =>
-    all.flatMap(([other, { depends_on }]) => (OBSERVER.test(other) ? [] : (depends_on[name] ?? [])));
+    all.flatMap(([other, { depends_on }]) =>
+      OBSERVER.test(other) ? [] : (depends_on[name] ?? []),
+    );
   // Numbered services are alike, whatever they are called.
   const stem = (name: string): string => name.replace(/\d+$/, "");
   const isAlone = (name: string): boolean => all.some(([other]) => stem(other) !== stem(name));
@@ -229,12 +289,18 @@ function guessRoles({ services }: ComposeFile, corrections: ComposeOptions["corr
     if (TASK.test(name) && ports.length === 0 && conditions.length === 0) return "task";
     return ROUTER.test(name) ? "router" : "replica";
   };
-  const roles = new Map(all.map(([name, service]) => [name, corrections?.[name]?.role ?? guess(name, service)]));
-  const built = all.filter(([name, { build }]) => roles.get(name) === "replica" && build !== undefined);
+  const roles = new Map(
+    all.map(([name, service]) => [name, corrections?.[name]?.role ?? guess(name, service)]),
+  );
+  const built = all.filter(
+    ([name, { build }]) => roles.get(name) === "replica" && build !== undefined,
+  );
   for (const [name, { build, image }] of all) {
-    const isForeign = build === undefined && built.length > 0 && !built.some(([, other]) => other.image === image);
-    if (isForeign && roles.get(name) === "replica" && corrections?.[name]?.role === undefined)
+    const isForeign =
+      build === undefined && built.length > 0 && !built.some(([, other]) => other.image === image);
+    if (isForeign && roles.get(name) === "replica" && corrections?.[name]?.role === undefined) {
       roles.set(name, "helper");
+    }
   }
   return roles;
 }
@@ -259,9 +325,19 @@ function readHealthCheck({ healthcheck, environment }: Service, stage: Stage | n
 }
 
 /** The port for clients: the most telling of the places where a service has one. */
-function guessPort(service: Service, stage: Stage | null, hostNames: readonly string[], { services }: ComposeFile) {
+function guessPort(
+  service: Service,
+  stage: Stage | null,
+  hostNames: readonly string[],
+  { services }: ComposeFile,
+) {
   const env = Object.entries({ ...stage?.env, ...service.environment });
-  const command = [service.entrypoint ?? stage?.entrypoint ?? [], service.command ?? stage?.cmd ?? []].flat().join(" ");
+  const command = [
+    service.entrypoint ?? stage?.entrypoint ?? [],
+    service.command ?? stage?.cmd ?? [],
+  ]
+    .flat()
+    .join(" ");
   const find = (pattern: RegExp, text: string): readonly number[] =>
     [...text.matchAll(pattern)].map(([, port]) => Number(port));
   const findNamed = (name: string): readonly number[] => [
@@ -270,15 +346,22 @@ function guessPort(service: Service, stage: Stage | null, hostNames: readonly st
       new RegExp(`^(?:${name})$`, "i").test(key) ? find(/^(?:[^,]*:)?(\d{2,5})$/g, value) : [],
     ),
   ];
-  const forClients = findNamed(String.raw`[\w-]*(?:http|api|client|rest)(?:[-_]?(?:port|addr|address|urls))?`);
+  const forClients = findNamed(
+    String.raw`[\w-]*(?:http|api|client|rest)(?:[-_]?(?:port|addr|address|urls))?`,
+  );
   const general = findNamed(
     String.raw`(?:(?:app|node|server|service|flask_run)[-_])?port|listen(?:[-_]addr)?|addr(?:ess)?|bind|b`,
   );
   const texts = Object.values(services).flatMap((other) =>
     [Object.values(other.environment), other.command ?? []].flat(),
   );
-  const hosts = [...hostNames, ...service.networks.addresses].map((name) => name.replaceAll(".", "\\.")).join("|");
-  const mentioned = find(new RegExp(String.raw`(?<![\w.-])(?:${hosts}):(\d{2,5})\b`, "g"), texts.join(" "));
+  const hosts = [...hostNames, ...service.networks.addresses]
+    .map((name) => name.replaceAll(".", "\\."))
+    .join("|");
+  const mentioned = find(
+    new RegExp(String.raw`(?<![\w.-])(?:${hosts}):(\d{2,5})\b`, "g"),
+    texts.join(" "),
+  );
   const published = service.ports.map(({ target }) => target);
   const hints = [...forClients, ...general];
   if (published.length > 0) return hints.find((port) => published.includes(port)) ?? published[0];
@@ -287,9 +370,12 @@ function guessPort(service: Service, stage: Stage | null, hostNames: readonly st
 
 /** A node without any hint listens where another one with the same program does. */
 function inheritPorts(nodes: readonly (readonly [string, NodeDefinition])[]): typeof nodes {
-  const identify = ({ container }: NodeDefinition): string => JSON.stringify(container?.build ?? container?.image);
+  const identify = ({ container }: NodeDefinition): string =>
+    JSON.stringify(container?.build ?? container?.image);
   return nodes.map(([name, node]) => {
-    const port = nodes.find(([, other]) => other.port !== undefined && identify(other) === identify(node))?.[1].port;
+    const port = nodes.find(
+      ([, other]) => other.port !== undefined && identify(other) === identify(node),
+    )?.[1].port;
     return [name, node.role === "replica" && port !== undefined ? { port, ...node } : node];
   });
 }
@@ -297,7 +383,10 @@ function inheritPorts(nodes: readonly (readonly [string, NodeDefinition])[]): ty
 const PROGRAM_FILE =
   /\.(?:py|[cm]?[jt]s|go|rs|rb|java|jar|sh|conf|cfg|ini|toml|ya?ml|sql|pem|crt)$|^(?:Dockerfile|config\.)/;
 
-/** A folder that the service may write to does, whatever it is called, unless the program or its configuration is there. */
+/**
+ * A folder that the service may write to does, whatever it is called, unless the program or its
+ * configuration is there.
+ */
 function startsEmpty(
   { source, target, isReadOnly }: Service["volumes"][number],
   service: Service,
@@ -305,10 +394,15 @@ function startsEmpty(
 ) {
   if (source === null || !existsSync(source)) return true;
   if (isReadOnly || !statSync(source).isDirectory()) return false;
-  const command = [service.entrypoint ?? stage?.entrypoint ?? [], service.command ?? stage?.cmd ?? []].flat();
+  const command = [
+    service.entrypoint ?? stage?.entrypoint ?? [],
+    service.command ?? stage?.cmd ?? [],
+  ].flat();
   const named = command
     .flatMap((word) => word.split(/[\s=]/))
-    .map((word) => relative(target, resolve("/", service.working_dir ?? stage?.workdir ?? "/", word)));
+    .map((word) =>
+      relative(target, resolve("/", service.working_dir ?? stage?.workdir ?? "/", word)),
+    );
   const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile();
   return (
     !named.some((path) => !path.startsWith("..") && isFile(join(source, path))) &&
@@ -317,17 +411,25 @@ function startsEmpty(
 }
 
 /** They change nothing that a test can see. */
-const IRRELEVANT = /^(?:x-.*|labels|logging|tty|stdin_open|init|platform|pull_policy|stop_\w+|develop|links|extends)$/;
+const IRRELEVANT =
+  /^(?:x-.*|labels|logging|tty|stdin_open|init|platform|pull_policy|stop_\w+|develop|links|extends)$/;
 
 /** `all`: the services that are started. */
-function listIgnoredKeys(service: Service, all: readonly (readonly [string, Service])[]): readonly string[] {
+function listIgnoredKeys(
+  service: Service,
+  all: readonly (readonly [string, Service])[],
+): readonly string[] {
   const others = all.map(([, other]) => other).filter((other) => other !== service);
   const { network_mode: mode, networks, deploy = {} } = service;
   const isHostMode = mode === "host" && others.every((other) => other.network_mode === mode);
   return [
     ...service.otherKeys.filter((key) => !IRRELEVANT.test(key)),
-    ...Object.keys(deploy).flatMap((key) => (["replicas", "restart_policy"].includes(key) ? [] : [`deploy.${key}`])),
+    ...Object.keys(deploy).flatMap((key) =>
+      ["replicas", "restart_policy"].includes(key) ? [] : [`deploy.${key}`],
+    ),
     ...(mode === undefined || mode === "bridge" || isHostMode ? [] : ["network_mode"]),
-    ...(others.every((other) => other.networks.names.join() === networks.names.join()) ? [] : ["separate networks"]),
+    ...(others.every((other) => other.networks.names.join() === networks.names.join())
+      ? []
+      : ["separate networks"]),
   ];
 }

@@ -18,14 +18,20 @@ export const defineKnownDatabase = <Shape extends Options>(
   },
 ): KnownDatabase<Shape> => {
   // Their clients are known to fit, so whatever goes wrong is for the run to judge.
-  const define = (settings: Values<Shape>): DatabaseDefinition => ({ preflight: false, ...known.define(settings) });
+  const define = (settings: Values<Shape>): DatabaseDefinition => ({
+    preflight: false,
+    ...known.define(settings),
+  });
   return Object.assign(createPreset(name, known.settings, define), { results: known.results });
 };
 
 /** Real servers are slower than the reference store. Distinct values show every lost write. */
 export const RUN_DEFAULTS = { rate: 200, workload: "unique-register" } as const;
 
-/** The numbers of nodes in a campaign. A single node shows what replicas would hide, such as a write that is lost in a crash. */
+/**
+ * The numbers of nodes in a campaign. A single node shows what replicas would hide, such as a write
+ * that is lost in a crash.
+ */
 export const MOSTLY_THREE = [3, 1, 3, 3, 3, 3];
 
 /** `script`: for sh, run in `dataDir`. */
@@ -35,7 +41,10 @@ export const runScript = (dataDir: string, script: string): LaunchCommand => ({
   cwd: dataDir,
 });
 
-/** The password of the servers that kvtest starts. It must not be on a command line, which every user can read. */
+/**
+ * The password of the servers that kvtest starts. It must not be on a command line, which every
+ * user can read.
+ */
 export class Password {
   #value: string | null = null;
 

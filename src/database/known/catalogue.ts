@@ -27,4 +27,7 @@ const KNOWN = {
 export type KnownDatabaseName = keyof typeof KNOWN;
 
 // Each validates what it is called with.
-export const DATABASES = new Map(Object.entries(KNOWN)) as unknown as ReadonlyMap<string, KnownDatabase>;
+export const DATABASES = new Map(Object.entries(KNOWN)) as unknown as ReadonlyMap<
+  string,
+  KnownDatabase
+>;

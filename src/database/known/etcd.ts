@@ -15,7 +15,10 @@ import { setting } from "../../option.js";
 import { MOSTLY_THREE, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 
 const PEER_PORT = 2380;
-/** etcd keeps 5000 entries from before its latest snapshot. Some hundred more may be on their way to a node when it is cut off. */
+/**
+ * etcd keeps 5000 entries from before its latest snapshot. Some hundred more may be on their way to
+ * a node when it is cut off.
+ */
 const KEPT_ENTRIES = 5500;
 const STATUS_TIMEOUT_MS = 500;
 const CHANGE_TIMEOUT_MS = 7_000;
@@ -29,7 +32,10 @@ export const etcd = defineKnownDatabase("etcd", {
       "serializable",
     ]),
     "snapshot-count": setting("entries between two snapshots", ["100000", "100", "10"]),
-    "election-timeout": setting("ms without a heartbeat until an election; ten heartbeats", ["1000", "200"]),
+    "election-timeout": setting("ms without a heartbeat until an election; ten heartbeats", [
+      "1000",
+      "200",
+    ]),
   },
   results: [
     { flags: "--nemesis partition,kill", found: null },
@@ -37,7 +43,10 @@ export const etcd = defineKnownDatabase("etcd", {
     { flags: "--nemesis remove,partition", found: null },
     { flags: "--workload list-append --nemesis partition,pause", found: null },
     { flags: "--workload scan --nemesis partition,kill", found: null },
-    { flags: "--set reads=serializable --expect linearizable --nemesis partition", found: "stale reads" },
+    {
+      flags: "--set reads=serializable --expect linearizable --nemesis partition",
+      found: "stale reads",
+    },
     { flags: "--workload watch --nemesis partition,kill", found: null },
     { flags: "--workload lock --nemesis partition,kill,pause", found: null },
     {
@@ -56,7 +65,9 @@ export const etcd = defineKnownDatabase("etcd", {
     start: ({ name, host, port, dataDir, peers, isJoining = false }) => {
       const clientUrl = `http://${host}:${port}`;
       const peerUrl = peerUrlOf(host);
-      const members = [{ name, host }, ...peers].map((node) => `${node.name}=${peerUrlOf(node.host)}`);
+      const members = [{ name, host }, ...peers].map(
+        (node) => `${node.name}=${peerUrlOf(node.host)}`,
+      );
       const options = {
         name,
         "data-dir": `${dataDir}/etcd`,
@@ -79,7 +90,9 @@ export const etcd = defineKnownDatabase("etcd", {
     campaign: {
       failoverMs: 1.5 * Number(electionTimeout),
       // By default, it takes its first snapshot later than a trial can wait.
-      ...(Number(snapshotCount) < KEPT_ENTRIES && { writesUntilSnapshot: KEPT_ENTRIES + Number(snapshotCount) }),
+      ...(Number(snapshotCount) < KEPT_ENTRIES && {
+        writesUntilSnapshot: KEPT_ENTRIES + Number(snapshotCount),
+      }),
       nodes: MOSTLY_THREE,
       set: { "snapshot-count": [100, 100, 10, 100_000], "election-timeout": [200, 200, 200, 1000] },
       withFaults: ["power-failure"],
@@ -87,12 +100,18 @@ export const etcd = defineKnownDatabase("etcd", {
     leader: async (nodes) => (await findLeader(nodes))?.name ?? null,
     membership: {
       list: async (nodes) => {
-        const hosts = (await listMembers(nodes)).map(({ peerURLs: [url = ""] }) => new URL(url).hostname);
+        const hosts = (await listMembers(nodes)).map(
+          ({ peerURLs: [url = ""] }) => new URL(url).hostname,
+        );
         return nodes.filter(({ host }) => hosts.includes(host)).map(({ name }) => name);
       },
       remove: async ({ host }, members) => {
-        const member = (await listMembers(members)).find(({ peerURLs }) => peerURLs.includes(peerUrlOf(host)));
-        if (member !== undefined) await askLeader(members, "cluster/member/remove", { ID: member.ID });
+        const member = (await listMembers(members)).find(({ peerURLs }) =>
+          peerURLs.includes(peerUrlOf(host)),
+        );
+        if (member !== undefined) {
+          await askLeader(members, "cluster/member/remove", { ID: member.ID });
+        }
       },
       add: async ({ host }, members) =>
         void (await askLeader(members, "cluster/member/add", { peerURLs: [peerUrlOf(host)] })),
@@ -106,7 +125,8 @@ export const etcd = defineKnownDatabase("etcd", {
     maintain: compact,
     scans: true,
     promises: reads === "serializable" ? { registers: null, transactions: "serializable" } : {},
-    client: ({ host, port }) => createClient(`http://${host}:${port}/v3/`, reads === "serializable"),
+    client: ({ host, port }) =>
+      createClient(`http://${host}:${port}/v3/`, reads === "serializable"),
   }),
 });
 
@@ -117,13 +137,22 @@ interface Member {
   readonly peerURLs: readonly string[];
 }
 const listMembers = async (nodes: readonly NamedAddress[]): Promise<readonly Member[]> =>
-  ((await askLeader(nodes, "cluster/member/list", {})) as { readonly members: readonly Member[] }).members;
+  ((await askLeader(nodes, "cluster/member/list", {})) as { readonly members: readonly Member[] })
+    .members;
 
 /** Other nodes may not know the latest change of the members yet. */
-async function askLeader(nodes: readonly NamedAddress[], path: string, body: object): Promise<unknown> {
+async function askLeader(
+  nodes: readonly NamedAddress[],
+  path: string,
+  body: object,
+): Promise<unknown> {
   const leader = await findLeader(nodes);
   if (leader === null) throw new Error("no node leads");
-  return postJson(`http://${leader.host}:${leader.port}/v3/${path}`, body, AbortSignal.timeout(CHANGE_TIMEOUT_MS));
+  return postJson(
+    `http://${leader.host}:${leader.port}/v3/${path}`,
+    body,
+    AbortSignal.timeout(CHANGE_TIMEOUT_MS),
+  );
 }
 
 async function findLeader(nodes: readonly NamedAddress[]): Promise<NamedAddress | null> {
@@ -133,9 +162,16 @@ async function findLeader(nodes: readonly NamedAddress[]): Promise<NamedAddress 
 }
 
 /** Deletes old versions of all keys, and returns their space to the file system. */
-async function compact({ host, port }: { readonly host: string; readonly port: number }): Promise<string> {
+async function compact({
+  host,
+  port,
+}: {
+  readonly host: string;
+  readonly port: number;
+}): Promise<string> {
   const signal = AbortSignal.timeout(MAINTENANCE_TIMEOUT_MS);
-  const ask = (path: string, body = {}) => postJson(`http://${host}:${port}/v3/${path}`, body, signal);
+  const ask = (path: string, body = {}) =>
+    postJson(`http://${host}:${port}/v3/${path}`, body, signal);
   const before = (await ask("maintenance/status")) as Status;
   const { revision } = before.header;
   await ask("kv/compaction", { revision, physical: true });
@@ -145,9 +181,17 @@ async function compact({ host, port }: { readonly host: string; readonly port: n
 }
 
 /** The term in which the node leads; -1 if it does not lead or answer. */
-async function readLeadingTerm({ host, port }: { readonly host: string; readonly port: number }): Promise<number> {
+async function readLeadingTerm({
+  host,
+  port,
+}: {
+  readonly host: string;
+  readonly port: number;
+}): Promise<number> {
   const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
-  const status = await postJson(`http://${host}:${port}/v3/maintenance/status`, {}, signal).catch(() => null);
+  const status = await postJson(`http://${host}:${port}/v3/maintenance/status`, {}, signal).catch(
+    () => null,
+  );
   const { leader, header, raftTerm } = (status ?? {}) as Partial<Status>;
   return leader !== undefined && leader === header?.member_id ? Number(raftTerm) : -1;
 }
@@ -179,8 +223,14 @@ const decode = (text: string): string => Buffer.from(text, "base64").toString();
 // Written by this client.
 const valueOf = ({ value }: Entry): Json => JSON.parse(decode(value)) as Json;
 /** The keys that begin with the prefix. Those of kvtest are ASCII. */
-const rangeOf = (prefix: string) => ({ key: encode(prefix || "\0"), range_end: encode(`${prefix}\x7f`) });
-const put = (key: string, value: Json) => ({ key: encode(key), value: encode(JSON.stringify(value)) });
+const rangeOf = (prefix: string) => ({
+  key: encode(prefix || "\0"),
+  range_end: encode(`${prefix}\x7f`),
+});
+const put = (key: string, value: Json) => ({
+  key: encode(key),
+  value: encode(JSON.stringify(value)),
+});
 
 function createClient(url: string, serializable: boolean): DatabaseClient {
   const range = async (request: object, signal: AbortSignal): Promise<readonly Entry[]> =>
@@ -192,12 +242,24 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
       const [entry] = await range({ key: encode(key), serializable }, signal);
       return entry === undefined ? null : valueOf(entry);
     },
-    write: async (key, value, { signal }) => void (await postJson(`${url}kv/put`, put(key, value), signal)),
-    delete: async (key, { signal }) => void (await postJson(`${url}kv/deleterange`, { key: encode(key) }, signal)),
+    write: async (key, value, { signal }) =>
+      void (await postJson(`${url}kv/put`, put(key, value), signal)),
+    delete: async (key, { signal }) =>
+      void (await postJson(`${url}kv/deleterange`, { key: encode(key) }, signal)),
     cas: async (key, from, to, { signal }) => {
-      const isCurrent = { key: encode(key), target: "VALUE", result: "EQUAL", value: encode(JSON.stringify(from)) };
-      const { succeeded } = await txn({ compare: [isCurrent], success: [{ request_put: put(key, to) }] }, signal);
-      if (succeeded !== true) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      const isCurrent = {
+        key: encode(key),
+        target: "VALUE",
+        result: "EQUAL",
+        value: encode(JSON.stringify(from)),
+      };
+      const { succeeded } = await txn(
+        { compare: [isCurrent], success: [{ request_put: put(key, to) }] },
+        signal,
+      );
+      if (succeeded !== true) {
+        throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      }
     },
     // Reads all keys and ranges at one revision, and writes only if none of them has changed since.
     transact: async (steps, { signal }) => {
@@ -207,13 +269,20 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
       );
       const wanted = [...[...keys].map((key) => ({ key: encode(key) })), ...ranges];
       const reads = wanted.map((one) => ({ request_range: { ...one, serializable } }));
-      const { header, responses = [] } = await txn({ success: reads }, signal).catch((error: unknown) => {
-        throw new DefiniteError("unreachable", `nothing was written: ${String(error)}`);
-      });
-      const entries = new Map(
-        responses.flatMap((one) => one.response_range?.kvs ?? []).map((entry) => [decode(entry.key), entry]),
+      const { header, responses = [] } = await txn({ success: reads }, signal).catch(
+        (error: unknown) => {
+          throw new DefiniteError("unreachable", `nothing was written: ${String(error)}`);
+        },
       );
-      const { results, writes } = applySteps(steps, new Map([...entries].map(([key, entry]) => [key, valueOf(entry)])));
+      const entries = new Map(
+        responses
+          .flatMap((one) => one.response_range?.kvs ?? [])
+          .map((entry) => [decode(entry.key), entry]),
+      );
+      const { results, writes } = applySteps(
+        steps,
+        new Map([...entries].map(([key, entry]) => [key, valueOf(entry)])),
+      );
       if (writes.size === 0) return results;
       const compare = [
         ...[...new Set([...keys, ...entries.keys()])].map((key) => ({
@@ -223,24 +292,42 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
           mod_revision: entries.get(key)?.mod_revision ?? "0",
         })),
         // Finds inserts. A comparison of a range does not see the keys that were deleted.
-        ...ranges.map((one) => ({ ...one, target: "MOD", result: "LESS", mod_revision: Number(header.revision) + 1 })),
+        ...ranges.map((one) => ({
+          ...one,
+          target: "MOD",
+          result: "LESS",
+          mod_revision: Number(header.revision) + 1,
+        })),
       ];
       const success = [...writes].map(([key, value]) =>
-        value === null ? { request_delete_range: { key: encode(key) } } : { request_put: put(key, value) },
+        value === null
+          ? { request_delete_range: { key: encode(key) } }
+          : { request_put: put(key, value) },
       );
       const { succeeded } = await txn({ compare, success }, signal);
-      if (succeeded !== true) throw new DefiniteError("conflict", "another transaction changed a key");
+      if (succeeded !== true) {
+        throw new DefiniteError("conflict", "another transaction changed a key");
+      }
       return results;
     },
     dump: async ({ signal, prefix }) => {
       const all = { ...rangeOf(prefix), serializable: true };
-      return Object.fromEntries((await range(all, signal)).map((entry) => [decode(entry.key), valueOf(entry)]));
+      return Object.fromEntries(
+        (await range(all, signal)).map((entry) => [decode(entry.key), valueOf(entry)]),
+      );
     },
-    // As TryLock of etcd's own client: a key with a lease. The token is the revision that created it.
+    // As TryLock of etcd's own client: a key with a lease. The token is the revision that created
+    // it.
     acquireLock: async (name, { owner, leaseMs, signal }) => {
-      const granted = await postJson(`${url}lease/grant`, { TTL: Math.ceil(leaseMs / 1000) }, signal);
+      const granted = await postJson(
+        `${url}lease/grant`,
+        { TTL: Math.ceil(leaseMs / 1000) },
+        signal,
+      );
       const isFree = { key: encode(name), target: "CREATE", result: "EQUAL", create_revision: "0" };
-      const success = [{ request_put: { ...put(name, owner), lease: (granted as { readonly ID: string }).ID } }];
+      const success = [
+        { request_put: { ...put(name, owner), lease: (granted as { readonly ID: string }).ID } },
+      ];
       const { succeeded, header } = await txn({ compare: [isFree], success }, signal);
       if (succeeded !== true) throw new DefiniteError("mismatch", "the lock is held");
       return Number(header.revision);
@@ -264,12 +351,19 @@ interface WatchResponse {
 }
 
 /** The token is the revision of the last change. A response never has a part of a revision. */
-async function* watch(url: string, prefix: string, { after, signal }: WatchOptions): AsyncIterable<ChangeBatch> {
+async function* watch(
+  url: string,
+  prefix: string,
+  { after, signal }: WatchOptions,
+): AsyncIterable<ChangeBatch> {
   const request = { ...rangeOf(prefix), start_revision: after === null ? 0 : Number(after) + 1 };
-  for await (const line of splitMessages(await post(`${url}watch`, { create_request: request }, signal))) {
+  for await (const line of splitMessages(
+    await post(`${url}watch`, { create_request: request }, signal),
+  )) {
     const { result } = JSON.parse(line) as { readonly result?: WatchResponse };
-    if (result?.compact_revision !== undefined)
+    if (result?.compact_revision !== undefined) {
       throw new DefiniteError("compacted", `revisions before ${result.compact_revision} are gone`);
+    }
     if (result === undefined || result.canceled === true) throw new Error(line);
     const entries = (result.events ?? []).map(({ kv }) => kv);
     const changes = entries.map((entry) => ({ key: decode(entry.key), value: valueOf(entry) }));
@@ -278,7 +372,10 @@ async function* watch(url: string, prefix: string, { after, signal }: WatchOptio
   }
 }
 
-/** Before version 3.4, no newline separates the JSON objects of a stream. Keys and values have no braces, being in base64. */
+/**
+ * Before version 3.4, no newline separates the JSON objects of a stream. Keys and values have no
+ * braces, being in base64.
+ */
 async function* splitMessages(body: IncomingMessage): AsyncIterable<string> {
   let pending = "";
   let depth = 0;
@@ -296,21 +393,34 @@ async function* splitMessages(body: IncomingMessage): AsyncIterable<string> {
 const postJson = async (url: string, body: object, signal: AbortSignal): Promise<unknown> =>
   json(await post(url, body, signal));
 
-/** @throws DefiniteError if the node refuses the connection; after other errors the outcome is unknown */
+/**
+ * @throws DefiniteError if the node refuses the connection; after other errors the outcome is
+ * unknown
+ */
 async function post(url: string, body: object, signal: AbortSignal): Promise<IncomingMessage> {
   // With `fetch`, the client needs more processor time than the cluster.
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     startRequest(url, { method: "POST", signal }, resolve)
       .on("error", (error: NodeJS.ErrnoException) =>
-        reject(error.code === "ECONNREFUSED" ? new DefiniteError("unreachable", "connection refused") : error),
+        reject(
+          error.code === "ECONNREFUSED"
+            ? new DefiniteError("unreachable", "connection refused")
+            : error,
+        ),
       )
       .end(JSON.stringify(body));
   });
   const { statusCode, headers } = response;
   if (statusCode === 200) return response;
   const message = await readText(response);
-  // Before version 3.4 the gateway has another path. Errors of the gateway itself, such as for an unknown lease, are JSON.
-  if (statusCode === 404 && headers["content-type"]?.startsWith("text/plain") === true && url.includes("/v3/"))
+  // Before version 3.4 the gateway has another path. Errors of the gateway itself, such as for an
+  // unknown lease, are JSON.
+  if (
+    statusCode === 404 &&
+    headers["content-type"]?.startsWith("text/plain") === true &&
+    url.includes("/v3/")
+  ) {
     return post(url.replace("/v3/", "/v3alpha/"), body, signal);
+  }
   throw new Error(`HTTP ${statusCode} ${message.slice(0, 200)}`);
 }

@@ -6,7 +6,13 @@ import type { DatabaseDefinition } from "../definition.js";
 import { findProgram } from "../../cluster/installed-program.js";
 import { setting } from "../../option.js";
 import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
-import { FLUSH_LOG, formatServerOptions, MYSQL_DIALECT, openMysqlSession, queryOnce } from "./mysql-session.js";
+import {
+  FLUSH_LOG,
+  formatServerOptions,
+  MYSQL_DIALECT,
+  openMysqlSession,
+  queryOnce,
+} from "./mysql-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
 /** The node that creates the cluster. All other starts join it. */
@@ -15,7 +21,10 @@ const FOUNDER = "n1";
 const GALERA_PORTS = [4567, 4568, 4444];
 const LIBRARIES = ["/usr/lib/galera/libgalera_smm.so", "/usr/lib64/galera-4/libgalera_smm.so"];
 
-/** What the documentation promises: Galera certifies transactions, and each node has the isolation levels of InnoDB. */
+/**
+ * What the documentation promises: Galera certifies transactions, and each node has the isolation
+ * levels of InnoDB.
+ */
 const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
   "repeatable-read": "snapshot-isolation",
   "read-committed": "read-committed",
@@ -25,7 +34,11 @@ const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
 
 const SERVER_SETTINGS = {
   innodb_snapshot_isolation: setting("1: InnoDB detects lost updates", ["0", "1"]),
-  wsrep_sync_wait: setting("1, 15: reads wait until the node has all earlier writes", ["0", "1", "15"]),
+  wsrep_sync_wait: setting("1, 15: reads wait until the node has all earlier writes", [
+    "0",
+    "1",
+    "15",
+  ]),
   innodb_flush_log_at_trx_commit: FLUSH_LOG,
 } as const;
 
@@ -41,9 +54,15 @@ export const galera = defineKnownDatabase("galera", {
     ...SERVER_SETTINGS,
   },
   results: [
-    { flags: "--workload list-append --set innodb_snapshot_isolation=1 --nemesis partition", found: null },
+    {
+      flags: "--workload list-append --set innodb_snapshot_isolation=1 --nemesis partition",
+      found: null,
+    },
     { flags: "--set wsrep_sync_wait=15 --nemesis partition", found: null },
-    { flags: "--workload list-append", found: "lost updates, which InnoDB permits at repeatable read" },
+    {
+      flags: "--workload list-append",
+      found: "lost updates, which InnoDB permits at repeatable read",
+    },
     {
       flags: "--workload list-append --isolation serializable --expect serializable",
       found: "write skew: nodes are serializable only one by one",
@@ -81,7 +100,11 @@ export const galera = defineKnownDatabase("galera", {
     client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
     run: RUN_DEFAULTS,
     // After all nodes were down, an operator must choose the one that starts first.
-    campaign: { failoverMs: 6000, set: { suspect_timeout: [2, 2, 2, 5] }, withoutFaults: ["kill-all"] },
+    campaign: {
+      failoverMs: 6000,
+      set: { suspect_timeout: [2, 2, 2, 5] },
+      withoutFaults: ["kill-all"],
+    },
   }),
 });
 
@@ -106,7 +129,8 @@ function startScript(
     wsrep_node_name: name,
     wsrep_node_address: host,
     wsrep_sst_method: "rsync",
-    // Galera refuses keepalives that are further apart than a third of the timeout. A fifth is its default.
+    // Galera refuses keepalives that are further apart than a third of the timeout. A fifth is its
+    // default.
     wsrep_provider_options: `gcache.size=32M;evs.suspect_timeout=PT${suspectTimeout}S;evs.keepalive_period=PT${Number(suspectTimeout) / 5}S;evs.join_retrans_period=PT${Number(suspectTimeout) / 5}S`,
     ...server,
   };

@@ -1,6 +1,16 @@
-/** Registers, transactions and change streams on one member of a MongoDB replica set, through the official driver, the package `mongodb`. */
+/**
+ * Registers, transactions and change streams on one member of a MongoDB replica set, through the
+ * official driver, the package `mongodb`.
+ */
 
-import type { ClientSession, Document, MongoClient, ServerType, UpdateFilter, WriteConcernSettings } from "mongodb";
+import type {
+  ClientSession,
+  Document,
+  MongoClient,
+  ServerType,
+  UpdateFilter,
+  WriteConcernSettings,
+} from "mongodb";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { Address } from "../../core/endpoint.js";
@@ -40,8 +50,8 @@ interface Entry {
 export const rangeOf = (prefix: string) => ({ $gte: prefix, $lt: `${prefix}\x7f` });
 
 /**
- * A direct connection. A driver that knows the whole replica set would leave a deposed primary at once, and so miss what the
- * clients on its side of a partition see.
+ * A direct connection. A driver that knows the whole replica set would leave a deposed primary at
+ * once, and so miss what the clients on its side of a partition see.
  */
 export class MemberConnection {
   readonly client: MongoClient;
@@ -56,7 +66,10 @@ export class MemberConnection {
   }
 
   /** @throws DefiniteError("unreachable") */
-  static async open({ host, port }: Address, writeConcern?: WriteConcernSettings): Promise<MemberConnection> {
+  static async open(
+    { host, port }: Address,
+    writeConcern?: WriteConcernSettings,
+  ): Promise<MemberConnection> {
     // An optional package, loaded only when MongoDB is tested.
     const { MongoClient } = await import("mongodb");
     const client = new MongoClient(`mongodb://${host}:${port}`, {
@@ -94,8 +107,8 @@ export class MemberConnection {
 }
 
 /**
- * The clients of a member share a driver, whose pool gives each operation a connection. Otherwise every timeout would cost a new
- * driver, and on a busy machine that causes the next timeout.
+ * The clients of a member share a driver, whose pool gives each operation a connection. Otherwise
+ * every timeout would cost a new driver, and on a busy machine that causes the next timeout.
  */
 export function createMongoClients(concerns: Concerns): (at: Address) => DatabaseClient {
   const writeConcern = { ...concerns.writeConcern, wtimeoutMS: MAJORITY_TIMEOUT_MS };
@@ -134,8 +147,12 @@ function createOperations(
   /** On a direct connection the driver lets secondaries answer, whatever the read preference. */
   const connectTo = async (needsPrimary: boolean): Promise<MemberConnection> => {
     const member = await open();
-    if (member.type === "Unknown") throw new DefiniteError("unreachable", "the member does not answer");
-    if (needsPrimary && member.type !== "RSPrimary") throw new DefiniteError("not-leader", "the member is not primary");
+    if (member.type === "Unknown") {
+      throw new DefiniteError("unreachable", "the member does not answer");
+    }
+    if (needsPrimary && member.type !== "RSPrimary") {
+      throw new DefiniteError("not-leader", "the member is not primary");
+    }
     return member;
   };
   const read = async (keys: readonly string[]): Promise<ReadonlyMap<string, Json>> => {
@@ -146,36 +163,49 @@ function createOperations(
     return new Map(entries.map((entry) => [entry._id, entry.v]));
   };
   const update = async (filter: Document, value: Json, upsert: boolean) =>
-    (await connectTo(true)).data.updateOne(filter, setTo(value), { upsert }).catch(rethrowClassified);
+    (await connectTo(true)).data
+      .updateOne(filter, setTo(value), { upsert })
+      .catch(rethrowClassified);
   return {
     read: async (key) => (await read([key])).get(key) ?? null,
     write: async (key, value) => void (await update({ _id: key }, value, true)),
     cas: async (key, from, to) => {
       const { matchedCount } = await update({ _id: key, v: from }, to, false);
-      if (matchedCount === 0) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      if (matchedCount === 0) {
+        throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      }
     },
     transact: async (steps, { signal }) => {
       // Secondaries have no transactions.
-      if (!readsFromPrimary && isReadOnlyTxn(steps))
+      if (!readsFromPrimary && isReadOnlyTxn(steps)) {
         return applySteps(steps, await read(steps.map(([, key]) => key))).results;
+      }
       const member = await connectTo(true);
       // Ending a session aborts its open transaction.
       return member.client.withSession(async (session) => {
         const level = readConcern === "linearizable" ? "snapshot" : readConcern;
         session.startTransaction({ readConcern: { level } });
-        const results = await runSteps(steps, accessIn(session, member, signal)).catch((error: unknown) => {
-          if (error instanceof DefiniteError) throw error;
-          throw new DefiniteError(classify(error) ?? "unreachable", `not committed: ${errorMessage(error)}`);
-        });
-        // The driver repeats a commit once after some errors, which cannot be turned off. That applies nothing twice, but the
-        // error may be that of the second attempt, and says nothing about the first.
+        const results = await runSteps(steps, accessIn(session, member, signal)).catch(
+          (error: unknown) => {
+            if (error instanceof DefiniteError) throw error;
+            throw new DefiniteError(
+              classify(error) ?? "unreachable",
+              `not committed: ${errorMessage(error)}`,
+            );
+          },
+        );
+        // The driver repeats a commit once after some errors, which cannot be turned off. That
+        // applies nothing twice, but the error may be that of the second attempt, and says nothing
+        // about the first.
         await session.commitTransaction();
         return results;
       });
     },
     dump: async ({ prefix }) => {
       const { data } = await connectTo(false);
-      const entries = await data.find({ _id: rangeOf(prefix) }, { readConcern: { level: "local" } }).toArray();
+      const entries = await data
+        .find({ _id: rangeOf(prefix) }, { readConcern: { level: "local" } })
+        .toArray();
       return Object.fromEntries(entries.map(({ _id, v }) => [_id, v]));
     },
     async *watch(prefix, options) {
@@ -202,7 +232,8 @@ async function* streamChanges(
   { after, signal }: WatchOptions,
 ): AsyncIterable<ChangeBatch> {
   const session = client.startSession();
-  const run = (command: Document) => client.db(DATABASE).command(command, { session, promoteLongs: false });
+  const run = (command: Document) =>
+    client.db(DATABASE).command(command, { session, promoteLongs: false });
   const fetchBatch = async (command: Document) =>
     (await run(command).catch(rethrowClassified))["cursor"] as ChangeCursor;
   const pipeline = [
@@ -214,20 +245,30 @@ async function* streamChanges(
     cursor = await fetchBatch({ aggregate: COLLECTION, pipeline, cursor: { batchSize: 0 } });
     yield { changes: [], token: after ?? cursor.postBatchResumeToken["_data"] };
     while (!signal.aborted) {
-      cursor = await fetchBatch({ getMore: cursor.id, collection: COLLECTION, maxTimeMS: AWAIT_CHANGES_MS });
-      const changes = (cursor.nextBatch ?? []).map(({ documentKey, fullDocument, updateDescription }) => ({
-        key: documentKey._id,
-        value: (fullDocument ?? updateDescription?.updatedFields)?.v ?? null,
-      }));
+      cursor = await fetchBatch({
+        getMore: cursor.id,
+        collection: COLLECTION,
+        maxTimeMS: AWAIT_CHANGES_MS,
+      });
+      const changes = (cursor.nextBatch ?? []).map(
+        ({ documentKey, fullDocument, updateDescription }) => ({
+          key: documentKey._id,
+          value: (fullDocument ?? updateDescription?.updatedFields)?.v ?? null,
+        }),
+      );
       yield { changes, token: cursor.postBatchResumeToken["_data"] };
     }
   } finally {
-    const killed = cursor === null ? Promise.resolve() : run({ killCursors: COLLECTION, cursors: [cursor.id] });
+    const killed =
+      cursor === null ? Promise.resolve() : run({ killCursors: COLLECTION, cursors: [cursor.id] });
     killed.finally(() => void session.endSession().catch(() => undefined)).catch(() => undefined);
   }
 }
 
-/** Without the counter, a deposed primary would acknowledge a write of the value that it has, as there is nothing to replicate. */
+/**
+ * Without the counter, a deposed primary would acknowledge a write of the value that it has, as
+ * there is nothing to replicate.
+ */
 const setTo = (v: Json): UpdateFilter<Entry> => ({ $set: { v }, $inc: { n: 1 } });
 
 /** After a timeout the transaction ends at its next step, so that it does not block the keys. */
@@ -251,7 +292,10 @@ function rethrowClassified(error: unknown): never {
   throw name === null ? error : new DefiniteError(name, errorMessage(error));
 }
 
-/** What an error of the driver means for a command that was sent at most once; null: the outcome is unknown. */
+/**
+ * What an error of the driver means for a command that was sent at most once; null: the outcome is
+ * unknown.
+ */
 export function classify(error: unknown): DefiniteErrorName | null {
   const { name, code } = error as { readonly name?: string; readonly code?: unknown };
   if (name === "MongoServerSelectionError") return "unreachable";
@@ -259,7 +303,10 @@ export function classify(error: unknown): DefiniteErrorName | null {
   return name === "MongoServerError" ? (ERRORS.get(code) ?? null) : null;
 }
 
-/** Codes with which the server refuses a command. Not those that interrupt one, such as InterruptedDueToReplStateChange. */
+/**
+ * Codes with which the server refuses a command. Not those that interrupt one, such as
+ * InterruptedDueToReplStateChange.
+ */
 const ERRORS: ReadonlyMap<unknown, DefiniteErrorName> = new Map([
   // NotWritablePrimary, NotPrimaryNoSecondaryOk, NotPrimaryOrSecondary
   [10_107, "not-leader"],

@@ -21,7 +21,10 @@ const VOTERS_MAX = 7;
 const ROLE_TIMEOUT_MS = 1_000;
 const FAILOVER = '--faults "at 3s isolate leader for 8s" --time-limit 13';
 
-/** What the documentation promises for transactions that are committed with w=majority, by read concern. */
+/**
+ * What the documentation promises for transactions that are committed with w=majority, by read
+ * concern.
+ */
 const PROMISED_ISOLATION: { readonly [readConcern: string]: string } = {
   linearizable: "snapshot-isolation",
   majority: "read-committed",
@@ -43,18 +46,37 @@ export const mongodb = defineKnownDatabase("mongodb", {
     ]),
     syncdelay: setting("seconds between checkpoints", ["60", "1"]),
     // MongoDB's own default is 10 s, which is longer than most faults.
-    electionTimeoutMillis: setting("ms without a heartbeat until an election; four heartbeats", ["2000", "1000"]),
+    electionTimeoutMillis: setting("ms without a heartbeat until an election; four heartbeats", [
+      "2000",
+      "1000",
+    ]),
   },
   results: [
     { flags: "--nemesis partition,kill --nemesis-interval 12 --time-limit 30", found: null },
     { flags: '--trials "all nodes killed"', found: null },
     { flags: `--workload list-append ${FAILOVER}`, found: null },
     { flags: `--workload watch ${FAILOVER}`, found: null },
-    { flags: `--set w=1 --expect linearizable ${FAILOVER}`, found: "acknowledged writes are lost at a failover" },
-    { flags: `--set readConcern=local,readPreference=nearest --expect linearizable ${FAILOVER}`, found: "stale reads" },
-    { flags: "--workload list-append --expect serializable", found: "write skew, which snapshot isolation permits" },
+    {
+      flags: `--set w=1 --expect linearizable ${FAILOVER}`,
+      found: "acknowledged writes are lost at a failover",
+    },
+    {
+      flags: `--set readConcern=local,readPreference=nearest --expect linearizable ${FAILOVER}`,
+      found: "stale reads",
+    },
+    {
+      flags: "--workload list-append --expect serializable",
+      found: "write skew, which snapshot isolation permits",
+    },
   ],
-  define: ({ w, j, readConcern, readPreference, syncdelay, electionTimeoutMillis }): DatabaseDefinition => {
+  define: ({
+    w,
+    j,
+    readConcern,
+    readPreference,
+    syncdelay,
+    electionTimeoutMillis,
+  }): DatabaseDefinition => {
     const isDurable = w === "majority";
     const concerns: Concerns = {
       writeConcern: { w: isDurable ? w : Number(w), ...(j === "true" && { journal: true }) },
@@ -80,10 +102,12 @@ export const mongodb = defineKnownDatabase("mongodb", {
       maintain: compact,
       writeNodes: "leader",
       ...(concerns.readsFromPrimary && { clientNodes: "leader" }),
-      // Other writes can be rolled back after an election, which a busy machine causes without any fault.
+      // Other writes can be rolled back after an election, which a busy machine causes without any
+      // fault.
       promises: {
         registers: isDurable && readConcern === "linearizable" ? "linearizable" : null,
-        transactions: isDurable && concerns.readsFromPrimary ? (PROMISED_ISOLATION[readConcern] ?? null) : null,
+        transactions:
+          isDurable && concerns.readsFromPrimary ? (PROMISED_ISOLATION[readConcern] ?? null) : null,
         watch: isDurable,
         underFaults: isDurable,
       },
@@ -115,7 +139,8 @@ function startMember({ host, port, dataDir }: NodeSpec, syncdelay: string): Laun
     diagnosticDataCollectionEnabled: false,
     // The transaction of a client that has gone blocks its keys, by default for a minute.
     transactionLifetimeLimitSeconds: 3,
-    // Otherwise a secondary keeps waiting for a primary that is cut off, and the new one has no majority for its writes.
+    // Otherwise a secondary keeps waiting for a primary that is cut off, and the new one has no
+    // majority for its writes.
     oplogFetcherSteadyStateMaxFetcherRestarts: 0,
   };
   const args = [
@@ -135,7 +160,10 @@ function startMember({ host, port, dataDir }: NodeSpec, syncdelay: string): Laun
   return runScript(dataDir, script.join("\n"));
 }
 
-async function withMember<T>(at: Address, ask: (member: MemberConnection) => Promise<T>): Promise<T> {
+async function withMember<T>(
+  at: Address,
+  ask: (member: MemberConnection) => Promise<T>,
+): Promise<T> {
   const member = await MemberConnection.open(at);
   return ask(member).finally(() => member.close());
 }
@@ -157,19 +185,28 @@ interface Role {
 const readRole = (at: Address): Promise<Role | null> =>
   withMember(
     at,
-    ({ client }) => client.db("admin").command({ isMaster: 1 }, { timeoutMS: ROLE_TIMEOUT_MS }) as Promise<Role>,
+    ({ client }) =>
+      client.db("admin").command({ isMaster: 1 }, { timeoutMS: ROLE_TIMEOUT_MS }) as Promise<Role>,
   ).catch(() => null);
 
 /** Of two primaries, the later one. */
 async function findPrimary(nodes: readonly NamedAddress[]): Promise<NamedAddress | null> {
   const roles = await Promise.all(nodes.map(readRole));
-  const terms = roles.map((role) => (role?.ismaster === true ? (role.electionId?.toHexString() ?? "") : ""));
+  const terms = roles.map((role) =>
+    role?.ismaster === true ? (role.electionId?.toHexString() ?? "") : "",
+  );
   const latest = terms.toSorted().at(-1) ?? "";
   return latest === "" ? null : nodes[terms.indexOf(latest)]!;
 }
 
-/** Initiates the set if no member has a configuration. Resolves with whether it has one primary, and otherwise secondaries. */
-async function formReplicaSet(nodes: readonly NamedAddress[], electionTimeoutMillis: number): Promise<boolean> {
+/**
+ * Initiates the set if no member has a configuration. Resolves with whether it has one primary, and
+ * otherwise secondaries.
+ */
+async function formReplicaSet(
+  nodes: readonly NamedAddress[],
+  electionTimeoutMillis: number,
+): Promise<boolean> {
   const roles = await Promise.all(nodes.map(readRole));
   if (roles.every((role) => role?.isreplicaset === true)) {
     const members = nodes.map(({ host, port }, _id) => ({
@@ -184,7 +221,8 @@ async function formReplicaSet(nodes: readonly NamedAddress[], electionTimeoutMil
     };
     await runCommand(nodes[0]!, "admin", { replSetInitiate: { _id: "kvtest", members, settings } });
   }
-  const count = (field: keyof Role): number => roles.filter((role) => role?.[field] === true).length;
+  const count = (field: keyof Role): number =>
+    roles.filter((role) => role?.[field] === true).length;
   return count("ismaster") === 1 && count("secondary") === nodes.length - 1;
 }
 

@@ -13,7 +13,9 @@ export const DATABASE = "test";
 export const FLUSH_LOG = setting("0: commits are acknowledged before they are on disk", ["1", "0"]);
 
 /** For sh, which expands the variables in them. */
-export const formatServerOptions = (options: { readonly [option: string]: string | number }): string =>
+export const formatServerOptions = (options: {
+  readonly [option: string]: string | number;
+}): string =>
   Object.entries(options)
     .map(([option, value]) => `--${option}="${value}"`)
     .join(" ");
@@ -24,16 +26,25 @@ export async function queryOnce(at: Address, statement: string) {
   return (await session.query(statement).finally(() => session.close())).rows;
 }
 
-/** @param isolation default: that of the server. @throws DefiniteError if the server cannot be reached */
-export async function openMysqlSession({ host, port }: Address, isolation?: string): Promise<SqlSession> {
+/**
+ * @param isolation default: that of the server.
+ * @throws DefiniteError if the server cannot be reached
+ */
+export async function openMysqlSession(
+  { host, port }: Address,
+  isolation?: string,
+): Promise<SqlSession> {
   // An optional package, loaded only when MySQL or MariaDB is tested.
   const { createConnection } = await import("mysql2/promise");
   let session: MysqlSession | null = null;
   try {
     const options = { host, port, user: "root", database: DATABASE, connectTimeout: 5_000 };
     session = new MysqlSession(await createConnection(options));
-    if (isolation !== undefined)
-      await session.query(`set session transaction isolation level ${isolation.replaceAll("-", " ")}`);
+    if (isolation !== undefined) {
+      await session.query(
+        `set session transaction isolation level ${isolation.replaceAll("-", " ")}`,
+      );
+    }
     return session;
   } catch (error) {
     session?.close();
@@ -54,7 +65,9 @@ class MysqlSession implements SqlSession {
 
   async query(statement: string, ...values: readonly string[]) {
     const [result] = await this.#connection.query(statement, [...values]);
-    if (Array.isArray(result)) return { rows: result as { [column: string]: unknown }[], changed: 0 };
+    if (Array.isArray(result)) {
+      return { rows: result as { [column: string]: unknown }[], changed: 0 };
+    }
     return { rows: [], changed: (result as ResultSetHeader).affectedRows };
   }
 

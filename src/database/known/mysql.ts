@@ -17,8 +17,9 @@ import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 const PRIMARY = "n1";
 
 /**
- * At repeatable read, reads use a snapshot, but writes change the latest version of a row, which the transaction then sees.
- * That is not even monotonic atomic view (Kingsbury and Alvaro, "MySQL 8.0.34", Jepsen 2023).
+ * At repeatable read, reads use a snapshot, but writes change the latest version of a row, which
+ * the transaction then sees. That is not even monotonic atomic view (Kingsbury and Alvaro, "MySQL
+ * 8.0.34", Jepsen 2023).
  */
 const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
   serializable: "serializable",
@@ -36,10 +37,10 @@ export const mysql = defineKnownDatabase("mysql", {
       "read-committed",
       "read-uncommitted",
     ]),
-    replication: setting("semi-sync: commits wait until a replica has received them, however long that takes", [
-      "async",
-      "semi-sync",
-    ]),
+    replication: setting(
+      "semi-sync: commits wait until a replica has received them, however long that takes",
+      ["async", "semi-sync"],
+    ),
     reads: setting("any: clients read from the replicas too", ["primary", "any"]),
     innodb_flush_log_at_trx_commit: FLUSH_LOG,
     max_binlog_size: setting("size at which the binary log continues in a new file", ["1G", "16K"]),
@@ -49,7 +50,8 @@ export const mysql = defineKnownDatabase("mysql", {
     { flags: "--nodes 2 --set replication=semi-sync --nemesis partition,kill", found: null },
     { flags: "--nodes 1 --workload list-append --isolation repeatable-read", found: null },
     {
-      flags: "--nodes 1 --workload list-append --isolation repeatable-read --expect repeatable-read",
+      flags:
+        "--nodes 1 --workload list-append --isolation repeatable-read --expect repeatable-read",
       found: "lost updates, write skew, and reads that do not repeat",
     },
     { flags: "--nodes 1 --workload scan", found: null },
@@ -100,7 +102,10 @@ export const mysql = defineKnownDatabase("mysql", {
   },
 });
 
-/** They make a server small and quick to start. Versions that do not know an option with `loose` ignore it. */
+/**
+ * They make a server small and quick to start. Versions that do not know an option with `loose`
+ * ignore it.
+ */
 const SMALL_SERVER = {
   performance_schema: 0,
   innodb_buffer_pool_size: "32M",
@@ -112,7 +117,10 @@ const SMALL_SERVER = {
 };
 
 /** Creates the data directory at the first start. */
-function startScript({ name, index, host, port, peers }: NodeSpec, settings: { readonly [name: string]: string }) {
+function startScript(
+  { name, index, host, port, peers }: NodeSpec,
+  settings: { readonly [name: string]: string },
+) {
   const primary = name === PRIMARY ? undefined : peers.find((peer) => peer.name === PRIMARY);
   const role = primary === undefined ? "${source}" : "${replica}";
   const semiSync = {
@@ -166,7 +174,12 @@ function startScript({ name, index, host, port, peers }: NodeSpec, settings: { r
           "start $replica",
         ]),
   ];
-  const create = { ...SMALL_SERVER, datadir: "$PWD/new", tmpdir: "$PWD", innodb_flush_method: "nosync" };
+  const create = {
+    ...SMALL_SERVER,
+    datadir: "$PWD/new",
+    tmpdir: "$PWD",
+    innodb_flush_method: "nosync",
+  };
   return [
     // Version 8.0.26 has renamed these, and 8.4 has removed the old names.
     'case "$(mysqld --version)" in',
@@ -185,5 +198,8 @@ function startScript({ name, index, host, port, peers }: NodeSpec, settings: { r
 /** Whether the primary sends its log to all other nodes. */
 async function isReplicating([primary, ...replicas]: readonly NamedAddress[]): Promise<boolean> {
   const threads = await queryOnce(primary!, "show processlist");
-  return threads.filter((thread) => String(thread["Command"]).startsWith("Binlog Dump")).length >= replicas.length;
+  return (
+    threads.filter((thread) => String(thread["Command"]).startsWith("Binlog Dump")).length >=
+    replicas.length
+  );
 }

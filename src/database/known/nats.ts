@@ -7,7 +7,12 @@ import { replaceFile } from "../../../nemesis/host/files.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
-import { type DatabaseClient, DefiniteError, type LogEntry, type NamedAddress } from "../definition.js";
+import {
+  type DatabaseClient,
+  DefiniteError,
+  type LogEntry,
+  type NamedAddress,
+} from "../definition.js";
 import { setting } from "../../option.js";
 import { MOSTLY_THREE, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
@@ -20,11 +25,10 @@ const REQUEST_TIMEOUT_MS = 2_000;
 /** nats as kvtest starts it. Call it with its settings. */
 export const nats = defineKnownDatabase("nats", {
   settings: {
-    reads: setting("sync: after a write to another key; leader: also one that is cut off; direct: any replica", [
-      "sync",
-      "leader",
-      "direct",
-    ]),
+    reads: setting(
+      "sync: after a write to another key; leader: also one that is cut off; direct: any replica",
+      ["sync", "leader", "direct"],
+    ),
   },
   results: [
     { flags: "--set workload.cas=off --nemesis partition,kill", found: null },
@@ -60,8 +64,11 @@ export const nats = defineKnownDatabase("nats", {
     formed: (nodes) => isReplicated(nodes, reads === "direct"),
     readyWithinMs: 60_000,
     leader: async (nodes) =>
-      nodes.length === 1 ? nodes[0]!.name : ((await withConnection(nodes, readStreamState)).leader ?? null),
-    cleanUp: (node, prefix) => withConnection([node], (connection) => removeKeys(connection, prefix)),
+      nodes.length === 1
+        ? nodes[0]!.name
+        : ((await withConnection(nodes, readStreamState)).leader ?? null),
+    cleanUp: (node, prefix) =>
+      withConnection([node], (connection) => removeKeys(connection, prefix)),
     // Only writes are documented as linearizable.
     promises: reads === "sync" ? {} : { registers: null },
     client: (at) => createClient(at, reads),
@@ -139,7 +146,10 @@ async function readStreamState(connection: NatsConnection): Promise<StreamState>
   return (await manager.streams.info(STREAM)).cluster ?? {};
 }
 
-/** Creates the bucket, which is possible once the servers have elected a leader, and waits for its replicas. */
+/**
+ * Creates the bucket, which is possible once the servers have elected a leader, and waits for its
+ * replicas.
+ */
 async function isReplicated(nodes: readonly NamedAddress[], direct: boolean): Promise<boolean> {
   const { leader, replicas = [] } = await withConnection(nodes, async (connection) => {
     const options = { replicas: nodes.length, history: 1, allow_direct: direct };
@@ -147,14 +157,20 @@ async function isReplicated(nodes: readonly NamedAddress[], direct: boolean): Pr
     return readStreamState(connection);
   });
   if (nodes.length === 1) return true;
-  return leader !== undefined && replicas.length === nodes.length - 1 && replicas.every(({ current }) => current);
+  return (
+    leader !== undefined &&
+    replicas.length === nodes.length - 1 &&
+    replicas.every(({ current }) => current)
+  );
 }
 
 /** Deletes the bucket too, unless it has keys of another run. */
 async function removeKeys(connection: NatsConnection, prefix: string): Promise<void> {
   const { streams } = await connection.jetstreamManager({ timeout: REQUEST_TIMEOUT_MS });
   const { subjects = {} } = (await streams.info(STREAM, { subjects_filter: ">" })).state;
-  const own = Object.keys(subjects).filter((subject) => subject.startsWith(`$KV.${BUCKET}.${prefix}`));
+  const own = Object.keys(subjects).filter((subject) =>
+    subject.startsWith(`$KV.${BUCKET}.${prefix}`),
+  );
   if (own.length === Object.keys(subjects).length) await streams.delete(STREAM);
   else for (const filter of own) await streams.purge(STREAM, { filter });
 }
@@ -191,17 +207,29 @@ class BucketConnection {
     }
   }
 
-  /** Logs share the stream of the bucket, and so its leader. It keeps one message per subject, so each gets its own. */
+  /**
+   * Logs share the stream of the bucket, and so its leader. It keeps one message per subject, so
+   * each gets its own.
+   */
   async append(log: string, message: Json): Promise<number> {
     const jetstream = this.#connection.jetstream({ timeout: REQUEST_TIMEOUT_MS });
-    return (await jetstream.publish(`$KV.${BUCKET}.${log}.${randomUUID()}`, JSON.stringify(message))).seq;
+    return (
+      await jetstream.publish(`$KV.${BUCKET}.${log}.${randomUUID()}`, JSON.stringify(message))
+    ).seq;
   }
 
   /** The first message of the log from this sequence number on, as the leader has it. */
   async readNext(log: string, from: number): Promise<LogEntry | null> {
-    const request = JSON.stringify({ seq: Math.max(from, 1), next_by_subj: `$KV.${BUCKET}.${log}.*` });
+    const request = JSON.stringify({
+      seq: Math.max(from, 1),
+      next_by_subj: `$KV.${BUCKET}.${log}.*`,
+    });
     const options = { timeout: REQUEST_TIMEOUT_MS };
-    const reply = await this.#connection.request(`$JS.API.STREAM.MSG.GET.${STREAM}`, request, options);
+    const reply = await this.#connection.request(
+      `$JS.API.STREAM.MSG.GET.${STREAM}`,
+      request,
+      options,
+    );
     const { message, error } = reply.json<MessageReply>();
     if (error?.err_code === NO_MESSAGE) return null;
     if (message === undefined) throw new Error(error?.description);
@@ -220,20 +248,27 @@ class BucketConnection {
 
 function createClient(at: Address, reads: string): DatabaseClient {
   const connection = new ReusedConnection(() => BucketConnection.open(at, reads === "direct"));
-  const read = async (key: string): Promise<{ readonly value: Json; readonly revision: number }> => {
+  const read = async (
+    key: string,
+  ): Promise<{ readonly value: Json; readonly revision: number }> => {
     const { bucket } = await connection.get();
     // A leader that is cut off answers reads for up to 20 s, but cannot acknowledge a write.
     if (reads === "sync") await bucket.put(`${key}-sync`, "null");
     const entry = await bucket.get(key);
     // Written by this client.
-    return entry === null ? { value: null, revision: 0 } : { value: entry.json<Json>(), revision: entry.revision };
+    return entry === null
+      ? { value: null, revision: 0 }
+      : { value: entry.json<Json>(), revision: entry.revision };
   };
   return {
     read: async (key) => (await read(key)).value,
-    write: async (key, value) => void (await (await connection.get()).bucket.put(key, JSON.stringify(value))),
+    write: async (key, value) =>
+      void (await (await connection.get()).bucket.put(key, JSON.stringify(value))),
     cas: async (key, from, to) => {
       const { value, revision } = await read(key);
-      if (value !== from) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      if (value !== from) {
+        throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      }
       try {
         await (await connection.get()).bucket.update(key, JSON.stringify(to), revision);
       } catch (error) {

@@ -1,4 +1,7 @@
-/** PostgreSQL with Patroni: each node runs a member of etcd, Patroni, and the server that Patroni manages. */
+/**
+ * PostgreSQL with Patroni: each node runs a member of etcd, Patroni, and the server that Patroni
+ * manages.
+ */
 
 import { join } from "node:path";
 import { replaceFile } from "../../../nemesis/host/files.js";
@@ -16,17 +19,24 @@ const ETCD_PORT = 2379;
 const ETCD_PEER_PORT = 2380;
 const REQUEST_TIMEOUT_MS = 1_000;
 /** A failover begins after `ttl` (20 s). */
-const LONG_PARTITION = '--workload list-append --faults "at 3s isolate leader for 27s" --time-limit 35';
+const LONG_PARTITION =
+  '--workload list-append --faults "at 3s isolate leader for 27s" --time-limit 35';
 
 /** patroni as kvtest starts it. Call it with its settings. */
 export const patroni = defineKnownDatabase("patroni", {
   settings: {
     isolation: ISOLATION,
-    synchronous_mode: setting("true: commits wait for a replica, which then may become primary", ["false", "true"]),
+    synchronous_mode: setting("true: commits wait for a replica, which then may become primary", [
+      "false",
+      "true",
+    ]),
   },
   results: [
     { flags: `--set synchronous_mode=true ${LONG_PARTITION}`, found: null },
-    { flags: `--expect serializable ${LONG_PARTITION}`, found: "committed transactions are lost at a failover" },
+    {
+      flags: `--expect serializable ${LONG_PARTITION}`,
+      found: "committed transactions are lost at a failover",
+    },
   ],
   define: ({ isolation, ...settings }): DatabaseDefinition => ({
     name: "patroni",
@@ -51,7 +61,10 @@ export const patroni = defineKnownDatabase("patroni", {
     maintain: (node) => vacuum(node, openPostgresSession),
     // Without synchronous_mode a failover may lose the latest commits.
     clientNodes: "leader",
-    promises: { ...promisesOf({ isolation }), underFaults: settings["synchronous_mode"] === "true" },
+    promises: {
+      ...promisesOf({ isolation }),
+      underFaults: settings["synchronous_mode"] === "true",
+    },
     client: ({ host, port }) =>
       createSqlClient(
         () => openPostgresSession({ host, port, isolation, onlyPrimary: true }),
@@ -75,7 +88,9 @@ function startNode(node: NodeSpec, settings: { readonly [name: string]: string }
     "advertise-client-urls": `http://${host}:${ETCD_PORT}`,
     "listen-peer-urls": `http://${host}:${ETCD_PEER_PORT}`,
     "initial-advertise-peer-urls": `http://${host}:${ETCD_PEER_PORT}`,
-    "initial-cluster": nodes.map((member) => `${member.name}=http://${member.host}:${ETCD_PEER_PORT}`).join(","),
+    "initial-cluster": nodes
+      .map((member) => `${member.name}=http://${member.host}:${ETCD_PEER_PORT}`)
+      .join(","),
   };
   const user = { username: LOGIN };
   const config = {

@@ -27,7 +27,14 @@ export async function openPostgresSession(options: SessionOptions): Promise<SqlS
   const { host, port, password } = options;
   // An optional package, loaded only when PostgreSQL is tested.
   const { default: pg } = await import("pg");
-  const client = new pg.Client({ host, port, user: LOGIN, password, database: USER, connectionTimeoutMillis: 5_000 });
+  const client = new pg.Client({
+    host,
+    port,
+    user: LOGIN,
+    password,
+    database: USER,
+    connectionTimeoutMillis: 5_000,
+  });
   const session = new PostgresSession(client, options);
   try {
     await client.connect();
@@ -57,20 +64,31 @@ class PostgresSession implements SqlSession {
     if (!this.#isConfigured) await this.#configure();
     let n = 0;
     const text = statement.replaceAll("?", () => `$${++n}`);
-    const { rows, rowCount }: QueryResult<Record<string, unknown>> = await this.#client.query(text, [...values]);
+    const { rows, rowCount }: QueryResult<Record<string, unknown>> = await this.#client.query(
+      text,
+      [...values],
+    );
     return { rows, changed: rowCount ?? 0 };
   }
 
-  /** A refused session can be used once the server is promoted. A primary that is demoted closes its connections. */
+  /**
+   * A refused session can be used once the server is promoted. A primary that is demoted closes its
+   * connections.
+   */
   async #configure(): Promise<void> {
     const { isolation, onlyPrimary = false } = this.#options;
-    const { rows } = await this.#client.query<{ replica: boolean }>("select pg_is_in_recovery() as replica");
+    const { rows } = await this.#client.query<{ replica: boolean }>(
+      "select pg_is_in_recovery() as replica",
+    );
     const isReplica = rows[0]?.replica === true;
     if (isReplica && onlyPrimary) throw new DefiniteError("not-leader", "the server is a replica");
     // Replicas do not support serializable transactions.
     const level = isReplica ? "repeatable read" : isolation?.replaceAll("-", " ");
-    if (level !== undefined)
-      await this.#client.query(`set session characteristics as transaction isolation level ${level}`);
+    if (level !== undefined) {
+      await this.#client.query(
+        `set session characteristics as transaction isolation level ${level}`,
+      );
+    }
     this.#isConfigured = true;
   }
 
@@ -78,7 +96,9 @@ class PostgresSession implements SqlSession {
     this.usable = false;
     this.#client.end().catch(() => undefined);
     // Without waiting for the server, which may be cut off.
-    (this.#client as unknown as { readonly connection: { readonly stream: Duplex } }).connection.stream.destroy();
+    (
+      this.#client as unknown as { readonly connection: { readonly stream: Duplex } }
+    ).connection.stream.destroy();
   }
 }
 

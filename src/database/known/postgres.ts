@@ -6,7 +6,13 @@ import { quoteArgument } from "../../core/quote-argument.js";
 import type { DatabaseDefinition, NamedAddress, Promises } from "../definition.js";
 import { findProgram } from "../../cluster/installed-program.js";
 import { setting } from "../../option.js";
-import { MOSTLY_THREE, Password, RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import {
+  MOSTLY_THREE,
+  Password,
+  RUN_DEFAULTS,
+  runScript,
+  defineKnownDatabase,
+} from "./built-in.js";
 import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows, type SqlSession, TABLE } from "./sql-client.js";
 
@@ -25,7 +31,12 @@ const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
   "read-committed": "read-committed",
 };
 
-export const promisesOf = ({ isolation = "", reads }: { readonly [name: string]: string }): Promises => ({
+export const promisesOf = ({
+  isolation = "",
+  reads,
+}: {
+  readonly [name: string]: string;
+}): Promises => ({
   transactions: PROMISED_ISOLATION[isolation] ?? null,
   ...(reads === "any" ? { registers: null } : {}),
 });
@@ -35,13 +46,20 @@ export const postgres = defineKnownDatabase("postgres", {
   settings: {
     isolation: ISOLATION,
     reads: setting("any: clients use the replicas too, which refuse writes", ["primary", "any"]),
-    synchronous_commit: setting("off: commits are acknowledged up to 10 s before they are on disk", ["on", "off"]),
-    deadlock_timeout: setting("how long a transaction waits before it looks for a deadlock", ["1s", "10ms"]),
+    synchronous_commit: setting(
+      "off: commits are acknowledged up to 10 s before they are on disk",
+      ["on", "off"],
+    ),
+    deadlock_timeout: setting("how long a transaction waits before it looks for a deadlock", [
+      "1s",
+      "10ms",
+    ]),
   },
   results: [
     { flags: "--nodes 1 --workload list-append --nemesis kill", found: null },
     {
-      flags: '--nodes 1 --set synchronous_commit=off --expect linearizable --faults "at 4s kill n1 for 1s"',
+      flags:
+        '--nodes 1 --set synchronous_commit=off --expect linearizable --faults "at 4s kill n1 for 1s"',
       found: "acknowledged commits are lost",
     },
     { flags: "--set reads=any --expect linearizable", found: "stale reads" },
@@ -59,7 +77,8 @@ export const postgres = defineKnownDatabase("postgres", {
   define: (settings): DatabaseDefinition => {
     const { isolation, reads, synchronous_commit: synchronousCommit, deadlock_timeout } = settings;
     const password = new Password();
-    const open: OpenSession = ({ host, port }) => openPostgresSession({ host, port, password: password.forClient() });
+    const open: OpenSession = ({ host, port }) =>
+      openPostgresSession({ host, port, password: password.forClient() });
     return {
       name: "postgres",
       programs: [
@@ -73,7 +92,11 @@ export const postgres = defineKnownDatabase("postgres", {
       start: (node) => ({
         ...runScript(
           node.dataDir,
-          startScript(node, { synchronous_commit: synchronousCommit, wal_writer_delay: "10s", deadlock_timeout }),
+          startScript(node, {
+            synchronous_commit: synchronousCommit,
+            wal_writer_delay: "10s",
+            deadlock_timeout,
+          }),
         ),
         env: { PGPASSWORD: password.forServer() },
       }),
@@ -122,14 +145,21 @@ export const SERVER_OPTIONS = {
   shared_buffers: "16MB",
 };
 
-/** Since version 14. By default, the recovery after a kill syncs each file by itself, which can take seconds. */
-export const NEWER_OPTIONS = process.platform === "linux" ? { recovery_init_sync_method: "syncfs" } : {};
+/**
+ * Since version 14. By default, the recovery after a kill syncs each file by itself, which can take
+ * seconds.
+ */
+export const NEWER_OPTIONS =
+  process.platform === "linux" ? { recovery_init_sync_method: "syncfs" } : {};
 
 /** A replica that was away needs the log since then. The option was renamed in version 13. */
 const KEPT_LOG = { wal_keep_size: "1GB", wal_keep_segments: "64" };
 
 /** Creates the data directory at the first start: empty on the primary, as a copy on a replica. */
-function startScript({ name, host, port, peers }: NodeSpec, settings: { readonly [name: string]: string }): string {
+function startScript(
+  { name, host, port, peers }: NodeSpec,
+  settings: { readonly [name: string]: string },
+): string {
   const program = (command: string): string => quoteArgument(findProgram(command) ?? command);
   const primary = peers.find((peer) => peer.name === PRIMARY);
   const options = {
@@ -150,7 +180,8 @@ function startScript({ name, host, port, peers }: NodeSpec, settings: { readonly
     // The server refuses options that it does not know.
     `known=$(${program("postgres")} --describe-config); newer=`,
     ...Object.entries({ ...NEWER_OPTIONS, ...KEPT_LOG }).map(
-      ([option, value]) => `case "$known" in *${option}*) newer="$newer -c ${option}=${value}";; esac`,
+      ([option, value]) =>
+        `case "$known" in *${option}*) newer="$newer -c ${option}=${value}";; esac`,
     ),
     `exec ${program("postgres")} -D "$PWD/pg" $newer ${Object.entries(options)
       .map(([option, value]) => `-c ${option}='${value}'`)
@@ -185,7 +216,10 @@ async function createTable(nodes: readonly NamedAddress[], open: OpenSession): P
   }
 }
 
-/** Rewrites the table without dead rows, which locks it, and writes a checkpoint. A replica can only do the latter. */
+/**
+ * Rewrites the table without dead rows, which locks it, and writes a checkpoint. A replica can only
+ * do the latter.
+ */
 export async function vacuum(node: NamedAddress, open: OpenSession): Promise<string> {
   const session = await open(node);
   const readSize = async (): Promise<unknown> =>

@@ -21,19 +21,27 @@ const POLICY = `policies/%2f/${OWN_PREFIX}-mirrored`;
 const REQUEST_TIMEOUT_MS = 1_500;
 const CONNECT_TIMEOUT_MS = 1_000;
 /** Contains the version. `rabbitmqctl version` would leave a daemon behind. */
-const PRINT_DIRECTORY = 'ls /usr/lib/rabbitmq/lib 2>/dev/null || realpath "$(command -v rabbitmq-server)"';
+const PRINT_DIRECTORY =
+  'ls /usr/lib/rabbitmq/lib 2>/dev/null || realpath "$(command -v rabbitmq-server)"';
 
 /** rabbitmq as kvtest starts it. Call it with its settings. */
 export const rabbitmq = defineKnownDatabase("rabbitmq", {
   settings: {
-    queue: setting("classic: mirrored on all nodes, without consensus (until version 3)", ["quorum", "classic"]),
-    partitions: setting("what nodes do after a partition (cluster_partition_handling)", ["autoheal", "pause_minority"]),
+    queue: setting("classic: mirrored on all nodes, without consensus (until version 3)", [
+      "quorum",
+      "classic",
+    ]),
+    partitions: setting("what nodes do after a partition (cluster_partition_handling)", [
+      "autoheal",
+      "pause_minority",
+    ]),
   },
   results: [
     { flags: '--trials "leader isolated"', found: null },
     { flags: '--trials "leader down"', found: null },
     {
-      flags: '--set queue=classic --expect total-queue --faults "at 3s isolate leader for 14s" --time-limit 25',
+      flags:
+        '--set queue=classic --expect total-queue --faults "at 3s isolate leader for 14s" --time-limit 25',
       found: "acknowledged messages are lost",
     },
   ],
@@ -54,13 +62,19 @@ export const rabbitmq = defineKnownDatabase("rabbitmq", {
     prepare: async ([node]) => {
       if (node === undefined || queue !== "classic") return;
       const definition = { "ha-mode": "all", "ha-sync-mode": "automatic" };
-      await callApi(node.host, POLICY, "PUT", { pattern: `^${OWN_PREFIX}`, "apply-to": "queues", definition });
+      await callApi(node.host, POLICY, "PUT", {
+        pattern: `^${OWN_PREFIX}`,
+        "apply-to": "queues",
+        definition,
+      });
     },
     cleanUp: async ({ host }, prefix) => {
       const queues = await listOwnQueues(host);
       const own = queues.filter(({ name }) => name.startsWith(prefix));
       for (const { name } of own) await callApi(host, `queues/%2f/${name}`, "DELETE");
-      if (queue === "classic" && own.length === queues.length) await callApi(host, POLICY, "DELETE");
+      if (queue === "classic" && own.length === queues.length) {
+        await callApi(host, POLICY, "DELETE");
+      }
     },
     leader: findQueueLeader,
     workloads: ["total-queue"],
@@ -109,11 +123,18 @@ function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: strin
 function findServer(): string {
   const found = findProgram("rabbitmq-server");
   const real = "/usr/lib/rabbitmq/bin/rabbitmq-server";
-  return found === null || (found === "/usr/sbin/rabbitmq-server" && existsSync(real)) ? real : found;
+  return found === null || (found === "/usr/sbin/rabbitmq-server" && existsSync(real))
+    ? real
+    : found;
 }
 
 /** @throws unless the request succeeds */
-async function callApi(host: string, path: string, method = "GET", body?: object): Promise<Response> {
+async function callApi(
+  host: string,
+  path: string,
+  method = "GET",
+  body?: object,
+): Promise<Response> {
   const response = await fetch(`http://${host}:${API_PORT}/api/${path}`, {
     headers: { authorization: `Basic ${btoa("guest:guest")}` },
     signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
@@ -125,7 +146,9 @@ async function callApi(host: string, path: string, method = "GET", body?: object
 }
 
 async function listRunningNodes(host: string): Promise<readonly unknown[]> {
-  const nodes = (await (await callApi(host, "nodes")).json()) as readonly { readonly running: boolean }[];
+  const nodes = (await (await callApi(host, "nodes")).json()) as readonly {
+    readonly running: boolean;
+  }[];
   return nodes.filter(({ running }) => running);
 }
 
@@ -139,7 +162,11 @@ interface Queue {
 /** The queues of all runs, the latest first. */
 async function listOwnQueues(host: string): Promise<readonly Queue[]> {
   const query = `page=1&page_size=500&use_regex=true&name=%5E${OWN_PREFIX}&sort=name&sort_reverse=true`;
-  return ((await (await callApi(host, `queues/%2f?${query}`)).json()) as { readonly items: readonly Queue[] }).items;
+  return (
+    (await (await callApi(host, `queues/%2f?${query}`)).json()) as {
+      readonly items: readonly Queue[];
+    }
+  ).items;
 }
 
 /** The node that leads the queue of this run. */
@@ -160,16 +187,26 @@ class QueueConnection {
   private constructor(model: ChannelModel, channel: ConfirmChannel) {
     this.#model = model;
     this.channel = channel;
-    for (const emitter of [model, channel])
+    for (const emitter of [model, channel]) {
       for (const event of ["error", "close"]) emitter.on(event, () => void (this.usable = false));
+    }
   }
 
   /** @throws DefiniteError("unreachable") */
-  static async open({ host, port }: { readonly host: string; readonly port: number }): Promise<QueueConnection> {
+  static async open({
+    host,
+    port,
+  }: {
+    readonly host: string;
+    readonly port: number;
+  }): Promise<QueueConnection> {
     // An optional package, loaded only when RabbitMQ is tested.
     const { connect } = await import("amqplib");
     try {
-      const model = await connect({ hostname: host, port, heartbeat: 2 }, { timeout: CONNECT_TIMEOUT_MS });
+      const model = await connect(
+        { hostname: host, port, heartbeat: 2 },
+        { timeout: CONNECT_TIMEOUT_MS },
+      );
       // Until the channel is open, an error of the connection rejects the promise.
       model.on("error", () => undefined);
       return new QueueConnection(model, await model.createConfirmChannel());
@@ -185,7 +222,10 @@ class QueueConnection {
 }
 
 /** Enqueues by the step `append`, and dequeues by the step `pop`. */
-function createClient(at: { readonly host: string; readonly port: number }, type: string): DatabaseClient {
+function createClient(
+  at: { readonly host: string; readonly port: number },
+  type: string,
+): DatabaseClient {
   const connection = new ReusedConnection(() => QueueConnection.open(at));
   let declared: ConfirmChannel | null = null;
   const openQueue = async (name: string): Promise<ConfirmChannel> => {
@@ -201,19 +241,24 @@ function createClient(at: { readonly host: string; readonly port: number }, type
   };
   return {
     transact: async ([step, ...others]) => {
-      if (step === undefined || others.length > 0 || (step[0] !== "append" && step[0] !== "pop"))
+      if (step === undefined || others.length > 0 || (step[0] !== "append" && step[0] !== "pop")) {
         throw new DefiniteError("unsupported", "a queue has no transactions");
+      }
       const [f, queue] = step;
       const channel = await openQueue(queue);
       if (f === "pop") {
         const message = await channel.get(queue, { noAck: true });
         // Written by this client.
-        return [[f, queue, message === false ? null : (JSON.parse(message.content.toString()) as Json)]];
+        return [
+          [f, queue, message === false ? null : (JSON.parse(message.content.toString()) as Json)],
+        ];
       }
       const content = Buffer.from(JSON.stringify(step[2]));
       await new Promise<void>((resolve, reject) => {
         channel.publish("", queue, content, { persistent: true }, (error: unknown) =>
-          error === null || error === undefined ? resolve() : reject(new Error(errorMessage(error))),
+          error === null || error === undefined
+            ? resolve()
+            : reject(new Error(errorMessage(error))),
         );
       });
       return [step];

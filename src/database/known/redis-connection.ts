@@ -1,4 +1,7 @@
-/** A connection to a server that speaks the protocol of Redis. It never reconnects, queues or repeats a command. */
+/**
+ * A connection to a server that speaks the protocol of Redis. It never reconnects, queues or
+ * repeats a command.
+ */
 
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Address } from "../../core/endpoint.js";
@@ -22,8 +25,12 @@ async function createTemplate() {
 
 let loaded: ReturnType<typeof createTemplate> | undefined;
 
-/** Connections are copies of one client: for new options, `createClient` blocks for 30 ms to build a class with all commands. */
-export const loadRedisClient = (): ReturnType<typeof createTemplate> => (loaded ??= createTemplate());
+/**
+ * Connections are copies of one client: for new options, `createClient` blocks for 30 ms to build a
+ * class with all commands.
+ */
+export const loadRedisClient = (): ReturnType<typeof createTemplate> =>
+  (loaded ??= createTemplate());
 
 export class RedisConnection {
   /** Rejects with a RedisError, or with any other error if no reply came. */
@@ -38,13 +45,18 @@ export class RedisConnection {
     this.request = request;
   }
 
-  /** `password`: by default as for redis-cli. `signal`: closes the connection. @throws DefiniteError("unreachable") */
+  /**
+   * `password`: by default as for redis-cli. `signal`: closes the connection.
+   * @throws DefiniteError("unreachable")
+   */
   static async connect(
     { host, port }: Address,
     { password = process.env["REDISCLI_AUTH"], signal }: Login = {},
   ): Promise<RedisConnection> {
     const { template, ErrorReply } = await loadRedisClient();
-    const client = template.duplicate({ socket: { host, port, reconnectStrategy: false, connectTimeout: 0, signal } });
+    const client = template.duplicate({
+      socket: { host, port, reconnectStrategy: false, connectTimeout: 0, signal },
+    });
     // The commands are rejected with the same errors.
     client.on("error", () => undefined);
     const connection = new RedisConnection(client, (words) =>
@@ -61,7 +73,8 @@ export class RedisConnection {
   }
 
   /**
-   * Resolves when the server has answered a PING, because a link accepts connections even when the server is down.
+   * Resolves when the server has answered a PING, because a link accepts connections even when the
+   * server is down.
    * @throws DefiniteError("unreachable")
    */
   static async open(at: Address, login?: Login): Promise<RedisConnection> {
@@ -79,7 +92,10 @@ export class RedisConnection {
     return this.#client.isReady;
   }
 
-  /** Rejects with a DefiniteError when the server refused the command, and with any other error when the outcome is unknown. */
+  /**
+   * Rejects with a DefiniteError when the server refused the command, and with any other error when
+   * the outcome is unknown.
+   */
   send(...words: readonly (string | number)[]): Promise<RedisReply> {
     return this.request(words.map(String)).catch((error: unknown) => {
       throw error instanceof RedisError ? toDefiniteError(error) : error;

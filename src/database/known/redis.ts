@@ -1,4 +1,7 @@
-/** Redis: a primary with replicas, and Sentinel for the failover. Valkey has the same protocol and configuration. */
+/**
+ * Redis: a primary with replicas, and Sentinel for the failover. Valkey has the same protocol and
+ * configuration.
+ */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -58,7 +61,8 @@ const defineServer =
       maintain: (node) => rewriteLog(node, ask),
       cleanUp: removeKeys,
       promises: promisesOf(settings),
-      client: (at) => createClient(() => RedisConnection.open(at, { password: password.forClient() }), settings),
+      client: (at) =>
+        createClient(() => RedisConnection.open(at, { password: password.forClient() }), settings),
       url: ({ host, port }) => `redis://${password.formatLogin("")}${host}:${port}`,
       packages: ["@redis/client"],
       // Sentinel needs some seconds for a failover, and so do the replicas to follow.
@@ -94,7 +98,10 @@ const settings = {
   appendfsync: setting("when writes are synced to disk", ["always", "everysec", "no"]),
   "auto-aof-rewrite-min-size": setting("size from which the log is rewritten", ["64mb", "16kb"]),
   "repl-backlog-size": setting("a replica that missed more gets a full copy", ["1mb", "16kb"]),
-  "down-after-milliseconds": setting("silence after which a Sentinel suspects the primary", ["1000", "300"]),
+  "down-after-milliseconds": setting("silence after which a Sentinel suspects the primary", [
+    "1000",
+    "300",
+  ]),
 };
 
 const results = [
@@ -106,20 +113,30 @@ const results = [
     found: "acknowledged writes are lost at a power failure",
   },
   {
-    flags: "--expect linearizable --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
+    flags:
+      "--expect linearizable --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
     found: "acknowledged writes are lost",
   },
   { flags: "--expect linearizable --set failover=none,reads=any", found: "stale reads" },
   {
-    flags: "--workload lock --expect lock --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
+    flags:
+      "--workload lock --expect lock --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
     found: "two holders or repeated tokens",
   },
 ];
 
 /** redis as kvtest starts it. Call it with its settings. */
-export const redis = defineKnownDatabase("redis", { settings, results, define: defineServer("redis") });
+export const redis = defineKnownDatabase("redis", {
+  settings,
+  results,
+  define: defineServer("redis"),
+});
 /** valkey as kvtest starts it. Call it with its settings. */
-export const valkey = defineKnownDatabase("valkey", { settings, results, define: defineServer("valkey") });
+export const valkey = defineKnownDatabase("valkey", {
+  settings,
+  results,
+  define: defineServer("valkey"),
+});
 
 type ServerSpec = NodeSpec & { readonly password: string };
 
@@ -147,14 +164,20 @@ function startServer(node: ServerSpec, settings: Settings, program: string): Lau
     ...(name === "n1" ? [] : [`replicaof ${primary.host} ${primary.port}`]),
   ];
   if (!existsSync(server)) replaceFile(server, `${lines.join("\n")}\n`, PRIVATE);
-  if (failover !== "sentinel") return { command: `${program}-server`, args: [server], cwd: dataDir };
+  if (failover !== "sentinel") {
+    return { command: `${program}-server`, args: [server], cwd: dataDir };
+  }
   const sentinel = join(dataDir, "sentinel.conf");
-  if (!existsSync(sentinel)) replaceFile(sentinel, formatSentinelConfig(node, primary, settings), PRIVATE);
+  if (!existsSync(sentinel)) {
+    replaceFile(sentinel, formatSentinelConfig(node, primary, settings), PRIVATE);
+  }
   const script = `${program}-server "$1" --sentinel & exec ${program}-server "$2"`;
   return { command: "sh", args: ["-c", script, "sh", sentinel, server], cwd: dataDir };
 }
 
-/** Sentinels learn of each other and of the replicas within 10 s. Here they know from the beginning. */
+/**
+ * Sentinels learn of each other and of the replicas within 10 s. Here they know from the beginning.
+ */
 function formatSentinelConfig(
   { name, host, port, peers, password }: ServerSpec,
   primary: { readonly host: string; readonly port: number },
@@ -175,7 +198,9 @@ function formatSentinelConfig(
     ...nodes
       .filter((node) => node.name !== "n1")
       .map((node) => `sentinel known-replica main ${node.host} ${node.port}`),
-    ...peers.map((peer) => `sentinel known-sentinel main ${peer.host} ${SENTINEL_PORT} ${idOf(peer.name)}`),
+    ...peers.map(
+      (peer) => `sentinel known-sentinel main ${peer.host} ${SENTINEL_PORT} ${idOf(peer.name)}`,
+    ),
     "",
   ].join("\n");
 }
@@ -193,7 +218,10 @@ async function sendOnce(
   await loadRedisClient();
   const timer = setTimeout(() => stop.abort(), REQUEST_TIMEOUT_MS);
   try {
-    const connection = await RedisConnection.open({ host, port }, { password, signal: stop.signal });
+    const connection = await RedisConnection.open(
+      { host, port },
+      { password, signal: stop.signal },
+    );
     return await connection.send(...words).finally(() => connection.close());
   } catch {
     return null;
@@ -212,14 +240,19 @@ async function rewriteLog(node: NamedAddress, ask: Ask): Promise<string | null> 
       : null;
   };
   const before = await readSize();
-  if (before === null || (await ask(node, "BGREWRITEAOF")) === null) throw new Error("no answer to BGREWRITEAOF");
+  if (before === null || (await ask(node, "BGREWRITEAOF")) === null) {
+    throw new Error("no answer to BGREWRITEAOF");
+  }
   const after = await poll(REWRITE_TIMEOUT_MS, readSize, REAL_TIME, 20);
   if (after === null) throw new Error(`BGREWRITEAOF took longer than ${REWRITE_TIMEOUT_MS} ms`);
   return `append-only file rewritten, ${before} -> ${after} bytes`;
 }
 
 /** The primary of the latest failover that any Sentinel knows. */
-async function findSentinelLeader(nodes: readonly NamedAddress[], ask: Ask): Promise<string | null> {
+async function findSentinelLeader(
+  nodes: readonly NamedAddress[],
+  ask: Ask,
+): Promise<string | null> {
   const replies = await Promise.all(
     nodes.map(({ host }) => ask({ host, port: SENTINEL_PORT }, "SENTINEL", "MASTER", "main")),
   );
@@ -233,17 +266,29 @@ async function findSentinelLeader(nodes: readonly NamedAddress[], ask: Ask): Pro
 }
 
 /** Whether there is one primary, and all other nodes replicate from it. */
-async function isReplicating(nodes: readonly NamedAddress[], hasSentinel: boolean, ask: Ask): Promise<boolean> {
+async function isReplicating(
+  nodes: readonly NamedAddress[],
+  hasSentinel: boolean,
+  ask: Ask,
+): Promise<boolean> {
   const roles = await Promise.all(nodes.map((node) => ask(node, "ROLE")));
   const primaries = roles.filter((role) => Array.isArray(role) && role[0] === "master");
   // ["slave", host and port of the primary, state of the link, offset]
-  const replicas = roles.filter((role) => Array.isArray(role) && role[0] === "slave" && role[3] === "connected");
+  const replicas = roles.filter(
+    (role) => Array.isArray(role) && role[0] === "slave" && role[3] === "connected",
+  );
   if (primaries.length !== 1 || replicas.length !== nodes.length - 1) return false;
-  return !hasSentinel || (await findSentinelLeader(nodes, ask)) === nodes[roles.indexOf(primaries[0] ?? null)]?.name;
+  return (
+    !hasSentinel ||
+    (await findSentinelLeader(nodes, ask)) === nodes[roles.indexOf(primaries[0] ?? null)]?.name
+  );
 }
 
 /** In portions, because KEYS would block a large server. */
-async function* scanKeys(connection: RedisConnection, prefix: string): AsyncIterable<readonly string[]> {
+async function* scanKeys(
+  connection: RedisConnection,
+  prefix: string,
+): AsyncIterable<readonly string[]> {
   let cursor = "0";
   do {
     const reply = await connection.send("SCAN", cursor, "MATCH", `${prefix}*`, "COUNT", 1_000);
@@ -264,18 +309,23 @@ async function removeKeys({ host, port }: Address, prefix: string): Promise<void
 }
 
 /** Replaces the value if it is the expected one. */
-const CAS = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end redis.call('SET', KEYS[1], ARGV[2]) return 1";
+const CAS =
+  "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end redis.call('SET', KEYS[1], ARGV[2]) return 1";
 /** Returns the fencing token, or 0 if the lock is held. */
 const ACQUIRE =
   "if not redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return 0 end return redis.call('INCR', KEYS[2])";
-const RELEASE = "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
+const RELEASE =
+  "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
 const WAIT_TIMEOUT_MS = 500;
 
 // Written by this client.
 const parseValue = (reply: RedisReply | undefined): Json =>
   typeof reply === "string" ? (JSON.parse(reply) as Json) : null;
 
-function createClient(open: () => Promise<RedisConnection>, { reads, wait }: Settings): DatabaseClient {
+function createClient(
+  open: () => Promise<RedisConnection>,
+  { reads, wait }: Settings,
+): DatabaseClient {
   const connection = new ReusedConnection(open);
   const send: RedisConnection["send"] = async (...words) => (await connection.get()).send(...words);
   // GETEX counts as a write, so only a primary answers it.
@@ -286,18 +336,27 @@ function createClient(open: () => Promise<RedisConnection>, { reads, wait }: Set
       // Not a DefiniteError, even if WAIT was refused: the write has happened.
       throw new Error(`no replica confirmed the write: ${String(error)}`, { cause: error });
     });
-    if (Number(confirmed) < Number(wait))
+    if (Number(confirmed) < Number(wait)) {
       throw new Error(`${String(confirmed)} of ${wait} replicas confirmed the write`);
+    }
   };
   /** EXEC fails if a watched key has changed since it was read. */
-  const runTransaction = async (session: RedisConnection, steps: readonly MicroOp[]): Promise<readonly Json[]> => {
+  const runTransaction = async (
+    session: RedisConnection,
+    steps: readonly MicroOp[],
+  ): Promise<readonly Json[]> => {
     const keys = [...new Set(steps.map(([, key]) => key))];
     await session.send("WATCH", ...keys);
     const replies = await Promise.all(keys.map((key) => session.send(...readCommand(key))));
-    const { results, writes } = applySteps(steps, new Map(keys.map((key, i) => [key, parseValue(replies[i])])));
+    const { results, writes } = applySteps(
+      steps,
+      new Map(keys.map((key, i) => [key, parseValue(replies[i])])),
+    );
     await session.send("MULTI");
     for (const [key, value] of writes) await session.send("SET", key, JSON.stringify(value));
-    if ((await session.send("EXEC")) === null) throw new DefiniteError("conflict", "another client changed a key");
+    if ((await session.send("EXEC")) === null) {
+      throw new DefiniteError("conflict", "another client changed a key");
+    }
     return results;
   };
   return {
@@ -308,12 +367,16 @@ function createClient(open: () => Promise<RedisConnection>, { reads, wait }: Set
     },
     delete: async (key) => {
       // Replicas get no delete that found nothing, so there would be nothing to wait for.
-      if ((await send("DEL", key)) === 0) throw new DefiniteError("mismatch", "the key does not exist");
+      if ((await send("DEL", key)) === 0) {
+        throw new DefiniteError("mismatch", "the key does not exist");
+      }
       await awaitReplicas();
     },
     cas: async (key, from, to) => {
       const done = await send("EVAL", CAS, 1, key, JSON.stringify(from), JSON.stringify(to));
-      if (done !== 1) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      if (done !== 1) {
+        throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      }
       await awaitReplicas();
     },
     transact: async (steps) => {
@@ -335,14 +398,17 @@ function createClient(open: () => Promise<RedisConnection>, { reads, wait }: Set
       return Number(token);
     },
     releaseLock: async (name, { owner }) => {
-      if ((await send("EVAL", RELEASE, 1, name, owner)) !== 1)
+      if ((await send("EVAL", RELEASE, 1, name, owner)) !== 1) {
         throw new DefiniteError("mismatch", "the lease has run out");
+      }
     },
     dump: async ({ prefix }) => {
       const state: { [key: string]: Json } = {};
       for await (const keys of scanKeys(await connection.get(), prefix)) {
         const values = await send("MGET", ...keys);
-        for (const [i, key] of keys.entries()) state[key] = parseValue(Array.isArray(values) ? values[i] : null);
+        for (const [i, key] of keys.entries()) {
+          state[key] = parseValue(Array.isArray(values) ? values[i] : null);
+        }
       }
       return state;
     },

@@ -1,4 +1,7 @@
-/** The connection of a client: opened by the first operation that needs it, and replaced once it is broken. */
+/**
+ * The connection of a client: opened by the first operation that needs it, and replaced once it is
+ * broken.
+ */
 
 import { DefiniteError } from "../database-client.js";
 

@@ -29,15 +29,22 @@ export interface SqlSession {
 export interface SqlDialect {
   /** The clause that makes an insert change an existing row: replace its value, or append to it. */
   readonly onConflict: { readonly replace: string; readonly append: string };
-  /** What an error of the server means for the statement, or for the transaction at a commit; null: the outcome is unknown. */
+  /**
+   * What an error of the server means for the statement, or for the transaction at a commit; null:
+   * the outcome is unknown.
+   */
   readonly classify: (error: unknown) => DefiniteErrorName | null;
 }
 
-/** `k` is the key. `v` is JSON, or for lists `,` before each element, so that the server can append. */
+/**
+ * `k` is the key. `v` is JSON, or for lists `,` before each element, so that the server can append.
+ */
 export const TABLE = "kvtest_data";
 export const CREATE_TABLE = `create table if not exists ${TABLE} (k varchar(100) primary key, v text)`;
 
-/** Deletes the rows of a run, and the table unless it has those of another run. Closes the session. */
+/**
+ * Deletes the rows of a run, and the table unless it has those of another run. Closes the session.
+ */
 export async function removeRows(session: SqlSession, prefix: string): Promise<void> {
   try {
     await session.query(`delete from ${TABLE} where k like ?`, `${prefix}%`);
@@ -49,7 +56,9 @@ export async function removeRows(session: SqlSession, prefix: string): Promise<v
 }
 
 const encode = (value: Json): string =>
-  Array.isArray(value) ? value.map((item) => `,${JSON.stringify(item)}`).join("") : JSON.stringify(value);
+  Array.isArray(value)
+    ? value.map((item) => `,${JSON.stringify(item)}`).join("")
+    : JSON.stringify(value);
 
 function decode(text: unknown): Json {
   if (typeof text !== "string") return null;
@@ -57,7 +66,8 @@ function decode(text: unknown): Json {
   return JSON.parse(text === "" || text.startsWith(",") ? `[${text.slice(1)}]` : text) as Json;
 }
 
-const toValues = ({ rows }: SqlResult) => Object.fromEntries(rows.map(({ k, v }) => [String(k), decode(v)]));
+const toValues = ({ rows }: SqlResult) =>
+  Object.fromEntries(rows.map(({ k, v }) => [String(k), decode(v)]));
 
 /**
  * @param open connects to the node, or throws DefiniteError("unreachable")
@@ -86,16 +96,21 @@ export function createSqlClient(
     const insert = `insert into ${TABLE} (k, v) values (?, ?)`;
     return {
       query,
-      read: async (key) => decode((await query(`select v from ${TABLE} where k = ?`, key)).rows[0]?.["v"]),
-      write: async (key, value) => void (await query(`${insert} ${onConflict.replace}`, key, encode(value))),
-      append: async (key, element) => void (await query(`${insert} ${onConflict.append}`, key, encode([element]))),
-      scan: async (from, to) => toValues(await query(`select k, v from ${TABLE} where k >= ? and k < ?`, from, to)),
+      read: async (key) =>
+        decode((await query(`select v from ${TABLE} where k = ?`, key)).rows[0]?.["v"]),
+      write: async (key, value) =>
+        void (await query(`${insert} ${onConflict.replace}`, key, encode(value))),
+      append: async (key, element) =>
+        void (await query(`${insert} ${onConflict.append}`, key, encode([element]))),
+      scan: async (from, to) =>
+        toValues(await query(`select k, v from ${TABLE} where k >= ? and k < ?`, from, to)),
       delete: async (key) => (await query(`delete from ${TABLE} where k = ?`, key)).changed > 0,
     } satisfies Required<TransactionAccess> & Pick<SqlSession, "query">;
   };
   const current = async () => access(await connection.get());
   return {
-    // Logging in is costly. Within the timeout of an operation, clients that time out could keep each other from ever finishing it.
+    // Logging in is costly. Within the timeout of an operation, clients that time out could keep
+    // each other from ever finishing it.
     connect: () => connection.get().then(ignore, ignore),
     read: async (key) => (await current()).read(key),
     write: async (key, value) => (await current()).write(key, value),
@@ -107,7 +122,9 @@ export function createSqlClient(
     cas: async (key, from, to) => {
       const update = `update ${TABLE} set v = ? where k = ? and v = ?`;
       const { changed } = await (await current()).query(update, encode(to), key, encode(from));
-      if (changed === 0) throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      if (changed === 0) {
+        throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      }
     },
     transact: async (steps) => {
       const session = await connection.get();
@@ -120,7 +137,9 @@ export function createSqlClient(
         // Without a commit nothing happens, whether or not the rollback arrives.
         await session.query("rollback").catch(() => session.close());
         const message = errorMessage(error);
-        throw error instanceof DefiniteError ? error : new DefiniteError("unreachable", `not committed: ${message}`);
+        throw error instanceof DefiniteError
+          ? error
+          : new DefiniteError("unreachable", `not committed: ${message}`);
       }
       try {
         await query("commit");

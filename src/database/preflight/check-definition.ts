@@ -11,14 +11,22 @@ import { findNodeAt } from "../../cluster/node-definition.js";
 import { PROBE_PREFIX } from "../../run/prober.js";
 import type { ChosenDatabase } from "../configure.js";
 import { listShellLimits } from "../templates/shell.js";
-import { DefinitionError, type PreflightOptions, type PreflightResult, runPreflight } from "./preflight.js";
+import {
+  DefinitionError,
+  type PreflightOptions,
+  type PreflightResult,
+  runPreflight,
+} from "./preflight.js";
 import type { TriedShapes } from "./try-shapes.js";
 
 export type ReachableCluster = TestCluster & {
   endpointOf(node: string, client?: string): Endpoint;
   /** The programs of clients run inside of it. Absent: they have the files of kvtest. */
   readonly boundary?: SharedBoundary;
-  /** Says how the boundary or a full disk may have caused a failure with this message; null: nothing points to them. */
+  /**
+   * Says how the boundary or a full disk may have caused a failure with this message; null: nothing
+   * points to them.
+   */
   explainFiles?(message: string): string | null;
 };
 
@@ -46,10 +54,17 @@ export function findEndpoint(
 
 const EXIT_LINES = 8;
 
-/** A node that exits after the requests have worked is the database's failure, and explains what follows. */
+/**
+ * A node that exits after the requests have worked is the database's failure, and explains what
+ * follows.
+ */
 export async function inspectCluster(
   cluster: ReachableCluster,
-  { definition, keyPrefix, ...options }: Omit<PreflightOptions, "endpoints" | "findEndpoint" | "boundary" | "time">,
+  {
+    definition,
+    keyPrefix,
+    ...options
+  }: Omit<PreflightOptions, "endpoints" | "findEndpoint" | "boundary" | "time">,
 ): Promise<PreflightResult & { readonly exits: readonly NodeExit[] }> {
   const exits: NodeExit[] = [];
   const stopWatching = cluster.watchExits?.((exit) => void exits.push(exit));
@@ -65,12 +80,18 @@ export async function inspectCluster(
   }).finally(stopWatching);
   const [exit] = exits;
   const { mistake } = result;
-  if (mistake === null || (result.hasWorked && exit?.allowed === null)) return { ...result, mistake: null, exits };
+  if (mistake === null || (result.hasWorked && exit?.allowed === null)) {
+    return { ...result, mistake: null, exits };
+  }
   const output = exit
-    ? [`${exit.node} exited (${exit.status}):`, ...exit.log.slice(-EXIT_LINES).map((line) => `  ${line}`)]
+    ? [
+        `${exit.node} exited (${exit.status}):`,
+        ...exit.log.slice(-EXIT_LINES).map((line) => `  ${line}`),
+      ]
     : [];
   const evidence = [...(mistake.evidence ?? []), ...output];
-  const hint = mistake.correction === undefined ? (cluster.explainFiles?.(evidence.join("\n")) ?? null) : null;
+  const hint =
+    mistake.correction === undefined ? (cluster.explainFiles?.(evidence.join("\n")) ?? null) : null;
   return { ...result, mistake: { ...mistake, evidence, ...(hint !== null && { hint }) }, exits };
 }
 
@@ -78,7 +99,13 @@ export async function inspectCluster(
 export async function checkDefinition(
   cluster: ReachableCluster,
   { definition, locate, cwd }: ChosenDatabase,
-  { test, keyPrefix, observer, skipsPreflight = false, signal = new AbortController().signal }: StartContext,
+  {
+    test,
+    keyPrefix,
+    observer,
+    skipsPreflight = false,
+    signal = new AbortController().signal,
+  }: StartContext,
   shapes: readonly ShapeName[],
   isOneByOne: boolean,
 ): Promise<{
@@ -92,19 +119,36 @@ export async function checkDefinition(
   const { client, shell, preflight = true, clientNodes = test.nodes, writeNodes } = definition;
   for (const limit of shell === undefined ? [] : listShellLimits(shell)) observer.warning(limit);
   // In a custom workload, the methods of a client may mean anything.
-  if (!preflight || skipsPreflight || (client !== undefined && !test.workload.isBuiltIn)) return skipped;
-  const options = { cwd, keyPrefix, signal, shapes, isOneByOne, isFresh: test.claims.includes("linearizable") };
-  const result = await inspectCluster(cluster, { definition, ...options }).catch((error: unknown) => {
-    if (!signal.aborted) throw error;
-    return null;
-  });
+  if (!preflight || skipsPreflight || (client !== undefined && !test.workload.isBuiltIn)) {
+    return skipped;
+  }
+  const options = {
+    cwd,
+    keyPrefix,
+    signal,
+    shapes,
+    isOneByOne,
+    isFresh: test.claims.includes("linearizable"),
+  };
+  const result = await inspectCluster(cluster, { definition, ...options }).catch(
+    (error: unknown) => {
+      if (!signal.aborted) throw error;
+      return null;
+    },
+  );
   if (result === null) return skipped;
   const { mistake, warnings, writers } = result;
   if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
   for (const warning of warnings) observer.warning(warning);
-  if (writeNodes === undefined && clientNodes !== "leader" && writers.length > 0 && writers.length < clientNodes.length)
+  if (
+    writeNodes === undefined &&
+    clientNodes !== "leader" &&
+    writers.length > 0 &&
+    writers.length < clientNodes.length
+  ) {
     observer.warning(
       `only ${writers.join(", ")} accepted writes, so they go to the nodes that do (writeNodes: leader)`,
     );
+  }
   return result;
 }

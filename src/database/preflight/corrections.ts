@@ -78,22 +78,31 @@ function findRequestMistake(
     const unknown = text
       .match(PLACEHOLDER)
       ?.find((one) => !expected.includes(isJsonTemplate(text) ? one : one.replace("Length}", "}")));
-    if (unknown !== undefined)
-      return { field: [field], problem: `unknown placeholder ${unknown} (expected ${expected.join(", ") || "none"})` };
+    if (unknown !== undefined) {
+      return {
+        field: [field],
+        problem: `unknown placeholder ${unknown} (expected ${expected.join(", ") || "none"})`,
+      };
+    }
   }
   const sent = [...texts.map(([, text]) => text), f === "read" ? value : ""].join();
   const unsent = expected.find((one) => !sent.includes(one));
-  if (unsent !== undefined)
+  if (unsent !== undefined) {
     return {
       field: [unsent === "{key}" || body === undefined ? texts[0]![0] : "body"],
       problem: `the request does not contain ${unsent}`,
     };
-  if (body !== undefined && /^\s*\{\s*(?:["']|\w+\s*:)/.test(body) && !isJsonTemplate(body))
+  }
+  if (body !== undefined && /^\s*\{\s*(?:["']|\w+\s*:)/.test(body) && !isJsonTemplate(body)) {
     return { field: ["body"], problem: `invalid JSON: ${body}` };
+  }
   for (const field of ["notDone", "absent", "mismatch"] as const) {
     const status = spec[field]?.find((one) => SERVER_ERRORS.includes(one));
     if (typeof status !== "number") continue;
-    const why = f === "read" ? "the key may exist" : "the write may have been stored on some nodes, and survive";
+    const why =
+      f === "read"
+        ? "the key may exist"
+        : "the write may have been stored on some nodes, and survive";
     return {
       field: [field],
       problem: `after status ${status} ${why}, so kvtest could accuse a correct store`,
@@ -112,20 +121,36 @@ export function listWriteVariants(
   const methods = ([404, 405, 501].includes(status) ? ["PUT", "POST"] : []).filter(
     (one) => one !== method.toUpperCase(),
   );
-  const requoted = body?.replace(/"\{value\}"|\{value\}/, (one) => (one === "{value}" ? '"{value}"' : "{value}"));
+  const requoted = body?.replace(/"\{value\}"|\{value\}/, (one) =>
+    one === "{value}" ? '"{value}"' : "{value}",
+  );
   const wrapped = body === "{value}" ? ['{"value":"{value}"}', '{"value":{value}}'] : [];
   const bodies = [...wrapped, ...(requoted === undefined || requoted === body ? [] : [requoted])];
-  return [...methods.map((one) => ["method", one] as const), ...bodies.map((one) => ["body", one] as const)];
+  return [
+    ...methods.map((one) => ["method", one] as const),
+    ...bodies.map((one) => ["body", one] as const),
+  ];
 }
 
-/** Every value in a document with its JSON pointer, in which the key is {key}. Outer values come first. */
+/**
+ * Every value in a document with its JSON pointer, in which the key is {key}. Outer values come
+ * first.
+ */
 function listMembers(json: Json, key: string, pointer = ""): readonly (readonly [string, Json])[] {
-  const members = typeof json === "object" && json !== null ? Object.entries(json as JsonObject) : [];
-  const escape = (name: string): string => name.replaceAll("~", "~0").replaceAll("/", "~1").replaceAll(key, "{key}");
-  return [[pointer, json], ...members.flatMap(([name, one]) => listMembers(one, key, `${pointer}/${escape(name)}`))];
+  const members =
+    typeof json === "object" && json !== null ? Object.entries(json as JsonObject) : [];
+  const escape = (name: string): string =>
+    name.replaceAll("~", "~0").replaceAll("/", "~1").replaceAll(key, "{key}");
+  return [
+    [pointer, json],
+    ...members.flatMap(([name, one]) => listMembers(one, key, `${pointer}/${escape(name)}`)),
+  ];
 }
 
-/** The setting of `value` that finds the value in this reply. "": the whole reply. Null: it has none. */
+/**
+ * The setting of `value` that finds the value in this reply. "": the whole reply. Null: it has
+ * none.
+ */
 export function findValue(reply: ParsedReply, key: string, value: number): string | null {
   const { json, text, code } = reply;
   // A reply with all keys may have the same value under the key of an earlier preflight.
@@ -144,8 +169,9 @@ const hideNumbers = (text: string): string => text.replaceAll(/\d+(?:\.\d+)*/g, 
 const DESCRIBED_LENGTH = 120;
 
 /**
- * All that is constant in a reply, for protocols in which an error can look like any other reply. A reply that differs from
- * it later has an unknown outcome, which is safe. `values`: those that the request had. Null: nothing is constant.
+ * All that is constant in a reply, for protocols in which an error can look like any other reply. A
+ * reply that differs from it later has an unknown outcome, which is safe. `values`: those that the
+ * request had. Null: nothing is constant.
  */
 export function describeReply(
   reply: ParsedReply,
@@ -160,7 +186,9 @@ export function describeReply(
         : typeof one === "boolean" || (typeof one === "string" && !/\d/.test(one)),
     );
     // The filter has left no objects.
-    return marks.length === 0 ? null : (Object.fromEntries(marks) as { readonly [pointer: string]: string });
+    return marks.length === 0
+      ? null
+      : (Object.fromEntries(marks) as { readonly [pointer: string]: string });
   }
   const text = values.reduce(
     (rest, value) => rest.replaceAll(String(value), "{value}"),
@@ -168,14 +196,17 @@ export function describeReply(
   );
   if (text.length > DESCRIBED_LENGTH) return null;
   // These are a yes and a no, where other numbers are versions.
-  return { ...(code !== "" && { status: code }), reply: /^[01]$/.test(text) ? text : hideNumbers(text) };
+  return {
+    ...(code !== "" && { status: code }),
+    reply: /^[01]$/.test(text) ? text : hideNumbers(text),
+  };
 }
 
 const EXISTS = /found|exist|present|hit/i;
 
 /**
- * Whether the reply for a missing key says so, or is a success with an empty value. Any other could also be that for a failure.
- * `found`: the reply for a key that exists.
+ * Whether the reply for a missing key says so, or is a success with an empty value. Any other could
+ * also be that for a failure. `found`: the reply for a key that exists.
  */
 export function saysAbsent(
   reply: ParsedReply,
@@ -187,7 +218,10 @@ export function saysAbsent(
   const marks = isObject(reply.json) ? describeReply({ ...reply, code: "" }, key) : null;
   return Object.entries(marks ?? {}).every(
     ([pointer, one]) =>
-      pointer === place || one === "" || EXISTS.test(pointer) || matches([{ [pointer]: one }], found, key),
+      pointer === place ||
+      one === "" ||
+      EXISTS.test(pointer) ||
+      matches([{ [pointer]: one }], found, key),
   );
 }
 
@@ -198,10 +232,11 @@ export function describeAbsenceExactly(
   { place, found }: { readonly place?: string; readonly found: ParsedReply },
 ): ReplyPattern | null {
   const pattern = describeReply(reply, key);
-  if (!isSuccess(reply.status))
+  if (!isSuccess(reply.status)) {
     return reply.status === 404 || NOT_FOUND.test(reply.text) || reply.text === ""
       ? (pattern ?? describeAbsence(reply, key, place))
       : null;
+  }
   if (!isObject(reply.json)) return /^\d+$/.test(textOf(reply)) ? null : pattern;
   const held = extractValue(place, reply, key) ?? null;
   const isMarked = pattern !== null && !matches([pattern], found, key);
@@ -210,16 +245,21 @@ export function describeAbsenceExactly(
     place === undefined ||
     (held !== null && typeof held === "object") ||
     (typeof held === "number" && held >= 0 && !isMarked)
-  )
+  ) {
     return null;
+  }
   return { ...pattern, [place]: held };
 }
 
 /**
- * What tells the reply for a missing key from other replies. `place`: `value` of the read. Null: nothing that a server error
- * would not have too.
+ * What tells the reply for a missing key from other replies. `place`: `value` of the read. Null:
+ * nothing that a server error would not have too.
  */
-export function describeAbsence(reply: ParsedReply, key: string, place: string | undefined): ReplyPattern | null {
+export function describeAbsence(
+  reply: ParsedReply,
+  key: string,
+  place: string | undefined,
+): ReplyPattern | null {
   const { status, json, text } = reply;
   if (status === 404) return status;
   const withStatus: { readonly [field: string]: number | string } = isSuccess(status)

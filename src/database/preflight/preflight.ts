@@ -1,7 +1,9 @@
 /**
- * Tests the templates or the client of a definition before the database is judged, because a mistake there looks like a lost write.
+ * Tests the templates or the client of a definition before the database is judged, because a
+ * mistake there looks like a lost write.
  *
- * It refuses only what a change of the definition can explain. Slow, stale and failing nodes are left to the run.
+ * It refuses only what a change of the definition can explain. Slow, stale and failing nodes are
+ * left to the run.
  */
 
 import { stringify } from "yaml";
@@ -60,7 +62,9 @@ export class DefinitionError extends UsageError {
     const { field, problem, evidence = [], correction, advice, hint } = mistake;
     const value = stringify(correction, { collectionStyle: "flow", lineWidth: 0 })?.trim();
     const change = correction === "" ? `remove ${field.at(-1)}` : `use ${field.at(-1)}: ${value}`;
-    const fixes = [correction === undefined ? hint : change, advice].filter((fix) => fix !== undefined);
+    const fixes = [correction === undefined ? hint : change, advice].filter(
+      (fix) => fix !== undefined,
+    );
     super(`the definition of ${name} does not fit the store, so nothing was tested:`, [
       [locate?.(field), field.join("."), problem].filter(Boolean).join(": "),
       ...evidence.map((line) => `  ${line}`),
@@ -94,7 +98,9 @@ export interface PreflightOptions {
 export interface PreflightResult {
   /** Null: the definition fits. */
   readonly mistake: Mistake | null;
-  /** A change that would let runs see more, although they are right without it. Null: there is none. */
+  /**
+   * A change that would let runs see more, although they are right without it. Null: there is none.
+   */
   readonly improvement: Mistake | null;
   /** Whether a value was written and read back. */
   readonly hasWorked: boolean;
@@ -103,7 +109,10 @@ export interface PreflightResult {
   readonly readers: readonly string[];
   /** Client nodes that answered no read. */
   readonly failing: readonly string[];
-  /** Nodes that do not seem to have the path of the read, or are behind a router and may hold only some keys. */
+  /**
+   * Nodes that do not seem to have the path of the read, or are behind a router and may hold only
+   * some keys.
+   */
   readonly unreadable: readonly string[];
   /** The reply to a successful write. */
   readonly acknowledgement: ParsedReply | null;
@@ -117,8 +126,12 @@ export interface PreflightResult {
   readonly data: TriedShapes | null;
 }
 
-/** Writes, reads back, reads a missing key, overwrites, and tries the other requests and the shapes. Rejects only if the signal is aborted. */
-export const runPreflight = (options: PreflightOptions): Promise<PreflightResult> => new Preflight(options).run();
+/**
+ * Writes, reads back, reads a missing key, overwrites, and tries the other requests and the shapes.
+ * Rejects only if the signal is aborted.
+ */
+export const runPreflight = (options: PreflightOptions): Promise<PreflightResult> =>
+  new Preflight(options).run();
 
 export const canTryRequests = (operations: readonly string[]): boolean =>
   operations.includes("read") && operations.includes("write");
@@ -128,7 +141,10 @@ const WAIT_MS = 15_000;
 /** For the other nodes, after one has shown that the request is right. */
 const GRACE_MS = 2000;
 const EXIT_MS = 150;
-/** A store is accused only if it accepts no write for as long as it may take to recover from a fault. */
+/**
+ * A store is accused only if it accepts no write for as long as it may take to recover from a
+ * fault.
+ */
 const WEDGED_MS = 30_000;
 /** For an acknowledgement, after a write has been stored without one. */
 const QUORUM_WAIT_MS = 8000;
@@ -164,10 +180,13 @@ const locateValue = ({ reply, of }: Keyed): string | null =>
 const hasValue = (read: Keyed): boolean => shows(read) || locateValue(read) !== null;
 const isRemote = ({ node, of }: Keyed): boolean => node !== of.writer;
 /** The node has understood the request and refused it. */
-const isRefused = (attempt: Attempt): boolean => !hasSucceeded(attempt) && (attempt.reply?.status ?? 500) < 500;
+const isRefused = (attempt: Attempt): boolean =>
+  !hasSucceeded(attempt) && (attempt.reply?.status ?? 500) < 500;
 const isFinal = (attempt: Attempt): boolean =>
   !hasSucceeded(attempt) && FINAL_STATUSES.includes(attempt.reply?.status ?? 0);
-const listNodes = (attempts: readonly Attempt[]): readonly string[] => [...new Set(attempts.map(({ node }) => node))];
+const listNodes = (attempts: readonly Attempt[]): readonly string[] => [
+  ...new Set(attempts.map(({ node }) => node)),
+];
 
 interface RepeatLimits<Result> {
   readonly isDone: (result: Result) => boolean;
@@ -235,12 +254,17 @@ class Preflight {
   async #tryRequests(): Promise<void> {
     const writes = await this.#writeUntilStored();
     if (writes.length === 0) return;
-    // Until the replies are listed, a follower's refusal may look like a replica that is behind, which is waited for.
-    if (this.#templates !== null && writes[0]!.reply?.code !== undefined)
+    // Until the replies are listed, a follower's refusal may look like a replica that is behind,
+    // which is waited for.
+    if (this.#templates !== null && writes[0]!.reply?.code !== undefined) {
       await this.#checkReplies(
         writes,
-        await this.#readBack(writes, { isEnough: (all) => all.some(hasValue) || all.every(isFinal), graceMs: 0 }),
+        await this.#readBack(writes, {
+          isEnough: (all) => all.some(hasValue) || all.every(isFinal),
+          graceMs: 0,
+        }),
       );
+    }
     const reads = await this.#readBack(writes);
     const shown = reads.filter(shows);
     const missing = await this.#checkReplies(writes, reads);
@@ -267,30 +291,45 @@ class Preflight {
       missing: [...missing, ...(await this.#tryDelete(written, findReader(written.writer)))],
       accesses: [...new Set(shown.map(({ of }) => of.writer))].map((writer) => ({
         write: (operate) => this.#attempt(writer, operate),
-        read: (operate, isDone) => this.#retry(() => this.#attempt(findReader(writer), operate), isDone),
+        read: (operate, isDone) =>
+          this.#retry(() => this.#attempt(findReader(writer), operate), isDone),
       })),
     });
   }
 
-  /** A value may crash a node. One that a store refuses may stay in its log, and block all that follows. */
+  /**
+   * A value may crash a node. One that a store refuses may stay in its log, and block all that
+   * follows.
+   */
   async #findHarm(writer: string): Promise<string | null> {
     const { exits = [], isOneByOne = false } = this.#options;
     const nodes = [...new Set([writer, ...this.#clientNodes])];
-    const write = (node: string) => this.#write({ ...this.#keyOf(node), key: `${this.#keyOf(node).key}z` });
+    const write = (node: string) =>
+      this.#write({ ...this.#keyOf(node), key: `${this.#keyOf(node).key}z` });
     const first = await write(writer);
     const retry = () =>
-      this.#repeat(nodes, write, { isDone: hasSucceeded, waitMs: isOneByOne ? WEDGED_MS : GRACE_MS, graceMs: 0 });
+      this.#repeat(nodes, write, {
+        isDone: hasSucceeded,
+        waitMs: isOneByOne ? WEDGED_MS : GRACE_MS,
+        graceMs: 0,
+      });
     const works = hasSucceeded(first) || exits.length > 0 || (await retry()).some(hasSucceeded);
     // A follower gets the value a moment later, and its exit takes another moment to be seen.
     if (isOneByOne) await sleep(EXIT_MS, this.#time);
     const exit = exits.find(({ allowed }) => allowed === null);
-    if (exit === undefined)
-      return works ? null : `no write succeeded any more ("${shorten(errorMessage(first.error), 80)}")`;
+    if (exit === undefined) {
+      return works
+        ? null
+        : `no write succeeded any more ("${shorten(errorMessage(first.error), 80)}")`;
+    }
     return `${exit.node} exited (${exit.status})${exit.log.length === 0 ? "" : `; its log ends with: ${exit.log.slice(-3).join(" | ")}`}`;
   }
 
   /** Resolves with the reads of a missing key. */
-  async #checkReplies(writes: readonly Keyed[], reads: readonly Keyed[]): Promise<readonly Keyed[]> {
+  async #checkReplies(
+    writes: readonly Keyed[],
+    reads: readonly Keyed[],
+  ): Promise<readonly Keyed[]> {
     const shown = reads.filter(shows);
     this.#requireOk(
       "write",
@@ -318,11 +357,19 @@ class Preflight {
     return this.#templates === null ? forClient : forTemplates;
   }
 
-  /** Outside of HTTP, "ask the leader" may have the status of a success. `done`: operations that are known to have worked. */
-  #requireOk(f: Operation, done: readonly (Attempt & { readonly of: { readonly key: string } })[]): void {
+  /**
+   * Outside of HTTP, "ask the leader" may have the status of a success. `done`: operations that are
+   * known to have worked.
+   */
+  #requireOk(
+    f: Operation,
+    done: readonly (Attempt & { readonly of: { readonly key: string } })[],
+  ): void {
     const { ok } = this.#rules(f);
     const values = [...this.#nodes.map((node) => this.#keyOf(node).value), NEW_VALUE, CAS_VALUE];
-    const unlisted = done.filter(({ reply, of }) => reply?.code === "" && !matches(ok ?? [], reply, of.key));
+    const unlisted = done.filter(
+      ({ reply, of }) => reply?.code === "" && !matches(ok ?? [], reply, of.key),
+    );
     const patterns = unlisted.map(({ reply, of }) => describeReply(reply!, of.key, values));
     if (this.#templates === null || unlisted.length === 0) return;
     // A message without a flag leaves errors to the status.
@@ -330,7 +377,8 @@ class Preflight {
     const distinct = new Map(patterns.map((pattern) => [JSON.stringify(pattern), pattern]));
     throw new Refusal({
       field: this.#field(f, "ok"),
-      problem: "the reply to a request that worked is not listed, so an error could pass for a success",
+      problem:
+        "the reply to a request that worked is not listed, so an error could pass for a success",
       evidence: unlisted[0]!.lines,
       ...(patterns.includes(null)
         ? { advice: "list a text that only this reply has" }
@@ -340,15 +388,27 @@ class Preflight {
 
   /** What a transaction reads of a key that was never written must not pass for a value. */
   async #tryTransaction(): Promise<void> {
-    if (!this.#operations.includes("transact") || this.#options.definition.workloads !== undefined) return;
+    if (
+      !this.#operations.includes("transact") ||
+      this.#options.definition.workloads !== undefined
+    ) {
+      return;
+    }
     const operate: Operate = (client, options) =>
       client.transact!([["r", `${this.#options.keyPrefix}u`, null]], options);
-    for (const { value, lines } of await Promise.all(this.#clientNodes.map((node) => this.#attempt(node, operate)))) {
+    for (const { value, lines } of await Promise.all(
+      this.#clientNodes.map((node) => this.#attempt(node, operate)),
+    )) {
       const [step = null] = value !== undefined && isArray(value) ? value : [];
       const found = isArray(step) ? (step[2] ?? null) : null;
       if ([null, [], 0].some((empty) => sameJson(found, empty))) continue;
       const problem = `a key that was never written is read as ${shorten(JSON.stringify(found), 80)}`;
-      throw new Refusal({ field: ["client", "transact"], problem, evidence: lines, advice: RETURN_NULL });
+      throw new Refusal({
+        field: ["client", "transact"],
+        problem,
+        evidence: lines,
+        advice: RETURN_NULL,
+      });
     }
   }
 
@@ -357,12 +417,17 @@ class Preflight {
     return { writer, key: `${this.#options.keyPrefix}${index}`, value: FIRST_VALUE + index };
   }
 
-  /** Until the replies are listed, an error such as that there is no leader yet may look like a success. */
+  /**
+   * Until the replies are listed, an error such as that there is no leader yet may look like a
+   * success.
+   */
   async #writeUntilStored(): Promise<readonly Keyed[]> {
     for (const untilMs = this.#time.nowMs() + this.#waitMs; ; ) {
       const writes = await this.#writeEverywhere();
       const isUnlisted =
-        this.#templates !== null && this.#rules("write").ok === undefined && writes[0]?.reply?.code === "";
+        this.#templates !== null &&
+        this.#rules("write").ok === undefined &&
+        writes[0]?.reply?.code === "";
       if (!isUnlisted || this.#time.nowMs() > untilMs) return writes;
       const limits = { isDone: hasValue, waitMs: GRACE_MS / 2, graceMs: 0 };
       const reads = await this.#repeat(writes, ({ node, of }) => this.#read(node, of), limits);
@@ -370,15 +435,25 @@ class Preflight {
     }
   }
 
-  /** Resolves with the writes that were acknowledged; with none if the store keeps writes without acknowledging them. */
+  /**
+   * Resolves with the writes that were acknowledged; with none if the store keeps writes without
+   * acknowledging them.
+   */
   async #writeEverywhere(): Promise<readonly Keyed[]> {
     const { writeNodes, clientNodes } = this.#options.definition;
     const nodes = typeof writeNodes === "object" ? writeNodes : this.#clientNodes;
-    const write = async (node: string) => ({ ...(await this.#write(this.#keyOf(node))), of: this.#keyOf(node) });
+    const write = async (node: string) => ({
+      ...(await this.#write(this.#keyOf(node))),
+      of: this.#keyOf(node),
+    });
     const graceMs = (writeNodes ?? clientNodes) === "leader" ? 0 : GRACE_MS / 2;
     const startMs = this.#time.nowMs();
     for (;;) {
-      const attempts = await this.#repeat(nodes, write, { isDone: hasSucceeded, waitMs: GRACE_MS / 2, graceMs });
+      const attempts = await this.#repeat(nodes, write, {
+        isDone: hasSucceeded,
+        waitMs: GRACE_MS / 2,
+        graceMs,
+      });
       const accepted = attempts.filter(hasSucceeded);
       if (accepted.length > 0) {
         this.#result.writers = listNodes(accepted);
@@ -391,7 +466,9 @@ class Preflight {
       }
       const failed = attempts.find(({ reply }) => reply !== null) ?? attempts[0]!;
       const kept = await this.#findKeptWrite(attempts);
-      if (kept !== null && this.#time.nowMs() - startMs < Math.min(this.#waitMs, QUORUM_WAIT_MS)) continue;
+      if (kept !== null && this.#time.nowMs() - startMs < Math.min(this.#waitMs, QUORUM_WAIT_MS)) {
+        continue;
+      }
       if (kept !== null) {
         Object.assign(this.#result, { hasWorked: true, readers: [kept.node] });
         this.#warn("a write was stored but not acknowledged", kept);
@@ -400,17 +477,25 @@ class Preflight {
       }
       const mistake = await this.#findWorkingWrite(nodes, failed);
       // The nodes may have elected a leader meanwhile.
-      if (mistake !== null && !(await Promise.all(nodes.map(write))).some(hasSucceeded)) throw new Refusal(mistake);
-      if (mistake === null && (attempts.every(isFinal) || this.#time.nowMs() - startMs > this.#waitMs))
+      if (mistake !== null && !(await Promise.all(nodes.map(write))).some(hasSucceeded)) {
+        throw new Refusal(mistake);
+      }
+      if (
+        mistake === null &&
+        (attempts.every(isFinal) || this.#time.nowMs() - startMs > this.#waitMs)
+      ) {
         throw new Refusal({
           field: this.#field("write"),
           problem: `no node accepted a write${attempts.every(isFinal) ? "" : ` within ${this.#waitMs / 1000} s`}`,
           // The reply of a follower does not show what is wrong at the leader.
-          evidence: [...new Map(attempts.map(({ reply, lines }) => [reply?.status, lines])).values()].flat(),
+          evidence: [
+            ...new Map(attempts.map(({ reply, lines }) => [reply?.status, lines])).values(),
+          ].flat(),
           advice: isFinal(failed)
             ? "compare the request with one that works"
             : "check the request, and in the logs whether the nodes find each other; readyWithinMs allows more time",
         });
+      }
     }
   }
 
@@ -419,62 +504,100 @@ class Preflight {
     return writers.length === 1 && this.#clientNodes.includes(writers[0]!) ? "leader" : writers;
   }
 
-  /** A failed write whose value can be read. Then the request is right, for example with a quorum that cannot be reached. */
+  /**
+   * A failed write whose value can be read. Then the request is right, for example with a quorum
+   * that cannot be reached.
+   */
   async #findKeptWrite(attempts: readonly Keyed[]): Promise<Keyed | null> {
-    const reads = await Promise.all(attempts.map((attempt) => this.#read(attempt.node, attempt.of)));
+    const reads = await Promise.all(
+      attempts.map((attempt) => this.#read(attempt.node, attempt.of)),
+    );
     this.#refuseMisread(reads);
     const kept = attempts.find((_, i) => shows(reads[i]!));
     if (kept === undefined) return null;
     if (this.#templates !== null && kept.reply !== null && isOk({}, kept.reply, kept.of.key)) {
       const field = this.#rules("write").ok === undefined ? "notDone" : "ok";
       const problem = "the value was stored, but the reply does not count as a success";
-      throw new Refusal({ field: this.#field("write", field), problem, evidence: kept.lines, correction: "" });
+      throw new Refusal({
+        field: this.#field("write", field),
+        problem,
+        evidence: kept.lines,
+        correction: "",
+      });
     }
     if (kept.error instanceof DefiniteError) {
-      const problem = "the value was stored, although the reply is listed as a write that had no effect";
+      const problem =
+        "the value was stored, although the reply is listed as a write that had no effect";
       const fix =
-        this.#templates === null ? { advice: "throw a DefiniteError only if nothing was stored" } : { correction: "" };
-      throw new Refusal({ field: this.#field("write", "notDone"), problem, evidence: kept.lines, ...fix });
+        this.#templates === null
+          ? { advice: "throw a DefiniteError only if nothing was stored" }
+          : { correction: "" };
+      throw new Refusal({
+        field: this.#field("write", "notDone"),
+        problem,
+        evidence: kept.lines,
+        ...fix,
+      });
     }
     return kept;
   }
 
   /** Tries the other nodes, and other forms of the request. */
   async #findWorkingWrite(nodes: readonly string[], failed: Attempt): Promise<Mistake | null> {
-    const accept = async (those: readonly string[], definition?: DatabaseDefinition): Promise<readonly string[]> => {
+    const accept = async (
+      those: readonly string[],
+      definition?: DatabaseDefinition,
+    ): Promise<readonly string[]> => {
       const write = (node: string) =>
         this.#write({ ...this.#keyOf(node), key: `${this.#keyOf(node).key}x` }, definition);
       return listNodes((await Promise.all(those.map(write))).filter(hasSucceeded));
     };
     const evidence = failed.lines;
     const others = await accept(this.#nodes.filter((node) => !nodes.includes(node)));
-    if (others.length > 0)
+    if (others.length > 0) {
       return {
         field: ["writeNodes"],
         problem: `${failed.node} refuses writes`,
         evidence,
         correction: this.#nameRole(others),
       };
+    }
     const { definition } = this.#options;
     const { http } = definition;
     if (failed.reply === null || http === undefined) return null;
-    for (const [field, correction] of listWriteVariants(http.write, failed.reply.status))
+    for (const [field, correction] of listWriteVariants(http.write, failed.reply.status)) {
       if (
-        (await accept(nodes, { ...definition, http: { ...http, write: { ...http.write, [field]: correction } } }))
-          .length > 0
-      )
-        return { field: ["http", "write", field], problem: "the store refuses the write", evidence, correction };
+        (
+          await accept(nodes, {
+            ...definition,
+            http: { ...http, write: { ...http.write, [field]: correction } },
+          })
+        ).length > 0
+      ) {
+        return {
+          field: ["http", "write", field],
+          problem: "the store refuses the write",
+          evidence,
+          correction,
+        };
+      }
+    }
     return null;
   }
 
   /** Reads every written key on every node, until the values have arrived. At least one has. */
-  async #readBack(writes: readonly Keyed[], limits: Partial<RepeatLimits<Keyed>> = {}): Promise<readonly Keyed[]> {
+  async #readBack(
+    writes: readonly Keyed[],
+    limits: Partial<RepeatLimits<Keyed>> = {},
+  ): Promise<readonly Keyed[]> {
     const pairs = writes.flatMap(({ of }) => this.#clientNodes.map((node) => [node, of] as const));
     const reads = await this.#repeat(pairs, ([node, written]) => this.#read(node, written), {
       isDone: hasValue,
       isEnough: (all) =>
         all.every(isFinal) ||
-        (all.some(shows) ? findSilentWriters(all).length === 0 : all.some((read) => locateValue(read) !== null)),
+        (all.some(shows)
+          ? findSilentWriters(all).length === 0
+          : all.some((read) => locateValue(read) !== null)),
       graceMs: this.#options.definition.clientNodes === "leader" ? 0 : GRACE_MS,
       ...limits,
     });
@@ -494,30 +617,47 @@ class Preflight {
   /** If a reply has the value, and the read does not return it. */
   #refuseMisread(reads: readonly Keyed[]): void {
     const misread = reads.find((read) => !shows(read) && locateValue(read) !== null);
-    if (misread !== undefined) throw new Refusal(this.#explainMisread(misread, locateValue(misread)!));
+    if (misread !== undefined) {
+      throw new Refusal(this.#explainMisread(misread, locateValue(misread)!));
+    }
   }
 
   #explainMisread({ value, of, lines, reply }: Keyed, place: string): Mistake {
     const read = this.#rules("read");
-    const result = value === undefined ? "finds no value" : `gives ${shorten(JSON.stringify(value), 80)}`;
+    const result =
+      value === undefined ? "finds no value" : `gives ${shorten(JSON.stringify(value), 80)}`;
     const mistake = { problem: `${of.value} was written, but the read ${result}`, evidence: lines };
-    if (this.#templates === null)
-      return { ...mistake, field: this.#field("read"), advice: "return only the value, or its text" };
-    if (place !== (read.value ?? "")) return { ...mistake, field: this.#field("read", "value"), correction: place };
+    if (this.#templates === null) {
+      return {
+        ...mistake,
+        field: this.#field("read"),
+        advice: "return only the value, or its text",
+      };
+    }
+    if (place !== (read.value ?? "")) {
+      return { ...mistake, field: this.#field("read", "value"), correction: place };
+    }
     const field = isOk(read, reply!, of.key) ? "absent" : "ok";
-    if (read[field] !== undefined) return { ...mistake, field: this.#field("read", field), correction: "" };
+    if (read[field] !== undefined) {
+      return { ...mistake, field: this.#field("read", field), correction: "" };
+    }
     return { ...mistake, field: this.#field("read", "ok"), correction: [reply!.status] };
   }
 
   /** Such as the backends of a router. Their 404 must not pass for an empty replica. */
   async #findUnreadable(written: Written, absent: readonly Keyed[]): Promise<void> {
-    const describe = ({ reply, of }: Keyed): string => `${reply?.status} ${reply?.text.replaceAll(of.key, "")}`;
+    const describe = ({ reply, of }: Keyed): string =>
+      `${reply?.status} ${reply?.text.replaceAll(of.key, "")}`;
     const others = this.#nodes.filter((node) => !this.#result.readers.includes(node));
-    const hasRouters = Object.values(this.#options.definition.nodes ?? {}).some(({ role }) => role === "router");
+    const hasRouters = Object.values(this.#options.definition.nodes ?? {}).some(
+      ({ role }) => role === "router",
+    );
     const limits = { isDone: shows, waitMs: hasRouters ? GRACE_MS : 0, isEnough: () => false };
     const reads = await this.#repeat(others, (node) => this.#read(node, written), limits);
-    const isForeign = (read: Keyed) => read.reply?.status === 404 && !absent.map(describe).includes(describe(read));
-    this.#result.unreadable = hasRouters && !reads.every(shows) ? others : listNodes(reads.filter(isForeign));
+    const isForeign = (read: Keyed) =>
+      read.reply?.status === 404 && !absent.map(describe).includes(describe(read));
+    this.#result.unreadable =
+      hasRouters && !reads.every(shows) ? others : listNodes(reads.filter(isForeign));
   }
 
   async #readMissingKey(found?: Attempt): Promise<readonly Keyed[]> {
@@ -529,7 +669,8 @@ class Preflight {
     });
     const rules = this.#rules("read");
     const { absent, absentOrFailed, value: place } = rules;
-    // Outside of HTTP the defaults are too vague: a follower may answer `found: false` too, or NOT_FOUND for its leader.
+    // Outside of HTTP the defaults are too vague: a follower may answer `found: false` too, or
+    // NOT_FOUND for its leader.
     const isVague = ({ reply }: Attempt): boolean =>
       this.#templates !== null &&
       (absent ?? absentOrFailed) === undefined &&
@@ -539,26 +680,44 @@ class Preflight {
     if (read === undefined) {
       const error = reads.find(
         ({ reply }) =>
-          reply?.code !== undefined && !isOk({}, reply, "") && reply.status !== 404 && !NOT_FOUND.test(reply.text),
+          reply?.code !== undefined &&
+          !isOk({}, reply, "") &&
+          reply.status !== 404 &&
+          !NOT_FOUND.test(reply.text),
       );
       if (absentOrFailed !== undefined) this.#warn(MAY_BE_FAILURE, reads[0]!);
-      else if (error !== undefined)
-        this.#warn("if this reply for a missing key can also mean a failure, list it in absentOrFailed", error);
+      else if (error !== undefined) {
+        this.#warn(
+          "if this reply for a missing key can also mean a failure, list it in absentOrFailed",
+          error,
+        );
+      }
       return reads;
     }
     const known = read.reply && { place, found: found?.reply ?? read.reply };
     const pattern = known && this.#describeMissing(read, known);
-    const field = pattern === null || saysAbsent(read.reply!, missing.key, known!) ? "absent" : "absentOrFailed";
+    const field =
+      pattern === null || saysAbsent(read.reply!, missing.key, known!)
+        ? "absent"
+        : "absentOrFailed";
     const isOtherKey = this.#nodes.some((node) => read.value === this.#keyOf(node).value);
-    const isAnswer = hasSucceeded(read) || isRefused(read) || NOT_FOUND.test(read.reply?.text ?? "");
+    const isAnswer =
+      hasSucceeded(read) || isRefused(read) || NOT_FOUND.test(read.reply?.text ?? "");
     if (isOtherKey || (pattern === null && !isAnswer)) {
       const problem = "a key that was never written was not reported as missing";
       this.#warn(problem, read);
       const { reply } = read;
       if (!isOtherKey && reply !== null && this.#templates !== null) {
         const status = reply.code ?? reply.status;
-        const correction = [...(absentOrFailed ?? []), { status, ...describeReply(reply, missing.key) }];
-        this.#result.improvement = { field: this.#field("read", "absentOrFailed"), problem, correction };
+        const correction = [
+          ...(absentOrFailed ?? []),
+          { status, ...describeReply(reply, missing.key) },
+        ];
+        this.#result.improvement = {
+          field: this.#field("read", "absentOrFailed"),
+          problem,
+          correction,
+        };
       }
       return reads;
     }
@@ -567,12 +726,20 @@ class Preflight {
       problem: "the reply for a key that was never written does not count as absent",
       evidence: read.lines,
       ...(pattern === null
-        ? { advice: this.#advise("list what only this reply has, such as { /version: 0 }", RETURN_NULL) }
+        ? {
+            advice: this.#advise(
+              "list what only this reply has, such as { /version: 0 }",
+              RETURN_NULL,
+            ),
+          }
         : { correction: [...(rules[field] ?? []), pattern] }),
     });
   }
 
-  #describeMissing({ reply, of }: Keyed, known: { readonly place?: string; readonly found: ParsedReply }) {
+  #describeMissing(
+    { reply, of }: Keyed,
+    known: { readonly place?: string; readonly found: ParsedReply },
+  ) {
     if (reply === null || this.#templates === null) return null;
     if (reply.code === undefined) return describeAbsence(reply, of.key, known.place);
     return describeAbsenceExactly(reply, of.key, known);
@@ -587,17 +754,19 @@ class Preflight {
     const correction = readers.length === 1 && writers.includes(readers[0]!) ? "leader" : answering;
     const refused = failed.find(
       (read) =>
-        !lacksValue(read.error) && (isRefused(read) || (read.error instanceof DefiniteError && read.reply !== null)),
+        !lacksValue(read.error) &&
+        (isRefused(read) || (read.error instanceof DefiniteError && read.reply !== null)),
     );
     if (refused !== undefined) {
       const problem = `${listNodes(failed).join(", ")} refused reads`;
       throw new Refusal({ field: ["clientNodes"], problem, evidence: refused.lines, correction });
     }
-    if (failed.length > 0)
+    if (failed.length > 0) {
       this.#warn(
         `${listNodes(failed).join(", ")} ${lacksValue(failed[0]!.error) ? "never returned the value" : "answered no read"} (clientNodes names the nodes that must)`,
         failed[0]!,
       );
+    }
   }
 
   #checkReplication(reads: readonly Keyed[]): void {
@@ -605,7 +774,9 @@ class Preflight {
     const behind = reads.filter((read) => hasSucceeded(read) && !shows(read));
     const read = behind.find(({ of }) => silent.includes(of.writer));
     if (read === undefined) {
-      if (behind.length > 0) this.#warn(`a write to ${behind[0]!.of.writer} has not arrived yet`, behind[0]!);
+      if (behind.length > 0) {
+        this.#warn(`a write to ${behind[0]!.of.writer} has not arrived yet`, behind[0]!);
+      }
       return;
     }
     const evidence = read.lines;
@@ -621,7 +792,12 @@ class Preflight {
     throw new Refusal(
       replicating.length > 0
         ? { field: ["writeNodes"], problem, evidence, correction: replicating, advice }
-        : { field: [], problem, evidence, advice: `check the addresses that the nodes get of each other; ${advice}` },
+        : {
+            field: [],
+            problem,
+            evidence,
+            advice: `check the addresses that the nodes get of each other; ${advice}`,
+          },
     );
   }
 
@@ -630,8 +806,13 @@ class Preflight {
     const written = { ...first, value: NEW_VALUE };
     const write = await this.#retry(() => this.#write(written), hasSucceeded);
     const mayBeDone = write.reply?.code === "" && isOk({}, write.reply, first.key);
-    if (!hasSucceeded(write) && mayBeDone && shows(await this.#retry(() => this.#read(shown[0]!.node, written), shows)))
+    if (
+      !hasSucceeded(write) &&
+      mayBeDone &&
+      shows(await this.#retry(() => this.#read(shown[0]!.node, written), shows))
+    ) {
       this.#requireOk("write", [{ ...write, of: written }]);
+    }
     if (isRefused(write) && !isSuccess(write.reply!.status)) {
       const problem = "the store refuses to overwrite a key";
       const advice = "use the request that creates and replaces, often PUT";
@@ -647,13 +828,25 @@ class Preflight {
       this.#result.isStale ||= read.value === first.value;
       return read;
     };
-    const reads = await this.#repeat(nodes, readOn, { isDone: shows, waitMs: GRACE_MS, graceMs: 0 });
+    const reads = await this.#repeat(nodes, readOn, {
+      isDone: shows,
+      waitMs: GRACE_MS,
+      graceMs: 0,
+    });
     if (reads.some(shows)) return written;
-    const other = reads.find(({ reply }) => reply !== null && findValue(reply, first.key, NEW_VALUE) !== null);
+    const other = reads.find(
+      ({ reply }) => reply !== null && findValue(reply, first.key, NEW_VALUE) !== null,
+    );
     if (other !== undefined) {
       const problem = `${first.value} was replaced by ${NEW_VALUE}, but the reply has that in another place`;
-      const advice = "use a write that replaces the value, and a read that returns only the latest one";
-      throw new Refusal({ field: this.#field("read", "value"), problem, evidence: other.lines, advice });
+      const advice =
+        "use a write that replaces the value, and a read that returns only the latest one";
+      throw new Refusal({
+        field: this.#field("read", "value"),
+        problem,
+        evidence: other.lines,
+        advice,
+      });
     }
     this.#warn(`${first.value} was replaced by ${NEW_VALUE}, which has not shown yet`, reads[0]!);
     return null;
@@ -668,7 +861,8 @@ class Preflight {
       { isDone: (dump) => placeOf(dump) !== null || isFinal(dump), graceMs: 0 },
     );
     if (dumps.some((dump) => isObject(dump.value) && dump.value[key] === value)) return;
-    const dump = dumps.find((one) => placeOf(one) !== null) ?? dumps.find(({ node }) => node === writer)!;
+    const dump =
+      dumps.find((one) => placeOf(one) !== null) ?? dumps.find(({ node }) => node === writer)!;
     if (!hasSucceeded(dump) && !isRefused(dump)) return this.#warn("a dump failed", dump);
     const place = placeOf(dump);
     throw new Refusal({
@@ -706,7 +900,10 @@ class Preflight {
         });
       }
     }
-    const wrong = await this.#retry(cas(WRONG_VALUE, FIRST_VALUE), (one) => hasSucceeded(one) || isRefused(one));
+    const wrong = await this.#retry(
+      cas(WRONG_VALUE, FIRST_VALUE),
+      (one) => hasSucceeded(one) || isRefused(one),
+    );
     if (isMismatch(wrong.error)) return;
     const { reply } = wrong;
     // A bare "error" may also follow a write that has timed out.
@@ -715,8 +912,12 @@ class Preflight {
       !hasSucceeded(wrong) &&
       reply?.code !== undefined &&
       (isOk({}, reply, key) || /mismatch|not match/i.test(reply.text));
-    if (!hasSucceeded(wrong) && !isRefused(wrong) && !isClear) return this.#warn("a compare-and-set failed", wrong);
-    const pattern = isClear ? describeReply(reply, key, [CAS_VALUE, WRONG_VALUE, FIRST_VALUE]) : null;
+    if (!hasSucceeded(wrong) && !isRefused(wrong) && !isClear) {
+      return this.#warn("a compare-and-set failed", wrong);
+    }
+    const pattern = isClear
+      ? describeReply(reply, key, [CAS_VALUE, WRONG_VALUE, FIRST_VALUE])
+      : null;
     throw new Refusal({
       field: this.#field("cas", "mismatch"),
       problem: "the reply to a compare-and-set with another value does not count as a mismatch",
@@ -749,7 +950,12 @@ class Preflight {
     const isOld = typeof read.value === "number" && read.value >= FIRST_VALUE;
     if ((isRefused(done) || isFinal(done)) && !(isMismatch(done.error) && isGone(read))) {
       const advice = "compare the request with one that works";
-      throw new Refusal({ field: this.#field("delete"), problem: "the store refuses the delete", evidence, advice });
+      throw new Refusal({
+        field: this.#field("delete"),
+        problem: "the store refuses the delete",
+        evidence,
+        advice,
+      });
     }
     if (!isOld && !isGone(read) && (hasSucceeded(read) || isRefused(read))) {
       const problem = "the reply for a deleted key does not count as absent";
@@ -760,22 +966,32 @@ class Preflight {
         advice: this.#advise("list what only it has", RETURN_NULL),
       });
     }
-    if (done.reply?.code === "" && this.#templates !== null)
+    if (done.reply?.code === "" && this.#templates !== null) {
       await this.#checkDeleteReplies({ ...done, of: written }, isGone(read), remove);
+    }
     if (!isGone(read)) this.#warn("a delete has not shown yet", { ...read, lines: evidence });
     else if (this.#operations.includes("dump")) {
-      const list: Operate = async (client, options) => (await client.dump!({ ...options, prefix: key }))[key] ?? null;
+      const list: Operate = async (client, options) =>
+        (await client.dump!({ ...options, prefix: key }))[key] ?? null;
       const dump = await this.#retry(() => this.#attempt(reader, list), isGone);
       const problem = `the dump still has ${key}, which was deleted`;
       const advice = "remove dump or delete";
-      if (hasSucceeded(dump) && !isGone(dump) && typeof dump.value !== "number")
+      if (hasSucceeded(dump) && !isGone(dump) && typeof dump.value !== "number") {
         throw new Refusal({ field: this.#field("dump"), problem, evidence: dump.lines, advice });
+      }
     }
     return [read];
   }
 
-  /** Outside of HTTP: `ok` must list the reply to a delete, and `absent` that to one which finds nothing. */
-  async #checkDeleteReplies(done: Keyed, hasWorked: boolean, remove: () => Promise<Attempt>): Promise<void> {
+  /**
+   * Outside of HTTP: `ok` must list the reply to a delete, and `absent` that to one which finds
+   * nothing.
+   */
+  async #checkDeleteReplies(
+    done: Keyed,
+    hasWorked: boolean,
+    remove: () => Promise<Attempt>,
+  ): Promise<void> {
     const { ok, absent } = this.#rules("delete");
     if (!hasWorked && ok === undefined) {
       const advice = "check the request; if it is right, list its reply in ok";
@@ -790,10 +1006,18 @@ class Preflight {
     const { reply, error, lines } = await remove();
     if (error === null || isMismatch(error) || reply === null || absent !== undefined) return;
     const pattern =
-      isOk({}, reply, done.of.key) || NOT_FOUND.test(reply.text) ? describeReply(reply, done.of.key) : null;
+      isOk({}, reply, done.of.key) || NOT_FOUND.test(reply.text)
+        ? describeReply(reply, done.of.key)
+        : null;
     const problem = "the reply to a delete that finds nothing is not listed";
-    if (pattern !== null)
-      throw new Refusal({ field: this.#field("delete", "absent"), problem, evidence: lines, correction: [pattern] });
+    if (pattern !== null) {
+      throw new Refusal({
+        field: this.#field("delete", "absent"),
+        problem,
+        evidence: lines,
+        correction: [pattern],
+      });
+    }
   }
 
   #warn(what: string, { lines }: Attempt): void {
@@ -803,22 +1027,35 @@ class Preflight {
   }
 
   #write({ writer, key, value }: Written, definition?: DatabaseDefinition): Promise<Attempt> {
-    return this.#attempt(writer, (client, options) => client.write(key, value, options), definition);
+    return this.#attempt(
+      writer,
+      (client, options) => client.write(key, value, options),
+      definition,
+    );
   }
 
   async #read(node: string, of: Written): Promise<Keyed> {
     return {
-      ...(await this.#attempt(node, async (client, options) => requireJson(await client.read(of.key, options)))),
+      ...(await this.#attempt(node, async (client, options) =>
+        requireJson(await client.read(of.key, options)),
+      )),
       of,
     };
   }
 
-  async #attempt(node: string, operate: Operate, definition = this.#options.definition): Promise<Attempt> {
+  async #attempt(
+    node: string,
+    operate: Operate,
+    definition = this.#options.definition,
+  ): Promise<Attempt> {
     const { endpoints, findEndpoint, signal, cwd, boundary } = this.#options;
     const exchanges: Exchange[] = [];
     const run = hasOwnClient(definition) ? runOwnCode : runForeignCode;
     const stop = new AbortController();
-    const options = { signal: stop.signal, onExchange: (one: Exchange) => void exchanges.push(one) };
+    const options = {
+      signal: stop.signal,
+      onExchange: (one: Exchange) => void exchanges.push(one),
+    };
     let startMs = this.#time.nowMs();
     let close = (): void => undefined;
     let cancelTimeout = (): void => undefined;
@@ -831,14 +1068,21 @@ class Preflight {
       // Not the signal itself, which would warn about its many listeners.
       AbortSignal.any([signal]).addEventListener("abort", giveUp, { signal: stop.signal });
       run(reject, async () => {
-        const client = createDatabaseClient(definition, node, { endpoints, cwd, boundary, findEndpoint });
+        const client = createDatabaseClient(definition, node, {
+          endpoints,
+          cwd,
+          boundary,
+          findEndpoint,
+        });
         close = () => run(reject, () => client.close?.());
         if (client.connect !== undefined) await awaitConnected(client.connect(), this.#time);
         startMs = this.#time.nowMs();
         cancelTimeout = this.#time.after(Math.min(REQUEST_TIMEOUT_MS, this.#waitMs), giveUp);
         // Only operations that the client has are tried.
         return operate(
-          (this.#templates === null ? recordCalls(client, node, options.onExchange) : client) as Parameters<Operate>[0],
+          (this.#templates === null
+            ? recordCalls(client, node, options.onExchange)
+            : client) as Parameters<Operate>[0],
           options,
         );
       }).then(resolve, reject);
@@ -855,7 +1099,9 @@ class Preflight {
     stop.abort();
     signal.throwIfAborted();
     const { error: thrown } = outcome;
-    if (thrown === null) this.#result.slowestMs = Math.max(this.#result.slowestMs, this.#time.nowMs() - startMs);
+    if (thrown === null) {
+      this.#result.slowestMs = Math.max(this.#result.slowestMs, this.#time.nowMs() - startMs);
+    }
     const lines =
       exchanges.length > 0
         ? exchanges.slice(-2).flatMap(formatExchange)
@@ -867,7 +1113,12 @@ class Preflight {
       !(this.#result.hasWorked && thrown.correction !== undefined)
     ) {
       const { field, message: problem, correction } = thrown;
-      throw new Refusal({ field: [this.#templates.name, ...field], problem, evidence: lines.slice(0, 1), correction });
+      throw new Refusal({
+        field: [this.#templates.name, ...field],
+        problem,
+        evidence: lines.slice(0, 1),
+        correction,
+      });
     }
     const last = exchanges.at(-1)?.reply ?? null;
     try {
@@ -877,36 +1128,57 @@ class Preflight {
     }
   }
 
-  async #retry<Result>(attempt: () => Promise<Result>, isDone: (attempt: Result) => boolean): Promise<Result> {
+  async #retry<Result>(
+    attempt: () => Promise<Result>,
+    isDone: (attempt: Result) => boolean,
+  ): Promise<Result> {
     const [last] = await this.#repeat([null], attempt, { isDone, waitMs: GRACE_MS });
     return last!;
   }
 
   /**
-   * Repeats the attempt of each item until it is done. Gives up after `waitMs`, or `graceMs` after the latest attempts were
-   * enough. Resolves with the latest attempts.
+   * Repeats the attempt of each item until it is done. Gives up after `waitMs`, or `graceMs` after
+   * the latest attempts were enough. Resolves with the latest attempts.
    */
   async #repeat<Item, Result>(
     items: readonly Item[],
     attempt: (item: Item) => Promise<Result>,
     limits: RepeatLimits<Result>,
   ): Promise<readonly Result[]> {
-    const { isDone, isEnough = (all) => all.some(isDone), waitMs = this.#waitMs, graceMs = GRACE_MS } = limits;
+    const {
+      isDone,
+      isEnough = (all) => all.some(isDone),
+      waitMs = this.#waitMs,
+      graceMs = GRACE_MS,
+    } = limits;
     const deadlineMs = this.#time.nowMs() + waitMs;
     let enoughMs: number | null = null;
     let results: readonly Result[] = await Promise.all(items.map(attempt));
     for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(1.3 * pauseMs, 5 * RETRY_MS)) {
       enoughMs = isEnough(results) ? (enoughMs ?? this.#time.nowMs()) : null;
-      if (results.every(isDone) || this.#time.nowMs() >= (enoughMs === null ? deadlineMs : enoughMs + graceMs))
+      if (
+        results.every(isDone) ||
+        this.#time.nowMs() >= (enoughMs === null ? deadlineMs : enoughMs + graceMs)
+      ) {
         return results;
+      }
       await sleep(pauseMs, this.#time);
-      results = await Promise.all(results.map(async (result, i) => (isDone(result) ? result : attempt(items[i]!))));
+      results = await Promise.all(
+        results.map(async (result, i) => (isDone(result) ? result : attempt(items[i]!))),
+      );
     }
   }
 }
 
-/** Reports each call of a `client` as a request, and its result as the reply, so that it is judged as templates are. */
-function recordCalls(client: DatabaseClient, node: string, record: (exchange: Exchange) => void): DatabaseClient {
+/**
+ * Reports each call of a `client` as a request, and its result as the reply, so that it is judged
+ * as templates are.
+ */
+function recordCalls(
+  client: DatabaseClient,
+  node: string,
+  record: (exchange: Exchange) => void,
+): DatabaseClient {
   const call = async (method: string, args: readonly unknown[]): Promise<unknown> => {
     const body = args
       .slice(0, -1)
@@ -914,8 +1186,15 @@ function recordCalls(client: DatabaseClient, node: string, record: (exchange: Ex
       .join(" ");
     const sent = { node, request: { method, path: "", headers: {}, body }, tookMs: 0 };
     try {
-      const result: unknown = await Reflect.apply(Reflect.get(client, method) as () => unknown, client, args);
-      record({ ...sent, reply: { status: 200, code: "", text: JSON.stringify(result) ?? "undefined", isJson: true } });
+      const result: unknown = await Reflect.apply(
+        Reflect.get(client, method) as () => unknown,
+        client,
+        args,
+      );
+      record({
+        ...sent,
+        reply: { status: 200, code: "", text: JSON.stringify(result) ?? "undefined", isJson: true },
+      });
       return result;
     } catch (error) {
       const text = errorMessage(error);
@@ -940,8 +1219,8 @@ function recordCalls(client: DatabaseClient, node: string, record: (exchange: Ex
 }
 
 /**
- * The writers whose value no other node has, although some answer. One that gets no values from the others either is cut off,
- * which the run must judge, unless all are.
+ * The writers whose value no other node has, although some answer. One that gets no values from the
+ * others either is cut off, which the run must judge, unless all are.
  */
 function findSilentWriters(reads: readonly Keyed[]): readonly string[] {
   const remote = reads.filter((read) => isRemote(read) && hasSucceeded(read));
@@ -949,6 +1228,8 @@ function findSilentWriters(reads: readonly Keyed[]): readonly string[] {
   const writers = [...new Set(remote.map(({ of }) => of.writer))];
   if (arrived.length === 0) return writers;
   return writers.filter(
-    (writer) => arrived.some(({ node }) => node === writer) && !arrived.some(({ of }) => of.writer === writer),
+    (writer) =>
+      arrived.some(({ node }) => node === writer) &&
+      !arrived.some(({ of }) => of.writer === writer),
   );
 }

@@ -1,4 +1,7 @@
-/** The last part of the preflight: finds out which shapes of keys and values a store accepts, and whether it keeps them. */
+/**
+ * The last part of the preflight: finds out which shapes of keys and values a store accepts, and
+ * whether it keeps them.
+ */
 
 import type { Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
@@ -23,11 +26,17 @@ export interface TriedStore {
   readonly isFresh: boolean;
   /** Reads of keys that do not exist. */
   readonly missing: readonly (Attempt & { readonly of: { readonly key: string } })[];
-  /** Whether one shape is tried after the other, so that harm can be traced to one. That takes longer. */
+  /**
+   * Whether one shape is tried after the other, so that harm can be traced to one. That takes
+   * longer.
+   */
   readonly isOneByOne: boolean;
   /** What is wrong with the store now, such as that a node has exited. Null: it works as before. */
   readonly findHarm: () => Promise<string | null>;
-  /** The clients take turns among them, which saves time if each node is slow. There is at least one. */
+  /**
+   * The clients take turns among them, which saves time if each node is slow. There is at least
+   * one.
+   */
   readonly accesses: readonly Access[];
 }
 
@@ -38,7 +47,10 @@ interface Access {
   readonly read: (operate: Operate, isDone: (attempt: Attempt) => boolean) => Promise<Attempt>;
 }
 
-/** untested: the store or a request cannot carry the shape. changed: proven. missing: lost, unless the reads were stale. */
+/**
+ * untested: the store or a request cannot carry the shape. changed: proven. missing: lost, unless
+ * the reads were stale.
+ */
 type Problem = { readonly kind: "untested" | "changed" | "missing"; readonly why: string };
 
 const untested = (why: string): Problem => ({ kind: "untested", why });
@@ -51,12 +63,18 @@ const WAIT_MS = 20_000;
 export interface TriedShapes {
   readonly untested: readonly Remark[];
   readonly changed: readonly Remark[];
-  /** What ended the attempts, and the shape that did it; that is null unless they were made one by one. Null: the store still works. */
+  /**
+   * What ended the attempts, and the shape that did it; that is null unless they were made one by
+   * one. Null: the store still works.
+   */
   readonly harm: { readonly shape: ShapeName | null; readonly why: string } | null;
 }
 
 /** A shape that is neither `untested` nor `changed` was kept, or is left to the run to judge. */
-export async function tryShapes(names: readonly ShapeName[], store: TriedStore): Promise<TriedShapes> {
+export async function tryShapes(
+  names: readonly ShapeName[],
+  store: TriedStore,
+): Promise<TriedShapes> {
   const deadlineMs = store.time.nowMs() + WAIT_MS;
   let count = 0;
   // A problem counts only if it repeats with other keys.
@@ -66,12 +84,15 @@ export async function tryShapes(names: readonly ShapeName[], store: TriedStore):
   };
   const controls = new Map<string, Promise<Problem | null>>();
   const judge = async (shape: Shape, access: Access): Promise<Problem | null> => {
-    if (store.time.nowMs() > deadlineMs) return untested(`the store did not answer within ${WAIT_MS / 1000} s`);
+    if (store.time.nowMs() > deadlineMs) {
+      return untested(`the store did not answer within ${WAIT_MS / 1000} s`);
+    }
     const obstacle = findObstacle(shape, store);
     if (obstacle !== null) return untested(obstacle);
     // A store that converts every text or boolean does not have this type, which is no defect.
     const type = typeof sampleOf(shape);
-    const control: Shape = type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
+    const control: Shape =
+      type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
     if (!controls.has(type)) controls.set(type, tryTwice(control, access));
     const failed = await controls.get(type)!;
     return failed === null
@@ -83,15 +104,20 @@ export async function tryShapes(names: readonly ShapeName[], store: TriedStore):
   let harm = null as TriedShapes["harm"];
   const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
     const found = await store.findHarm();
-    const why = shape === null ? found : `after ${describeSample(SHAPES[shape])} was sent, ${found}`;
+    const why =
+      shape === null ? found : `after ${describeSample(SHAPES[shape])} was sent, ${found}`;
     if (found !== null) harm ??= { shape, why: why! };
   };
   const work = async (_: unknown, client: number): Promise<void> => {
     const access = store.accesses[client % store.accesses.length]!;
     for (const name of pending) {
-      problems.set(name, harm === null ? await judge(SHAPES[name], access) : untested("the store no longer worked"));
-      if (harm === null && (store.isOneByOne || problems.get(name) !== null))
+      problems.set(
+        name,
+        harm === null ? await judge(SHAPES[name], access) : untested("the store no longer worked"),
+      );
+      if (harm === null && (store.isOneByOne || problems.get(name) !== null)) {
         await lookForHarm(store.isOneByOne ? name : null);
+      }
     }
   };
   await Promise.all(Array.from({ length: store.isOneByOne ? 1 : CLIENTS }, work));
@@ -106,7 +132,9 @@ export async function tryShapes(names: readonly ShapeName[], store: TriedStore):
 
 const sampleOf = ({ first, value }: Shape): Json => first ?? value?.(1) ?? 1;
 const describeSample = (shape: Shape): string =>
-  shape.pads === undefined ? `the value ${previewValue(sampleOf(shape))}` : `a key with ${previewValue(shape.pads[0])}`;
+  shape.pads === undefined
+    ? `the value ${previewValue(sampleOf(shape))}`
+    : `a key with ${previewValue(shape.pads[0])}`;
 const isWord = (text: string): boolean => /^\w+$/.test(text);
 
 /** Why the requests cannot carry the shape, whatever the store does. */
@@ -117,10 +145,13 @@ function findObstacle(shape: Shape, { templates, missing }: TriedStore): string 
   const places = listPlaces(templates, shape.pads === undefined ? "value" : "key");
   const isInText = places.includes("text") || read.value?.includes("{value}") === true;
   if (!isWord(text) && isInText) return "a request or reply has them in a header or in plain text";
-  if (text === "" && places.some((place) => place !== "json")) return "only a JSON body can carry it";
+  if (text === "" && places.some((place) => place !== "json")) {
+    return "only a JSON body can carry it";
+  }
   const looksMissing = missing.some(({ reply, of }) => {
     if (reply === null) return false;
-    // There `absent` describes the whole reply, which says no more than its empty value unless `ok` excludes it.
+    // There `absent` describes the whole reply, which says no more than its empty value unless `ok`
+    // excludes it.
     const rules = reply.code === undefined ? read : { ...read, absent: [] };
     return readValue(rules, reply, of.key, (one) => one === text) === text;
   });
@@ -128,7 +159,11 @@ function findObstacle(shape: Shape, { templates, missing }: TriedStore): string 
 }
 
 /** Sends every request with this shape. Null: all is well. */
-async function tryShape(shape: Shape, id: string, store: TriedStore & Access): Promise<Problem | null> {
+async function tryShape(
+  shape: Shape,
+  id: string,
+  store: TriedStore & Access,
+): Promise<Problem | null> {
   const { templates, operations } = store;
   const { pads, isPaddedAtEnd = false } = shape;
   const pad = (name: string, text: string): string => (isPaddedAtEnd ? name + text : text + name);
@@ -140,7 +175,8 @@ async function tryShape(shape: Shape, id: string, store: TriedStore & Access): P
           731_001 + i,
         ]);
   const [key, value] = entries[0]!;
-  const refuse = (f: string, attempt: Attempt): Problem => untested(`the ${f} failed: ${describeFailure(attempt)}`);
+  const refuse = (f: string, attempt: Attempt): Problem =>
+    untested(`the ${f} failed: ${describeFailure(attempt)}`);
   for (const [name, held] of entries) {
     const write = await store.write((client, options) => client.write(name, held, options));
     if (write.value === undefined) return refuse("write", write);
@@ -153,16 +189,24 @@ async function tryShape(shape: Shape, id: string, store: TriedStore & Access): P
     const shows = (one: Attempt): boolean => one.value !== undefined && isSame(one.value, held);
     const isDone = (one: Attempt): boolean => (one.value ?? null) !== null;
     const read = await store.read((client, options) => client.read(name, options), isDone);
-    // Outside of HTTP a reply of an unknown form proves nothing. It may be the first of several lines.
+    // Outside of HTTP a reply of an unknown form proves nothing. It may be the first of several
+    // lines.
     const isAnswer =
-      read.reply !== null && read.reply.code === undefined && isOk(templates?.requests.read ?? {}, read.reply, name);
-    if (read.value === undefined && (!isAnswer || read.error instanceof AbsentOrFailed)) return refuse("read", read);
+      read.reply !== null &&
+      read.reply.code === undefined &&
+      isOk(templates?.requests.read ?? {}, read.reply, name);
+    if (read.value === undefined && (!isAnswer || read.error instanceof AbsentOrFailed)) {
+      return refuse("read", read);
+    }
     if (!shows(read)) return explainRead(shape, held, read, templates);
   }
   if (operations.includes("dump")) {
-    const dump: Operate = async (client, options) => (await client.dump!({ ...options, prefix: key }))[key] ?? null;
+    const dump: Operate = async (client, options) =>
+      (await client.dump!({ ...options, prefix: key }))[key] ?? null;
     const shows = (one: Attempt): boolean => one.value !== undefined && isSame(one.value, value);
-    if (!shows(await store.read(dump, shows))) return untested("the dump does not show them as they were written");
+    if (!shows(await store.read(dump, shows))) {
+      return untested("the dump does not show them as they were written");
+    }
   }
   if (!operations.includes("delete") || pads === undefined) return null;
   const deleted = await store.write((client, options) => client.delete!(key, options));
@@ -170,16 +214,25 @@ async function tryShape(shape: Shape, id: string, store: TriedStore & Access): P
   if (templates === null || new Set(listPlaces(templates, "key")).size === 1) return null;
   const isGone = (one: Attempt): boolean => one.value === null;
   const read = await store.read((client, options) => client.read(key, options), isGone);
-  return isGone(read) ? null : untested("the delete does not seem to name the same key as the write");
+  return isGone(read)
+    ? null
+    : untested("the delete does not seem to name the same key as the write");
 }
 
-const isSame = (found: Json, sent: Json): boolean => found !== null && formatText(found) === formatText(sent);
+const isSame = (found: Json, sent: Json): boolean =>
+  found !== null && formatText(found) === formatText(sent);
 
 const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), 80);
 
 /** For a read that was answered, but not with the value that was sent. */
-function explainRead(shape: Shape, sent: Json, { node, value, reply }: Attempt, templates: Templates | null): Problem {
-  const found = value === undefined ? `the reply ${previewValue(reply!.text)}` : previewValue(value);
+function explainRead(
+  shape: Shape,
+  sent: Json,
+  { node, value, reply }: Attempt,
+  templates: Templates | null,
+): Problem {
+  const found =
+    value === undefined ? `the reply ${previewValue(reply!.text)}` : previewValue(value);
   const pad = shape.pads?.[0];
   const to = pad === undefined ? "" : ` to one of three similar keys with ${previewValue(pad)}`;
   const why = `${previewValue(sent)} was written${to}, but ${node} returned ${value === null ? "nothing" : found}`;
@@ -189,8 +242,11 @@ function explainRead(shape: Shape, sent: Json, { node, value, reply }: Attempt, 
     pad === undefined
       ? // Servers need not decode a URL, and many leave empty members out of a reply.
         (escaped !== formatText(sent) && reply!.text.includes(escaped)) ||
-        ((value ?? null) === null && isSuccess(reply!.status) && (sent === "null" || (!sent && value !== null)))
-      : (pad.includes("/") && places.has("path")) || (!isWord(pad) && typeof value !== "number" && places.size > 1);
+        ((value ?? null) === null &&
+          isSuccess(reply!.status) &&
+          (sent === "null" || (!sent && value !== null)))
+      : (pad.includes("/") && places.has("path")) ||
+        (!isWord(pad) && typeof value !== "number" && places.size > 1);
   return isUndecided
     ? untested(`${why}, which may be due to the request or the format of the reply`)
     : { kind: value === null ? "missing" : "changed", why };

@@ -23,14 +23,20 @@ import {
 interface GrpcRequest extends ReplyRules {
   /** Such as kv.Store/Get. */
   readonly method: string;
-  /** The message as JSON, such as {"key":"{key}"}. Fields of the type bytes are plain text here and in replies, not base64. */
+  /**
+   * The message as JSON, such as {"key":"{key}"}. Fields of the type bytes are plain text here and
+   * in replies, not base64.
+   */
   readonly body?: string;
   /** Metadata. */
   readonly headers?: { readonly [name: string]: string };
 }
 
 export interface GrpcTemplate extends Requests<GrpcRequest> {
-  /** The .proto files, relative to the definition or to one of `importPaths`. Default: the nodes are asked (reflection). */
+  /**
+   * The .proto files, relative to the definition or to one of `importPaths`. Default: the nodes are
+   * asked (reflection).
+   */
   readonly proto?: readonly string[];
   readonly importPaths?: readonly string[];
 }
@@ -42,7 +48,10 @@ const CHANNEL = {
   "grpc.use_local_subchannel_pool": 1,
 };
 
-/** The others are failures of the server. ABORTED is not 409, which would pass for the mismatch of a compare-and-set. */
+/**
+ * The others are failures of the server. ABORTED is not 409, which would pass for the mismatch of a
+ * compare-and-set.
+ */
 const STATUSES: { readonly [code: string]: number } = {
   INVALID_ARGUMENT: 400,
   FAILED_PRECONDITION: 400,
@@ -67,7 +76,9 @@ export const GRPC: Protocol<GrpcTemplate> = {
   buildRequest: (_, { method, body = "{}", headers = {} }, operands) => ({
     method,
     path: "",
-    headers: Object.fromEntries(Object.entries(headers).map(([name, text]) => [name, fillText(text, operands)])),
+    headers: Object.fromEntries(
+      Object.entries(headers).map(([name, text]) => [name, fillText(text, operands)]),
+    ),
     body: fillJson(body, operands),
   }),
   open({ host, port }, template, { cwd }) {
@@ -87,7 +98,9 @@ export const GRPC: Protocol<GrpcTemplate> = {
         }
         const [service = "", name = ""] = request.method.split("/");
         if (!methods.has(request.method)) {
-          const root = await (template.proto === undefined ? reflect(client, service) : loadFiles(template, cwd));
+          const root = await (template.proto === undefined
+            ? reflect(client, service)
+            : loadFiles(template, cwd));
           methods.set(request.method, await findMethod(root, service, name));
         }
         return call(client, methods.get(request.method)!, request, signal);
@@ -101,13 +114,26 @@ export const GRPC: Protocol<GrpcTemplate> = {
 async function awaitReady(client: Client): Promise<void> {
   const { IDLE, CONNECTING, READY } = (await import("@grpc/grpc-js")).connectivityState;
   const channel = client.getChannel();
-  for (let state = channel.getConnectivityState(true); state !== READY; state = channel.getConnectivityState(true)) {
-    if (state !== IDLE && state !== CONNECTING) throw new DefiniteError("unreachable", "no gRPC connection");
-    await new Promise((changed) => channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, changed));
+  for (
+    let state = channel.getConnectivityState(true);
+    state !== READY;
+    state = channel.getConnectivityState(true)
+  ) {
+    if (state !== IDLE && state !== CONNECTING) {
+      throw new DefiniteError("unreachable", "no gRPC connection");
+    }
+    await new Promise((changed) =>
+      channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, changed),
+    );
   }
 }
 
-async function call(client: Client, method: Method, request: Exchange["request"], signal: AbortSignal): Promise<Reply> {
+async function call(
+  client: Client,
+  method: Method,
+  request: Exchange["request"],
+  signal: AbortSignal,
+): Promise<Reply> {
   const { Metadata, status } = await import("@grpc/grpc-js");
   const input = method.resolvedRequestType!;
   const output = method.resolvedResponseType!;
@@ -118,47 +144,75 @@ async function call(client: Client, method: Method, request: Exchange["request"]
   signal.throwIfAborted();
   const answer = await new Promise<Buffer | ServiceError>((done) => {
     const cancel = (): void => sent.cancel();
-    const sent = client.makeUnaryRequest(`/${request.method}`, keep, keep, message, metadata, (error, bytes) => {
-      signal.removeEventListener("abort", cancel);
-      done(error ?? bytes!);
-    });
+    const sent = client.makeUnaryRequest(
+      `/${request.method}`,
+      keep,
+      keep,
+      message,
+      metadata,
+      (error, bytes) => {
+        signal.removeEventListener("abort", cancel);
+        done(error ?? bytes!);
+      },
+    );
     signal.addEventListener("abort", cancel);
   });
   signal.throwIfAborted();
-  if (answer instanceof Error)
+  if (answer instanceof Error) {
     return createErrorReply(status[answer.code], answer.details, STATUSES[status[answer.code]]);
-  const fields = output.toObject(output.decode(answer), { defaults: true, longs: Number, enums: String });
-  const text = JSON.stringify(fields, function (this: { readonly [name: string]: unknown }, name, value: unknown) {
-    const held = this[name];
-    return held instanceof Uint8Array ? Buffer.from(held).toString() : value;
+  }
+  const fields = output.toObject(output.decode(answer), {
+    defaults: true,
+    longs: Number,
+    enums: String,
   });
+  const text = JSON.stringify(
+    fields,
+    function (this: { readonly [name: string]: unknown }, name, value: unknown) {
+      const held = this[name];
+      return held instanceof Uint8Array ? Buffer.from(held).toString() : value;
+    },
+  );
   return { status: 200, code: "", text, isJson: true };
 }
 
 const keep = (bytes: Buffer): Buffer => bytes;
-const encode = (type: Type, fields: object): Buffer => Buffer.from(type.encode(type.fromObject(fields)).finish());
+const encode = (type: Type, fields: object): Buffer =>
+  Buffer.from(type.encode(type.fromObject(fields)).finish());
 
-/** The library would drop unknown fields and convert values silently, and the store would be blamed. */
+/**
+ * The library would drop unknown fields and convert values silently, and the store would be blamed.
+ */
 function toMessage(type: Type, json: Json): object {
   const simplify = (name: string): string => name.replaceAll("_", "").toLowerCase();
   if (!isObject(json)) throw new DefiniteError("bad-request", `${type.name} is a message`);
   const entries = Object.entries(json).map(([name, value]) => {
     const field = type.fieldsArray.find((one) => simplify(one.name) === simplify(name));
-    if (field === undefined)
+    if (field === undefined) {
       throw new TemplateError(
         [],
         `${type.name} has no field ${name} (expected ${Object.keys(type.fields).join(", ")})`,
       );
+    }
     const convert = (one: Json): unknown => toField(field.resolve(), one);
-    if (field.map && isObject(value))
-      return [field.name, Object.fromEntries(Object.entries(value).map(([key, one]) => [key, convert(one)]))] as const;
-    return [field.name, field.repeated && isArray(value) ? value.map(convert) : convert(value)] as const;
+    if (field.map && isObject(value)) {
+      return [
+        field.name,
+        Object.fromEntries(Object.entries(value).map(([key, one]) => [key, convert(one)])),
+      ] as const;
+    }
+    return [
+      field.name,
+      field.repeated && isArray(value) ? value.map(convert) : convert(value),
+    ] as const;
   });
   return Object.fromEntries(entries);
 }
 
 function toField({ name, type, resolvedType }: Field, value: Json): unknown {
-  if (resolvedType !== null) return "fields" in resolvedType ? toMessage(resolvedType, value) : value;
+  if (resolvedType !== null) {
+    return "fields" in resolvedType ? toMessage(resolvedType, value) : value;
+  }
   const text = formatText(value);
   if (type === "string") return text;
   if (type === "bytes") return Buffer.from(text);
@@ -178,19 +232,29 @@ async function findMethod(root: Root, service: string, name: string): Promise<Me
     if (part instanceof Service) return part.methodsArray;
     return part instanceof Namespace ? part.nestedArray.flatMap(list) : [];
   };
-  const unary = list(root).filter(({ requestStream, responseStream }) => !requestStream && !responseStream);
+  const unary = list(root).filter(
+    ({ requestStream, responseStream }) => !requestStream && !responseStream,
+  );
   const names = unary.map((one) => `${one.parent!.fullName.slice(1)}/${one.name}`);
   const method = unary[names.indexOf(`${service}/${name}`)];
-  if (method === undefined)
-    throw new TemplateError([], `no method ${service}/${name} without streams (expected one of ${names.join(", ")})`);
+  if (method === undefined) {
+    throw new TemplateError(
+      [],
+      `no method ${service}/${name} without streams (expected one of ${names.join(", ")})`,
+    );
+  }
   method.resolve();
   return method;
 }
 
-async function loadFiles({ proto = [], importPaths = [] }: GrpcTemplate, cwd: string): Promise<Root> {
+async function loadFiles(
+  { proto = [], importPaths = [] }: GrpcTemplate,
+  cwd: string,
+): Promise<Root> {
   const root = new (await import("protobufjs")).default.Root();
   root.resolvePath = (origin, file) =>
-    [...importPaths, ".", dirname(origin)].map((dir) => resolve(cwd, dir, file)).find(existsSync) ?? file;
+    [...importPaths, ".", dirname(origin)].map((dir) => resolve(cwd, dir, file)).find(existsSync) ??
+    file;
   try {
     return root.loadSync([...proto], { keepCase: true });
   } catch (error) {
@@ -198,7 +262,10 @@ async function loadFiles({ proto = [], importPaths = [] }: GrpcTemplate, cwd: st
   }
 }
 
-/** The fields that are needed of grpc/reflection/v1/reflection.proto and google/protobuf/descriptor.proto. */
+/**
+ * The fields that are needed of grpc/reflection/v1/reflection.proto and
+ * google/protobuf/descriptor.proto.
+ */
 const REFLECTION = `syntax = "proto3";
   message Request { string file = 3; string symbol = 4; }
   message Response { Files files = 4; }
@@ -228,10 +295,14 @@ async function reflect(client: Client, service: string): Promise<Root> {
       const { files } = decodeResponse(bytes);
       if (files !== null) return files.all;
     } catch (error) {
-      if ((error as ServiceError).code !== status.UNIMPLEMENTED)
+      if ((error as ServiceError).code !== status.UNIMPLEMENTED) {
         throw new DefiniteError("unreachable", errorMessage(error));
+      }
       if (older.length > 0) return ask(request, older);
-      throw new TemplateError(["proto"], "the store has no reflection: name its .proto files (grpcurl: -proto)");
+      throw new TemplateError(
+        ["proto"],
+        "the store has no reflection: name its .proto files (grpcurl: -proto)",
+      );
     }
     throw new TemplateError([], `the store does not know ${Object.values(request).join()}`);
   };
@@ -239,10 +310,14 @@ async function reflect(client: Client, service: string): Promise<Root> {
   const add = async (request: object): Promise<void> => {
     const found = (await ask(request)).map((bytes) => [decodeFile(bytes), bytes] as const);
     for (const [{ name }, bytes] of found) files.set(name, bytes);
-    for (const file of found.flatMap(([{ imports }]) => imports)) if (!files.has(file)) await add({ file });
+    for (const file of found.flatMap(([{ imports }]) => imports)) {
+      if (!files.has(file)) await add({ file });
+    }
   };
   await add({ symbol: service });
-  const set = descriptor.FileDescriptorSet.decode(encode(root.lookupType("Files"), { all: [...files.values()] }));
+  const set = descriptor.FileDescriptorSet.decode(
+    encode(root.lookupType("Files"), { all: [...files.values()] }),
+  );
   // The extension adds this function.
   return (protobuf.Root as unknown as { fromDescriptor(set: object): Root }).fromDescriptor(set);
 }

@@ -19,8 +19,9 @@ import {
 } from "./template.js";
 
 /**
- * Template of a request. `path`, `headers` and `body` may contain {key} {value} {from} {to}. In a JSON body, a placeholder in
- * quotes becomes a string ("5") and one without stays JSON (5). Reads accept both.
+ * Template of a request. `path`, `headers` and `body` may contain {key} {value} {from} {to}. In a
+ * JSON body, a placeholder in quotes becomes a string ("5") and one without stays JSON (5). Reads
+ * accept both.
  */
 export interface HttpRequest extends ReplyRules {
   /** Default: GET for read and dump, PUT for write, DELETE for delete, POST for cas. */
@@ -35,7 +36,10 @@ export interface HttpRequest extends ReplyRules {
 
 /** The HTTP requests that read and write a key, and what their replies mean. */
 export interface HttpTemplate extends Requests<HttpRequest> {
-  /** Path that is requested first on every new connection. If it fails, the operation was definitely not sent. */
+  /**
+   * Path that is requested first on every new connection. If it fails, the operation was definitely
+   * not sent.
+   */
   readonly greet?: string;
 }
 
@@ -67,10 +71,13 @@ export const HTTP: Protocol<HttpTemplate> = {
     let isGreeted = false;
     return {
       async send(request, limits) {
-        if (greet !== undefined && !isGreeted)
-          await sendRequest(buildRequest({ path: greet }, {}), target, limits).catch((error: unknown) => {
-            throw new DefiniteError("unreachable", errorMessage(error));
-          });
+        if (greet !== undefined && !isGreeted) {
+          await sendRequest(buildRequest({ path: greet }, {}), target, limits).catch(
+            (error: unknown) => {
+              throw new DefiniteError("unreachable", errorMessage(error));
+            },
+          );
+        }
         isGreeted = false;
         const reply = await sendRequest(request, target, limits);
         isGreeted = true;
@@ -82,28 +89,52 @@ export const HTTP: Protocol<HttpTemplate> = {
 };
 
 /** On a new connection. */
-export function fetchReply(spec: HttpRequest, { host, port }: Address, limits: Limits): Promise<Reply> {
+export function fetchReply(
+  spec: HttpRequest,
+  { host, port }: Address,
+  limits: Limits,
+): Promise<Reply> {
   const agent = new Agent();
-  return sendRequest(buildRequest(spec, {}), { host, port, agent, signal: limits.signal }, limits).finally(() =>
-    agent.destroy(),
-  );
+  return sendRequest(
+    buildRequest(spec, {}),
+    { host, port, agent, signal: limits.signal },
+    limits,
+  ).finally(() => agent.destroy());
 }
 
 /** The request with its default method and body. */
-export function addDefaults(f: Operation, spec: HttpRequest): HttpRequest & { readonly method: string } {
+export function addDefaults(
+  f: Operation,
+  spec: HttpRequest,
+): HttpRequest & { readonly method: string } {
   const outside = JSON.stringify([spec.path, spec.headers]);
-  if (f === "write") return { method: "PUT", ...(!outside.includes("{value}") && { body: "{value}" }), ...spec };
-  if (f === "cas")
-    return { method: "POST", ...(!outside.includes("{to}") && { body: '{"from":{from},"to":{to}}' }), ...spec };
+  if (f === "write") {
+    return { method: "PUT", ...(!outside.includes("{value}") && { body: "{value}" }), ...spec };
+  }
+  if (f === "cas") {
+    return {
+      method: "POST",
+      ...(!outside.includes("{to}") && { body: '{"from":{from},"to":{to}}' }),
+      ...spec,
+    };
+  }
   return { method: f === "delete" ? "DELETE" : "GET", ...spec };
 }
 
 function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"] {
-  const fill = (text: string, encode: (text: string) => string): string => fillText(text, operands, encode);
+  const fill = (text: string, encode: (text: string) => string): string =>
+    fillText(text, operands, encode);
   const headers = Object.fromEntries(
-    Object.entries(spec.headers ?? {}).map(([name, value]) => [name.toLowerCase(), fill(value, String)]),
+    Object.entries(spec.headers ?? {}).map(([name, value]) => [
+      name.toLowerCase(),
+      fill(value, String),
+    ]),
   );
-  const request = { method: spec.method?.toUpperCase() ?? "GET", path: fill(spec.path, encodeURIComponent), headers };
+  const request = {
+    method: spec.method?.toUpperCase() ?? "GET",
+    path: fill(spec.path, encodeURIComponent),
+    headers,
+  };
   const { body = "" } = spec;
   if (body === "") return { ...request, body };
   const isJson = isJsonTemplate(body);
@@ -112,7 +143,9 @@ function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"
   return {
     ...request,
     headers: { ...headers, "content-type": type },
-    body: isJson ? fillJson(body, operands) : fill(body, type.startsWith(FORM) ? encodeURIComponent : String),
+    body: isJson
+      ? fillJson(body, operands)
+      : fill(body, type.startsWith(FORM) ? encodeURIComponent : String),
   };
 }
 
@@ -139,7 +172,11 @@ function sendRequest(
           statusCode: status = 0,
           headers: { location },
         } = response;
-        resolve({ status, text: Buffer.concat(chunks).toString(), ...(REDIRECTS.includes(status) && { location }) });
+        resolve({
+          status,
+          text: Buffer.concat(chunks).toString(),
+          ...(REDIRECTS.includes(status) && { location }),
+        });
       });
       response.on("error", reject);
     });

@@ -40,12 +40,19 @@ export interface Templates {
 /** Null: the definition has a `client`. */
 export function findTemplates(definition: TemplateFields): Templates | null {
   const name = PROTOCOL_NAMES.find((one) => definition[one] !== undefined);
-  return name === undefined ? null : { name, protocol: PROTOCOLS[name], requests: definition[name]! };
+  return name === undefined
+    ? null
+    : { name, protocol: PROTOCOLS[name], requests: definition[name]! };
 }
 
 /** Where the requests have the key, or values. */
-export function listPlaces({ protocol, requests }: Templates, operand: "key" | "value"): readonly Place[] {
+export function listPlaces(
+  { protocol, requests }: Templates,
+  operand: "key" | "value",
+): readonly Place[] {
   const placeholder = operand === "key" ? /\{key\}/ : /\{(?:value|from|to)\}/;
-  const parts = OPERATIONS.flatMap((f) => (requests[f] === undefined ? [] : protocol.listParts(f, requests[f])));
+  const parts = OPERATIONS.flatMap((f) =>
+    requests[f] === undefined ? [] : protocol.listParts(f, requests[f]),
+  );
   return parts.flatMap(([, text, place]) => (placeholder.test(text) ? place : []));
 }

@@ -14,7 +14,10 @@ import {
   type Requests,
 } from "./template.js";
 
-/** `send`: a command as for redis-cli, such as "SET {key} {value}". The reply is read as JSON: a text, a number, null or a list. */
+/**
+ * `send`: a command as for redis-cli, such as "SET {key} {value}". The reply is read as JSON: a
+ * text, a number, null or a list.
+ */
 export type RedisTemplate = Requests<ReplyRules & { readonly send: string }>;
 
 export const REDIS: Protocol<RedisTemplate> = {
@@ -31,10 +34,14 @@ export const REDIS: Protocol<RedisTemplate> = {
       async send({ body }): Promise<Reply & { readonly location?: string }> {
         try {
           // Made by buildRequest.
-          const reply = await (await connection.get()).request(JSON.parse(body) as readonly string[]);
+          const reply = await (await connection.get()).request(
+            JSON.parse(body) as readonly string[],
+          );
           // Some stores send their errors as ordinary texts.
           const asText = createTextReply(typeof reply === "string" ? reply : "");
-          return isSuccess(asText.status) ? { ...asText, text: JSON.stringify(reply), isJson: true } : asText;
+          return isSuccess(asText.status)
+            ? { ...asText, text: JSON.stringify(reply), isJson: true }
+            : asText;
         } catch (error) {
           if (!(error instanceof RedisError)) throw error;
           const moved = /^MOVED \d+ (\S+)$/.exec(error.message)?.[1];

@@ -21,8 +21,9 @@ import {
 } from "./template.js";
 
 /**
- * `run`: a line for sh, such as "./client {host}:{port} put {key} {value}". Its output is the reply. {nodes} is host:port of all nodes
- * with commas, {nodes...} the same with spaces, and {n1.host} and {n1.port} are those of one node.
+ * `run`: a line for sh, such as "./client {host}:{port} put {key} {value}". Its output is the
+ * reply. {nodes} is host:port of all nodes with commas, {nodes...} the same with spaces, and
+ * {n1.host} and {n1.port} are those of one node.
  */
 export type ShellTemplate = Requests<ReplyRules & { readonly run: string }>;
 
@@ -48,10 +49,15 @@ function fillAddresses(line: string, at: Endpoint, nodes: readonly Endpoint[]): 
   const values = new Map(
     Object.entries({ host: at.host, port: at.port, nodes: all.join(), "nodes...": all.join(" ") }),
   );
-  for (const { name, host, port } of nodes) values.set(`${name}.host`, host).set(`${name}.port`, port);
+  for (const { name, host, port } of nodes) {
+    values.set(`${name}.host`, host).set(`${name}.port`, port);
+  }
   return line.replace(ADDRESS, (whole, name: string) => {
     if (values.has(name)) return String(values.get(name));
-    throw new TemplateError([], `${whole} names no node (expected one of ${nodes.map((one) => one.name).join(", ")})`);
+    throw new TemplateError(
+      [],
+      `${whole} names no node (expected one of ${nodes.map((one) => one.name).join(", ")})`,
+    );
   });
 }
 
@@ -60,7 +66,9 @@ const NOT_STARTED = [126, 127];
 
 export const SHELL: Protocol<ShellTemplate> = {
   packages: [],
-  listParts: (_, { run }) => [["run", run.replaceAll(/\$\{\w+\}/g, "").replaceAll(ADDRESS, ""), "text"]],
+  listParts: (_, { run }) => [
+    ["run", run.replaceAll(/\$\{\w+\}/g, "").replaceAll(ADDRESS, ""), "text"],
+  ],
   buildRequest: (_, { run }, operands) => ({
     method: "",
     path: "",
@@ -70,7 +78,8 @@ export const SHELL: Protocol<ShellTemplate> = {
   open(at, _, files) {
     const closed = new AbortController();
     return {
-      send: ({ body }, limits) => runLine(fillAddresses(body, at, files.nodes ?? [at]), files, limits, closed.signal),
+      send: ({ body }, limits) =>
+        runLine(fillAddresses(body, at, files.nodes ?? [at]), files, limits, closed.signal),
       close: () => closed.abort(),
     };
   },
@@ -78,13 +87,27 @@ export const SHELL: Protocol<ShellTemplate> = {
 
 /** The placeholder may be inside of any quotes, or none. */
 function requireWord(text: string): string {
-  if (!/^\w[\w.:-]*$/.test(text)) throw new DefiniteError("bad-request", "a command can carry only words");
+  if (!/^\w[\w.:-]*$/.test(text)) {
+    throw new DefiniteError("bad-request", "a command can carry only words");
+  }
   return text;
 }
 
-function runLine(line: string, { cwd, boundary }: ClientFiles, limits: Limits, closed: AbortSignal): Promise<Reply> {
-  const { file, words, options } = wrapCommand({ command: "sh", args: ["-c", line], cwd }, boundary);
-  const child = spawn(file, words, { ...options, detached: true, stdio: ["ignore", "pipe", "pipe"] });
+function runLine(
+  line: string,
+  { cwd, boundary }: ClientFiles,
+  limits: Limits,
+  closed: AbortSignal,
+): Promise<Reply> {
+  const { file, words, options } = wrapCommand(
+    { command: "sh", args: ["-c", line], cwd },
+    boundary,
+  );
+  const child = spawn(file, words, {
+    ...options,
+    detached: true,
+    stdio: ["ignore", "pipe", "pipe"],
+  });
   const kill = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
@@ -95,21 +118,24 @@ function runLine(line: string, { cwd, boundary }: ClientFiles, limits: Limits, c
   for (const signal of [limits.signal, closed]) signal.addEventListener("abort", kill);
   return new Promise<Reply>((resolve, reject) => {
     const output = { stdout: "", stderr: "" };
-    for (const name of ["stdout", "stderr"] as const)
+    for (const name of ["stdout", "stderr"] as const) {
       child[name].setEncoding("utf8").on("data", (chunk: string) => {
         output[name] += chunk;
         if (output[name].length > limits.bytesMax) reject(new Error(describeExcess(limits)));
       });
+    }
     child.on("error", reject).on("close", (code, signal) => {
       const all = stripVTControlCharacters(output.stdout + output.stderr).trim();
       if (code === null) reject(new Error(`the command ended (${signal})`));
-      else if (NOT_STARTED.includes(code)) reject(new TemplateError([], `the command cannot be started: ${all}`));
-      else
+      else if (NOT_STARTED.includes(code)) {
+        reject(new TemplateError([], `the command cannot be started: ${all}`));
+      } else {
         resolve(
           code === 0
             ? createTextReply(stripVTControlCharacters(output.stdout).trim() || all)
             : createErrorReply(`exit ${code}`, all),
         );
+      }
     });
   }).finally(() => {
     for (const signal of [limits.signal, closed]) signal.removeEventListener("abort", kill);

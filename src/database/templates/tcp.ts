@@ -17,9 +17,15 @@ import {
   TemplateError,
 } from "./template.js";
 
-/** `send`: a line, such as "SET {key} {value}" or a JSON document. A line feed is added unless it ends with one. */
+/**
+ * `send`: a line, such as "SET {key} {value}" or a JSON document. A line feed is added unless it
+ * ends with one.
+ */
 export interface TcpTemplate extends Requests<ReplyRules & { readonly send: string }> {
-  /** packet: replies have no line break, so the first bytes that arrive count as all of it. Default: line. */
+  /**
+   * packet: replies have no line break, so the first bytes that arrive count as all of it. Default:
+   * line.
+   */
   readonly replies?: "line" | "packet";
 }
 
@@ -32,16 +38,23 @@ export const TCP: Protocol<TcpTemplate> = {
   packages: [],
   listParts: (_, { send }) => [["send", send, isJsonTemplate(send) ? "json" : "text"]],
   buildRequest(_, { send }, operands) {
-    const line = isJsonTemplate(send) ? fillJson(send, operands) : fillText(send, operands, requireLine);
+    const line = isJsonTemplate(send)
+      ? fillJson(send, operands)
+      : fillText(send, operands, requireLine);
     return { method: "", path: "", headers: {}, body: line.endsWith("\n") ? line : `${line}\n` };
   },
   open(at, { replies = "line" }) {
     let socket: Duplex | null = null;
     return {
-      // A connection for each request, as with nc. So a second line can never pass for the reply to the next request.
+      // A connection for each request, as with nc. So a second line can never pass for the reply to
+      // the next request.
       async send({ body }, limits) {
-        if (replies === "packet" && Buffer.byteLength(body) > PACKET_BYTES)
-          throw new DefiniteError("bad-request", `a reply without a line break can have ${PACKET_BYTES} bytes`);
+        if (replies === "packet" && Buffer.byteLength(body) > PACKET_BYTES) {
+          throw new DefiniteError(
+            "bad-request",
+            `a reply without a line break can have ${PACKET_BYTES} bytes`,
+          );
+        }
         socket = at.connect();
         socket.write(body);
         return receive(socket, replies, limits);
@@ -52,7 +65,9 @@ export const TCP: Protocol<TcpTemplate> = {
 };
 
 function requireLine(text: string): string {
-  if (/[\r\n]/.test(text)) throw new DefiniteError("bad-request", "a line cannot carry a line break");
+  if (/[\r\n]/.test(text)) {
+    throw new DefiniteError("bad-request", "a line cannot carry a line break");
+  }
   return text;
 }
 
@@ -67,13 +82,18 @@ function receive(socket: Duplex, replies: "line" | "packet", limits: Limits): Pr
       reject(
         text === ""
           ? new Error("the connection was closed without a reply")
-          : new TemplateError(["replies"], `the reply has no line break: ${shorten(text, 80)}`, "packet"),
+          : new TemplateError(
+              ["replies"],
+              `the reply has no line break: ${shorten(text, 80)}`,
+              "packet",
+            ),
       );
     socket.setEncoding("utf8").on("error", reject).on("close", giveUp);
     socket.on("data", (chunk: string) => {
       text += chunk;
-      if (replies === "packet" || chunk.includes("\n")) resolve(createTextReply(text.split(/\r?\n/, 1)[0]!));
-      else if (text.length > limits.bytesMax) reject(new Error(describeExcess(limits)));
+      if (replies === "packet" || chunk.includes("\n")) {
+        resolve(createTextReply(text.split(/\r?\n/, 1)[0]!));
+      } else if (text.length > limits.bytesMax) reject(new Error(describeExcess(limits)));
       else timer = timer?.refresh() ?? setTimeout(giveUp, LINE_WAIT_MS);
     });
   }).finally(() => {

@@ -30,10 +30,16 @@ import {
 /** The node that a redirect leads to; null: none of the cluster. */
 export type FindEndpoint = (url: URL) => Endpoint | null;
 
-/** A read of a key that has existed got a reply of `absentOrFailed`. Taking it for a missing key could accuse a correct store. */
+/**
+ * A read of a key that has existed got a reply of `absentOrFailed`. Taking it for a missing key
+ * could accuse a correct store.
+ */
 export class AbsentOrFailed extends Error {}
 
-/** Whether the node has answered the read of an existing key as it might for a missing one. That is no refusal. */
+/**
+ * Whether the node has answered the read of an existing key as it might for a missing one. That is
+ * no refusal.
+ */
 export function lacksValue(error: unknown): boolean {
   const text = errorMessage(error);
   return (
@@ -62,7 +68,10 @@ export function createTemplateClient(
   const send = connections.send.bind(connections);
   const values = WrittenValues.of(templates.requests);
   const { read, write, delete: remove, cas, dump } = templates.requests;
-  /** A value that is much longer than all that were written is still a wrong value, but is kept short in the history. */
+  /**
+   * A value that is much longer than all that were written is still a wrong value, but is kept
+   * short in the history.
+   */
   const limit = (found: Json): Json => {
     const text = JSON.stringify(found);
     const isLong = text.length > Math.max(1000, 2 * values.lengthMax);
@@ -72,7 +81,9 @@ export function createTemplateClient(
     async read(key: string, options: OperationOptions) {
       const reply = await send("read", { key }, options);
       if (matches(read.absentOrFailed ?? [], reply, key)) {
-        if (values.existing.has(key)) throw new AbsentOrFailed(`no value, or a failure: ${describe(reply)}`);
+        if (values.existing.has(key)) {
+          throw new AbsentOrFailed(`no value, or a failure: ${describe(reply)}`);
+        }
         return null;
       }
       const given = readValue(read, reply, key, (text) => values.hasText(key, text));
@@ -87,18 +98,27 @@ export function createTemplateClient(
     ...(remove && {
       async delete(key: string, options: OperationOptions) {
         const reply = await send("delete", { key }, options);
-        // The patterns of the read may describe a success without a value. Outside of HTTP the defaults are too vague.
+        // The patterns of the read may describe a success without a value. Outside of HTTP the
+        // defaults are too vague.
         const rules = reply.code === undefined ? remove : { absent: [], ...remove };
-        if (isAbsent(rules, reply, key) || (!isSuccess(reply.status) && isAbsent(read, reply, key)))
+        if (
+          isAbsent(rules, reply, key) ||
+          (!isSuccess(reply.status) && isAbsent(read, reply, key))
+        ) {
           throw new DefiniteError("mismatch", describe(reply));
+        }
         requireOk(remove, reply, key);
       },
     }),
     ...(cas && {
       async cas(key: string, from: Json, to: Json, options: OperationOptions) {
         const reply = await send("cas", { key, from, to }, options);
-        if (matches(cas.mismatch ?? MISMATCH, reply, key))
-          throw new DefiniteError("mismatch", describe(reply.code === undefined ? { ...reply, text: "" } : reply));
+        if (matches(cas.mismatch ?? MISMATCH, reply, key)) {
+          throw new DefiniteError(
+            "mismatch",
+            describe(reply.code === undefined ? { ...reply, text: "" } : reply),
+          );
+        }
         requireOk(cas, reply, key);
         values.existing.add(key);
       },
@@ -107,7 +127,9 @@ export function createTemplateClient(
       async dump(options: OperationOptions) {
         const reply = await send("dump", {}, options);
         const state = requireValue({ ...dump, absent: [] }, reply, "");
-        if (!isObject(state)) throw new Error(`invalid dump (expected an object, key -> value): ${describe(reply)}`);
+        if (!isObject(state)) {
+          throw new Error(`invalid dump (expected an object, key -> value): ${describe(reply)}`);
+        }
         return Object.fromEntries(Object.entries(state).map(([key, value]) => [key, limit(value)]));
       },
     }),
@@ -116,22 +138,33 @@ export function createTemplateClient(
 }
 
 /** Sends one HTTP request on a new connection and returns the value in the reply. */
-export async function requestJson(spec: HttpRequest, at: Address, { signal }: OperationOptions): Promise<Json> {
+export async function requestJson(
+  spec: HttpRequest,
+  at: Address,
+  { signal }: OperationOptions,
+): Promise<Json> {
   const reply = await fetchReply(spec, at, { signal, bytesMax: REPLY_BYTES_MAX });
   return requireValue({ ...spec, absent: [] }, parseReply(reply), "");
 }
 
 const describe = (reply: Reply): string =>
-  `${reply.code === undefined ? "HTTP " : ""}${formatReply(reply, ERROR_LENGTH)}` || "an empty reply";
+  `${reply.code === undefined ? "HTTP " : ""}${formatReply(reply, ERROR_LENGTH)}` ||
+  "an empty reply";
 
 function requireOk(spec: ReplyRules, reply: ParsedReply, key: string): void {
-  if (matches(spec.notDone ?? [], reply, key)) throw new DefiniteError("bad-request", describe(reply));
+  if (matches(spec.notDone ?? [], reply, key)) {
+    throw new DefiniteError("bad-request", describe(reply));
+  }
   if (!isOk(spec, reply, key)) throw new Error(describe(reply));
 }
 
-export const isMismatch = (error: unknown): boolean => error instanceof DefiniteError && error.error === "mismatch";
+export const isMismatch = (error: unknown): boolean =>
+  error instanceof DefiniteError && error.error === "mismatch";
 
-/** A text that was written may come back without quotes, and may look like a missing key. Undefined: the reply has no value. */
+/**
+ * A text that was written may come back without quotes, and may look like a missing key. Undefined:
+ * the reply has no value.
+ */
 export function readValue(
   spec: ReplyRules,
   reply: ParsedReply,
@@ -148,7 +181,8 @@ export function readValue(
 function requireValue(spec: ReplyRules, reply: ParsedReply, key: string): Json {
   const reading = readReply(spec, reply, key);
   if (reading.kind === "value") return reading.value;
-  const lacks = reading.kind === "missing" ? `invalid reply (expected ${spec.value ?? "JSON"}): ` : "";
+  const lacks =
+    reading.kind === "missing" ? `invalid reply (expected ${spec.value ?? "JSON"}): ` : "";
   throw new Error(lacks + describe(reply));
 }
 
@@ -169,13 +203,17 @@ class Connections {
   async send(f: Operation, operands: Operands, options: OperationOptions): Promise<ParsedReply> {
     const spec = this.#templates.requests[f]!;
     const bytesMax =
-      operands.key === undefined || spec.value?.includes("/{key}") === true ? LONG_REPLY_BYTES_MAX : REPLY_BYTES_MAX;
+      operands.key === undefined || spec.value?.includes("/{key}") === true
+        ? LONG_REPLY_BYTES_MAX
+        : REPLY_BYTES_MAX;
     let at = this.#home;
     let request = this.#templates.protocol.buildRequest(f, spec, operands);
     for (let redirects = 0; ; redirects++) {
       const { location: given, ...raw } = await this.#sendTo(at, request, bytesMax, options);
       const reply = parseReply(raw);
-      const location = given ?? findRedirect(spec, reply, operands.key ?? "")?.replace(/^(?:\w+:\/\/)?/, "http://");
+      const location =
+        given ??
+        findRedirect(spec, reply, operands.key ?? "")?.replace(/^(?:\w+:\/\/)?/, "http://");
       if (location === undefined) return reply;
       const base = `http://${at.host}:${at.port}`;
       const url = URL.canParse(location, base) ? new URL(location, base) : null;
@@ -186,16 +224,24 @@ class Connections {
 
       const isHttp = given !== undefined && reply.code === undefined;
       if (url === null || next === null || redirects === REDIRECTS_MAX) {
-        const why = isHttp ? `HTTP ${reply.status}, redirected to ${shorten(location, ERROR_LENGTH)}` : describe(reply);
+        const why = isHttp
+          ? `HTTP ${reply.status}, redirected to ${shorten(location, ERROR_LENGTH)}`
+          : describe(reply);
         throw new DefiniteError("not-leader", why);
       }
-      // Some stores name only the leader, or a path whose success would not be that of this request.
+      // Some stores name only the leader, or a path whose success would not be that of this
+      // request.
       const path = isHttp && next.name === at.name ? url.pathname + url.search : request.path;
       [at, request] = [next, { ...request, path }];
     }
   }
 
-  async #sendTo(at: Endpoint, request: Exchange["request"], bytesMax: number, options: OperationOptions) {
+  async #sendTo(
+    at: Endpoint,
+    request: Exchange["request"],
+    bytesMax: number,
+    options: OperationOptions,
+  ) {
     const { name: node } = at;
     const { protocol, requests } = this.#templates;
     const { signal, onExchange } = options;

@@ -1,4 +1,7 @@
-/** Request templates: what all protocols share, which is how operands are filled in and what a reply means. */
+/**
+ * Request templates: what all protocols share, which is how operands are filled in and what a reply
+ * means.
+ */
 
 import { isArray, isObject, type Json, parseJson } from "../../../checker/base/json.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
@@ -8,32 +11,49 @@ import { isNestedTooDeeply, NESTING_MAX } from "../../core/nesting.js";
 import { fillTemplate } from "../database-client.js";
 
 /**
- * A kind of reply: a status; a text that the body contains; or an object whose entries must all hold: `status`, `text`, `reply`
- * (all of it, such as "OK {number}"), and JSON pointers with their values, such as { "/found": false }. null also matches a
- * missing member. Texts may contain {key}.
+ * A kind of reply: a status; a text that the body contains; or an object whose entries must all
+ * hold: `status`, `text`, `reply` (all of it, such as "OK {number}"), and JSON pointers with their
+ * values, such as { "/found": false }. null also matches a missing member. Texts may contain {key}.
  */
-export type ReplyPattern = number | string | { readonly [field: string]: string | number | boolean | null };
+export type ReplyPattern =
+  number | string | { readonly [field: string]: string | number | boolean | null };
 
-/** What the replies to a request mean. A write that is not `ok` is indefinite, unless its reply is listed as having no effect. */
+/**
+ * What the replies to a request mean. A write that is not `ok` is indefinite, unless its reply is
+ * listed as having no effect.
+ */
 export interface ReplyRules {
-  /** Where the reply has the value: a JSON pointer such as /node/value or /{key}, or a text such as "OK {value}". Default: all of it. */
+  /**
+   * Where the reply has the value: a JSON pointer such as /node/value or /{key}, or a text such as
+   * "OK {value}". Default: all of it.
+   */
   readonly value?: string;
-  /** Replies without an error status that mean success. Default: all but those like { success: false } or { error: "..." }. */
+  /**
+   * Replies without an error status that mean success. Default: all but those like { success: false
+   * } or { error: "..." }.
+   */
   readonly ok?: readonly ReplyPattern[];
-  /** Replies that mean that the key does not exist. Default: 404 and { found: false }. So do null, and "" unless it was written. */
+  /**
+   * Replies that mean that the key does not exist. Default: 404 and { found: false }. So do null,
+   * and "" unless it was written.
+   */
   readonly absent?: readonly ReplyPattern[];
   /**
-   * Replies that a read gets both for a missing key and for a failure. They mean a missing key until a write of it has been
-   * acknowledged or a value has been read, and a failure after that. With them, `absent` has no default.
+   * Replies that a read gets both for a missing key and for a failure. They mean a missing key
+   * until a write of it has been acknowledged or a value has been read, and a failure after that.
+   * With them, `absent` has no default.
    */
   readonly absentOrFailed?: readonly ReplyPattern[];
   /** Replies that mean that the current value is not `from`. Default: 409 and 412. */
   readonly mismatch?: readonly ReplyPattern[];
-  /** Replies that guarantee that the request had no effect, on any node, and never will. Default: none. */
+  /**
+   * Replies that guarantee that the request had no effect, on any node, and never will. Default:
+   * none.
+   */
   readonly notDone?: readonly ReplyPattern[];
   /**
-   * Where an error that gives the same guarantee has the name or address of the leader: a JSON pointer, or a text such as
-   * "NOT_LEADER {leader}". The request is repeated there.
+   * Where an error that gives the same guarantee has the name or address of the leader: a JSON
+   * pointer, or a text such as "NOT_LEADER {leader}". The request is repeated there.
    */
   readonly redirect?: string;
 }
@@ -59,7 +79,10 @@ export interface Protocol<All extends Requests = Requests> {
   /** The npm packages that it loads. */
   readonly packages: readonly string[];
   /** The texts of a request that may contain placeholders. */
-  listParts(f: Operation, spec: All["read"]): readonly (readonly [field: string, text: string, place: Place])[];
+  listParts(
+    f: Operation,
+    spec: All["read"],
+  ): readonly (readonly [field: string, text: string, place: Place])[];
   /** @throws DefiniteError if it cannot carry an operand */
   buildRequest(f: Operation, spec: All["read"], operands: Operands): Exchange["request"];
   /** Does not connect yet. */
@@ -69,7 +92,10 @@ export interface Protocol<All extends Requests = Requests> {
 /** To one node. It sends a request at most once. */
 export interface Connection {
   /** Rejects with a DefiniteError if nothing was sent. `location`: the URL of a redirect. */
-  send(request: Exchange["request"], limits: Limits): Promise<Reply & { readonly location?: string }>;
+  send(
+    request: Exchange["request"],
+    limits: Limits,
+  ): Promise<Reply & { readonly location?: string }>;
   close(): void;
 }
 
@@ -88,9 +114,12 @@ export interface Limits {
   readonly bytesMax: number;
 }
 
-export const describeExcess = ({ bytesMax }: Limits): string => `the reply is larger than ${bytesMax / 2 ** 20} MiB`;
+export const describeExcess = ({ bytesMax }: Limits): string =>
+  `the reply is larger than ${bytesMax / 2 ** 20} MiB`;
 
-/** A mistake in the templates that a connection has noticed. `field`: below that of the protocol. */
+/**
+ * A mistake in the templates that a connection has noticed. `field`: below that of the protocol.
+ */
 export class TemplateError extends Error {
   readonly field: readonly string[];
   readonly correction: Json | undefined;
@@ -103,17 +132,31 @@ export class TemplateError extends Error {
 }
 
 /** What the placeholders of a request stand for. */
-export type Operands = { readonly key?: string; readonly value?: Json; readonly from?: Json; readonly to?: Json };
+export type Operands = {
+  readonly key?: string;
+  readonly value?: Json;
+  readonly from?: Json;
+  readonly to?: Json;
+};
 
 export const PLACEHOLDER = /\{(\w+)\}/g;
 
 /** {keyLength} and its like are the lengths of the operands in bytes. */
-export const fillText = (text: string, operands: Operands, encode: (text: string) => string = String): string =>
-  text.replace(/\{(key|value|from|to)(Length)?\}/g, (whole, name: keyof Operands, length?: string) => {
-    const operand = operands[name];
-    if (operand === undefined) return whole;
-    return length === undefined ? encode(toText(operand)) : String(Buffer.byteLength(toText(operand)));
-  });
+export const fillText = (
+  text: string,
+  operands: Operands,
+  encode: (text: string) => string = String,
+): string =>
+  text.replace(
+    /\{(key|value|from|to)(Length)?\}/g,
+    (whole, name: keyof Operands, length?: string) => {
+      const operand = operands[name];
+      if (operand === undefined) return whole;
+      return length === undefined
+        ? encode(toText(operand))
+        : String(Buffer.byteLength(toText(operand)));
+    },
+  );
 
 const toText = (value: Json): string => {
   if (typeof value === "string") return value;
@@ -128,7 +171,9 @@ export function fillJson(body: string, operands: { readonly [name: string]: Json
     Object.fromEntries(Object.entries(operands).map(([name, value]) => [name, encode(value)]));
   const inString = encodeAll((value) => JSON.stringify(toText(value)).slice(1, -1));
   const bare = encodeAll((value) => JSON.stringify(value));
-  return body.replace(/"(?:[^"\\]|\\.)*"|\{\w+\}/g, (part) => fillTemplate(part, part[0] === '"' ? inString : bare));
+  return body.replace(/"(?:[^"\\]|\\.)*"|\{\w+\}/g, (part) =>
+    fillTemplate(part, part[0] === '"' ? inString : bare),
+  );
 }
 
 /** A reply with its parsed body, which is undefined if it is not JSON. */
@@ -139,8 +184,9 @@ export interface ParsedReply extends Reply {
 export function parseReply(reply: Reply): ParsedReply {
   // The result of JSON.parse.
   const json = parseJson(reply.text) as Json | undefined;
-  if (json !== undefined && isNestedTooDeeply(json))
+  if (json !== undefined && isNestedTooDeeply(json)) {
     throw new Error(`the reply is nested more than ${NESTING_MAX} levels deep`);
+  }
   return { json, ...reply };
 }
 
@@ -158,11 +204,17 @@ function followPointer(json: Json | undefined, pointer: string, key: string): Js
   return found;
 }
 
-export function matches(patterns: readonly ReplyPattern[], reply: ParsedReply, key: string): boolean {
+export function matches(
+  patterns: readonly ReplyPattern[],
+  reply: ParsedReply,
+  key: string,
+): boolean {
   return patterns.some((pattern) =>
     Object.entries(expandPattern(pattern)).every(([field, given]) => {
       const wanted = typeof given === "string" ? fillTemplate(given, { key }) : given;
-      if (field === "status") return (typeof wanted === "string" ? reply.code : reply.status) === wanted;
+      if (field === "status") {
+        return (typeof wanted === "string" ? reply.code : reply.status) === wanted;
+      }
       if (field === "reply") return matchText(String(given), textOf(reply), key) !== null;
       if (field === "text") return reply.text.includes(String(wanted));
       return reply.json !== undefined && (followPointer(reply.json, field, key) ?? null) === wanted;
@@ -174,7 +226,10 @@ export function matches(patterns: readonly ReplyPattern[], reply: ParsedReply, k
 export const textOf = ({ json, text, isJson }: ParsedReply): string =>
   isJson === true && typeof json === "string" ? json : text.trim();
 
-/** `pattern`: the whole text, with {key}, {number}, and {value} or {leader} for any text, which is returned. Null: no match. */
+/**
+ * `pattern`: the whole text, with {key}, {number}, and {value} or {leader} for any text, which is
+ * returned. Null: no match.
+ */
 function matchText(pattern: string, text: string, key: string): string | null {
   const escape = (part: string): string => part.replaceAll(/[^\w\s]/g, "\\$&");
   const parts: { readonly [placeholder: string]: string } = {
@@ -183,7 +238,10 @@ function matchText(pattern: string, text: string, key: string): string | null {
     "{value}": "([^]*)",
     "{leader}": String.raw`(\S+)`,
   };
-  const source = pattern.replaceAll(/\{(?:key|number|value|leader)\}|[^\w\s]/g, (part) => parts[part] ?? escape(part));
+  const source = pattern.replaceAll(
+    /\{(?:key|number|value|leader)\}|[^\w\s]/g,
+    (part) => parts[part] ?? escape(part),
+  );
   const found = new RegExp(`^${source}$`).exec(text);
   return found && (found[1] ?? "");
 }
@@ -202,8 +260,8 @@ export const FOLLOWER =
   /(?:not|wrong)[ _-]?(?:the |an? |current )*(?:leader|primary|master)|non-?leader|only (?:the )?(?:leader|primary|master)|(?:is|am) a (?:follower|replica)|read[ _-]?only|leader is \S*\d|^\W*(?:err(?:or)?\W+)?(?:redirect|moved)/i;
 
 /**
- * For protocols whose errors do not tell a refusal from a failure. This only guides the preflight: the outcome of a write is
- * unknown in both cases.
+ * For protocols whose errors do not tell a refusal from a failure. This only guides the preflight:
+ * the outcome of a write is unknown in both cases.
  */
 export const createErrorReply = (code: string, text: string, status = 500): Reply => {
   if (FOLLOWER.test(text)) return { status: 421, code, text };
@@ -211,10 +269,16 @@ export const createErrorReply = (code: string, text: string, status = 500): Repl
   return { status, code, text };
 };
 
-/** For a text that comes without a status. Successes may name the leader too, so only the beginning counts. */
+/**
+ * For a text that comes without a status. Successes may name the leader too, so only the beginning
+ * counts.
+ */
 export function createTextReply(text: string): Reply {
-  const isError = FAILURE.test(text) || /^\W*(?:(?:not|no|wrong)[\w ]{0,5}leader|redirect|moved)/i.test(text);
-  return isError && !isObject(parseJson(text)) ? createErrorReply("error", text) : { status: 200, code: "", text };
+  const isError =
+    FAILURE.test(text) || /^\W*(?:(?:not|no|wrong)[\w ]{0,5}leader|redirect|moved)/i.test(text);
+  return isError && !isObject(parseJson(text))
+    ? createErrorReply("error", text)
+    : { status: 200, code: "", text };
 }
 
 const expandPattern = (pattern: ReplyPattern): Exclude<ReplyPattern, number | string> => {
@@ -229,7 +293,10 @@ export function isOk({ ok }: ReplyRules, reply: ParsedReply, key: string): boole
 
 const FAILURE = /^\W*(?:[a-z]+[_ -])?(?:err(?:or)?|fail(?:ed|ure)?|timeout|partial)(?![a-z])/i;
 
-/** Taking such a reply for a success would accuse the store of losing a write that it never acknowledged. */
+/**
+ * Taking such a reply for a success would accuse the store of losing a write that it never
+ * acknowledged.
+ */
 function reportsError({ json, text }: ParsedReply): boolean {
   if (json === undefined) return FAILURE.test(text);
   if (!isObject(json)) return false;
@@ -255,28 +322,41 @@ export function isAbsent(spec: ReplyRules, reply: ParsedReply, key: string): boo
 
 export const NOT_FOUND = /not.?found|not exist|no such|missing|unknown key|no.(?:value|key)/i;
 
-const hasOtherError = (reply: ParsedReply): boolean => reportsError(reply) && !NOT_FOUND.test(reply.text);
+const hasOtherError = (reply: ParsedReply): boolean =>
+  reportsError(reply) && !NOT_FOUND.test(reply.text);
 
-/** What the reply to a read or dump contains. missing: it is a success, but has nothing at the place of the value. */
-export type Reading = { readonly kind: "value"; readonly value: Json } | { readonly kind: "error" | "missing" };
+/**
+ * What the reply to a read or dump contains. missing: it is a success, but has nothing at the place
+ * of the value.
+ */
+export type Reading =
+  { readonly kind: "value"; readonly value: Json } | { readonly kind: "error" | "missing" };
 
 export function readReply(spec: ReplyRules, reply: ParsedReply, key: string): Reading {
   if (isAbsent(spec, reply, key)) return { kind: "value", value: null };
   if (!isOk(spec, reply, key)) return { kind: "error" };
   // A program that gives up may print nothing, which is not how this store reports a missing key.
-  if (reply.code !== undefined && spec.absent !== undefined && reply.text.trim() === "") return { kind: "error" };
+  if (reply.code !== undefined && spec.absent !== undefined && reply.text.trim() === "") {
+    return { kind: "error" };
+  }
   const value = extractValue(spec.value, reply, key);
   return value === undefined ? { kind: "missing" } : { kind: "value", value };
 }
 
-export function extractValue(place: string | undefined, reply: ParsedReply, key: string): Json | undefined {
+export function extractValue(
+  place: string | undefined,
+  reply: ParsedReply,
+  key: string,
+): Json | undefined {
   const { json, text } = reply;
   if (text.trim() === "" || json === null) return null;
   if (place === undefined) return json;
-  if (place.startsWith("/"))
+  if (place.startsWith("/")) {
     // An object of keys and values lacks the keys that do not exist.
-    return place.endsWith("/{key}") && isObject(followPointer(json, place.slice(0, -"/{key}".length), key))
+    return place.endsWith("/{key}") &&
+      isObject(followPointer(json, place.slice(0, -"/{key}".length), key))
       ? (followPointer(json, place, key) ?? null)
       : followPointer(json, place, key);
+  }
   return matchText(place, textOf(reply), key) ?? undefined;
 }

@@ -13,7 +13,10 @@ const server = `require("node:net").createServer((socket) => socket.on("error", 
   .listen(0, "127.0.0.1", function () { console.log(this.address().port); })`;
 async function start(name) {
   // `detached` makes the process the leader of its own process group.
-  nodes[name] = spawn("node", ["-e", server], { detached: true, stdio: ["ignore", "pipe", "inherit"] });
+  nodes[name] = spawn("node", ["-e", server], {
+    detached: true,
+    stdio: ["ignore", "pipe", "inherit"],
+  });
   const [port] = await once(nodes[name].stdout, "data");
   await links.setUpstream(name, { host: "127.0.0.1", port: Number(port) });
 }
@@ -23,11 +26,19 @@ await Promise.all(names.map(start));
 const peer = connect(links.address("n1", "n2")).on("error", () => {});
 const traffic = setInterval(() => peer.write("."), 10);
 
-const target = (name) => ({ ...createProcessGroupTarget(name, () => nodes[name].pid), start: () => start(name) });
+const target = (name) => ({
+  ...createProcessGroupTarget(name, () => nodes[name].pid),
+  start: () => start(name),
+});
 const result = await runSchedule({
   system: { targets: names.map(target), network: links },
   schedule: [
-    { id: "f1", atMs: 100, forMs: 300, fault: { f: "partition", shape: "one", grudge: isolate("n1", names) } },
+    {
+      id: "f1",
+      atMs: 100,
+      forMs: 300,
+      fault: { f: "partition", shape: "one", grudge: isolate("n1", names) },
+    },
     { id: "f2", atMs: 200, forMs: 200, fault: { f: "pause", who: ["n2"] } },
     { id: "f3", atMs: 300, forMs: 200, fault: { f: "kill", who: ["n3"] } },
   ],

@@ -1,4 +1,7 @@
-/** What configurations of a mode promise, as rows of the claims matrix, which the conformance tests check. */
+/**
+ * What configurations of a mode promise, as rows of the claims matrix, which the conformance tests
+ * check.
+ */
 
 /** The columns of the matrix, in order. */
 export const PROPERTIES = ["linearizable", "session", "converges", "survives"] as const;
@@ -21,7 +24,10 @@ export interface ModeClaim {
   readonly name: string;
   /** Options and settings besides --mode, in camel case. Absent: none. */
   readonly settings?: { readonly [name: string]: string };
-  /** Options and settings that override those of all rows, if violations of unclaimed properties would otherwise be too rare. */
+  /**
+   * Options and settings that override those of all rows, if violations of unclaimed properties
+   * would otherwise be too rare.
+   */
   readonly load?: { readonly [flag: string]: string };
   /** Claimed properties, and the faults under which each is claimed. */
   readonly claims: { readonly [property in MatrixProperty]?: readonly MatrixFault[] };
@@ -42,5 +48,7 @@ export const EVERYTHING = {
 } as const;
 export const EVENTUAL = { converges: MATRIX_FAULTS, survives: MATRIX_FAULTS } as const;
 
-/** One key for all clients, so that a session often reads it from different replicas during a write. */
+/**
+ * One key for all clients, so that a session often reads it from different replicas during a write.
+ */
 export const ONE_KEY = { "workload.keys": "1", replicationDelay: "0..50" } as const;

@@ -7,18 +7,26 @@ import { MATRIX_FAULTS, EVENTUAL, UNLESS_LOST } from "./claims.js";
 import { type Mode, type ModeInput, INTERVAL, readModeSettings } from "./mode.js";
 
 /**
- * A lost write is detected only if no later write of the key succeeds. So each key gets few operations, and replication
- * is slow enough that writes overlap.
+ * A lost write is detected only if no later write of the key succeeds. So each key gets few
+ * operations, and replication is slow enough that writes overlap.
  */
-const SHORT_LIVED_KEYS = { "workload.keys": "2", "workload.opsPerKey": "10", replicationDelay: "0..100" } as const;
+const SHORT_LIVED_KEYS = {
+  "workload.keys": "2",
+  "workload.opsPerKey": "10",
+  replicationDelay: "0..100",
+} as const;
 
 export const GOSSIP_SETTINGS = {
   propagation: option("writes wait for all replicas, or for none", choice(["strong", "eventual"]), {
     default: "eventual",
   }),
-  versioning: option("how the newer of two values is known", choice(["timestamp", "none", "counter", "vector-clock"]), {
-    default: "timestamp",
-  }),
+  versioning: option(
+    "how the newer of two values is known",
+    choice(["timestamp", "none", "counter", "vector-clock"]),
+    {
+      default: "timestamp",
+    },
+  ),
   antiEntropy: option("interval for comparing replicas", INTERVAL, { default: "off" }),
 };
 
@@ -28,9 +36,13 @@ export const GOSSIP_MODE: Mode<GossipConfig> = {
   configure: configureGossip,
   describe: ({ propagation, versioning, antiEntropyMs }, nodes) => [
     "gossip",
-    propagation === "strong" ? `a write waits for all ${nodes} replicas` : "a write waits for no other replica",
+    propagation === "strong"
+      ? `a write waits for all ${nodes} replicas`
+      : "a write waits for no other replica",
     VERSIONING[versioning],
-    antiEntropyMs === null ? "no anti-entropy" : `anti-entropy every ${formatDuration(antiEntropyMs)}`,
+    antiEntropyMs === null
+      ? "no anti-entropy"
+      : `anti-entropy every ${formatDuration(antiEntropyMs)}`,
   ],
   claims: [
     {
@@ -38,8 +50,18 @@ export const GOSSIP_MODE: Mode<GossipConfig> = {
       settings: { propagation: "strong" },
       claims: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
     },
-    { name: "gossip, no versions", settings: { versioning: "none" }, load: SHORT_LIVED_KEYS, claims: {} },
-    { name: "gossip, counters", settings: { versioning: "counter" }, load: SHORT_LIVED_KEYS, claims: {} },
+    {
+      name: "gossip, no versions",
+      settings: { versioning: "none" },
+      load: SHORT_LIVED_KEYS,
+      claims: {},
+    },
+    {
+      name: "gossip, counters",
+      settings: { versioning: "counter" },
+      load: SHORT_LIVED_KEYS,
+      claims: {},
+    },
     {
       name: "gossip, timestamps",
       settings: { versioning: "timestamp" },
@@ -59,7 +81,10 @@ export const GOSSIP_MODE: Mode<GossipConfig> = {
   expectedModel: () => null,
   repairsReplicas: ({ antiEntropyMs }) => antiEntropyMs !== null,
   listWeakSettings: () => [
-    { option: "--mode gossip", reason: "Every node accepts writes and answers reads from its own state." },
+    {
+      option: "--mode gossip",
+      reason: "Every node accepts writes and answers reads from its own state.",
+    },
   ],
   campaign: [
     { versioning: [null, "vector-clock"], antiEntropy: [null, "200", "200"] },
@@ -68,7 +93,10 @@ export const GOSSIP_MODE: Mode<GossipConfig> = {
   cas: "weak",
   leadership: () => "none",
   readsLocally: true,
-  quorums: ({ propagation }, nodes) => ({ writeQuorum: propagation === "strong" ? nodes : 1, readQuorum: 1 }),
+  quorums: ({ propagation }, nodes) => ({
+    writeQuorum: propagation === "strong" ? nodes : 1,
+    readQuorum: 1,
+  }),
 };
 
 const VERSIONING: { readonly [versioning in GossipConfig["versioning"]]: string } = {
@@ -82,9 +110,10 @@ function configureGossip({ given, shared, problems }: ModeInput): GossipConfig {
   const setting = readModeSettings(GOSSIP_SETTINGS, { given, problems });
   const versioning = setting.versioning;
   const antiEntropyMs = setting.antiEntropy;
-  if (versioning === "none" && antiEntropyMs !== null)
+  if (versioning === "none" && antiEntropyMs !== null) {
     problems.push(
       `--set anti-entropy=${antiEntropyMs} cannot be combined with --set versioning=none (the newer of two values is unknown)`,
     );
+  }
   return { mode: "gossip", propagation: setting.propagation, versioning, antiEntropyMs, ...shared };
 }

@@ -17,8 +17,15 @@ import {
   type SettingProblem,
 } from "./mode.js";
 
-/** Slow replication, so that a killed leader loses writes, and enough keys that some of them are not overwritten. */
-const SLOW_REPLICATION = { "workload.keys": "50", replicationDelay: "200..400", timeLimit: "4" } as const;
+/**
+ * Slow replication, so that a killed leader loses writes, and enough keys that some of them are not
+ * overwritten.
+ */
+const SLOW_REPLICATION = {
+  "workload.keys": "50",
+  replicationDelay: "200..400",
+  timeLimit: "4",
+} as const;
 
 export const LEADER_SETTINGS = {
   failover: option(
@@ -26,7 +33,10 @@ export const LEADER_SETTINGS = {
     choice(["none", "manual", "naive", "fenced"]),
     { default: "none" },
   ),
-  compactAfter: option("log entries between compactions (default: 4096)", integer({ min: 1, max: 1e9 })),
+  compactAfter: option(
+    "log entries between compactions (default: 4096)",
+    integer({ min: 1, max: 1e9 }),
+  ),
 };
 
 export const LEADER_MODE: Mode<LeaderConfig> = {
@@ -36,8 +46,16 @@ export const LEADER_MODE: Mode<LeaderConfig> = {
   describe: describeLeader,
   claims: [
     { name: "leader, W = majority, reads at the leader", claims: EVERYTHING },
-    { name: "leader, asynchronous, reads at the leader", settings: { writeQuorum: "0" }, claims: EVERYTHING },
-    { name: "leader, asynchronous, reads anywhere", settings: { writeQuorum: "0", readFrom: "any" }, claims: EVENTUAL },
+    {
+      name: "leader, asynchronous, reads at the leader",
+      settings: { writeQuorum: "0" },
+      claims: EVERYTHING,
+    },
+    {
+      name: "leader, asynchronous, reads anywhere",
+      settings: { writeQuorum: "0", readFrom: "any" },
+      claims: EVENTUAL,
+    },
     {
       name: "leader, all acknowledge, reads anywhere",
       settings: { writeQuorum: "all", readFrom: "any" },
@@ -49,7 +67,11 @@ export const LEADER_MODE: Mode<LeaderConfig> = {
       load: ONE_KEY,
       claims: EVENTUAL,
     },
-    { name: "leader, fenced failover, W = majority", settings: { failover: "fenced" }, claims: EVERYTHING },
+    {
+      name: "leader, fenced failover, W = majority",
+      settings: { failover: "fenced" },
+      claims: EVERYTHING,
+    },
     {
       name: "leader, naive failover, asynchronous",
       settings: { failover: "naive", writeQuorum: "0" },
@@ -59,7 +81,10 @@ export const LEADER_MODE: Mode<LeaderConfig> = {
   ],
   listWeakSettings,
   guarantees: listGuarantees,
-  sweep: { nodes: 5, axes: (nodes) => ({ writeQuorum: `0..${nodes - 1}`, readFrom: "leader,any" }) },
+  sweep: {
+    nodes: 5,
+    axes: (nodes) => ({ writeQuorum: `0..${nodes - 1}`, readFrom: "leader,any" }),
+  },
   campaign: [
     { failover: [null], writeQuorum: [null, "0"], compactAfter: [null, "20", "1"] },
     { failover: ["fenced"], compactAfter: [null, "20", "1"] },
@@ -94,7 +119,9 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
   const read = readOptions(MODE_OPTIONS, given, problems);
   const readFrom = read.readFrom;
   if (given["readQuorum"] !== undefined && readFrom !== "quorum") {
-    problems.push(`--read-quorum ${formatValue(given["readQuorum"])} requires --read-from quorum, or --mode quorum`);
+    problems.push(
+      `--read-quorum ${formatValue(given["readQuorum"])} requires --read-from quorum, or --mode quorum`,
+    );
   }
   const setting = readModeSettings(LEADER_SETTINGS, { given, problems });
   const failover = setting.failover;
@@ -108,11 +135,14 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
     problems,
   );
   if (failover === "manual" || failover === "fenced") {
-    if (writeQuorum < majority)
+    if (writeQuorum < majority) {
       problems.push(
         `--set failover=${failover} requires --write-quorum ${majority} or more (a new leader must have all acknowledged writes)`,
       );
-    if (readFrom === "quorum") problems.push(`--set failover=${failover} requires --read-from leader or any`);
+    }
+    if (readFrom === "quorum") {
+      problems.push(`--set failover=${failover} requires --read-from leader or any`);
+    }
   }
   return {
     mode: "leader",
@@ -138,8 +168,9 @@ function describeLeader(protocol: LeaderConfig, nodes: number): readonly string[
   const { writeQuorum, readFrom, readQuorum, isolation } = protocol;
   let writeRule: string;
   if (writeQuorum === 0) writeRule = "a write waits for no follower (asynchronous)";
-  else if (writeQuorum >= followers) writeRule = `a write waits for all ${followers} followers (synchronous)`;
-  else writeRule = `a write waits for ${writeQuorum} of ${followers} followers`;
+  else if (writeQuorum >= followers) {
+    writeRule = `a write waits for all ${followers} followers (synchronous)`;
+  } else writeRule = `a write waits for ${writeQuorum} of ${followers} followers`;
 
   let readRule: string;
   if (readFrom === "leader") readRule = "reads from the leader";
@@ -154,8 +185,14 @@ function describeLeader(protocol: LeaderConfig, nodes: number): readonly string[
   ];
 }
 
-function listGuarantees({ writeQuorum, readFrom, readQuorum, failover }: LeaderConfig, nodes: number): Guarantees {
-  const followers = writeQuorum === 0 ? "only the leader" : `${formatCount(writeQuorum, "follower")} and the leader`;
+function listGuarantees(
+  { writeQuorum, readFrom, readQuorum, failover }: LeaderConfig,
+  nodes: number,
+): Guarantees {
+  const followers =
+    writeQuorum === 0
+      ? "only the leader"
+      : `${formatCount(writeQuorum, "follower")} and the leader`;
   const meanings = { writeQuorum: { unit: "followers besides the leader", value: followers } };
   if (failover === "naive") return { meanings };
   const overlaps = writeQuorum + 1 + (readFrom === "quorum" ? readQuorum : 1) > nodes;
@@ -168,17 +205,28 @@ function listGuarantees({ writeQuorum, readFrom, readQuorum, failover }: LeaderC
   };
 }
 
-function listWeakSettings({ writeQuorum, readFrom, failover, isolation }: LeaderConfig): readonly SettingProblem[] {
+function listWeakSettings({
+  writeQuorum,
+  readFrom,
+  failover,
+  isolation,
+}: LeaderConfig): readonly SettingProblem[] {
   const found: SettingProblem[] = [];
   if (readFrom === "any") {
     const reason = "Followers answer reads from their own state, which can be out of date.";
     found.push({ option: "--read-from any", reason });
   }
   if (writeQuorum === 0 && (readFrom !== "leader" || failover !== undefined)) {
-    found.push({ option: "--write-quorum 0", reason: "The leader confirms writes before any follower has them." });
+    found.push({
+      option: "--write-quorum 0",
+      reason: "The leader confirms writes before any follower has them.",
+    });
   }
   if (failover === "naive") {
-    found.push({ option: "--set failover=naive", reason: "Two nodes can believe that they are the leader." });
+    found.push({
+      option: "--set failover=naive",
+      reason: "Two nodes can believe that they are the leader.",
+    });
   }
   if (isolation !== undefined && isolation !== "serializable") {
     const reason = "Concurrent transactions are not isolated from each other completely.";

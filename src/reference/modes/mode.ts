@@ -1,15 +1,30 @@
-/** The description of a protocol mode of the reference store. Each mode is one record in its own file. */
+/**
+ * The description of a protocol mode of the reference store. Each mode is one record in its own
+ * file.
+ */
 
 import { majorityOf } from "../../../checker/base/quorum.js";
 import { invalidValue } from "../../../checker/base/text.js";
 import type { Choices, Tolerance } from "../../core/database.js";
 import type { DatacenterConfig } from "../../core/datacenters.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, duration, type Options, orWord, type Given, text, option, readOptions } from "../../option.js";
+import {
+  choice,
+  duration,
+  type Options,
+  orWord,
+  type Given,
+  text,
+  option,
+  readOptions,
+} from "../../option.js";
 import type { NodeName, LeaderConfig, ProtocolConfig } from "../server/protocol/wire.js";
 import type { ModeClaim } from "./claims.js";
 
-/** Method syntax, so that the record of one mode is assignable to `Mode`. `modeOf` returns the record that fits. */
+/**
+ * Method syntax, so that the record of one mode is assignable to `Mode`. `modeOf` returns the
+ * record that fits.
+ */
 export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
   /** Those of `MODE_OPTIONS` that it has. */
   readonly shared: readonly (keyof typeof MODE_OPTIONS)[];
@@ -18,22 +33,36 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
   configure(input: ModeInput): Config;
   /** The settings in words, without the replication delay. */
   describe(protocol: Config, nodes: number): readonly string[];
-  /** Rows of the claims matrix: configurations, what each promises, and the faults under which it does. */
+  /**
+   * Rows of the claims matrix: configurations, what each promises, and the faults under which it
+   * does.
+   */
   readonly claims: readonly ModeClaim[];
   /**
-   * The model of registers that a run expects by default; null: none. Absent: linearizable. A setting that weakens the mode
-   * keeps the expectation, so that the run shows what it costs.
+   * The model of registers that a run expects by default; null: none. Absent: linearizable. A
+   * setting that weakens the mode keeps the expectation, so that the run shows what it costs.
    */
   expectedModel?(protocol: Config, nodes: number): string | null;
-  /** Whether replicas get the writes that they missed. If not, they need not converge after a lost message. Absent: they do. */
+  /**
+   * Whether replicas get the writes that they missed. If not, they need not converge after a lost
+   * message. Absent: they do.
+   */
   repairsReplicas?(protocol: Config): boolean;
   /** Settings that permit violations of linearizability. */
   listWeakSettings(protocol: Config, nodes: number): readonly SettingProblem[];
   /** What these settings rule out. Absent: nothing. */
   guarantees?(protocol: Config, nodes: number): Guarantees;
-  /** The options with which `kvtest sweep` compares its sensible settings, on so many nodes by default. */
-  readonly sweep?: { readonly nodes: number; axes(nodes: number): { readonly [option: string]: string } };
-  /** The configurations that `kvtest campaign` draws from. None of them weakens what a run expects. */
+  /**
+   * The options with which `kvtest sweep` compares its sensible settings, on so many nodes by
+   * default.
+   */
+  readonly sweep?: {
+    readonly nodes: number;
+    axes(nodes: number): { readonly [option: string]: string };
+  };
+  /**
+   * The configurations that `kvtest campaign` draws from. None of them weakens what a run expects.
+   */
   readonly campaign: readonly Choices[];
   /** Absent: as for any database, and failures are noticed after the quorum timeout. */
   tolerance?(protocol: Config): Tolerance;
@@ -51,11 +80,18 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
   /** Whether clients read from their own node although there is a leader. Absent: they do not. */
   readsAnywhere?(protocol: Config): boolean;
   readonly client?: ClientTraits;
-  /** Whether a node answers reads from its own state, without asking others. Absent: it asks others. */
+  /**
+   * Whether a node answers reads from its own state, without asking others. Absent: it asks others.
+   */
   readonly readsLocally?: true;
-  /** How many replicas a read and a write wait for, including the asked one. Absent: there is no fixed number. */
+  /**
+   * How many replicas a read and a write wait for, including the asked one. Absent: there is no
+   * fixed number.
+   */
   quorums?(protocol: Config, nodes: number): Quorums;
-  /** The settings to change if only some of the nodes remain; null: they are too few. Absent: none. */
+  /**
+   * The settings to change if only some of the nodes remain; null: they are too few. Absent: none.
+   */
   restrict?(protocol: Config, nodes: RemainingNodes): Given | null;
 }
 
@@ -68,7 +104,11 @@ export const MODE_OPTIONS = {
     default: "majority",
     group: "Cluster:",
   }),
-  readQuorum: option("replicas per read", QUORUM, { placeholder: "<n>", default: "majority", group: "Cluster:" }),
+  readQuorum: option("replicas per read", QUORUM, {
+    placeholder: "<n>",
+    default: "majority",
+    group: "Cluster:",
+  }),
   readFrom: option("leader, any or quorum", choice(["leader", "any", "quorum"]), {
     placeholder: "<node>",
     default: "leader",
@@ -76,7 +116,13 @@ export const MODE_OPTIONS = {
   }),
   isolation: option(
     "serializable (default), snapshot-isolation, ...",
-    choice(["serializable", "repeatable-read", "snapshot-isolation", "read-committed", "read-uncommitted"]),
+    choice([
+      "serializable",
+      "repeatable-read",
+      "snapshot-isolation",
+      "read-committed",
+      "read-uncommitted",
+    ]),
     { placeholder: "<level>", group: "Cluster:" },
   ),
 };
@@ -98,7 +144,8 @@ export interface ModeInput {
 }
 
 /** A default timeout for longer delays, up to the longest timeout that can be given. */
-export const scaleTimeout = (ms: number, factor: number): number => Math.min(600_000, Math.round(ms * factor));
+export const scaleTimeout = (ms: number, factor: number): number =>
+  Math.min(600_000, Math.round(ms * factor));
 
 export const readModeSettings = <Shape extends Options>(
   shape: Shape,
@@ -144,13 +191,28 @@ export const parseReplicaQuorums = (
 });
 
 /** Parses a quorum of at least one of all replicas. */
-export const parseReplicaQuorum = (flag: string, text: string, nodes: number, problems: string[]): number =>
-  parseQuorum(flag, text, { min: 1, all: nodes, majority: majorityOf(nodes), unit: "replicas" }, problems);
+export const parseReplicaQuorum = (
+  flag: string,
+  text: string,
+  nodes: number,
+  problems: string[],
+): number =>
+  parseQuorum(
+    flag,
+    text,
+    { min: 1, all: nodes, majority: majorityOf(nodes), unit: "replicas" },
+    problems,
+  );
 
 export function parseQuorum(
   flag: string,
   text: string,
-  bounds: { readonly min: number; readonly all: number; readonly majority: number; readonly unit: string },
+  bounds: {
+    readonly min: number;
+    readonly all: number;
+    readonly majority: number;
+    readonly unit: string;
+  },
   problems: string[],
 ): number {
   const { min, all, majority, unit } = bounds;
@@ -164,7 +226,11 @@ export function parseQuorum(
   return value;
 }
 
-export const scaleQuorums = ({ readQuorum, writeQuorum }: Quorums, before: number, now: number): Quorums => ({
+export const scaleQuorums = (
+  { readQuorum, writeQuorum }: Quorums,
+  before: number,
+  now: number,
+): Quorums => ({
   readQuorum: scaleQuorum(readQuorum, before, now),
   writeQuorum: scaleQuorum(writeQuorum, before, now),
 });
@@ -174,5 +240,8 @@ export function scaleQuorum(quorum: number, before: number, now: number): number
   return quorum === majorityOf(before) ? majorityOf(now) : Math.min(quorum, now);
 }
 
-/** No node leads, the nodes elect a leader, or always the same node leads (in sequencer mode the sequencer). */
+/**
+ * No node leads, the nodes elect a leader, or always the same node leads (in sequencer mode the
+ * sequencer).
+ */
 export type Leadership = "none" | "elected" | { readonly always: string };

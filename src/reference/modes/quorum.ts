@@ -16,7 +16,10 @@ import {
   readModeSettings,
 } from "./mode.js";
 
-/** Replication slower than the coordinator's timeout, so that sloppy quorums are used even without faults. */
+/**
+ * Replication slower than the coordinator's timeout, so that sloppy quorums are used even without
+ * faults.
+ */
 const SLOWER_THAN_TIMEOUT = { "workload.keys": "1", replicationDelay: "0..200" } as const;
 
 /** The quorums of reads and writes, as Cassandra names them. */
@@ -34,25 +37,52 @@ interface LevelConfig {
 }
 
 export const QUORUM_SETTINGS = {
-  replicas: option("N, the number of replicas of each key (default: all nodes)", integer({ min: 1, max: 1000 })),
-  virtualNodes: option("positions of each node on the hash ring (default: 16)", integer({ min: 1, max: 1024 })),
-  versioning: option("the last write wins, or siblings are kept", choice(["lww", "vector-clock"]), { default: "lww" }),
-  siblings: option("who resolves siblings of vector clocks", choice(["client", "lww", "merge"]), { default: "client" }),
+  replicas: option(
+    "N, the number of replicas of each key (default: all nodes)",
+    integer({ min: 1, max: 1000 }),
+  ),
+  virtualNodes: option(
+    "positions of each node on the hash ring (default: 16)",
+    integer({ min: 1, max: 1024 }),
+  ),
+  versioning: option("the last write wins, or siblings are kept", choice(["lww", "vector-clock"]), {
+    default: "lww",
+  }),
+  siblings: option("who resolves siblings of vector clocks", choice(["client", "lww", "merge"]), {
+    default: "client",
+  }),
   readRepair: option("reads update stale replicas", ON_OFF, { default: "on" }),
-  consistencyLevel: option("quorums of reads and writes in the terms of Cassandra", choice(CONSISTENCY_LEVELS)),
+  consistencyLevel: option(
+    "quorums of reads and writes in the terms of Cassandra",
+    choice(CONSISTENCY_LEVELS),
+  ),
   sloppyQuorum: option("other nodes can replace unreachable replicas", ON_OFF, { default: "off" }),
-  hintedHandoff: option("interval for delivering writes kept for unreachable replicas", INTERVAL, { default: "off" }),
+  hintedHandoff: option("interval for delivering writes kept for unreachable replicas", INTERVAL, {
+    default: "off",
+  }),
   antiEntropy: option("interval for comparing replicas", INTERVAL, { default: "off" }),
   membership: option("interval of gossip about the members", INTERVAL, { default: "off" }),
-  tombstones: option("off: deletes leave nothing, so deleted values can reappear", ON_OFF, { default: "on" }),
-  tombstoneGc: option("minimum age before tombstones are collected", INTERVAL, { default: "off" }),
-  tombstoneConfirm: option("collect a tombstone only if no replica has an older value", ON_OFF, { default: "on" }),
-  versionsMax: option("maximum entries of a version vector", orWord("all", integer({ min: 1, max: 1_000_000 })), {
-    default: "all",
+  tombstones: option("off: deletes leave nothing, so deleted values can reappear", ON_OFF, {
+    default: "on",
   }),
+  tombstoneGc: option("minimum age before tombstones are collected", INTERVAL, { default: "off" }),
+  tombstoneConfirm: option("collect a tombstone only if no replica has an older value", ON_OFF, {
+    default: "on",
+  }),
+  versionsMax: option(
+    "maximum entries of a version vector",
+    orWord("all", integer({ min: 1, max: 1_000_000 })),
+    {
+      default: "all",
+    },
+  ),
 };
 
-const REPAIRS = { readRepair: [null, "off"], hintedHandoff: [null, "50"], antiEntropy: [null, "100"] };
+const REPAIRS = {
+  readRepair: [null, "off"],
+  hintedHandoff: [null, "50"],
+  antiEntropy: [null, "100"],
+};
 /** No drawn fault holds a message for as long. */
 const DELAY_MAX_MS = 5000;
 const DELAYING_FAULTS = ["partition", "pause", "delay", "bandwidth", "packet", "starve", "disk"];
@@ -65,14 +95,22 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   describe: describeQuorum,
   claims: [
     { name: "quorum, R = W = 2, last write wins", load: ONE_KEY, claims: EVENTUAL },
-    { name: "quorum, R = W = 1, last write wins", settings: { readQuorum: "1", writeQuorum: "1" }, claims: EVENTUAL },
+    {
+      name: "quorum, R = W = 1, last write wins",
+      settings: { readQuorum: "1", writeQuorum: "1" },
+      claims: EVENTUAL,
+    },
     {
       name: "quorum, R = W = 2, no read repair",
       settings: { readRepair: "off" },
       load: ONE_KEY,
       claims: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
     },
-    { name: "quorum, R = W = 2, vector clocks", settings: { versioning: "vector-clock" }, claims: EVENTUAL },
+    {
+      name: "quorum, R = W = 2, vector clocks",
+      settings: { versioning: "vector-clock" },
+      claims: EVENTUAL,
+    },
     {
       name: "quorum, 2 replicas of 3, sloppy, hinted handoff, anti-entropy",
       settings: { replicas: "2", sloppyQuorum: "on", hintedHandoff: "200", antiEntropy: "200" },
@@ -82,7 +120,9 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   ],
   // Quorums that overlap return every acknowledged write, but a write in progress may come and go.
   expectedModel: (protocol, nodes) =>
-    listWeakSettings(protocol, nodes).some(({ option }) => option !== "--mode quorum") ? "linearizable" : "regular",
+    listWeakSettings(protocol, nodes).some(({ option }) => option !== "--mode quorum")
+      ? "linearizable"
+      : "regular",
   listWeakSettings,
   guarantees: listGuarantees,
   sweep: { nodes: 3, axes: (nodes) => ({ readQuorum: `1..${nodes}`, writeQuorum: `1..${nodes}` }) },
@@ -104,7 +144,9 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   tolerance: ({ readRepair, antiEntropyMs, hintedHandoffMs, tombstoneGcMs = DELAY_MAX_MS }) => ({
     withoutFaults: [
       // A node that is killed before it has written a hint loses it.
-      ...(readRepair || antiEntropyMs !== undefined || hintedHandoffMs === undefined ? [] : CRASHING_FAULTS),
+      ...(readRepair || antiEntropyMs !== undefined || hintedHandoffMs === undefined
+        ? []
+        : CRASHING_FAULTS),
       // A write that arrives after the tombstone of its key was collected brings the value back.
       ...(tombstoneGcMs < DELAY_MAX_MS ? DELAYING_FAULTS : []),
     ],
@@ -122,8 +164,11 @@ function configureQuorum(input: ModeInput): QuorumConfig {
   const setting = readModeSettings(QUORUM_SETTINGS, input);
   const { quorum, scope } = readLevel(setting.consistencyLevel, input) ?? {};
   const replicas = setting.replicas;
-  if (replicas !== undefined && replicas > nodes)
-    problems.push(invalidValue("--set replicas", String(replicas), `expected an integer from 1 to ${nodes}`));
+  if (replicas !== undefined && replicas > nodes) {
+    problems.push(
+      invalidValue("--set replicas", String(replicas), `expected an integer from 1 to ${nodes}`),
+    );
+  }
   const optional = {
     replicas,
     datacenters: datacenters?.nodes,
@@ -147,14 +192,19 @@ function configureQuorum(input: ModeInput): QuorumConfig {
     readRepair: setting.readRepair,
     ...shared,
     // Only some fields are left out, so the others keep their types.
-    ...(Object.fromEntries(Object.entries(optional).filter(([, value]) => value !== undefined)) as typeof optional),
+    ...(Object.fromEntries(
+      Object.entries(optional).filter(([, value]) => value !== undefined),
+    ) as typeof optional),
   };
   checkCombinations(protocol, input);
   return protocol;
 }
 
 /** A configuration has no field for a default value. */
-const unless = <Value, const Usual extends Value>(usual: Usual, value: Value): Exclude<Value, Usual> | undefined =>
+const unless = <Value, const Usual extends Value>(
+  usual: Usual,
+  value: Value,
+): Exclude<Value, Usual> | undefined =>
   value === usual ? undefined : (value as Exclude<Value, Usual>); // compared just now
 
 function readLevel(
@@ -165,41 +215,80 @@ function readLevel(
   for (const [name, value] of Object.entries({
     "--read-quorum": given["readQuorum"],
     "--write-quorum": given["writeQuorum"],
-  }))
-    if (value !== undefined)
-      problems.push(`${name} ${formatValue(value)} cannot be combined with --set consistency-level=${level}`);
-  if (LEVELS[level].scope !== undefined && datacenters === null)
+  })) {
+    if (value !== undefined) {
+      problems.push(
+        `${name} ${formatValue(value)} cannot be combined with --set consistency-level=${level}`,
+      );
+    }
+  }
+  if (LEVELS[level].scope !== undefined && datacenters === null) {
     problems.push(`--set consistency-level=${level} requires --datacenters`);
+  }
   return LEVELS[level];
 }
 
 /** Rejects settings that have no effect in combination with the others. */
-function checkCombinations(protocol: QuorumConfig, { given, nodes, datacenters, problems }: ModeInput): void {
-  const reject = (name: keyof typeof QUORUM_SETTINGS, isInvalid: boolean, problem: string): void => {
-    if (isInvalid && given[name] !== undefined)
+function checkCombinations(
+  protocol: QuorumConfig,
+  { given, nodes, datacenters, problems }: ModeInput,
+): void {
+  const reject = (
+    name: keyof typeof QUORUM_SETTINGS,
+    isInvalid: boolean,
+    problem: string,
+  ): void => {
+    if (isInvalid && given[name] !== undefined) {
       problems.push(`--set ${toKebabCase(name)}=${formatValue(given[name])} ${problem}`);
+    }
   };
-  const { replicas = nodes, versioning, sloppyQuorum, tombstones, tombstoneGcMs, tombstoneConfirm } = protocol;
+  const {
+    replicas = nodes,
+    versioning,
+    sloppyQuorum,
+    tombstones,
+    tombstoneGcMs,
+    tombstoneConfirm,
+  } = protocol;
   const partial = `requires --set replicas below ${nodes} (otherwise every node holds every key)`;
-  reject("replicas", datacenters !== null, "cannot be combined with --datacenters (every node holds every key)");
+  reject(
+    "replicas",
+    datacenters !== null,
+    "cannot be combined with --datacenters (every node holds every key)",
+  );
   reject("virtualNodes", replicas >= nodes, partial);
   reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, partial);
-  for (const name of ["siblings", "versionsMax"] as const)
+  for (const name of ["siblings", "versionsMax"] as const) {
     reject(name, versioning === "lww", "requires --set versioning=vector-clock");
+  }
   reject(
     "tombstoneGc",
     tombstones === false && tombstoneGcMs !== undefined,
     "cannot be combined with --set tombstones=off",
   );
-  reject("tombstoneConfirm", tombstoneConfirm === false && tombstoneGcMs === undefined, "requires --set tombstone-gc");
+  reject(
+    "tombstoneConfirm",
+    tombstoneConfirm === false && tombstoneGcMs === undefined,
+    "requires --set tombstone-gc",
+  );
 }
 
 function describeQuorum(protocol: QuorumConfig, nodes: number): readonly string[] {
-  const { replicas, siblings, hintedHandoffMs, antiEntropyMs, membershipMs, tombstoneGcMs, versionsMax } = protocol;
+  const {
+    replicas,
+    siblings,
+    hintedHandoffMs,
+    antiEntropyMs,
+    membershipMs,
+    tombstoneGcMs,
+    versionsMax,
+  } = protocol;
   return [
     `leaderless, N = ${replicas ?? nodes}${replicas === undefined ? "" : ` of ${nodes}`}, ${describeQuorums(protocol)}`,
     protocol.versioning === "lww" ? "the last write wins" : "vector clocks with siblings",
-    ...(siblings === undefined ? [] : [siblings === "lww" ? "of siblings the latest is read" : "siblings are merged"]),
+    ...(siblings === undefined
+      ? []
+      : [siblings === "lww" ? "of siblings the latest is read" : "siblings are merged"]),
     protocol.readRepair ? "read repair on" : "read repair off",
     ...(protocol.sloppyQuorum === true ? ["sloppy quorum"] : []),
     ...describeInterval(hintedHandoffMs, "hinted handoff every"),
@@ -215,7 +304,9 @@ function describeQuorum(protocol: QuorumConfig, nodes: number): readonly string[
 
 function describeQuorums({ quorumScope, readQuorum, writeQuorum }: QuorumConfig): string {
   if (quorumScope === undefined) return `R = ${readQuorum}, W = ${writeQuorum}`;
-  return quorumScope === "local" ? "a majority in the client's data centre" : "a majority in every data centre";
+  return quorumScope === "local"
+    ? "a majority in the client's data centre"
+    : "a majority in every data centre";
 }
 
 const describeInterval = (ms: number | undefined, name: string): readonly string[] =>
@@ -235,25 +326,38 @@ function listWeakSettings(protocol: QuorumConfig, nodes: number): readonly Setti
     });
   }
   if (protocol.sloppyQuorum === true) {
-    found.push({ option: "--set sloppy-quorum=on", reason: "Other nodes can replace the replicas of a key." });
+    found.push({
+      option: "--set sloppy-quorum=on",
+      reason: "Other nodes can replace the replicas of a key.",
+    });
   }
   if (protocol.tombstones === false) {
     found.push({ option: "--set tombstones=off", reason: "Deleted values can return." });
   }
   if (found.length > 0) return found;
-  const reason = "A failed write can stay on some replicas, so that reads see it, miss it and see it again.";
+  const reason =
+    "A failed write can stay on some replicas, so that reads see it, miss it and see it again.";
   return [{ option: "--mode quorum", reason }];
 }
 
 function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
-  const { readQuorum, writeQuorum, quorumScope, replicas = nodes, sloppyQuorum, tombstoneConfirm } = protocol;
+  const {
+    readQuorum,
+    writeQuorum,
+    quorumScope,
+    replicas = nodes,
+    sloppyQuorum,
+    tombstoneConfirm,
+  } = protocol;
   const isStrict =
-    tombstoneConfirm !== false && listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
+    tombstoneConfirm !== false &&
+    listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
   const unit = `of ${replicas} replicas`;
   // A data centre may have a single node.
   const isDurable = writeQuorum > 1 && quorumScope !== "local" && sloppyQuorum !== true;
   // A write from a node whose clock is behind loses against an older one.
-  const needsClocks = (isStrict || isDurable) && [protocol.versioning, protocol.siblings].includes("lww");
+  const needsClocks =
+    (isStrict || isDurable) && [protocol.versioning, protocol.siblings].includes("lww");
   return {
     meanings: {
       readQuorum: { unit, value: `reads ask ${readQuorum} ${unit}` },
@@ -264,7 +368,8 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
       durable: `each write is stored on ${quorumScope === undefined ? writeQuorum : "several"} nodes`,
     }),
     ...(needsClocks && {
-      assumes: "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins.",
+      assumes:
+        "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins.",
     }),
   };
 }

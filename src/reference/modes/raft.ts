@@ -2,7 +2,17 @@
 
 import { formatCount, formatNumber, invalidValue } from "../../../checker/base/text.js";
 import { guaranteeAll } from "../../core/guarantees.js";
-import { option, choice, orWord, decimal, timeRange, duration, ON_OFF, integer, formatValue } from "../../option.js";
+import {
+  option,
+  choice,
+  orWord,
+  decimal,
+  timeRange,
+  duration,
+  ON_OFF,
+  integer,
+  formatValue,
+} from "../../option.js";
 import type { RaftConfig } from "../server/protocol/wire.js";
 import { EVERYTHING } from "./claims.js";
 import { type Mode, type ModeInput, readModeSettings } from "./mode.js";
@@ -21,13 +31,21 @@ export const RAFT_SETTINGS = {
     timeRange({ min: 0, max: 60_000 }),
     { default: "300..600" },
   ),
-  heartbeat: option("interval of heartbeats", duration({ min: 1, max: 60_000 }, "ms"), { default: "50" }),
+  heartbeat: option("interval of heartbeats", duration({ min: 1, max: 60_000 }, "ms"), {
+    default: "50",
+  }),
   preVote: option("ask for votes before increasing the term", ON_OFF, { default: "on" }),
-  snapshotEvery: option("committed entries between snapshots", integer({ min: 1, max: 1e9 }), { default: "1000" }),
+  snapshotEvery: option("committed entries between snapshots", integer({ min: 1, max: 1e9 }), {
+    default: "1000",
+  }),
   voters: option("only the first n nodes vote (default: all)", integer({ min: 1, max: 1000 })),
 };
 
-const RAFT_CHOICES = { reads: [null, null, "lease"], preVote: [null, "off"], snapshotEvery: [null, "20", "2"] };
+const RAFT_CHOICES = {
+  reads: [null, null, "lease"],
+  preVote: [null, "off"],
+  snapshotEvery: [null, "20", "2"],
+};
 
 export const RAFT_MODE: Mode<RaftConfig> = {
   shared: [],
@@ -37,14 +55,23 @@ export const RAFT_MODE: Mode<RaftConfig> = {
   claims: [{ name: "raft", claims: EVERYTHING }],
   listWeakSettings: ({ read, leaseClockBound }) =>
     read === "lease" && leaseClockBound === null
-      ? [{ option: "--set lease-clock-bound=off", reason: "An old leader answers reads if its clock is slow." }]
+      ? [
+          {
+            option: "--set lease-clock-bound=off",
+            reason: "An old leader answers reads if its clock is slow.",
+          },
+        ]
       : [],
   guarantees: ({ read, leaseClockBound, voters }, nodes) =>
     (voters?.length ?? nodes) < 2 || (read === "lease" && leaseClockBound === null)
       ? {}
       : guaranteeAll("Raft promises it"),
   campaign: [
-    { ...RAFT_CHOICES, electionTimeout: ["30..40", "30..60", "40..80", "50..400"], heartbeat: ["12"] },
+    {
+      ...RAFT_CHOICES,
+      electionTimeout: ["30..40", "30..60", "40..80", "50..400"],
+      heartbeat: ["12"],
+    },
     { ...RAFT_CHOICES, electionTimeout: [null, "100..200", "40..80"], heartbeat: ["20"] },
   ],
   tolerance: ({ electionTimeoutMs: [, longest] }) => ({ failoverMs: longest }),
@@ -63,8 +90,11 @@ export const RAFT_MODE: Mode<RaftConfig> = {
 function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeInput): RaftConfig {
   const setting = readModeSettings(RAFT_SETTINGS, { given, problems });
   const read = setting.reads;
-  if (given["leaseClockBound"] !== undefined && read !== "lease")
-    problems.push(`--set lease-clock-bound=${formatValue(given["leaseClockBound"])} requires --set reads=lease`);
+  if (given["leaseClockBound"] !== undefined && read !== "lease") {
+    problems.push(
+      `--set lease-clock-bound=${formatValue(given["leaseClockBound"])} requires --set reads=lease`,
+    );
+  }
   const [shortest, longest] = setting.electionTimeout;
   const heartbeatMs = setting.heartbeat;
   const factor = given["electionTimeout"] === undefined ? timeoutFactor : 1;
@@ -74,8 +104,11 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
     problems.push(invalidValue("--set heartbeat", String(heartbeatMs), expected));
   }
   const voterCount = setting.voters ?? nodes;
-  if (voterCount > nodes)
-    problems.push(invalidValue("--set voters", String(voterCount), `expected an integer from 1 to ${nodes}`));
+  if (voterCount > nodes) {
+    problems.push(
+      invalidValue("--set voters", String(voterCount), `expected an integer from 1 to ${nodes}`),
+    );
+  }
   return {
     mode: "raft",
     electionTimeoutMs,
@@ -84,7 +117,9 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
     read,
     leaseClockBound: setting.leaseClockBound,
     snapshotEvery: setting.snapshotEvery,
-    ...(voterCount === nodes ? {} : { voters: Array.from({ length: voterCount }, (_, i) => `n${i + 1}`) }),
+    ...(voterCount === nodes
+      ? {}
+      : { voters: Array.from({ length: voterCount }, (_, i) => `n${i + 1}`) }),
     ...shared,
   };
 }

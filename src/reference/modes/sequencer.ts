@@ -4,10 +4,18 @@ import { guaranteeAll } from "../../core/guarantees.js";
 import { choice, option } from "../../option.js";
 import type { SequencerConfig } from "../server/protocol/wire.js";
 import { EVENTUAL, EVERYTHING } from "./claims.js";
-import { type Mode, type ModeInput, parseReplicaQuorums, readModeSettings, scaleQuorums } from "./mode.js";
+import {
+  type Mode,
+  type ModeInput,
+  parseReplicaQuorums,
+  readModeSettings,
+  scaleQuorums,
+} from "./mode.js";
 
 export const SEQUENCER_SETTINGS = {
-  reads: option("whether reads wait for the order", choice(["linearizable", "eventual"]), { default: "linearizable" }),
+  reads: option("whether reads wait for the order", choice(["linearizable", "eventual"]), {
+    default: "linearizable",
+  }),
 };
 
 export const SEQUENCER_MODE: Mode<SequencerConfig> = {
@@ -17,24 +25,41 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
   describe: ({ sequencer, writeQuorum, readQuorum, consistency }, nodes) => [
     `sequencer ${sequencer}`,
     `a write waits for ${writeQuorum} of ${nodes} replicas`,
-    ...(consistency === "linearizable" ? ["every read waits until its node has the latest write"] : []),
-    ...(consistency === "eventual" || readQuorum > 1 ? [`reads from ${readQuorum} of ${nodes} replicas`] : []),
+    ...(consistency === "linearizable"
+      ? ["every read waits until its node has the latest write"]
+      : []),
+    ...(consistency === "eventual" || readQuorum > 1
+      ? [`reads from ${readQuorum} of ${nodes} replicas`]
+      : []),
   ],
   claims: [
     { name: "sequencer, linearizable reads", claims: EVERYTHING },
-    { name: "sequencer, linearizable reads, R = 2", settings: { readQuorum: "2" }, claims: EVERYTHING },
+    {
+      name: "sequencer, linearizable reads, R = 2",
+      settings: { readQuorum: "2" },
+      claims: EVERYTHING,
+    },
     { name: "sequencer, eventual reads, R = 1", settings: { reads: "eventual" }, claims: EVENTUAL },
-    { name: "sequencer, eventual reads, R = 2", settings: { reads: "eventual", readQuorum: "2" }, claims: EVENTUAL },
+    {
+      name: "sequencer, eventual reads, R = 2",
+      settings: { reads: "eventual", readQuorum: "2" },
+      claims: EVENTUAL,
+    },
   ],
   listWeakSettings: ({ consistency }) =>
     consistency === "eventual"
       ? [{ option: "--set reads=eventual", reason: "Reads do not wait for the latest position." }]
       : [],
   guarantees: ({ consistency, writeQuorum }) => ({
-    ...(consistency === "linearizable" && guaranteeAll("every read waits until its node has the latest write")),
+    ...(consistency === "linearizable" &&
+      guaranteeAll("every read waits until its node has the latest write")),
     durable: writeQuorum > 1 ? `each write is stored on ${writeQuorum} nodes` : undefined,
   }),
-  campaign: [{}, {}, { reads: ["eventual"], readQuorum: ["majority"], expect: ["regular,converges"] }],
+  campaign: [
+    {},
+    {},
+    { reads: ["eventual"], readQuorum: ["majority"], expect: ["regular,converges"] },
+  ],
   cas: "atomic",
   leadership: ({ sequencer }) => ({ always: sequencer }),
   client: { switchesNodes: true },
@@ -47,7 +72,8 @@ function configureSequencer({ given, nodes, shared, problems }: ModeInput): Sequ
     mode: "sequencer",
     sequencer: "n1",
     consistency,
-    // All replicas apply the same order, so an eventual read from one of them returns a prefix of it.
+    // All replicas apply the same order, so an eventual read from one of them returns a prefix of
+    // it.
     ...parseReplicaQuorums({ ...given, readQuorum: given["readQuorum"] ?? "1" }, nodes, problems),
     ...shared,
   };

@@ -18,9 +18,9 @@ function skewed(trueMs: number): number {
 }
 
 /**
- * `Date.now()` has a resolution of 1 ms, but a node performs several writes within one. The fraction therefore comes
- * from the monotonic clock. It is corrected whenever the two disagree about the millisecond, so that it follows every
- * jump of the wall clock.
+ * `Date.now()` has a resolution of 1 ms, but a node performs several writes within one. The
+ * fraction therefore comes from the monotonic clock. It is corrected whenever the two disagree
+ * about the millisecond, so that it follows every jump of the wall clock.
  */
 function wallClock(nowMs: number, dateMs: number): number {
   const estimateMs = nowMs + offsetMs;

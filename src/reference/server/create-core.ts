@@ -51,10 +51,16 @@ function gossipCore(config: GossipConfig, members: Members): Core {
     : new GossipCore(config, members, vectorClock);
 }
 
-/** Identifies the format of the log's entries. A node refuses to open a log that was written in another format. */
+/**
+ * Identifies the format of the log's entries. A node refuses to open a log that was written in
+ * another format.
+ */
 export function logFormat(config: ProtocolConfig): string {
-  if (config.mode === "leader" && (config.failover === "fenced" || config.failover === "manual"))
+  if (config.mode === "leader" && (config.failover === "fenced" || config.failover === "manual")) {
     return "leader, elected 2";
-  if (config.mode === "quorum" || config.mode === "gossip") return `${config.mode} ${config.versioning}`;
+  }
+  if (config.mode === "quorum" || config.mode === "gossip") {
+    return `${config.mode} ${config.versioning}`;
+  }
   return config.mode === "raft" ? "raft 2" : config.mode;
 }

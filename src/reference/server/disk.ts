@@ -1,4 +1,6 @@
-/** The log's file functions: those of the operating system, or a wrapper that injects disk faults. */
+/**
+ * The log's file functions: those of the operating system, or a wrapper that injects disk faults.
+ */
 
 import fs from "node:fs";
 import { type EmulatedDiskFault, emulatedDiskFault } from "./hardware.js";
@@ -18,8 +20,9 @@ export const SYSTEM_DISK: Disk = {
 };
 
 /**
- * Injects the disk faults of the hardware file. Writes two files next to it for the test harness: `.synced` contains
- * how many bytes of the log are certainly durable, `.hits` how many calls were affected by a fault.
+ * Injects the disk faults of the hardware file. Writes two files next to it for the test harness:
+ * `.synced` contains how many bytes of the log are certainly durable, `.hits` how many calls were
+ * affected by a fault.
  */
 export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
   let hits = 0;
@@ -33,7 +36,8 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
     fs.writeFileSync(`${hardwareFile}.hits`, String(hits));
     return fault;
   };
-  const recordSynced = (bytes: number): void => fs.writeFileSync(`${hardwareFile}.synced`, String(bytes));
+  const recordSynced = (bytes: number): void =>
+    fs.writeFileSync(`${hardwareFile}.synced`, String(bytes));
   try {
     hits = Number(fs.readFileSync(`${hardwareFile}.hits`, "utf8"));
   } catch {
@@ -43,14 +47,16 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
     read(file) {
       if (faultFor("read") !== null) throw systemError("EIO", "read");
       const bytes = SYSTEM_DISK.read(file);
-      // It is unknown which part was synced before a restart, so everything that survived it counts as durable.
+      // It is unknown which part was synced before a restart, so everything that survived it counts
+      // as durable.
       recordSynced(bytes.length);
       return bytes;
     },
     write(fd, bytes, at) {
       const fault = faultFor("write");
-      if (fault?.kind === "slow") Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, fault.delayMs);
-      else if (fault !== null) throw systemError(CODES[fault.kind], "write");
+      if (fault?.kind === "slow") {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, fault.delayMs);
+      } else if (fault !== null) throw systemError(CODES[fault.kind], "write");
       return SYSTEM_DISK.write(fd, bytes, at);
     },
     sync(fd, takePlace, done) {
@@ -72,14 +78,21 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
 
 const CODES = { full: "ENOSPC", "read-only": "EROFS", errors: "EIO" } as const;
 
-function affectsCall(fault: EmulatedDiskFault, on: "read" | "write" | "fsync", draw: () => number): boolean {
+function affectsCall(
+  fault: EmulatedDiskFault,
+  on: "read" | "write" | "fsync",
+  draw: () => number,
+): boolean {
   if (fault.kind === "slow") return fault.on === on;
   if (fault.kind !== "errors") return on === "write";
   return fault.on === on && draw() < (fault.probability ?? 1);
 }
 
 function systemError(code: string, call: string): Error {
-  return Object.assign(new Error(`${code}: ${call} failed (injected disk fault)`), { code, syscall: call });
+  return Object.assign(new Error(`${code}: ${call} failed (injected disk fault)`), {
+    code,
+    syscall: call,
+  });
 }
 
 /** Maps an integer to a number in [0, 1): the 32-bit finalizer of MurmurHash3 (Appleby). */

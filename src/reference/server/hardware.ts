@@ -10,7 +10,9 @@ import fs from "node:fs";
 
 const POLL_MS = 10;
 
-/** The wall clock shows the true time + `offsetMs`; since `sinceMs` (true time) it runs at `rate`. */
+/**
+ * The wall clock shows the true time + `offsetMs`; since `sinceMs` (true time) it runs at `rate`.
+ */
 export interface EmulatedClockSkew {
   readonly offsetMs: number;
   readonly rate: number;
@@ -19,7 +21,11 @@ export interface EmulatedClockSkew {
 
 export type EmulatedDiskFault =
   | { readonly kind: "full" | "read-only" }
-  | { readonly kind: "errors"; readonly on: "read" | "write" | "fsync"; readonly probability?: number }
+  | {
+      readonly kind: "errors";
+      readonly on: "read" | "write" | "fsync";
+      readonly probability?: number;
+    }
   | { readonly kind: "slow"; readonly on: "write" | "fsync"; readonly delayMs: number };
 
 interface Hardware {
@@ -60,7 +66,8 @@ function readText(file: string): string {
 
 function parseHardware(text: string): Hardware {
   try {
-    // The file is always replaced as a whole, so this is no half-written file but one that we cannot interpret.
+    // The file is always replaced as a whole, so this is no half-written file but one that we
+    // cannot interpret.
     return text === "" ? {} : (JSON.parse(text) as Hardware);
   } catch {
     return {};

@@ -21,7 +21,9 @@ const STATUS: { readonly [error in ReplicaError]: number } = {
   partial: 504,
 };
 
-const ROUTES: { readonly [path: string]: { readonly method: "GET" | "POST"; readonly op: string } } = {
+const ROUTES: {
+  readonly [path: string]: { readonly method: "GET" | "POST"; readonly op: string };
+} = {
   "/write": { method: "POST", op: "write" },
   "/delete": { method: "POST", op: "delete" },
   "/cas": { method: "POST", op: "cas" },
@@ -47,20 +49,28 @@ export function createHttpServer(node: ReplicaNode): http.Server {
   return server;
 }
 
-function route(node: ReplicaNode, request: http.IncomingMessage, response: http.ServerResponse): void {
+function route(
+  node: ReplicaNode,
+  request: http.IncomingMessage,
+  response: http.ServerResponse,
+): void {
   const [path = "", query = ""] = (request.url ?? "").split("?", 2);
   const known = Object.hasOwn(ROUTES, path) ? ROUTES[path] : undefined;
   if (path === "/clock" && request.method === "GET") {
     reloadHardwareFile();
     send(response, 200, { ok: true, value: now().clockMs });
   } else if (known === undefined) {
-    send(response, 404, badRequest(`${path} is unknown, expected one of ${Object.keys(ROUTES).join(" ")}`));
+    send(
+      response,
+      404,
+      badRequest(`${path} is unknown, expected one of ${Object.keys(ROUTES).join(" ")}`),
+    );
   } else if (request.method !== known.method) {
     response.setHeader("allow", known.method);
     send(response, 405, badRequest(`${path} answers ${known.method} only`));
-  } else if (known.method === "GET")
+  } else if (known.method === "GET") {
     ask(node, { ...Object.fromEntries(new URLSearchParams(query)), op: known.op }, response);
-  else {
+  } else {
     readBody(request, (body) => {
       if (body === null) {
         response.setHeader("connection", "close");
@@ -85,7 +95,9 @@ function askBody(node: ReplicaNode, op: string, body: string, response: http.Ser
 function ask(node: ReplicaNode, json: Json, response: http.ServerResponse): void {
   const request = parseRequest(json);
   if (typeof request === "string") send(response, 400, badRequest(request));
-  else node.request(request, (reply) => send(response, reply.ok ? 200 : STATUS[reply.error], reply));
+  else {
+    node.request(request, (reply) => send(response, reply.ok ? 200 : STATUS[reply.error], reply));
+  }
 }
 
 /** Calls back with null if the body is too long. Does not call back if the client disconnects. */
@@ -96,7 +108,9 @@ function readBody(request: http.IncomingMessage, done: (body: string | null) => 
     bytes += chunk.length;
     if (bytes <= BODY_BYTES_MAX) chunks.push(chunk);
   });
-  request.on("end", () => done(bytes <= BODY_BYTES_MAX ? Buffer.concat(chunks).toString("utf8") : null));
+  request.on("end", () =>
+    done(bytes <= BODY_BYTES_MAX ? Buffer.concat(chunks).toString("utf8") : null),
+  );
 }
 
 function send(response: http.ServerResponse, status: number, reply: Reply): void {

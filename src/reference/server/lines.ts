@@ -1,4 +1,7 @@
-/** JSON lines over a socket. Reading is bounded; all lines written in one tick share one system call. */
+/**
+ * JSON lines over a socket. Reading is bounded; all lines written in one tick share one system
+ * call.
+ */
 
 import type { Socket } from "node:net";
 
@@ -38,7 +41,8 @@ export class LineWriter {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    // A client that does not read its replies is not read either. This bounds the memory for pending replies.
+    // A client that does not read its replies is not read either. This bounds the memory for
+    // pending replies.
     socket.on("drain", () => socket.resume());
   }
 

@@ -1,16 +1,19 @@
 /**
- * The durable log: an append-only file with one record per line, readable with `less`. Compaction replaces the file.
+ * The durable log: an append-only file with one record per line, readable with `less`. Compaction
+ * replaces the file.
  *
  *     00000021 9a3c41d0 {"key":"k","version":1,"value":7}
  *     length   crc32    entry: JSON, UTF-8, no line break
  *
- * Length (bytes of the entry) and checksum (of the same bytes) have eight hexadecimal digits each. The first record
- * names the format of the entries. A crash can tear the last write; nothing in such a tail was acknowledged, so it is
- * cut off. A broken record with a valid record after it is damage, and the log refuses to open.
+ * Length (bytes of the entry) and checksum (of the same bytes) have eight hexadecimal digits each.
+ * The first record names the format of the entries. A crash can tear the last write; nothing in
+ * such a tail was acknowledged, so it is cut off. A broken record with a valid record after it is
+ * damage, and the log refuses to open.
  *
- * Compaction writes a new file next to the old one, syncs it, and renames it over the old one. If the node is killed at
- * any point, one of the two files is complete; an unfinished new file is removed at the next start. The first record of
- * a compacted log contains the number of its entries. They were durable before the rename, so none of them may be torn.
+ * Compaction writes a new file next to the old one, syncs it, and renames it over the old one. If
+ * the node is killed at any point, one of the two files is complete; an unfinished new file is
+ * removed at the next start. The first record of a compacted log contains the number of its
+ * entries. They were durable before the rename, so none of them may be torn.
  */
 
 import fs from "node:fs";
@@ -28,7 +31,8 @@ export interface LogOptions {
   /** The format of the entries. A log with another format does not open. */
   readonly format: string;
   /**
-   * false: an entry counts as durable once the operating system has it. It survives SIGKILL, but not a power failure.
+   * false: an entry counts as durable once the operating system has it. It survives SIGKILL, but
+   * not a power failure.
    */
   readonly fsync: boolean;
   /** Default: the operating system's file functions. */
@@ -89,7 +93,9 @@ export class Log {
   /** Replaces the whole log by these entries with the next `write`. */
   compact(entries: readonly Json[]): void {
     this.#compacts = true;
-    this.#pending = [{ ...headOf(this.#format), compacted: entries.length }, ...entries].map(encodeRecord);
+    this.#pending = [{ ...headOf(this.#format), compacted: entries.length }, ...entries].map(
+      encodeRecord,
+    );
   }
 
   /** Passes all appended entries to the operating system. Throws file system errors. */
@@ -102,7 +108,9 @@ export class Log {
     for (let at = 0; at < bytes.length; ) at += this.#disk.write(fd, bytes, at);
   }
 
-  /** Calls back when everything written so far is durable. Must be called once after each `write`. */
+  /**
+   * Calls back when everything written so far is durable. Must be called once after each `write`.
+   */
   sync(done: (error: Error | null) => void): void {
     const nextFd = this.#nextFd;
     const takePlace = (): Error | null => (nextFd === null ? null : this.#takePlace(nextFd));
@@ -146,8 +154,14 @@ function hex(number: number): string {
   return number.toString(16).padStart(8, "0");
 }
 
-/** Reads valid records from the start of the file and returns their total length. Linear in the file's length. */
-function recover(bytes: Buffer, file: string): { readonly entries: readonly Json[]; readonly wholeBytes: number } {
+/**
+ * Reads valid records from the start of the file and returns their total length. Linear in the
+ * file's length.
+ */
+function recover(
+  bytes: Buffer,
+  file: string,
+): { readonly entries: readonly Json[]; readonly wholeBytes: number } {
   const entries: Json[] = [];
   let at = 0;
   while (at < bytes.length) {
@@ -171,7 +185,8 @@ function recordEnd(bytes: Buffer, at: number): number | null {
   const length = claimedLength(bytes, at);
   if (length === null) return null;
   const end = at + HEADER_BYTES + length;
-  // An entry contains no line break. Searching for the first one also keeps the search after damage linear.
+  // An entry contains no line break. Searching for the first one also keeps the search after damage
+  // linear.
   if (bytes.indexOf(NEWLINE, at) !== end) return null;
   const checksum = bytes.toString("latin1", at + 9, at + 17);
   return hex(crc32(bytes.subarray(at + HEADER_BYTES, end))) === checksum ? end + 1 : null;
@@ -201,7 +216,9 @@ function nextWhole(bytes: Buffer, damaged: number): number | null {
 }
 
 function checkHead(head: Json, found: number, file: string, format: string): void {
-  if (!isObject(head) || head["log"] !== FILE_KIND) throw new DamagedLogError(`${file}: not a ${FILE_KIND}`);
+  if (!isObject(head) || head["log"] !== FILE_KIND) {
+    throw new DamagedLogError(`${file}: not a ${FILE_KIND}`);
+  }
   if (head["format"] !== format) {
     throw new DamagedLogError(
       `${file}: the format of this log is ${JSON.stringify(head["format"])}, expected ${JSON.stringify(format)}`,

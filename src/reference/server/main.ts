@@ -3,11 +3,12 @@
  *
  *     node main.js '<NodeConfig as JSON>'
  *
- * The program trusts this argument. kvtest makes it from settings that their schemas have validated (`../settings.ts`), and
- * the compiler checks that it has this type.
+ * The program trusts this argument. kvtest makes it from settings that their schemas have validated
+ * (`../settings.ts`), and the compiler checks that it has this type.
  *
- * Prints one ReadyLine on stdout once all listeners are open. Stops when stdin ends: the parent process holds the other
- * end of that pipe, so a parent that dies, even by SIGKILL, leaves no node behind.
+ * Prints one ReadyLine on stdout once all listeners are open. Stops when stdin ends: the parent
+ * process holds the other end of that pipe, so a parent that dies, even by SIGKILL, leaves no node
+ * behind.
  */
 
 import { randomUUID } from "node:crypto";
@@ -41,8 +42,12 @@ function run(config: NodeConfig): void {
     else logger.fatal({ err: error }, why);
     process.exit(code);
   };
-  process.on("uncaughtException", (error) => stop(EXIT.bug, "internal error of the replica", error));
-  for (const signal of ["SIGTERM", "SIGINT"] as const) process.on(signal, () => stop(EXIT.stopped, signal));
+  process.on("uncaughtException", (error) =>
+    stop(EXIT.bug, "internal error of the replica", error),
+  );
+  for (const signal of ["SIGTERM", "SIGINT"] as const) {
+    process.on(signal, () => stop(EXIT.stopped, signal));
+  }
   process.stdin.on("error", () => stop(EXIT.stopped, "stdin broke"));
   process.stdin.on("end", () => stop(EXIT.stopped, "stdin ended"));
   process.stdin.resume();
@@ -81,11 +86,14 @@ function run(config: NodeConfig): void {
     }),
     log,
     send: (to, message) => peers.send(to, message),
-    onDiskFailure: (error) => stop(EXIT.diskFailure, `cannot write the log: ${error.message}`, error),
+    onDiskFailure: (error) =>
+      stop(EXIT.diskFailure, `cannot write the log: ${error.message}`, error),
   });
   node.start();
 
-  void listen(config, node, (error) => stop(EXIT.noPort, `cannot listen: ${error.message}`, error)).then((ready) => {
+  void listen(config, node, (error) =>
+    stop(EXIT.noPort, `cannot listen: ${error.message}`, error),
+  ).then((ready) => {
     process.stdout.write(`${JSON.stringify(ready)}\n`);
     logger.info(ready, "ready");
     return peers.dial();
@@ -93,7 +101,11 @@ function run(config: NodeConfig): void {
 }
 
 /** Resolves once all listeners are open. */
-async function listen(config: NodeConfig, node: ReplicaNode, onError: (error: Error) => void): Promise<ReadyLine> {
+async function listen(
+  config: NodeConfig,
+  node: ReplicaNode,
+  onError: (error: Error) => void,
+): Promise<ReadyLine> {
   const { name, host, port, httpPort, unixSocket = false } = config;
   const peers = new Set(config.peers.map((peer) => peer.name));
   const tcp = createTcpServer(node, peers);
@@ -103,13 +115,23 @@ async function listen(config: NodeConfig, node: ReplicaNode, onError: (error: Er
     [http, { port: httpPort, host }],
   ];
   const socket = unixSocket ? { path: `\0kvtest-node-${randomUUID()}` } : {};
-  if (socket.path !== undefined) listeners.push([createTcpServer(node, peers), { path: socket.path, backlog: 511 }]);
+  if (socket.path !== undefined) {
+    listeners.push([createTcpServer(node, peers), { path: socket.path, backlog: 511 }]);
+  }
   await Promise.all(
     listeners.map(
-      ([listener, where]) => new Promise<void>((resolve) => void listener.on("error", onError).listen(where, resolve)),
+      ([listener, where]) =>
+        new Promise<void>((resolve) => void listener.on("error", onError).listen(where, resolve)),
     ),
   );
-  return { ready: true, name, port: portOf(tcp), httpPort: portOf(http), pid: process.pid, ...socket };
+  return {
+    ready: true,
+    name,
+    port: portOf(tcp),
+    httpPort: portOf(http),
+    pid: process.pid,
+    ...socket,
+  };
 }
 
 function portOf(server: Server): number {

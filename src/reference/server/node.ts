@@ -1,8 +1,9 @@
 /**
  * Runs a protocol core in a real process: passes inputs to it and applies its effects in order.
  *
- * P1 durable-first: effects that follow a `persist` or a `compact` are held back until that entry is durable. Entries
- * of one tick, and entries that arrive while the disk is busy, share one write and one fdatasync (group commit).
+ * P1 durable-first: effects that follow a `persist` or a `compact` are held back until that entry
+ * is durable. Entries of one tick, and entries that arrive while the disk is busy, share one write
+ * and one fdatasync (group commit).
  */
 
 import { now } from "./clock.js";
@@ -114,8 +115,8 @@ export class ReplicaNode {
       return;
     }
     this.#log.sync((error) => {
-      // After a failed fsync the state of the disk is unknown, and a second fsync may wrongly succeed. So the node
-      // stops.
+      // After a failed fsync the state of the disk is unknown, and a second fsync may wrongly
+      // succeed. So the node stops.
       if (error !== null) this.#onDiskFailure(error);
       else this.#release();
     });
@@ -139,8 +140,9 @@ export class ReplicaNode {
       const answer = this.#pendingRequests.get(effect.id);
       this.#pendingRequests.delete(effect.id);
       answer?.(effect.reply);
-    } else if (effect.delayMs === undefined || effect.delayMs < DELAY_MIN_MS) this.#send(effect.to, effect.message);
-    else setTimeout(() => this.#send(effect.to, effect.message), effect.delayMs);
+    } else if (effect.delayMs === undefined || effect.delayMs < DELAY_MIN_MS) {
+      this.#send(effect.to, effect.message);
+    } else setTimeout(() => this.#send(effect.to, effect.message), effect.delayMs);
   }
 
   #setTimer(name: string, afterMs: number): void {

@@ -1,5 +1,6 @@
 /**
- * Outgoing connections to the peers. Each connection is one-way: a peer replies on a connection that it opened itself.
+ * Outgoing connections to the peers. Each connection is one-way: a peer replies on a connection
+ * that it opened itself.
  */
 
 import net from "node:net";
@@ -10,7 +11,10 @@ const BACKOFF_MAX_MS = 200;
 const CONNECT_TIMEOUT_MS = 1000;
 /** A connection that lasted at least this long resets the backoff. */
 const GOOD_AFTER_MS = 1000;
-/** Limit of the queue for one peer. When it is full, the oldest message is dropped: no protocol relies on delivery. */
+/**
+ * Limit of the queue for one peer. When it is full, the oldest message is dropped: no protocol
+ * relies on delivery.
+ */
 const QUEUE_MESSAGES_MAX = 4096;
 
 export interface PeerEvents {
@@ -25,7 +29,9 @@ export class Peers {
   #lastLine = "";
 
   constructor(config: NodeConfig, events: PeerEvents) {
-    this.#links = new Map(config.peers.map((peer) => [peer.name, new PeerLink(config.name, peer, events)]));
+    this.#links = new Map(
+      config.peers.map((peer) => [peer.name, new PeerLink(config.name, peer, events)]),
+    );
   }
 
   dial(): void {
@@ -107,7 +113,8 @@ class PeerLink {
       this.#redial = setTimeout(() => this.dial(), this.#backoffMs);
       this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MAX_MS);
     });
-    // The peer sends nothing here, but only a socket that is being read reports that the other end closed.
+    // The peer sends nothing here, but only a socket that is being read reports that the other end
+    // closed.
     socket.resume();
   }
 

@@ -32,7 +32,9 @@ export function parseRequest(json: Json): Request | NodeRequest | string {
   if (typeof quorums === "string") return quorums;
   if (op === "read") return { op, key, ...quorums };
   const parsed =
-    op === "cas" ? parseCas(key, json) : parseWrite(key, op === "delete" ? { ...json, delete: true } : json);
+    op === "cas"
+      ? parseCas(key, json)
+      : parseWrite(key, op === "delete" ? { ...json, delete: true } : json);
   return withSession(typeof parsed === "string" ? parsed : { ...parsed, ...quorums }, session);
 }
 
@@ -59,7 +61,9 @@ function parseDelay(ms: Json | undefined): NodeRequest | string {
 }
 
 function parseVoters({ change, node }: JsonObject): Request | string {
-  if (change !== "add" && change !== "remove") return `change is ${formatValue(change)}, expected add or remove`;
+  if (change !== "add" && change !== "remove") {
+    return `change is ${formatValue(change)}, expected add or remove`;
+  }
   if (!isKey(node)) return `node ${keyProblem(node)}`;
   return { op: "voters", change, node };
 }
@@ -71,7 +75,9 @@ function parseQuorums(json: JsonObject): Quorums | string {
     if (given === undefined || given === null) continue;
     // Values from a URL's query are strings.
     const count = typeof given === "string" && /^\d+$/.test(given) ? Number(given) : given;
-    if (!isCount(count) || count === 0) return `${name} is ${formatValue(given)}, expected a whole number from 1`;
+    if (!isCount(count) || count === 0) {
+      return `${name} is ${formatValue(given)}, expected a whole number from 1`;
+    }
     quorums[name] = count;
   }
   return quorums;
@@ -79,11 +85,13 @@ function parseQuorums(json: JsonObject): Quorums | string {
 
 function parseWrite(key: string, json: JsonObject): Request | string {
   const { value, context } = json as { readonly value?: Json; readonly context?: Json };
-  if (json["delete"] !== undefined && json["delete"] !== true)
+  if (json["delete"] !== undefined && json["delete"] !== true) {
     return `delete is ${formatValue(json["delete"])}, expected true or absent`;
+  }
   const deletes = json["delete"] === true;
-  if (deletes && (value ?? null) !== null)
+  if (deletes && (value ?? null) !== null) {
     return `value is ${formatValue(value)}, expected null or absent for a delete`;
+  }
   if (value === undefined && !deletes) return "value is missing";
   return {
     op: "write",
@@ -104,7 +112,9 @@ function parseCas(key: string, json: JsonObject): Request | string {
 
 function parseTxn(ops: Json | undefined): Request | string {
   if (!isArray(ops)) return `ops is ${formatValue(ops)}, expected a list`;
-  if (ops.length > OPS_MAX) return `ops has ${ops.length} micro-operations, at most ${OPS_MAX} are allowed`;
+  if (ops.length > OPS_MAX) {
+    return `ops has ${ops.length} micro-operations, at most ${OPS_MAX} are allowed`;
+  }
   for (const [i, op] of ops.entries()) {
     const problem = isArray(op) ? microOpProblem(op) : `is ${formatValue(op)}, expected a list`;
     if (problem !== null) return `ops[${i}] ${problem}`;
@@ -126,7 +136,8 @@ function microOpProblem(op: readonly Json[]): string | null {
     case "add":
       return expect(
         MICRO_OPS.add,
-        typeof value === "number" && (op.length === 3 || (op.length === 4 && typeof min === "number")),
+        typeof value === "number" &&
+          (op.length === 3 || (op.length === 4 && typeof min === "number")),
       );
     case "pop":
     case "delete":

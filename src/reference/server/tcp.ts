@@ -1,6 +1,6 @@
 /**
- * The TCP listener. Clients send requests as JSON lines, pipelined by id; peers send protocol messages on the same
- * port.
+ * The TCP listener. Clients send requests as JSON lines, pipelined by id; peers send protocol
+ * messages on the same port.
  */
 
 import net from "node:net";
@@ -15,14 +15,20 @@ const NO_ID = -1;
 
 /** Characters. A longer line from a client closes its connection. */
 const CLIENT_LINE_MAX = 1024 * 1024;
-/** Characters. Larger than for clients, because a peer may put several entries or siblings into one line. */
+/**
+ * Characters. Larger than for clients, because a peer may put several entries or siblings into one
+ * line.
+ */
 const PEER_LINE_MAX = 256 * 1024 * 1024;
 /** How long a refused connection stays open, so that the other end can read the reason. */
 const REFUSED_MS = 1000;
 
 export function createTcpServer(node: ReplicaNode, peers: ReadonlySet<NodeName>): net.Server {
   // Half-open, because a client may end its side after its last request and still expect replies.
-  return net.createServer({ noDelay: true, allowHalfOpen: true }, (socket) => new Connection(socket, node, peers));
+  return net.createServer(
+    { noDelay: true, allowHalfOpen: true },
+    (socket) => new Connection(socket, node, peers),
+  );
 }
 
 class Connection {
@@ -40,7 +46,8 @@ class Connection {
     this.#node = node;
     this.#peers = peers;
     this.#writer = new LineWriter(socket);
-    // Errors need no handling here: the client notices them, and "close" follows. Pending replies are dropped.
+    // Errors need no handling here: the client notices them, and "close" follows. Pending replies
+    // are dropped.
     socket.on("error", () => socket.destroy());
     socket.on("end", () => {
       this.#ended = true;
@@ -63,8 +70,9 @@ class Connection {
       return;
     }
     if (typeof this.#other === "object") this.#node.message(this.#other.peer, json);
-    else if (this.#other === "unknown" && isObject(json) && json["peer"] !== undefined) this.#hello(json["peer"]);
-    else this.#request(json);
+    else if (this.#other === "unknown" && isObject(json) && json["peer"] !== undefined) {
+      this.#hello(json["peer"]);
+    } else this.#request(json);
   }
 
   #hello(name: Json): void {

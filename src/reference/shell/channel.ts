@@ -1,6 +1,7 @@
 /**
- * Connects a shell to the process that runs the cluster, with one JSON value per line over a Unix socket. The sockets
- * are in a folder that only the user can access, and a shell finds running clusters by listing it.
+ * Connects a shell to the process that runs the cluster, with one JSON value per line over a Unix
+ * socket. The sockets are in a folder that only the user can access, and a shell finds running
+ * clusters by listing it.
  */
 
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
@@ -21,7 +22,14 @@ const requestSchema = z.discriminatedUnion("do", [
 ]) satisfies z.ZodType<ControlRequest>;
 const status = z.object({
   title: z.string(),
-  nodes: z.array(z.object({ name, host: z.string(), port: z.number(), state: z.enum(["running", "stopped", "gone"]) })),
+  nodes: z.array(
+    z.object({
+      name,
+      host: z.string(),
+      port: z.number(),
+      state: z.enum(["running", "stopped", "gone"]),
+    }),
+  ),
   groups: z.array(z.array(name)),
   delayMs: z.number(),
 }) satisfies z.ZodType<ClusterStatus>;
@@ -112,7 +120,10 @@ function tryConnect(path: string): Promise<Socket | null> {
 export async function connectControl(id: string): Promise<Control & { close(): void }> {
   const socket = await tryConnect(join(folder(), id + SUFFIX));
   if (socket === null) throw new Error(`cluster ${id} is not running`);
-  const waiting: { readonly resolve: (status: ClusterStatus) => void; readonly reject: (error: Error) => void }[] = [];
+  const waiting: {
+    readonly resolve: (status: ClusterStatus) => void;
+    readonly reject: (error: Error) => void;
+  }[] = [];
   createInterface({ input: socket }).on("line", (line) => {
     const reply = replySchema.parse(JSON.parse(line));
     const first = waiting.shift();

@@ -11,12 +11,16 @@ export type ShellCommand =
   /** null: the current node of the shell. "all": every node. */
   | { readonly kind: "dump"; readonly node: string | null }
   | { readonly kind: "nodes" | "heal" | "help" | "quit" }
-  | { readonly kind: "kill" | "start" | "pause" | "resume" | "promote" | "at"; readonly node: string }
+  | {
+      readonly kind: "kill" | "start" | "pause" | "resume" | "promote" | "at";
+      readonly node: string;
+    }
   | { readonly kind: "partition"; readonly groups: readonly (readonly string[])[] }
   | { readonly kind: "delay" | "latency"; readonly ms: number };
 
 export type ParsedCommand =
-  { readonly ok: true; readonly command: ShellCommand } | { readonly ok: false; readonly problem: string };
+  | { readonly ok: true; readonly command: ShellCommand }
+  | { readonly ok: false; readonly problem: string };
 
 interface CommandDefinition {
   /** The syntax of the command. */
@@ -32,9 +36,21 @@ export const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
   get: { form: "get k", does: "read a key", parse: withKey("get") },
   put: { form: "put k v", does: "write a value, as JSON or plain text", parse: put },
   cas: { form: "cas k a b", does: "write b if the value is a", parse: cas },
-  del: { form: "del k", does: "write null, the value of a key that was never written", parse: withKey("del") },
-  dump: { form: "dump [node|all]", does: "show the values and versions of this node, another one or all", parse: dump },
-  nodes: { form: "nodes", does: "show the nodes, their state and partitions", parse: withoutArguments("nodes") },
+  del: {
+    form: "del k",
+    does: "write null, the value of a key that was never written",
+    parse: withKey("del"),
+  },
+  dump: {
+    form: "dump [node|all]",
+    does: "show the values and versions of this node, another one or all",
+    parse: dump,
+  },
+  nodes: {
+    form: "nodes",
+    does: "show the nodes, their state and partitions",
+    parse: withoutArguments("nodes"),
+  },
   at: { form: "at n2", does: "connect to another node", parse: withNode("at") },
   partition: {
     form: "partition a,b | c",
@@ -42,7 +58,11 @@ export const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
     parse: partition,
   },
   heal: { form: "heal", does: "remove partitions and latency", parse: withoutArguments("heal") },
-  latency: { form: "latency ms", does: "slow down the links between nodes; 0 ends it", parse: withDuration("latency") },
+  latency: {
+    form: "latency ms",
+    does: "slow down the links between nodes; 0 ends it",
+    parse: withDuration("latency"),
+  },
   kill: { form: "kill n2", does: "kill a node with SIGKILL", parse: withNode("kill") },
   start: { form: "start n2", does: "restart a killed node", parse: withNode("start") },
   pause: { form: "pause n2", does: "pause a node with SIGSTOP", parse: withNode("pause") },
@@ -61,35 +81,45 @@ export const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
   },
 };
 
-/** `nodes`: the valid names. Empty lines and comments, which begin with #, are the command "nothing". */
+/**
+ * `nodes`: the valid names. Empty lines and comments, which begin with #, are the command
+ * "nothing".
+ */
 export function parseCommand(line: string, nodes: readonly string[]): ParsedCommand {
   const text = line.trim();
   if (text === "" || text.startsWith("#")) return { ok: true, command: { kind: "nothing" } };
   const [name = ""] = text.split(/\s/, 1);
   const known = name === "exit" ? "quit" : name;
   const command = Object.hasOwn(SHELL_COMMANDS, known) ? SHELL_COMMANDS[known] : undefined;
-  if (command === undefined)
-    return problem(`${name}: unknown command (expected one of ${Object.keys(SHELL_COMMANDS).join(", ")})`);
+  if (command === undefined) {
+    return problem(
+      `${name}: unknown command (expected one of ${Object.keys(SHELL_COMMANDS).join(", ")})`,
+    );
+  }
   return command.parse(text.slice(name.length).trim(), nodes);
 }
 
 const problem = (text: string): ParsedCommand => ({ ok: false, problem: text });
 const parsed = (command: ShellCommand): ParsedCommand => ({ ok: true, command });
 
-const usage = (name: string): ParsedCommand => problem(`expected: ${SHELL_COMMANDS[name]?.form ?? name}`);
+const usage = (name: string): ParsedCommand =>
+  problem(`expected: ${SHELL_COMMANDS[name]?.form ?? name}`);
 
 function withoutArguments(kind: "nodes" | "heal" | "help" | "quit") {
   return (rest: string): ParsedCommand => (rest === "" ? parsed({ kind }) : usage(kind));
 }
 
 function withKey(kind: "get" | "del") {
-  return (rest: string): ParsedCommand => (/^\S+$/.test(rest) ? parsed({ kind, key: rest }) : usage(kind));
+  return (rest: string): ParsedCommand =>
+    /^\S+$/.test(rest) ? parsed({ kind, key: rest }) : usage(kind);
 }
 
 function withDuration(kind: "delay" | "latency") {
   return (rest: string): ParsedCommand => {
     const { data: ms, error } = TIME.safeParse(rest);
-    return ms === undefined ? problem(`${kind} ${rest}: ${error?.issues[0]?.message}`) : parsed({ kind, ms });
+    return ms === undefined
+      ? problem(`${kind} ${rest}: ${error?.issues[0]?.message}`)
+      : parsed({ kind, ms });
   };
 }
 
@@ -119,7 +149,9 @@ function put(rest: string): ParsedCommand {
 
 function cas(rest: string): ParsedCommand {
   const [key, from, to, ...more] = valuesIn(rest);
-  if (key === undefined || from === undefined || to === undefined || more.length > 0) return usage("cas");
+  if (key === undefined || from === undefined || to === undefined || more.length > 0) {
+    return usage("cas");
+  }
   return parsed({ kind: "cas", key, from: valueOf(from), to: valueOf(to) });
 }
 

@@ -22,10 +22,17 @@ const OF_NODES: ReadonlySet<string> = new Set([
 const MORE_WORDS: { readonly [command: string]: readonly string[] } = { dump: ["all"] };
 const OF_KEYS: ReadonlySet<string> = new Set(["get", "put", "cas", "del"]);
 
-/** Returns the completions and the part of the line that they replace, in the format of readline. */
-export function completeLine(line: string, { nodes, keys }: CompletionContext): [completions: string[], part: string] {
+/**
+ * Returns the completions and the part of the line that they replace, in the format of readline.
+ */
+export function completeLine(
+  line: string,
+  { nodes, keys }: CompletionContext,
+): [completions: string[], part: string] {
   const [name = "", ...rest] = line.trimStart().split(/\s+/);
-  if (rest.length === 0) return [starting(name, Object.keys(SHELL_COMMANDS)).map((word) => `${word} `), name];
+  if (rest.length === 0) {
+    return [starting(name, Object.keys(SHELL_COMMANDS)).map((word) => `${word} `), name];
+  }
   if (OF_NODES.has(name)) {
     // Completes the last name of a list such as "n1,n".
     const part = rest.at(-1)?.split(/[,|]/).at(-1) ?? "";

@@ -94,7 +94,9 @@ export class ClusterControl implements Control {
     this.#groups = groups;
     const sideOf = (node: string): number => groups.findIndex((group) => group.includes(node));
     const links = this.#links;
-    await this.#eachLink((from, to) => (sideOf(from) === sideOf(to) ? links.heal(from, to) : links.cut(from, to)));
+    await this.#eachLink((from, to) =>
+      sideOf(from) === sideOf(to) ? links.heal(from, to) : links.cut(from, to),
+    );
   }
 
   async #delay(ms: number): Promise<void> {
@@ -107,7 +109,9 @@ export class ClusterControl implements Control {
 
   async #eachLink(act: (from: string, to: string) => Promise<void>): Promise<void> {
     const names = this.#cluster.nodes.map(({ name }) => name);
-    await Promise.all(names.flatMap((from) => names.filter((to) => to !== from).map((to) => act(from, to))));
+    await Promise.all(
+      names.flatMap((from) => names.filter((to) => to !== from).map((to) => act(from, to))),
+    );
   }
 
   async #status(): Promise<ClusterStatus> {

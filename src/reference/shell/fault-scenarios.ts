@@ -8,7 +8,13 @@ export const CONFLICT: Scenario = {
   title: "concurrent changes of a shopping cart",
   parts: [
     {
-      cluster: { mode: "quorum", readQuorum: "1", writeQuorum: "1", versioning: "vector-clock", nodes: "3" },
+      cluster: {
+        mode: "quorum",
+        readQuorum: "1",
+        writeQuorum: "1",
+        versioning: "vector-clock",
+        nodes: "3",
+      },
       text: "R = W = 1 and vector clocks: every replica accepts writes, even if it is isolated. The clock [n1:2 n2:1] includes two writes at n1 and one at n2.",
       steps: [
         {
@@ -76,10 +82,22 @@ export const PARTITION: Scenario = {
   title: "a minority and a majority",
   parts: [
     {
-      cluster: { mode: "quorum", readQuorum: "2", writeQuorum: "2", versioning: "vector-clock", nodes: "3" },
+      cluster: {
+        mode: "quorum",
+        readQuorum: "2",
+        writeQuorum: "2",
+        versioning: "vector-clock",
+        nodes: "3",
+      },
       text: "N = 3, R = 2, W = 2. Each value has a vector clock: [n1:2 n2:1] includes two writes at n1 and one at n2.",
       steps: [
-        { text: "A client writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
+        {
+          text: "A client writes x.",
+          at: "n1",
+          run: "put x 1",
+          answers: ["ok"],
+          holds: { x: ["1", "1", "1"] },
+        },
         {
           text: "n1 is cut off from the others. Clients still reach all nodes.",
           at: "n1",
@@ -118,7 +136,8 @@ export const PARTITION: Scenario = {
       ],
     },
   ],
-  conclusion: "With quorums, at most one side of a partition continues. The other side is unavailable.",
+  conclusion:
+    "With quorums, at most one side of a partition continues. The other side is unavailable.",
 };
 
 export const READ_REPAIR: Scenario = {
@@ -126,10 +145,22 @@ export const READ_REPAIR: Scenario = {
   title: "a read that updates stale replicas",
   parts: [
     {
-      cluster: { mode: "quorum", readQuorum: "2", writeQuorum: "2", versioning: "vector-clock", nodes: "3" },
+      cluster: {
+        mode: "quorum",
+        readQuorum: "2",
+        writeQuorum: "2",
+        versioning: "vector-clock",
+        nodes: "3",
+      },
       text: "N = 3, R = 2, W = 2, and read repair: a read sends the newest value to every replica that does not have it. Vector clocks show which that is: [n1:2] includes [n1:1].",
       steps: [
-        { text: "A client writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
+        {
+          text: "A client writes x.",
+          at: "n1",
+          run: "put x 1",
+          answers: ["ok"],
+          holds: { x: ["1", "1", "1"] },
+        },
         {
           text: "It writes y.",
           at: "n1",
@@ -202,8 +233,20 @@ export const HINTED_HANDOFF: Scenario = {
       cluster: HANDED,
       text: "Every key is on three of four nodes: x is on n2, n3 and n4. A write waits for all three. The vector clock [n2:1] is that of the first write at n2.",
       steps: [
-        { text: "A client writes x.", at: "n2", run: "put x 1", answers: ["ok"], holds: { x: ["-", "1", "1", "1"] } },
-        { text: "n3 is killed.", at: "n2", run: "kill n3", answers: ["ok"], holds: { x: ["-", "1", "down", "1"] } },
+        {
+          text: "A client writes x.",
+          at: "n2",
+          run: "put x 1",
+          answers: ["ok"],
+          holds: { x: ["-", "1", "1", "1"] },
+        },
+        {
+          text: "n3 is killed.",
+          at: "n2",
+          run: "kill n3",
+          answers: ["ok"],
+          holds: { x: ["-", "1", "down", "1"] },
+        },
         {
           text: "Without n3, only two replicas can store x.",
           at: "n2",
@@ -226,8 +269,20 @@ export const HINTED_HANDOFF: Scenario = {
       cluster: { ...HANDED, sloppyQuorum: "on", hintedHandoff: "300" },
       text: "The same with a sloppy quorum and hinted handoff.",
       steps: [
-        { text: "A client writes x.", at: "n2", run: "put x 1", answers: ["ok"], holds: { x: ["-", "1", "1", "1"] } },
-        { text: "n3 is killed.", at: "n2", run: "kill n3", answers: ["ok"], holds: { x: ["-", "1", "down", "1"] } },
+        {
+          text: "A client writes x.",
+          at: "n2",
+          run: "put x 1",
+          answers: ["ok"],
+          holds: { x: ["-", "1", "1", "1"] },
+        },
+        {
+          text: "n3 is killed.",
+          at: "n2",
+          run: "kill n3",
+          answers: ["ok"],
+          holds: { x: ["-", "1", "down", "1"] },
+        },
         {
           text: "n1 is not a replica of x, but stands in for n3: it stores the write with a hint that it belongs to n3. That makes three.",
           at: "n2",
@@ -258,7 +313,13 @@ export const SPLIT_BRAIN: Scenario = {
       cluster: { mode: "leader", failover: "naive", writeQuorum: "0", nodes: "2" },
       text: "A leader and a follower. A follower that receives nothing from the leader for a while becomes the leader, without an election.",
       steps: [
-        { text: "n1 leads. A client writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1"] } },
+        {
+          text: "n1 leads. A client writes x.",
+          at: "n1",
+          run: "put x 1",
+          answers: ["ok"],
+          holds: { x: ["1", "1"] },
+        },
         {
           text: "The link between the two is cut. Clients still reach both.",
           at: "n1",
@@ -273,7 +334,13 @@ export const SPLIT_BRAIN: Scenario = {
           answers: [],
           holds: { x: ["1", "1"] },
         },
-        { text: "A client writes to one leader.", at: "n1", run: "put x 2", answers: ["ok"], holds: { x: ["2", "1"] } },
+        {
+          text: "A client writes to one leader.",
+          at: "n1",
+          run: "put x 2",
+          answers: ["ok"],
+          holds: { x: ["2", "1"] },
+        },
         {
           text: "Another client writes to the other leader.",
           at: "n2",

@@ -80,7 +80,9 @@ export async function runScenario(
 
 const formatClusterFlags = (cluster: ScenarioPart["cluster"]): string =>
   Object.entries(cluster)
-    .map(([name, value]) => (name === "nodes" ? `--nodes ${value}` : formatStoreSetting(name, value)))
+    .map(([name, value]) =>
+      name === "nodes" ? `--nodes ${value}` : formatStoreSetting(name, value),
+    )
     .join(" ");
 
 async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise<PartResult> {
@@ -94,7 +96,11 @@ async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise
   const cluster = await startReferenceCluster({ ...store, seed: SEED, dir, portBase: null });
   options.onCluster(cluster);
   const title = describeProtocol(protocol, nodes.length).join("; ");
-  const head = { text: part.text, nodes: `kvtest shell ${formatClusterFlags(part.cluster)}`, cluster: title };
+  const head = {
+    text: part.text,
+    nodes: `kvtest shell ${formatClusterFlags(part.cluster)}`,
+    cluster: title,
+  };
   options.onPart(head);
   const scenarioCluster = new ScenarioCluster(
     nodes,
@@ -126,20 +132,25 @@ class ScenarioCluster {
   constructor(nodes: readonly string[], control: ClusterControl, timeoutMs: number) {
     this.#timeoutMs = timeoutMs;
     this.#nodes = nodes;
-    this.#clients = new Map(nodes.map((at) => [at, new ShellSession({ control, at, timeoutMs: TIMEOUT_MS })]));
+    this.#clients = new Map(
+      nodes.map((at) => [at, new ShellSession({ control, at, timeoutMs: TIMEOUT_MS })]),
+    );
   }
 
   async do(step: ScenarioStep): Promise<StepResult> {
     const { text, at, run, pauseMs } = step;
     if (pauseMs !== undefined) await sleep(pauseMs);
     const client = at === undefined ? undefined : this.#clients.get(at);
-    const answer = client === undefined || run === undefined ? [] : await this.#execute(client, run);
+    const answer =
+      client === undefined || run === undefined ? [] : await this.#execute(client, run);
     const states = await this.#awaitState(step);
     const deviations = [
       ...(step.answers === undefined || isSame(answer, step.answers)
         ? []
         : [`expected reply: ${step.answers.join(" / ")}`]),
-      ...(hasState(step.holds, states) ? [] : [`expected state of the replicas: ${JSON.stringify(step.holds)}`]),
+      ...(hasState(step.holds, states)
+        ? []
+        : [`expected state of the replicas: ${JSON.stringify(step.holds)}`]),
     ];
     return {
       text,
@@ -161,7 +172,8 @@ class ScenarioCluster {
   }
 
   /**
-   * Polls until the replicas have the expected state or the timeout expires. Reads it again later if it must persist.
+   * Polls until the replicas have the expected state or the timeout expires. Reads it again later
+   * if it must persist.
    */
   async #awaitState({ holds, stays }: ScenarioStep): Promise<StepResult["states"]> {
     const deadline = performance.now() + this.#timeoutMs;
@@ -176,7 +188,9 @@ class ScenarioCluster {
   }
 
   async #readStates(): Promise<StepResult["states"]> {
-    const states = [...this.#clients].map(async ([node, client]) => [node, await client.readState(node)] as const);
+    const states = [...this.#clients].map(
+      async ([node, client]) => [node, await client.readState(node)] as const,
+    );
     return Object.fromEntries(await Promise.all(states));
   }
 }

@@ -5,13 +5,19 @@ import { formatStates } from "./session.js";
 
 const WIDTH = 100;
 
-export const formatScenarioTitle = ({ name, title }: Pick<ScenarioResult, "name" | "title">): string =>
+export const formatScenarioTitle = ({
+  name,
+  title,
+}: Pick<ScenarioResult, "name" | "title">): string =>
   `${name}: ${title}\n${"=".repeat(name.length + title.length + 2)}\n`;
 
 export const formatScenarioPart = ({ text, nodes, cluster }: Omit<PartResult, "steps">): string =>
   `\n${wrapText(text, "")}\n  ${nodes}\n  (${cluster})\n`;
 
-export function formatScenarioStep({ text, typed, answer, states, deviations }: StepResult, number: number): string {
+export function formatScenarioStep(
+  { text, typed, answer, states, deviations }: StepResult,
+  number: number,
+): string {
   const lines = [
     "",
     wrapText(text, `${number}. `),
@@ -28,7 +34,9 @@ export const formatConclusion = ({
 }: Pick<ScenarioResult, "conclusion" | "asExpected">): string =>
   `\n${wrapText(conclusion, "=> ")}\n${asExpected ? "" : "\nThis run did not have the expected result.\n"}`;
 
-/** Wraps the text at spaces. `first` starts the first line; the others are indented by its length. */
+/**
+ * Wraps the text at spaces. `first` starts the first line; the others are indented by its length.
+ */
 function wrapText(text: string, first: string): string {
   const lines: string[] = [];
   let line = first;

@@ -1,8 +1,10 @@
-/** A scenario as data: the cluster, the shell commands, and the expected replies and replica states. */
+/**
+ * A scenario as data: the cluster, the shell commands, and the expected replies and replica states.
+ */
 
 /**
- * Key -> value on each node, n1 first: as formatted by the shell but without versions, "-" for no value, "a & b" for siblings, and "down"
- * for a node that does not reply.
+ * Key -> value on each node, n1 first: as formatted by the shell but without versions, "-" for no
+ * value, "a & b" for siblings, and "down" for a node that does not reply.
  */
 export type ExpectedState = { readonly [key: string]: readonly string[] };
 

@@ -1,6 +1,15 @@
-/** All scenarios of `kvtest demo`. Their commands are shell commands, so that readers can repeat them. */
+/**
+ * All scenarios of `kvtest demo`. Their commands are shell commands, so that readers can repeat
+ * them.
+ */
 
-import { CONFLICT, HINTED_HANDOFF, PARTITION, READ_REPAIR, SPLIT_BRAIN } from "./fault-scenarios.js";
+import {
+  CONFLICT,
+  HINTED_HANDOFF,
+  PARTITION,
+  READ_REPAIR,
+  SPLIT_BRAIN,
+} from "./fault-scenarios.js";
 import { BASIC_QUORUM, CONCURRENT, EVENTUAL, STRONG } from "./write-scenarios.js";
 import type { Scenario } from "./scenario.js";
 

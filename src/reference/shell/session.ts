@@ -1,4 +1,7 @@
-/** A shell session: one client at one node at a time, which executes commands and formats their results. */
+/**
+ * A shell session: one client at one node at a time, which executes commands and formats their
+ * results.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Json } from "../../../checker/index.js";
@@ -106,7 +109,10 @@ export class ShellSession {
     // The documented format of a replica's reply to `dump`.
     const state = Object.entries(answer.value as { readonly [key: string]: readonly Json[] });
     return Object.fromEntries(
-      state.map(([key, values]) => [key, values.map((value, i) => ({ value, version: answer.versions?.[key]?.[i] }))]),
+      state.map(([key, values]) => [
+        key,
+        values.map((value, i) => ({ value, version: answer.versions?.[key]?.[i] })),
+      ]),
     );
   }
 
@@ -127,8 +133,8 @@ export class ShellSession {
   }
 
   /**
-   * Sends the command to the current node. If that node is down, moves to another and retries there if the command
-   * cannot take effect twice.
+   * Sends the command to the current node. If that node is down, moves to another and retries there
+   * if the command cannot take effect twice.
    */
   async #ask(command: Operation, dead: Set<string>): Promise<readonly string[]> {
     const node = this.#at;
@@ -138,7 +144,10 @@ export class ShellSession {
     }
     dead.add(node);
     const next = await this.#findRunningNode(dead);
-    const failure = answer.error === "unreachable" ? `${node} does not answer` : `${node} stopped before it answered`;
+    const failure =
+      answer.error === "unreachable"
+        ? `${node} does not answer`
+        : `${node} stopped before it answered`;
     if (next === null) return [`${failure}, and no other node is running`];
     this.#at = next;
     // A write that was sent may have taken effect, so it is not repeated.
@@ -158,7 +167,9 @@ export class ShellSession {
     if (command.kind === "cas") return { op: "cas", key, from: command.from, to: command.to };
     const value = command.kind === "put" ? command.value : null;
     const context = this.#contexts.get(key);
-    return context === undefined ? { op: "write", key, value } : { op: "write", key, value, context };
+    return context === undefined
+      ? { op: "write", key, value }
+      : { op: "write", key, value, context };
   }
 
   #formatReply(command: Operation, answer: RequestResult): string {
@@ -172,15 +183,18 @@ export class ShellSession {
     }
     const { error, message } = answer;
     if (error === "mismatch") return `no: ${message}`;
-    if (error === "timeout")
+    if (error === "timeout") {
       return `no answer in ${this.#timeoutMs} ms${command.kind === "get" ? "" : ": outcome unknown"}`;
+    }
     return `${error}: ${message}`;
   }
 
   async #dump(node: string): Promise<readonly string[]> {
     const { nodes } = await this.status();
     const names = nodes.map(({ name }) => name).filter((name) => node === "all" || node === name);
-    return formatStates(await Promise.all(names.map(async (name) => [name, await this.readState(name)] as const)));
+    return formatStates(
+      await Promise.all(names.map(async (name) => [name, await this.readState(name)] as const)),
+    );
   }
 
   async #request(node: string, request: Parameters<Channel["request"]>[0]): Promise<RequestResult> {
@@ -190,7 +204,9 @@ export class ShellSession {
       const place = nodes.find(({ name }) => name === node);
       if (place === undefined) return { ok: null, error: "unreachable", message: "unknown node" };
       const opened = await ReplicaConnection.open(place, this.#timeoutMs);
-      if (opened.kind === "unreachable") return { ok: null, error: "unreachable", message: opened.why };
+      if (opened.kind === "unreachable") {
+        return { ok: null, error: "unreachable", message: opened.why };
+      }
       connection = opened.connection;
       this.#connections.set(node, connection);
     }
@@ -217,7 +233,10 @@ export function formatStates(
   const keys = [...new Set(states.flatMap(([, values]) => Object.keys(values ?? {})))].toSorted();
   const formatRow = (values: StoredValues): readonly string[] =>
     keys.length === 0 ? ["(empty)"] : keys.map((key) => formatStoredValues(values[key]));
-  const rows = states.map(([node, values]) => [node, ...(values === null ? ["(no answer)"] : formatRow(values))]);
+  const rows = states.map(([node, values]) => [
+    node,
+    ...(values === null ? ["(no answer)"] : formatRow(values)),
+  ]);
   return formatTable(keys.length === 0 ? rows : [["", ...keys], ...rows]);
 }
 
@@ -225,11 +244,17 @@ export function formatStates(
 export function formatStoredValues(values: readonly StoredValue[] = []): string {
   const texts = values
     .filter(({ value }) => value !== null)
-    .map(({ value, version }) => formatShellValue(value) + (version === undefined ? "" : ` [${version}]`));
+    .map(
+      ({ value, version }) =>
+        formatShellValue(value) + (version === undefined ? "" : ` [${version}]`),
+    );
   return texts.length === 0 ? "-" : texts.toSorted().join(" & ");
 }
 
-function formatStatus({ title, nodes, groups, delayMs }: ClusterStatus, at: string): readonly string[] {
+function formatStatus(
+  { title, nodes, groups, delayMs }: ClusterStatus,
+  at: string,
+): readonly string[] {
   const STATES = { running: "up", stopped: "paused", gone: "down" } as const;
   return [
     title,

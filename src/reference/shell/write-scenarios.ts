@@ -11,7 +11,13 @@ export const STRONG: Scenario = {
       cluster: { mode: "gossip", propagation: "strong", versioning: "counter", nodes: "3" },
       text: "Three replicas. Each accepts writes, and acknowledges a write when all replicas have it.",
       steps: [
-        { text: "A client of n1 writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
+        {
+          text: "A client of n1 writes x.",
+          at: "n1",
+          run: "put x 1",
+          answers: ["ok"],
+          holds: { x: ["1", "1", "1"] },
+        },
         {
           text: "Every replica returns it.",
           at: "n3",
@@ -19,7 +25,13 @@ export const STRONG: Scenario = {
           answers: ["1"],
           holds: { x: ["1", "1", "1"] },
         },
-        { text: "n3 is killed.", at: "n1", run: "kill n3", answers: ["ok"], holds: { x: ["1", "1", "down"] } },
+        {
+          text: "n3 is killed.",
+          at: "n1",
+          run: "kill n3",
+          answers: ["ok"],
+          holds: { x: ["1", "1", "down"] },
+        },
         {
           text: "Now no write can succeed: n1 waits for n3 until the timeout. The write is not acknowledged, although n1 and n2 keep it.",
           at: "n1",
@@ -62,7 +74,12 @@ export const EVENTUAL: Scenario = {
   title: "a write is acknowledged immediately and replicated later",
   parts: [
     {
-      cluster: { mode: "gossip", propagation: "eventual", replicationDelay: SLOW_REPLICATION_MS, nodes: "3" },
+      cluster: {
+        mode: "gossip",
+        propagation: "eventual",
+        replicationDelay: SLOW_REPLICATION_MS,
+        nodes: "3",
+      },
       text: "Three replicas. Messages between them take two seconds, to make the delay visible. The version of a value is the time of its write, in seconds since 1970, and the latest one wins.",
       steps: [
         {
@@ -80,7 +97,13 @@ export const EVENTUAL: Scenario = {
           holds: { x: ["1", "-", "-"] },
         },
         { text: "After two seconds, the messages have arrived.", holds: { x: ["1", "1", "1"] } },
-        { text: "Now n3 returns the value.", at: "n3", run: "get x", answers: ["1"], holds: { x: ["1", "1", "1"] } },
+        {
+          text: "Now n3 returns the value.",
+          at: "n3",
+          run: "get x",
+          answers: ["1"],
+          holds: { x: ["1", "1", "1"] },
+        },
       ],
     },
   ],
@@ -93,7 +116,12 @@ export const CONCURRENT: Scenario = {
   title: "two concurrent writes",
   parts: [
     {
-      cluster: { mode: "gossip", versioning: "counter", replicationDelay: SLOW_REPLICATION_MS, nodes: "3" },
+      cluster: {
+        mode: "gossip",
+        versioning: "counter",
+        replicationDelay: SLOW_REPLICATION_MS,
+        nodes: "3",
+      },
       text: "Each replica counts the versions of a key separately, and accepts updates with a greater version than its own.",
       steps: [
         {
@@ -118,7 +146,12 @@ export const CONCURRENT: Scenario = {
       ],
     },
     {
-      cluster: { mode: "gossip", versioning: "vector-clock", replicationDelay: SLOW_REPLICATION_MS, nodes: "3" },
+      cluster: {
+        mode: "gossip",
+        versioning: "vector-clock",
+        replicationDelay: SLOW_REPLICATION_MS,
+        nodes: "3",
+      },
       text: "The same with vector clocks: a version counts the writes of each node that it includes. [n1:1] is the first write at n1.",
       steps: [
         {
@@ -175,8 +208,20 @@ export const BASIC_QUORUM: Scenario = {
       },
       text: "N = 3, R = 2, W = 2: a write waits for two replicas and a read asks two, so they share at least one. Each value has a vector clock: [n1:2] includes the first two writes at n1.",
       steps: [
-        { text: "A client of n1 writes x.", at: "n1", run: "put x 1", answers: ["ok"], holds: { x: ["1", "1", "1"] } },
-        { text: "n3 is killed.", at: "n1", run: "kill n3", answers: ["ok"], holds: { x: ["1", "1", "down"] } },
+        {
+          text: "A client of n1 writes x.",
+          at: "n1",
+          run: "put x 1",
+          answers: ["ok"],
+          holds: { x: ["1", "1", "1"] },
+        },
+        {
+          text: "n3 is killed.",
+          at: "n1",
+          run: "kill n3",
+          answers: ["ok"],
+          holds: { x: ["1", "1", "down"] },
+        },
         {
           text: "Two replicas are sufficient for a write.",
           at: "n1",
@@ -199,8 +244,20 @@ export const BASIC_QUORUM: Scenario = {
           answers: ["2"],
           holds: { x: ["2", "2", "1"] },
         },
-        { text: "n1 is killed.", at: "n3", run: "kill n1", answers: ["ok"], holds: { x: ["down", "2", "1"] } },
-        { text: "n2 is killed too.", at: "n3", run: "kill n2", answers: ["ok"], holds: { x: ["down", "down", "1"] } },
+        {
+          text: "n1 is killed.",
+          at: "n3",
+          run: "kill n1",
+          answers: ["ok"],
+          holds: { x: ["down", "2", "1"] },
+        },
+        {
+          text: "n2 is killed too.",
+          at: "n3",
+          run: "kill n2",
+          answers: ["ok"],
+          holds: { x: ["down", "down", "1"] },
+        },
         {
           text: "n3 alone has no quorum, so it returns an error instead of a possibly old value.",
           at: "n3",
@@ -211,5 +268,6 @@ export const BASIC_QUORUM: Scenario = {
       ],
     },
   ],
-  conclusion: "R + W > N: one replica may be down, and a read that starts after a write still returns it.",
+  conclusion:
+    "R + W > N: one replica may be down, and a read that starts after a write still returns it.",
 };

@@ -1,8 +1,9 @@
 /**
  * HTML templates that escape their values.
  *
- * Everything from a run (keys, values, errors, node names) is untrusted: `html` escapes every value unless it is itself
- * the result of `html`. `trusted` is the only exception, for kvtest's own styles and scripts.
+ * Everything from a run (keys, values, errors, node names) is untrusted: `html` escapes every value
+ * unless it is itself the result of `html`. `trusted` is the only exception, for kvtest's own
+ * styles and scripts.
  */
 
 import { escapeInvisible } from "../../diagnosis/format.js";
@@ -16,10 +17,15 @@ export class Html {
 
 export type Content = Html | string | number | null | readonly Content[];
 
-/** A template tag: ``html`<b>${text}</b>` ``. Nulls are omitted, arrays are joined without a separator. */
+/**
+ * A template tag: ``html`<b>${text}</b>` ``. Nulls are omitted, arrays are joined without a
+ * separator.
+ */
 export const html = (strings: TemplateStringsArray, ...contents: readonly Content[]): Html => {
   let markup = strings[0] ?? "";
-  for (const [i, content] of contents.entries()) markup += markupOf(content) + (strings[i + 1] ?? "");
+  for (const [i, content] of contents.entries()) {
+    markup += markupOf(content) + (strings[i + 1] ?? "");
+  }
   return new Html(markup);
 };
 
@@ -51,5 +57,8 @@ export const escapeText = (text: string): string =>
 /** JSON for a script element: it contains no `<`, and therefore neither `</script` nor `<!--`. */
 export const jsonInScript = (value: unknown): Html =>
   new Html(
-    JSON.stringify(value).replace(/[<\u2028\u2029]/g, (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`),
+    JSON.stringify(value).replace(
+      /[<\u2028\u2029]/g,
+      (c) => `\\u${c.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    ),
   );

@@ -1,6 +1,7 @@
 /**
- * Renders vega-lite charts as SVG, so that the page needs no script. Colours are the page's CSS variables. Each chart is
- * rendered twice, for wide and narrow pages, because scaled-down text would be unreadable.
+ * Renders vega-lite charts as SVG, so that the page needs no script. Colours are the page's CSS
+ * variables. Each chart is rendered twice, for wide and narrow pages, because scaled-down text
+ * would be unreadable.
  */
 
 import type { TopLevelSpec } from "vega-lite";
@@ -53,7 +54,10 @@ export interface Chart {
   readonly spec: (width: number) => TopLevelSpec;
 }
 
-export async function renderChart(chart: Chart, widths = { wide: 940, narrow: 250 }): Promise<Html> {
+export async function renderChart(
+  chart: Chart,
+  widths = { wide: 940, narrow: 250 },
+): Promise<Html> {
   const { id, label } = chart;
   const svg = async (width: number): Promise<string> =>
     // Vega numbers the clip paths of every chart from 0.
@@ -63,7 +67,10 @@ export async function renderChart(chart: Chart, widths = { wide: 940, narrow: 25
   return html`<div class="picture wide" role="img" aria-label="${label}">${trusted(wide)}</div><div class="picture narrow" role="img" aria-label="${label}">${trusted(narrow)}</div>`;
 }
 
-/** Renders a standalone SVG file with fixed light colours, because viewers may not support CSS variables. */
+/**
+ * Renders a standalone SVG file with fixed light colours, because viewers may not support CSS
+ * variables.
+ */
 export async function renderSvgFile(chart: Chart): Promise<string> {
   const svg = (await renderSvg(chart, FILE_PX)).replaceAll(
     /var\(--([a-z\d-]+)\)/g,

@@ -1,4 +1,7 @@
-/** The script of the report page: plots, timeline, zoom, copy buttons and links. All other content works without it. */
+/**
+ * The script of the report page: plots, timeline, zoom, copy buttons and links. All other content
+ * works without it.
+ */
 
 import { readPageData } from "./data.js";
 import { showPage } from "./show.js";

@@ -1,4 +1,7 @@
-/** The operations of a run for the timeline and the panel: columns in seconds, with the findings of the verdict. */
+/**
+ * The operations of a run for the timeline and the panel: columns in seconds, with the findings of
+ * the verdict.
+ */
 
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { NO_COMPLETION, type OperationColumns } from "../packed.js";
@@ -10,7 +13,8 @@ import { countBelow } from "../../../checker/base/lists.js";
 export const OK = 0;
 export const FAILED = 1;
 
-export interface Operations extends Pick<OperationColumns, "result" | "isWrite" | "isRejected" | "unsent"> {
+export interface Operations
+  extends Pick<OperationColumns, "result" | "isWrite" | "isRejected" | "unsent"> {
   readonly count: number;
   /** Index of the invocation. Ascending. */
   readonly invoked: Uint32Array;
@@ -118,7 +122,10 @@ const assignThreads = (process: Uint32Array): readonly [readonly number[], Uint3
   return [known, process.map((each) => places.get(each)!)];
 };
 
-export const createFilter = (operations: Operations, { only }: Pick<View, "only">): ((position: number) => boolean) => {
+export const createFilter = (
+  operations: Operations,
+  { only }: Pick<View, "only">,
+): ((position: number) => boolean) => {
   const { nodes, keys, process, node, key, text } = operations;
   const wantedClient = only.client === undefined ? null : Number(only.client);
   const wantedNode = only.node === undefined ? null : nodes.indexOf(only.node);

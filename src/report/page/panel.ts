@@ -42,12 +42,14 @@ const fact = (name: string, value: Content): Html => html`<dt>${name}</dt><dd>${
 const OUTCOMES = ["succeeded", "failed", "unknown: it may or may not have taken effect"];
 
 const renderOperation = (i: number, { operations }: PanelData): Html => {
-  const { keys, key, nodes, node, start, duration, process, outcome, staleMs, invoked } = operations;
+  const { keys, key, nodes, node, start, duration, process, outcome, staleMs, invoked } =
+    operations;
   const keyName = keys[key[i]!] ?? "";
   const nodeName = nodes[node[i]!] ?? "";
   const writes: number[] = [];
-  for (let j = i - 1; j >= 0 && writes.length < 4 && key[i]! > 0; j--)
+  for (let j = i - 1; j >= 0 && writes.length < 4 && key[i]! > 0; j--) {
     if (key[j] === key[i] && operations.isRead[j] === 0 && outcome[j] !== 1) writes.unshift(j);
+  }
   const error = operations.error(i);
   return html`${BACK}<h2>${keyName === "" ? "" : `${keyName}: `}${operations.text(i)}</h2>
 <dl>${fact("Client", html`<button type="button" class="name" data-client="${process[i]!}">${process[i]!}</button>`)}
@@ -68,8 +70,9 @@ const renderFault = (id: string, { payload, operations }: PanelData): Html => {
   const fault = payload.faults.find((each) => each.id === id);
   if (fault === undefined) return BACK;
   let stale = 0;
-  for (let i = operations.firstFrom(fault.from); i < operations.firstFrom(fault.to); i++)
+  for (let i = operations.firstFrom(fault.from); i < operations.firstFrom(fault.to); i++) {
     if (operations.staleMs[i]! > 0) stale++;
+  }
   const yesOrNo = fault.isEffective ? "yes" : "no";
   return html`${BACK}<h2>${capitalize(fault.kind)} ${fault.id}</h2><dl>${fact("What", fault.description)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
 ${fact("Took effect", fault.isEffective === null ? "not recorded" : yesOrNo)}${fault.evidence === "" ? EMPTY_HTML : fact("Evidence", fault.evidence)}
@@ -94,14 +97,16 @@ const renderList = (view: View, { operations }: PanelData): Html => {
     if (listed.length < LISTED_MAX) listed.push(i);
   }
   return html`<h2>${countText(count, "operation")} in view</h2><p class="note">${count > LISTED_MAX ? `The first ${LISTED_MAX}. Zoom in or filter to narrow them down.` : "Zoom or filter the timeline to change this list."}</p>
-<table><thead><tr><th>Start</th><th>Client</th><th>Operation</th><th>Took</th></tr></thead><tbody>${listed.map((i) => {
-    let shownOutcome: string;
-    if (outcome[i] === 1) shownOutcome = "failed";
-    else if (outcome[i] === 2) shownOutcome = "unknown";
-    else shownOutcome = formatDuration(duration[i]! * 1000);
+<table><thead><tr><th>Start</th><th>Client</th><th>Operation</th><th>Took</th></tr></thead><tbody>${listed.map(
+    (i) => {
+      let shownOutcome: string;
+      if (outcome[i] === 1) shownOutcome = "failed";
+      else if (outcome[i] === 2) shownOutcome = "unknown";
+      else shownOutcome = formatDuration(duration[i]! * 1000);
 
-    return html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keys[key[i]!] ?? ""} ${operations.text(i)}</td><td>${shownOutcome}</td></tr>`;
-  })}</tbody></table>`;
+      return html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keys[key[i]!] ?? ""} ${operations.text(i)}</td><td>${shownOutcome}</td></tr>`;
+    },
+  )}</tbody></table>`;
 };
 
 /** What stale reads have in common, compared with all reads in view. */
@@ -154,8 +159,12 @@ const renderRemarkable = ({ payload, operations }: PanelData): Html => {
   const slowest: number[] = [];
   for (let i = 0; i < operations.count; i++) {
     if (outcome[i] === 2) unknown.push(i);
-    if (outcome[i] !== OK || (slowest.length === REMARKABLE_MAX && duration[i]! <= duration[slowest.at(-1)!]!))
+    if (
+      outcome[i] !== OK ||
+      (slowest.length === REMARKABLE_MAX && duration[i]! <= duration[slowest.at(-1)!]!)
+    ) {
       continue;
+    }
     slowest.push(i);
     slowest.sort((a, b) => duration[b]! - duration[a]!);
     slowest.length = Math.min(slowest.length, REMARKABLE_MAX);

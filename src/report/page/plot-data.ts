@@ -1,4 +1,7 @@
-/** The data of the plots for one range and width. Its size depends on the width, not on the number of operations. */
+/**
+ * The data of the plots for one range and width. Its size depends on the width, not on the number
+ * of operations.
+ */
 
 import { countWhile } from "../../../checker/base/lists.js";
 import { measureWindows, UNMEASURED } from "../../../checker/run/latency.js";
@@ -24,12 +27,17 @@ const NOT_SENT = 4;
 function visitOperations(operations: Operations, view: Range, visit: (i: number) => void): void {
   const passes = createFilter(operations, view);
   const end = operations.firstFrom(view.to);
-  for (let i = operations.firstFrom(view.from - operations.longest); i < end; i++)
+  for (let i = operations.firstFrom(view.from - operations.longest); i < end; i++) {
     if (operations.result[i] !== UNMEASURED && passes(i)) visit(i);
+  }
 }
 
 /** The operations of a kind that began in the range. */
-export function listRows(operations: Operations, view: Range, kind: OperationKind): readonly number[] {
+export function listRows(
+  operations: Operations,
+  view: Range,
+  kind: OperationKind,
+): readonly number[] {
   const rows: number[] = [];
   const isWrite = Number(kind === "write");
   visitOperations(operations, view, (i) => {
@@ -39,24 +47,31 @@ export function listRows(operations: Operations, view: Range, kind: OperationKin
 }
 
 /**
- * Counts operations by the bin in which they began: `counts[bin * OUTCOMES.length + outcome]`. Those that were not sent
- * are spread over the time of the operation that was in their way.
+ * Counts operations by the bin in which they began: `counts[bin * OUTCOMES.length + outcome]`.
+ * Those that were not sent are spread over the time of the operation that was in their way.
  */
-export function countOutcomes(operations: Operations, view: Range, kind: OperationKind, bins: number): Float64Array {
+export function countOutcomes(
+  operations: Operations,
+  view: Range,
+  kind: OperationKind,
+  bins: number,
+): Float64Array {
   const { start, duration, isWrite, unsent } = operations;
   const counts = new Float64Array(bins * OUTCOMES.length);
   const perSecond = bins / (view.to - view.from);
   const wanted = Number(kind === "write");
   visitOperations(operations, view, (i) => {
     const from = (start[i]! - view.from) * perSecond;
-    if (isWrite[i] === wanted && from >= 0)
+    if (isWrite[i] === wanted && from >= 0) {
       counts[Math.min(bins - 1, Math.floor(from)) * OUTCOMES.length + outcomeOf(operations, i)]!++;
+    }
     const blocked = unsent[kind][i]!;
     if (blocked === 0) return;
     const to = from + Math.max(1e-6, duration[i]! * perSecond);
-    for (let bin = Math.max(0, Math.floor(from)); bin < Math.min(bins, to); bin++)
+    for (let bin = Math.max(0, Math.floor(from)); bin < Math.min(bins, to); bin++) {
       counts[bin * OUTCOMES.length + NOT_SENT]! +=
         (blocked * (Math.min(to, bin + 1) - Math.max(from, bin))) / (to - from);
+    }
   });
   return counts;
 }
@@ -65,7 +80,12 @@ const BAR_PX = 10;
 /** Fewer operations per bar would show only noise. */
 const PER_BAR = 15;
 
-export function listRates(operations: Operations, view: Range, kind: OperationKind, size: PlotSize) {
+export function listRates(
+  operations: Operations,
+  view: Range,
+  kind: OperationKind,
+  size: PlotSize,
+) {
   const bins = Math.round(Math.max(10, Math.min(size.width / BAR_PX, size.count / PER_BAR)));
   const seconds = (view.to - view.from) / bins;
   const counts = countOutcomes(operations, view, kind, bins);
@@ -76,7 +96,9 @@ export function listRates(operations: Operations, view: Range, kind: OperationKi
       const low = high;
       const rate = counts[bin * OUTCOMES.length + i]! / seconds;
       high += rate;
-      return rate === 0 ? [] : { from, to: from + seconds, low, high, outcome, text: `${formatRate(rate)} ${outcome}` };
+      return rate === 0
+        ? []
+        : { from, to: from + seconds, low, high, outcome, text: `${formatRate(rate)} ${outcome}` };
     });
   }).flat();
 }
@@ -90,7 +112,10 @@ export interface PlotSize {
 
 const CELL_PX = 3;
 
-/** One point for all operations with the same outcome in a cell of a few pixels. More of them make it darker. */
+/**
+ * One point for all operations with the same outcome in a cell of a few pixels. More of them make
+ * it darker.
+ */
 export function listPoints(
   operations: Operations,
   rows: readonly number[],
@@ -138,16 +163,21 @@ export function listPoints(
 const WINDOW_PX = 14;
 
 /**
- * No window spans the beginning or end of a fault, unless they are too close for that. A percentile with too few samples
- * is left out, unless it falls among timeouts.
+ * No window spans the beginning or end of a fault, unless they are too close for that. A percentile
+ * with too few samples is left out, unless it falls among timeouts.
  */
 export function listPercentiles(
   operations: Operations,
   rows: readonly number[],
-  { view, width, faults }: { readonly view: Range; readonly width: number; readonly faults: Payload["faults"] },
+  {
+    view,
+    width,
+    faults,
+  }: { readonly view: Range; readonly width: number; readonly faults: Payload["faults"] },
 ) {
   const shortest = ((view.to - view.from) * WINDOW_PX) / width;
-  const findRow = (seconds: number): number => countWhile(rows.length, (i) => operations.start[rows[i]!]! < seconds);
+  const findRow = (seconds: number): number =>
+    countWhile(rows.length, (i) => operations.start[rows[i]!]! < seconds);
   // Operations that a fault caught in progress belong to it.
   const widen = (from: number): number => {
     const caught = rows
@@ -156,8 +186,9 @@ export function listPercentiles(
     return caught === undefined ? from : operations.start[caught]!;
   };
   const edges = [view.from];
-  for (const edge of faults.flatMap(({ from, to }) => [widen(from), to]).sort((a, b) => a - b))
+  for (const edge of faults.flatMap(({ from, to }) => [widen(from), to]).sort((a, b) => a - b)) {
     if (edge - edges.at(-1)! >= shortest && view.to - edge >= shortest) edges.push(edge);
+  }
   const periods = edges.map((from, i) => {
     const to = edges[i + 1] ?? view.to;
     return { fromMs: from * 1000, toMs: to * 1000, own: rows.slice(findRow(from), findRow(to)) };
@@ -165,13 +196,25 @@ export function listPercentiles(
   return PERCENTILES.toReversed().flatMap(({ name, perWindow }) => {
     const windows = periods
       .flatMap(({ own, ...period }) => {
-        const count = Math.min((period.toMs - period.fromMs) / 1000 / shortest, own.length / perWindow);
-        return measureWindows(operations.latency, own, { ...period, count: Math.max(1, Math.floor(count)) });
+        const count = Math.min(
+          (period.toMs - period.fromMs) / 1000 / shortest,
+          own.length / perWindow,
+        );
+        return measureWindows(operations.latency, own, {
+          ...period,
+          count: Math.max(1, Math.floor(count)),
+        });
       })
       .flatMap(({ fromMs, toMs, latency: { [name]: value } }) =>
         value.hasFewSamples && !value.isLowerBound
           ? []
-          : { ...value, name, from: fromMs / 1000, to: toMs / 1000, text: `${name} ${formatLatency(value)}` },
+          : {
+              ...value,
+              name,
+              from: fromMs / 1000,
+              to: toMs / 1000,
+              text: `${name} ${formatLatency(value)}`,
+            },
       );
     return joinWindows(windows, shortest / 2);
   });

@@ -1,4 +1,7 @@
-/** Draws the latency and throughput plots for the range and filter of the timeline, in the colours of the page. */
+/**
+ * Draws the latency and throughput plots for the range and filter of the timeline, in the colours
+ * of the page.
+ */
 
 import { parse, type Spec, View as VegaView } from "vega";
 import { expressionInterpreter } from "vega-interpreter";
@@ -16,7 +19,10 @@ declare const PLOTS: ReturnType<typeof compilePlots>;
 
 /** Room for the axes, px. */
 const PADDING = { left: 48, right: 12, top: 7 };
-/** They are drawn when the range has not changed for this long, so that they do not slow down the timeline. */
+/**
+ * They are drawn when the range has not changed for this long, so that they do not slow down the
+ * timeline.
+ */
 const REST_MS = 120;
 /** A pointer that moved less than this has selected no range, px. */
 const DRAG_MIN = 4;
@@ -47,7 +53,12 @@ export function showPlots(options: PlotOptions): () => void {
       found?.plot.finalize();
       // The interpreter evaluates expressions without `eval`, which the page's policy forbids.
       const runtime = parse(JSON.parse(theme) as Spec, {}, { ast: true }); // compiled by the same version of kvtest
-      const plot = new VegaView(runtime, { renderer: "canvas", container, hover: false, expr: expressionInterpreter });
+      const plot = new VegaView(runtime, {
+        renderer: "canvas",
+        container,
+        hover: false,
+        expr: expressionInterpreter,
+      });
       drawn.set(container, (found = { theme, plot }));
     }
     const { plot } = found;
@@ -66,17 +77,22 @@ export function showPlots(options: PlotOptions): () => void {
     const listFaults = () => listFaultBands(payload.faults, now, width);
     const main = clipToSpan(now, width, payload.span);
     for (const kind of OPERATION_KINDS) {
-      const [latency, throughput] = ["latency", "throughput"].map((name) => document.getElementById(`${kind}-${name}`));
+      const [latency, throughput] = ["latency", "throughput"].map((name) =>
+        document.getElementById(`${kind}-${name}`),
+      );
       if (!latency || !throughput) continue;
       const rows = listRows(operations, now, kind);
       const points = listPoints(operations, rows, { view: now, width, extent });
-      const percentiles = main === null ? [] : listPercentiles(operations, rows, { ...main, faults: payload.faults });
+      const percentiles =
+        main === null ? [] : listPercentiles(operations, rows, { ...main, faults: payload.faults });
       await drawPlot(latency, PLOTS.latency, {
         data: { faults: listFaults(), points, percentiles },
         signals: { range, extent, ticks },
       });
       const rates =
-        main === null ? [] : listRates(operations, main.view, kind, { width: main.width, count: rows.length });
+        main === null
+          ? []
+          : listRates(operations, main.view, kind, { width: main.width, count: rows.length });
       await drawPlot(throughput, PLOTS.throughput, {
         data: { faults: listFaults(), rates },
         signals: { range, extent: [0, Math.max(1, ...rates.map(({ high }) => high))] },
@@ -106,27 +122,43 @@ function chooseLatencyScale({ count, duration, result }: Operations) {
   const low = Math.floor(Math.log10(Math.min(least, most)));
   // With room for the names of the faults.
   const extent = [10 ** low, Math.max(10 ** (low + 1), most) * (most / 10 ** low) ** 0.12] as const;
-  const ticks = Array.from({ length: Math.floor(Math.log10(extent[1])) - low + 1 }, (_, i) => Number(`1e${low + i}`));
+  const ticks = Array.from({ length: Math.floor(Math.log10(extent[1])) - low + 1 }, (_, i) =>
+    Number(`1e${low + i}`),
+  );
   return { extent, ticks };
 }
 
-function listenToDrag(box: HTMLElement, { payload, view, zoomTo }: PlotOptions, width: () => number): void {
+function listenToDrag(
+  box: HTMLElement,
+  { payload, view, zoomTo }: PlotOptions,
+  width: () => number,
+): void {
   const cursor = document.getElementById("plots-cursor") as HTMLElement;
-  const positionOf = ({ clientX }: PointerEvent): number => clientX - box.getBoundingClientRect().left;
-  const timeAt = (x: number): number => view().from + ((x - PADDING.left) / width()) * (view().to - view().from);
+  const positionOf = ({ clientX }: PointerEvent): number =>
+    clientX - box.getBoundingClientRect().left;
+  const timeAt = (x: number): number =>
+    view().from + ((x - PADDING.left) / width()) * (view().to - view().from);
   let from: number | null = null;
   const follow = (event: PointerEvent): void => {
     const x = positionOf(event);
     if (event.type === "pointerdown") from = x;
-    if (event.type === "pointerup" && from !== null && Math.abs(x - from) >= DRAG_MIN)
+    if (event.type === "pointerup" && from !== null && Math.abs(x - from) >= DRAG_MIN) {
       zoomTo(timeAt(Math.min(x, from)), timeAt(Math.max(x, from)));
+    }
     if (event.type !== "pointerdown" && event.type !== "pointermove") from = null;
     cursor.hidden = from === null;
     cursor.style.left = `${Math.min(x, from ?? x)}px`;
     cursor.style.width = `${Math.abs(x - (from ?? x))}px`;
   };
-  for (const type of ["pointerdown", "pointermove", "pointerup", "pointercancel", "pointerleave"] as const)
+  for (const type of [
+    "pointerdown",
+    "pointermove",
+    "pointerup",
+    "pointercancel",
+    "pointerleave",
+  ] as const) {
     box.addEventListener(type, follow);
+  }
   box.addEventListener("dblclick", () => zoomTo(0, payload.seconds));
 }
 

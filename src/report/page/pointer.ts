@@ -1,4 +1,7 @@
-/** Pointer and wheel on the timeline: drag zooms into a range, Shift or a finger pans, the wheel zooms at the pointer. */
+/**
+ * Pointer and wheel on the timeline: drag zooms into a range, Shift or a finger pans, the wheel
+ * zooms at the pointer.
+ */
 
 import type { Hit, Timeline } from "./timeline.js";
 import type { View } from "./view.js";
@@ -32,7 +35,8 @@ export const listenToPointer = (options: PointerOptions): void => {
     cursor.style.left = `${plot.offsetLeft + Math.min(x, dragFrom ?? x)}px`;
     cursor.style.width = `${Math.max(1, Math.abs(x - (dragFrom ?? x)))}px`;
   };
-  const timeAt = (x: number): number => view().from + (x / timeline.width) * (view().to - view().from);
+  const timeAt = (x: number): number =>
+    view().from + (x / timeline.width) * (view().to - view().from);
 
   plot.addEventListener("pointerdown", (event) => {
     const isPan = event.pointerType === "touch" || event.shiftKey || event.button === 1;
@@ -62,7 +66,9 @@ export const listenToPointer = (options: PointerOptions): void => {
     if (ended === null) return;
     showCursor(x, null);
     if (Math.abs(x - ended.from) < CLICK) options.choose(timeline.hit(view(), x, y));
-    else if (ended.kind === "zoom") options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
+    else if (ended.kind === "zoom") {
+      options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
+    }
   });
   const leave = (): void => {
     drag = null;
@@ -79,8 +85,9 @@ export const listenToPointer = (options: PointerOptions): void => {
       if (scrolls && !event.ctrlKey) return;
       event.preventDefault();
       const isSideways = Math.abs(event.deltaX) > Math.abs(event.deltaY) || event.shiftKey;
-      if (isSideways) options.pan(((event.deltaX || event.deltaY) / timeline.width) * (view().to - view().from));
-      else options.zoom(Math.exp(event.deltaY * 0.002), timeAt(event.offsetX));
+      if (isSideways) {
+        options.pan(((event.deltaX || event.deltaY) / timeline.width) * (view().to - view().from));
+      } else options.zoom(Math.exp(event.deltaY * 0.002), timeAt(event.offsetX));
     },
     { passive: false },
   );

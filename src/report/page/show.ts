@@ -9,7 +9,15 @@ import { renderPanel, renderTabs } from "./panel.js";
 import { showPlots } from "./plots.js";
 import { listenToPointer } from "./pointer.js";
 import { Timeline } from "./timeline.js";
-import { type Bounds, clampRange, readAddress, type RowKind, TABS, type View, writeAddress } from "./view.js";
+import {
+  type Bounds,
+  clampRange,
+  readAddress,
+  type RowKind,
+  TABS,
+  type View,
+  writeAddress,
+} from "./view.js";
 
 const KEYS = [
   ["← →", "pan, or go to the next operation of the same row"],
@@ -100,7 +108,9 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       ? `whole run, ${formatTime(payload.seconds * 1e9, 1)}`
       : `${formatTime(view.from * 1e9)} to ${formatTime(view.to * 1e9)} (${formatDuration((view.to - view.from) * 1000)})`;
     if (payload.span === null) return;
-    const filters = Object.entries(view.only).map(([kind, value]) => `, only ${kind} ${escapeInvisible(value)}`);
+    const filters = Object.entries(view.only).map(
+      ([kind, value]) => `, only ${kind} ${escapeInvisible(value)}`,
+    );
     element("plots-range").textContent = `${element("range").textContent}${filters.join("")}`;
     fill("plots-zoom", zoomButtons);
   };
@@ -110,7 +120,8 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     const before = view;
     const next = { ...view, ...part };
     view = { ...next, ...clampRange(next.from, next.to, payload.seconds) };
-    const isSame = (...names: readonly (keyof View)[]): boolean => names.every((name) => view[name] === before[name]);
+    const isSame = (...names: readonly (keyof View)[]): boolean =>
+      names.every((name) => view[name] === before[name]);
     if (!isSame("rows")) timeline.layOut(view);
     if (!isSame("violation")) {
       fill("verdict", renderVerdict(payload, view.violation));
@@ -155,7 +166,10 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     const { violation } = payload.violations[chosen]!;
     const found = violation.operations.flatMap((event) => operations.find(event) ?? []);
     const from = Math.min(violation.time / 1e9, ...found.map((i) => operations.start[i]!));
-    const to = Math.max(violation.time / 1e9, ...found.map((i) => operations.start[i]! + operations.duration[i]!));
+    const to = Math.max(
+      violation.time / 1e9,
+      ...found.map((i) => operations.start[i]! + operations.duration[i]!),
+    );
     const margin = Math.max(0.0005, (to - from) * 0.15);
     change({ violation: chosen, selected: null, tab: "why", from: from - margin, to: to + margin });
   };
@@ -164,12 +178,20 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     change({ only: old === value ? others : { ...others, [kind]: value } });
   };
   const zoom = (factor: number, around = (view.from + view.to) / 2): void =>
-    change({ from: around - (around - view.from) * factor, to: around + (view.to - around) * factor });
+    change({
+      from: around - (around - view.from) * factor,
+      to: around + (view.to - around) * factor,
+    });
   const selectFault = (id: string): void => {
     const fault = payload.faults.find((each) => each.id === id);
     if (fault === undefined) return;
     const margin = (fault.to - fault.from) * 0.15;
-    change({ selected: { kind: "fault", id }, tab: "why", from: fault.from - margin, to: fault.to + margin });
+    change({
+      selected: { kind: "fault", id },
+      tab: "why",
+      from: fault.from - margin,
+      to: fault.to + margin,
+    });
   };
 
   /** Actions for clicks on elements with one of these attributes. */
@@ -190,14 +212,17 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     },
     plots: () => element("performance").scrollIntoView(),
     back: () => change({ selected: null }),
-    copy: (what, target) => void copy(what === "link" ? location.href : (payload.command ?? ""), target),
+    copy: (what, target) =>
+      void copy(what === "link" ? location.href : (payload.command ?? ""), target),
   };
   const ACTION_SELECTOR = Object.keys(actions)
     .map((name) => `[data-${name}]`)
     .join(",");
   element("report").addEventListener("click", ({ target }) => {
-    const found = target instanceof Element ? target.closest<HTMLElement | SVGElement>(ACTION_SELECTOR) : null;
-    const [name, value] = Object.entries(found?.dataset ?? {}).find(([each]) => each in actions) ?? [];
+    const found =
+      target instanceof Element ? target.closest<HTMLElement | SVGElement>(ACTION_SELECTOR) : null;
+    const [name, value] =
+      Object.entries(found?.dataset ?? {}).find(([each]) => each in actions) ?? [];
     if (found !== null && name !== undefined) actions[name]?.(value ?? "", found as HTMLElement);
   });
   markNames(element("report"));
@@ -216,15 +241,18 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     else if (view.rows === "node") column = operations.node;
     else column = operations.key;
 
-    for (let i = position + direction; i >= 0 && i < operations.count; i += direction)
+    for (let i = position + direction; i >= 0 && i < operations.count; i += direction) {
       if (column[i] === column[position]) return select(i);
+    }
   };
   const pan = (share: number): void => {
     const by = (view.to - view.from) * share;
     change(clampRange(view.from + by, view.to + by, payload.seconds));
   };
   const move = (direction: number): void =>
-    view.selected?.kind === "operation" ? stepFrom(view.selected.position, direction) : pan(direction * 0.2);
+    view.selected?.kind === "operation"
+      ? stepFrom(view.selected.position, direction)
+      : pan(direction * 0.2);
   const shortcuts: { readonly [key: string]: () => void } = {
     ArrowLeft: () => move(-1),
     ArrowRight: () => move(1),
@@ -237,7 +265,8 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     c: () => change({ rows: "client" }),
     d: () => change({ rows: "node" }),
     k: () => change({ rows: "key" }),
-    Enter: () => select(Math.min(operations.count - 1, operations.firstFrom((view.from + view.to) / 2))),
+    Enter: () =>
+      select(Math.min(operations.count - 1, operations.firstFrom((view.from + view.to) / 2))),
     "?": () => help.showModal(),
   };
   plot.addEventListener("keydown", (event) => {
@@ -254,8 +283,13 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
     if (direction === undefined) return;
     const tabs = [...element("tabs").querySelectorAll<HTMLElement>("[role=tab]")];
-    const next = (tabs.findIndex((tab) => tab.dataset["tab"] === view.tab) + direction + tabs.length) % tabs.length;
-    change({ tab: TABS.find((each) => each === tabs[next]?.dataset["tab"]) ?? "why", selected: null });
+    const next =
+      (tabs.findIndex((tab) => tab.dataset["tab"] === view.tab) + direction + tabs.length) %
+      tabs.length;
+    change({
+      tab: TABS.find((each) => each === tabs[next]?.dataset["tab"]) ?? "why",
+      selected: null,
+    });
     element("tabs").querySelector<HTMLElement>("[aria-selected=true]")?.focus();
   });
 
@@ -273,10 +307,11 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     describe: (hit) => {
       if (hit === null) return null;
       if ("text" in hit) return hit.text.split("\n").map(escapeInvisible).join("\n");
-      if ("fault" in hit)
+      if ("fault" in hit) {
         return escapeInvisible(
           `${hit.fault.kind} ${hit.fault.id}, ${formatDuration((hit.fault.to - hit.fault.from) * 1000)}\n${hit.fault.description}`,
         );
+      }
       const i = hit.operation;
       const stale = operations.staleMs[i]!;
       const outcome = ["", " (failed)", " (unknown outcome)"][operations.outcome[i]!] ?? "";
@@ -338,7 +373,9 @@ const copy = async (text: string, button: HTMLElement): Promise<void> => {
   setTimeout(() => (button.textContent = before), 1200);
 };
 
-/** Highlights all occurrences of a client, node, key or fault while the pointer is on one of them. */
+/**
+ * Highlights all occurrences of a client, node, key or fault while the pointer is on one of them.
+ */
 const markNames = (report: HTMLElement): void => {
   const kinds = ["client", "node", "key", "fault"] as const;
   const mark = (event: Event, isMarked: boolean): void => {
@@ -348,8 +385,9 @@ const markNames = (report: HTMLElement): void => {
         : null;
     const kind = kinds.find((each) => target?.dataset[each] !== undefined);
     if (target === null || kind === undefined) return;
-    for (const each of report.querySelectorAll<HTMLElement>(`[data-${kind}]`))
+    for (const each of report.querySelectorAll<HTMLElement>(`[data-${kind}]`)) {
       if (each.dataset[kind] === target.dataset[kind]) each.classList.toggle("marked", isMarked);
+    }
   };
   report.addEventListener("pointerover", (event) => mark(event, true));
   report.addEventListener("pointerout", (event) => mark(event, false));

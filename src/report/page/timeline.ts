@@ -1,12 +1,20 @@
 /**
- * The timeline: trials, faults, nodes, stale reads, the outcomes of reads and writes, and operations over one time range, on a canvas.
+ * The timeline: trials, faults, nodes, stale reads, the outcomes of reads and writes, and
+ * operations over one time range, on a canvas.
  *
- * Operations narrower than a few pixels are merged into bins of one
- * pixel, where the most remarkable one decides the colour, so that drawing time depends on the width, not on their number.
+ * Operations narrower than a few pixels are merged into bins of one pixel, where the most
+ * remarkable one decides the colour, so that drawing time depends on the width, not on their
+ * number.
  */
 
 import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
-import { formatDuration, formatNumber, formatPercent, formatTime, escapeInvisible } from "../../diagnosis/format.js";
+import {
+  formatDuration,
+  formatNumber,
+  formatPercent,
+  formatTime,
+  escapeInvisible,
+} from "../../diagnosis/format.js";
 import type { FaultOnPage, Payload } from "../payload.js";
 import { NODE_STATES, OUTCOMES } from "../plot-legend.js";
 import { createFilter, FAILED, OK, type Operations } from "./operations.js";
@@ -49,14 +57,21 @@ interface Period {
   readonly labels: readonly string[];
 }
 
-export type Hit = { readonly operation: number } | { readonly fault: FaultOnPage } | { readonly text: string } | null;
+export type Hit =
+  | { readonly operation: number }
+  | { readonly fault: FaultOnPage }
+  | { readonly text: string }
+  | null;
 
 /** Concurrent operations of one node or key are packed into at most this many tracks. */
 const TRACKS = 4;
 /** Height of the time axis, and width of a bin of throughput, px. */
 const AXIS = 22;
 const BIN = 4;
-/** Height of a labelled period of a node or a trial, and of a row of operations by client or with tracks, px. */
+/**
+ * Height of a labelled period of a node or a trial, and of a row of operations by client or with
+ * tracks, px.
+ */
 const PERIOD = 14;
 const ROW = { client: 14, node: 44, key: 44 } as const;
 /** Limits of the height of all operations, px. */
@@ -110,7 +125,9 @@ export class Timeline {
   /** Call this after a change of size, theme or rows. */
   layOut(view: View): void {
     const style = getComputedStyle(document.documentElement);
-    this.#colours = new Map(COLOURS.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
+    this.#colours = new Map(
+      COLOURS.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]),
+    );
     this.#assignRows(view);
     const { clientWidth } = this.#box;
     this.#isSmall = clientWidth < 620;
@@ -119,13 +136,21 @@ export class Timeline {
     // On a narrow page the overview is a scrubber at the lower edge.
     this.#top = this.#isSmall ? 0 : 32;
     const { faults, stale, violations, nodes, outages, lanes } = this.#payload;
-    const hasNodes = nodes.length > 0 && nodes.length <= NODES_MAX && lanes.states.length + (stale?.count ?? 0) > 0;
+    const hasNodes =
+      nodes.length > 0 &&
+      nodes.length <= NODES_MAX &&
+      lanes.states.length + (stale?.count ?? 0) > 0;
     // A leader may be cut off, so leading has a track of its own.
     const nodeHeight = PERIOD * (lanes.states.some(({ state }) => state === "leader") ? 2 : 1) + 4;
-    const rowsHeight = Math.min(OPERATIONS_MAX, Math.max(OPERATIONS_MIN, this.#rowNames.length * ROW[view.rows]));
+    const rowsHeight = Math.min(
+      OPERATIONS_MAX,
+      Math.max(OPERATIONS_MIN, this.#rowNames.length * ROW[view.rows]),
+    );
     const wanted: (readonly [id: string, name: string, height: number])[] = [
       ...(lanes.trials.length > 0 ? [["trials", "Trials", 2 * PERIOD + 2] as const] : []),
-      ...(faults.length > 0 ? [["faults", "Faults", Math.max(...this.#faultTracks) * 20 + 20] as const] : []),
+      ...(faults.length > 0
+        ? [["faults", "Faults", Math.max(...this.#faultTracks) * 20 + 20] as const]
+        : []),
       ...(hasNodes ? [["nodes", "Nodes", nodes.length * nodeHeight] as const] : []),
       ...(stale !== null ? [["stale", "Stale reads", stale.count > 0 ? 56 : 27] as const] : []),
       ...(violations.length > 0 && (stale === null || stale.count === 0)
@@ -146,7 +171,12 @@ export class Timeline {
     }
     this.#height = y;
     this.#box.style.height = `${this.#top + y}px`;
-    place(this.#plot, { left: this.#left, top: this.#top, width: this.#width, height: this.#height });
+    place(this.#plot, {
+      left: this.#left,
+      top: this.#top,
+      width: this.#width,
+      height: this.#height,
+    });
     const overviewWidth = this.#isSmall ? clientWidth : this.#width;
     place(this.#overview, {
       left: this.#isSmall ? 0 : this.#left,
@@ -196,7 +226,11 @@ export class Timeline {
 
   /** Row names are buttons that filter by the row. */
   #nameRows(): readonly HTMLElement[] {
-    const named = (laneId: string, kind: string, names: readonly string[]): readonly HTMLElement[] => {
+    const named = (
+      laneId: string,
+      kind: string,
+      names: readonly string[],
+    ): readonly HTMLElement[] => {
       const lane = this.#lanes.get(laneId);
       if (lane === undefined || names.length === 0) return [];
       const height = lane.height / names.length;
@@ -205,7 +239,9 @@ export class Timeline {
         if (i % every !== 0) return [];
         const button = Object.assign(document.createElement("button"), {
           type: "button",
-          textContent: escapeInvisible(kind === "client" && !this.#isSmall ? `client ${name}` : name),
+          textContent: escapeInvisible(
+            kind === "client" && !this.#isSmall ? `client ${name}` : name,
+          ),
         });
         button.dataset[kind] = name;
         if (this.#isSmall) Object.assign(button.style, { left: "4px", width: "35px" });
@@ -217,7 +253,10 @@ export class Timeline {
     if (this.#rowOf === this.#operations.thread) kind = "client";
     else if (this.#rowNames[0] === this.#operations.nodes[1]) kind = "node";
 
-    return [...named("operations", kind, this.#rowNames), ...named("nodes", "node", this.#payload.nodes)];
+    return [
+      ...named("operations", kind, this.#rowNames),
+      ...named("nodes", "node", this.#payload.nodes),
+    ];
   }
 
   #isWhole({ from, to, only }: View): boolean {
@@ -236,7 +275,8 @@ export class Timeline {
     context.clearRect(0, 0, this.#width, this.#height);
     context.font = `11px ${this.#colour("font")}`;
     context.textBaseline = "middle";
-    const x = (seconds: number): number => ((seconds - view.from) / (view.to - view.from)) * this.#width;
+    const x = (seconds: number): number =>
+      ((seconds - view.from) / (view.to - view.from)) * this.#width;
     this.#shadeFaults(context, x);
     this.#drawAxis(context, view, x);
     this.#drawTrials(context, x);
@@ -254,7 +294,12 @@ export class Timeline {
     context.fillStyle = this.#colour("fault-soft");
     for (const { from, to } of this.#payload.faults) {
       const left = Math.max(0, x(from));
-      context.fillRect(left, AXIS - 4, Math.max(0, Math.min(this.#width, x(to)) - left), this.#height);
+      context.fillRect(
+        left,
+        AXIS - 4,
+        Math.max(0, Math.min(this.#width, x(to)) - left),
+        this.#height,
+      );
     }
   }
 
@@ -264,20 +309,26 @@ export class Timeline {
     for (const { name, from, to } of this.#payload.lanes.trials) {
       context.fillStyle = this.#colour("edge");
       context.fillRect(Math.round(x(from)), lane.y, 1, this.#height);
-      this.#drawPeriod(context, [x(from), x(to)], { ...lane, colour: "dim", isFilled: false, labels: [""] });
+      this.#drawPeriod(context, [x(from), x(to)], {
+        ...lane,
+        colour: "dim",
+        isFilled: false,
+        labels: [""],
+      });
       // Many names begin alike, so a long one gets two lines.
       const fits = (text: string): boolean =>
         context.measureText(text).width + 8 < Math.min(this.#width, x(to)) - Math.max(0, x(from));
       const lines = fits(name) ? [name] : name.split(/ (?=\S+$)/);
       // One of two lines would say something else: "no" for "no fault".
       if (!lines.every((line) => fits(`${line.slice(0, 5)}…`))) continue;
-      for (const [i, line] of lines.entries())
+      for (const [i, line] of lines.entries()) {
         writeLabel(
           context,
           [line],
           [x(from), Math.min(this.#width, x(to))],
           lane.y + 1 + ((i + 0.5) * 2 * PERIOD) / lines.length,
         );
+      }
     }
   }
 
@@ -285,12 +336,22 @@ export class Timeline {
     for (const [i, { id, kind, from, to }] of this.#payload.faults.entries()) {
       const y = this.#lanes.get("faults")!.y + this.#faultTracks[i]! * 20;
       const labels = [`${kind} ${id}`, id];
-      this.#drawPeriod(context, [x(from), x(to)], { y, height: 18, colour: "fault", isFilled: true, labels });
+      this.#drawPeriod(context, [x(from), x(to)], {
+        y,
+        height: 18,
+        colour: "fault",
+        isFilled: true,
+        labels,
+      });
     }
   }
 
   /** A bar between two positions. */
-  #drawPeriod(context: CanvasRenderingContext2D, [from, to]: readonly [number, number], period: Period): void {
+  #drawPeriod(
+    context: CanvasRenderingContext2D,
+    [from, to]: readonly [number, number],
+    period: Period,
+  ): void {
     const { y, height, colour, isFilled, labels } = period;
     const left = Math.max(-1, from);
     const right = Math.min(this.#width + 1, Math.max(from + 3, to));
@@ -303,7 +364,11 @@ export class Timeline {
     writeLabel(context, labels, [left, right], y + height / 2);
   }
 
-  #drawAxis(context: CanvasRenderingContext2D, { from, to }: View, x: (seconds: number) => number): void {
+  #drawAxis(
+    context: CanvasRenderingContext2D,
+    { from, to }: View,
+    x: (seconds: number) => number,
+  ): void {
     const step = chooseStep(((to - from) / this.#width) * 76);
     const digits = Math.max(0, -Math.floor(Math.log10(step) + 1e-9));
     for (let i = Math.ceil(from / step); i * step <= to; i++) {
@@ -320,7 +385,11 @@ export class Timeline {
   }
 
   /** Draws the operations lane, and counts what the other lanes show. */
-  #drawOperations(context: CanvasRenderingContext2D, view: View, x: (seconds: number) => number): Summary {
+  #drawOperations(
+    context: CanvasRenderingContext2D,
+    view: View,
+    x: (seconds: number) => number,
+  ): Summary {
     const operations = this.#operations;
     const { start, duration, outcome, staleMs, isProof, isRead, node } = operations;
     const lane = this.#lanes.get("operations")!;
@@ -361,19 +430,24 @@ export class Timeline {
 
       if (length * perSecond >= 3) wide.push(i, level);
       else {
-        const pixel = (row * tracks + this.#tracks[i]!) * pixels + Math.max(0, Math.min(pixels - 1, Math.floor(at)));
+        const pixel =
+          (row * tracks + this.#tracks[i]!) * pixels +
+          Math.max(0, Math.min(pixels - 1, Math.floor(at)));
         if (bins[pixel]! < level) bins[pixel] = level;
       }
     }
-    const top = (row: number, track: number): number => lane.y + row * rowHeight + track * trackHeight;
+    const top = (row: number, track: number): number =>
+      lane.y + row * rowHeight + track * trackHeight;
     // Ordinary operations are short and grey, remarkable ones tall and coloured.
     const ordinary = Math.max(1, trackHeight * 0.4);
-    const levelColours = (["bg", "line", "quiet", "quiet", "warn", "bad"] as const).map((name) => this.#colour(name));
-    for (let track = 0; track < rows * tracks; track++)
+    const levelColours = (["bg", "line", "quiet", "quiet", "warn", "bad"] as const).map((name) =>
+      this.#colour(name),
+    );
+    for (let track = 0; track < rows * tracks; track++) {
       for (let pixel = 0, next = 0; pixel < pixels; pixel = next) {
         const level = bins[track * pixels + pixel]!;
-        // Adjacent pixels of the same kind are drawn as one rectangle, because the number of canvas calls dominates the
-        // time.
+        // Adjacent pixels of the same kind are drawn as one rectangle, because the number of canvas
+        // calls dominates the time.
         for (next = pixel + 1; next < pixels && bins[track * pixels + next] === level; ) next++;
         if (level === 0) continue;
         const height = level >= UNKNOWN ? Math.max(1, trackHeight - 1) : ordinary;
@@ -381,12 +455,20 @@ export class Timeline {
         const y = top(Math.floor(track / tracks), track % tracks);
         context.fillRect(pixel, y + (trackHeight - height) / 2, next - pixel + 0.3, height);
       }
+    }
     for (let j = 0; j < wide.length; j += 2) {
       const i = wide[j]!;
       const left = Math.max(-2, x(start[i]!));
       const width = Math.min(this.#width + 4, x(start[i]! + duration[i]!)) - left;
       const y = top(this.#rowOf[i]!, this.#tracks[i]!);
-      this.#drawWide(context, { operation: i, level: wide[j + 1]!, left, width, y, height: trackHeight });
+      this.#drawWide(context, {
+        operation: i,
+        level: wide[j + 1]!,
+        left,
+        width,
+        y,
+        height: trackHeight,
+      });
     }
     if (view.selected?.kind === "operation") {
       const i = view.selected.position;
@@ -416,7 +498,8 @@ export class Timeline {
     },
   ): void {
     const { operation: i, level, left, width, y, height: room } = bar;
-    const height = width < 12 && level < UNKNOWN ? Math.max(1.5, room * 0.4) : Math.max(1.5, room - 1);
+    const height =
+      width < 12 && level < UNKNOWN ? Math.max(1.5, room * 0.4) : Math.max(1.5, room - 1);
     let colourName: "write" | "quiet" | "bad" | "warn" | "line" = "quiet";
     if (level === WRONG) colourName = "bad";
     else if (level === UNKNOWN) colourName = "warn";
@@ -426,7 +509,13 @@ export class Timeline {
     const colour = this.#colour(colourName);
     const isFilled = level > UNREMARKABLE || width < 12;
     context.beginPath();
-    context.roundRect(left + 0.5, y + (room - height) / 2, Math.max(1.5, width - 1), height, Math.min(3, height / 3));
+    context.roundRect(
+      left + 0.5,
+      y + (room - height) / 2,
+      Math.max(1.5, width - 1),
+      height,
+      Math.min(3, height / 3),
+    );
     context.fillStyle = isFilled ? colour : this.#colour("bg");
     context.fill();
     context.strokeStyle = colour;
@@ -445,7 +534,10 @@ export class Timeline {
     if (fitting !== undefined) context.fillText(fitting, Math.max(left, 0) + 5, y + room / 2 + 0.5);
   }
 
-  /** Reads and writes as bars by outcome, with a line below their outages. Their labels have the totals. */
+  /**
+   * Reads and writes as bars by outcome, with a line below their outages. Their labels have the
+   * totals.
+   */
   #drawRates(context: CanvasRenderingContext2D, view: View, x: (seconds: number) => number): void {
     const bins = Math.ceil(this.#width / BIN);
     const width = this.#width / bins;
@@ -470,8 +562,9 @@ export class Timeline {
       context.fillStyle = this.#colour("line");
       context.fillRect(0, bottom, this.#width, 1);
       context.fillStyle = this.#colour("bad");
-      for (const { fromMs, toMs } of this.#payload.outages[kind] ?? [])
+      for (const { fromMs, toMs } of this.#payload.outages[kind] ?? []) {
         context.fillRect(x(fromMs / 1000), bottom + 1, x(toMs / 1000) - x(fromMs / 1000), 3);
+      }
       // The totals of a run include the operations of its start-up, which the bars leave out.
       const whole = this.#isWhole(view) ? this.#payload.totals[kind] : null;
       const totals = OUTCOMES.map(({ name }, i) => ({
@@ -483,20 +576,34 @@ export class Timeline {
       const shown = worst!.count === 0 ? [totals[0]!] : [totals[0]!, worst!];
       writeHead(
         kind,
-        shown.map(({ name, count }) => `${formatNumber(count)} ${name}`).join(this.#isSmall ? ", " : "\n"),
+        shown
+          .map(({ name, count }) => `${formatNumber(count)} ${name}`)
+          .join(this.#isSmall ? ", " : "\n"),
       );
     }
   }
 
   /** What each node was, and below that when it returned stale values. */
-  #drawNodes(context: CanvasRenderingContext2D, summary: Summary, x: (seconds: number) => number): void {
+  #drawNodes(
+    context: CanvasRenderingContext2D,
+    summary: Summary,
+    x: (seconds: number) => number,
+  ): void {
     const lane = this.#lanes.get("nodes");
     if (lane === undefined) return;
     const { nodes, lanes } = this.#payload;
     const rowHeight = lane.height / nodes.length;
     for (const { node, state, from, to } of lanes.states) {
-      const y = lane.y + nodes.indexOf(node) * rowHeight + (state === "leader" ? 1 : rowHeight - PERIOD - 3);
-      this.#drawPeriod(context, [x(from), x(to)], { ...NODE_STATES[state], y, height: PERIOD - 1, labels: [state] });
+      const y =
+        lane.y +
+        nodes.indexOf(node) * rowHeight +
+        (state === "leader" ? 1 : rowHeight - PERIOD - 3);
+      this.#drawPeriod(context, [x(from), x(to)], {
+        ...NODE_STATES[state],
+        y,
+        height: PERIOD - 1,
+        labels: [state],
+      });
     }
     const known = this.#operations.nodes;
     for (const [row, name] of nodes.entries()) {
@@ -504,14 +611,20 @@ export class Timeline {
       context.fillStyle = this.#colour("line");
       context.fillRect(0, bottom - 1, this.#width, 1);
       context.fillStyle = this.#colour("bad");
-      for (let bin = 0; bin < summary.bins && known.includes(name); bin++)
-        if (summary.staleByNode[bin * known.length + known.indexOf(name)]! > 0)
+      for (let bin = 0; bin < summary.bins && known.includes(name); bin++) {
+        if (summary.staleByNode[bin * known.length + known.indexOf(name)]! > 0) {
           context.fillRect(bin * BIN, bottom - 4, BIN, 4);
+        }
+      }
     }
   }
 
   /** Each stale read is a dot. Higher dots are staler. */
-  #drawStale(context: CanvasRenderingContext2D, { stale }: Summary, x: (seconds: number) => number): void {
+  #drawStale(
+    context: CanvasRenderingContext2D,
+    { stale }: Summary,
+    x: (seconds: number) => number,
+  ): void {
     const lane = this.#lanes.get("stale");
     if (lane === undefined) return;
     const { staleMs, isProof, start } = this.#operations;
@@ -520,20 +633,32 @@ export class Timeline {
     for (const i of stale) {
       const radius = isProof[i] === 1 ? 3.4 : 1.7;
       context.beginPath();
-      context.arc(x(start[i]!), lane.y + lane.height - (staleMs[i]! / most) * lane.height, radius, 0, 7);
+      context.arc(
+        x(start[i]!),
+        lane.y + lane.height - (staleMs[i]! / most) * lane.height,
+        radius,
+        0,
+        7,
+      );
       context.fill();
     }
     context.fillStyle = this.#colour("line");
     context.fillRect(0, lane.y + lane.height, this.#width, 1);
   }
 
-  #drawViolations(context: CanvasRenderingContext2D, view: View, x: (seconds: number) => number): void {
+  #drawViolations(
+    context: CanvasRenderingContext2D,
+    view: View,
+    x: (seconds: number) => number,
+  ): void {
     const lane = this.#lanes.get("violations");
     context.fillStyle = this.#colour("bad");
     for (const [i, { violation }] of this.#payload.violations.entries()) {
       const at = x(violation.time / 1e9);
       const isChosen = i === view.violation;
-      if (lane !== undefined) context.fillRect(at - 2, lane.y + (isChosen ? 2 : 7), 4, isChosen ? 20 : 10);
+      if (lane !== undefined) {
+        context.fillRect(at - 2, lane.y + (isChosen ? 2 : 7), 4, isChosen ? 20 : 10);
+      }
       if (!isChosen || at < 0 || at > this.#width) continue;
       context.fillRect(Math.round(at), AXIS - 6, 1, this.#height);
       context.beginPath();
@@ -552,7 +677,9 @@ export class Timeline {
     const oldest = summary.stale.reduce((most, i) => Math.max(most, staleMs[i]!), 0);
     // The checker also counts a cas as a read, and lists only the most stale reads.
     const [found, reads] =
-      this.#isWhole(view) && stale !== null ? [stale.count, stale.reads] : [summary.stale.length, summary.reads];
+      this.#isWhole(view) && stale !== null
+        ? [stale.count, stale.reads]
+        : [summary.stale.length, summary.reads];
     writeHead(
       "stale",
       found === 0
@@ -581,16 +708,21 @@ export class Timeline {
     context.fillRect(0, 0, width, height);
     context.fillStyle = this.#colour("fault");
     context.globalAlpha = 0.28;
-    for (const fault of faults) context.fillRect(x(fault.from), 0, Math.max(1, x(fault.to) - x(fault.from)), height);
+    for (const fault of faults) {
+      context.fillRect(x(fault.from), 0, Math.max(1, x(fault.to) - x(fault.from)), height);
+    }
     context.globalAlpha = 1;
     const counts = new Uint16Array(Math.ceil(width / 2) + 1);
     const count = (time: number): void => void counts[Math.floor(x(time) / 2)]!++;
-    if (stale !== null && stale.count > 0)
-      for (const [event] of stale.worst) count(this.#operations.start[this.#operations.find(event) ?? 0]!);
-    else for (const { violation } of violations) count(violation.time / 1e9);
+    if (stale !== null && stale.count > 0) {
+      for (const [event] of stale.worst) {
+        count(this.#operations.start[this.#operations.find(event) ?? 0]!);
+      }
+    } else for (const { violation } of violations) count(violation.time / 1e9);
     context.fillStyle = this.#colour("bad");
-    for (const [i, found] of counts.entries())
+    for (const [i, found] of counts.entries()) {
       if (found > 0) context.fillRect(i * 2, height, 1.5, -Math.min(height - 4, 5 + found * 2.5));
+    }
     const left = x(from);
     const right = x(to);
     context.fillStyle = this.#colour("bg");
@@ -613,15 +745,20 @@ export class Timeline {
     if (isIn("faults")) {
       const track = Math.floor((y - this.#lanes.get("faults")!.y) / 20);
       const fault = this.#payload.faults.find(
-        ({ from, to }, i) => this.#faultTracks[i] === track && from <= time + slack && time - slack <= to,
+        ({ from, to }, i) =>
+          this.#faultTracks[i] === track && from <= time + slack && time - slack <= to,
       );
       return fault === undefined ? null : { fault };
     }
     const { nodes, lanes } = this.#payload;
-    const isNow = ({ from, to }: { from: number; to: number }): boolean => from <= time + slack && time - slack <= to;
+    const isNow = ({ from, to }: { from: number; to: number }): boolean =>
+      from <= time + slack && time - slack <= to;
     if (isIn("trials")) {
       const trial = lanes.trials.find(isNow);
-      return { text: trial === undefined ? "waiting for recovery, and reading back" : `trial: ${trial.name}` };
+      return {
+        text:
+          trial === undefined ? "waiting for recovery, and reading back" : `trial: ${trial.name}`,
+      };
     }
     if (isIn("nodes")) {
       const { y: top, height } = this.#lanes.get("nodes")!;
@@ -645,8 +782,13 @@ export class Timeline {
     const end = operations.firstFrom(time + slack);
     for (let i = operations.firstFrom(time - operations.longest - slack); i < end; i++) {
       const start = operations.start[i]!;
-      if (isStaleLane ? operations.staleMs[i] === 0 : this.#rowOf[i] !== Math.floor(place) || this.#tracks[i] !== track)
+      if (
+        isStaleLane
+          ? operations.staleMs[i] === 0
+          : this.#rowOf[i] !== Math.floor(place) || this.#tracks[i] !== track
+      ) {
         continue;
+      }
       const last = isStaleLane ? start : start + operations.duration[i]!;
       const distance = time < start ? start - time : Math.max(0, time - last);
       if (distance <= least) [best, least] = [i, distance];
@@ -680,8 +822,13 @@ function writeLabel(
 ): void {
   const left = Math.max(0, from);
   const last = labels.at(-1)!.slice(0, 60);
-  const beginnings = Array.from({ length: Math.max(0, last.length - 3) }, (_, i) => `${last.slice(0, -1 - i)}…`);
-  const label = [...labels, ...beginnings].find((text) => context.measureText(text).width + 6 < to - left);
+  const beginnings = Array.from(
+    { length: Math.max(0, last.length - 3) },
+    (_, i) => `${last.slice(0, -1 - i)}…`,
+  );
+  const label = [...labels, ...beginnings].find(
+    (text) => context.measureText(text).width + 6 < to - left,
+  );
   if (label !== undefined) context.fillText(escapeInvisible(label), left + 4, y + 0.5);
 }
 
@@ -691,7 +838,8 @@ const writeHead = (lane: string, text: string): void => {
 };
 
 /** Omits the decimal place if the label is narrow. */
-const formatShare = (share: number): string => (share > 0.0995 ? `${Math.round(share * 100)} %` : formatPercent(share));
+const formatShare = (share: number): string =>
+  share > 0.0995 ? `${Math.round(share * 100)} %` : formatPercent(share);
 
 const FAULT_TRACKS = 3;
 
@@ -712,7 +860,12 @@ const chooseStep = (least: number): number => {
 
 const place = (
   canvas: HTMLCanvasElement,
-  at: { readonly left: number; readonly top: number | null; readonly width: number; readonly height: number },
+  at: {
+    readonly left: number;
+    readonly top: number | null;
+    readonly width: number;
+    readonly height: number;
+  },
 ): void => {
   const ratio = devicePixelRatio || 1;
   canvas.style.left = `${at.left}px`;

@@ -1,11 +1,16 @@
-/** State of the page: one time range, one filter and one selection. The address of the page contains all of it. */
+/**
+ * State of the page: one time range, one filter and one selection. The address of the page contains
+ * all of it.
+ */
 
 export type RowKind = "client" | "node" | "key";
 export type Tab = "why" | "checks" | "operations" | "setup";
 export const TABS: readonly Tab[] = ["why", "checks", "operations", "setup"];
 
 type Selection =
-  { readonly kind: "operation"; readonly position: number } | { readonly kind: "fault"; readonly id: string } | null;
+  | { readonly kind: "operation"; readonly position: number }
+  | { readonly kind: "fault"; readonly id: string }
+  | null;
 
 export interface View {
   /** Seconds. */
@@ -51,7 +56,9 @@ export const readAddress = (hash: string, { seconds, violations, find }: Bounds)
   const rows = values.get("rows");
   const tab = TABS.find((each) => each === values.get("tab"));
   const only = Object.fromEntries(
-    (["client", "node", "key"] as const).flatMap((kind) => (values.has(kind) ? [[kind, values.get(kind) ?? ""]] : [])),
+    (["client", "node", "key"] as const).flatMap((kind) =>
+      values.has(kind) ? [[kind, values.get(kind) ?? ""]] : [],
+    ),
   );
   const selectedFault: Selection = fault === null ? null : { kind: "fault", id: fault };
   return {
@@ -66,12 +73,16 @@ export const readAddress = (hash: string, { seconds, violations, find }: Bounds)
 
 export const writeAddress = (view: View, { seconds, eventOf }: Bounds): string => {
   const values = new URLSearchParams();
-  if (view.from > 0 || view.to < seconds) values.set("t", `${view.from.toFixed(5)}-${view.to.toFixed(5)}`);
+  if (view.from > 0 || view.to < seconds) {
+    values.set("t", `${view.from.toFixed(5)}-${view.to.toFixed(5)}`);
+  }
   for (const [kind, value] of Object.entries(view.only)) values.set(kind, value);
   if (view.rows !== "client") values.set("rows", view.rows);
   if (view.violation > 0) values.set("violation", String(view.violation + 1));
   if (view.tab !== "why") values.set("tab", view.tab);
-  if (view.selected?.kind === "operation") values.set("op", String(eventOf(view.selected.position)));
+  if (view.selected?.kind === "operation") {
+    values.set("op", String(eventOf(view.selected.position)));
+  }
   if (view.selected?.kind === "fault") values.set("fault", view.selected.id);
   return values.toString();
 };

@@ -29,7 +29,11 @@ import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
 import { DATABASES } from "../../database/known/catalogue.js";
 import { explainOfflineBuild } from "../../cluster/container/build-network.js";
 import { CONTAINER_ENGINES } from "../../cluster/container/container-image.js";
-import { findMissingPackages, findMissingPrograms, findProgram } from "../../cluster/installed-program.js";
+import {
+  findMissingPackages,
+  findMissingPrograms,
+  findProgram,
+} from "../../cluster/installed-program.js";
 
 export interface EnvironmentCheck {
   readonly name: string;
@@ -58,7 +62,8 @@ const LINUX_ONLY = {
   "disk faults": "no slow, full or failing disks of external databases",
   "power failures": "no loss of writes that external databases have not synced",
   "container images": "no databases that are not installed (--db-image)",
-  "downloads in builds": "RUN lines of a Dockerfile have no network, unless podman or Docker builds it",
+  "downloads in builds":
+    "RUN lines of a Dockerfile have no network, unless podman or Docker builds it",
 } as const;
 
 /** `db`: the built-in database that will be tested; null: the reference store. */
@@ -89,7 +94,11 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["process states", "needed", () => processStates(install("procps"))],
     ["cores and memory", "useful", size],
     ["root", "useful", () => root(isRoot)],
-    ["network namespaces", network === "namespaces" ? "needed" : "useful", () => namespaces(obstacle)],
+    [
+      "network namespaces",
+      network === "namespaces" ? "needed" : "useful",
+      () => namespaces(obstacle),
+    ],
     ["libfaketime", "useful", () => faketime(install("libfaketime"))],
     ["disk faults", "useful", () => diskFaults(install("strace"))],
     ["power failures", "useful", () => powerFailures(install("e2fsprogs"))],
@@ -97,14 +106,21 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["downloads in builds", "useful", () => buildNetwork(install("slirp4netns"))],
     ...[...DATABASES].map(
       ([name, database]) =>
-        [name, name === db ? "needed" : "useful", () => checkDatabase(database, obstacle?.why ?? null)] as const,
+        [
+          name,
+          name === db ? "needed" : "useful",
+          () => checkDatabase(database, obstacle?.why ?? null),
+        ] as const,
     ),
     ["Chromium", "useful", () => chromium(install("chromium"))],
   ];
   // One after another, because some checks measure times.
   const findings: EnvironmentCheck[] = [];
   for (const [name, kind, check] of checks) {
-    const impact = process.platform === "linux" ? undefined : Object.entries(LINUX_ONLY).find(([one]) => one === name);
+    const impact =
+      process.platform === "linux"
+        ? undefined
+        : Object.entries(LINUX_ONLY).find(([one]) => one === name);
     const found: Found =
       impact === undefined
         ? await safely(check)
@@ -123,7 +139,12 @@ async function safely(check: () => Promise<Found> | Found): Promise<Found> {
   }
 }
 
-const available = (detail: string): Found => ({ status: "ok", detail, impact: null, install: null });
+const available = (detail: string): Found => ({
+  status: "ok",
+  detail,
+  impact: null,
+  install: null,
+});
 const firstLine = (text: string): string => text.trim().split("\n")[0]?.trim().slice(0, 120) ?? "";
 
 interface ProgramResult {
@@ -140,17 +161,27 @@ async function runProgram([command = "", ...args]: readonly string[]): Promise<P
   });
   if (code === "ENOENT") return { status: "missing", out: "not found" };
   const words = firstLine(failed ? `${stderr}\n${stdout}` : `${stdout}\n${stderr}`);
-  return failed ? { status: "broken", out: words || `exit code ${exitCode ?? "none"}` } : { status: "ok", out: words };
+  return failed
+    ? { status: "broken", out: words || `exit code ${exitCode ?? "none"}` }
+    : { status: "ok", out: words };
 }
 
 /** Checks that the program is installed and runs. */
 async function program(words: readonly string[], what: string, install: string): Promise<Found> {
   const { status, out } = await runProgram(words);
   if (status === "ok") return available(out || "runs");
-  return { status, detail: status === "missing" ? out : `does not run: ${out}`, impact: `no ${what}`, install };
+  return {
+    status,
+    detail: status === "missing" ? out : `does not run: ${out}`,
+    impact: `no ${what}`,
+    install,
+  };
 }
 
-/** `noNamespaces`: why network namespaces, which most databases need, are unavailable; null if they work. */
+/**
+ * `noNamespaces`: why network namespaces, which most databases need, are unavailable; null if they
+ * work.
+ */
 async function checkDatabase(database: KnownDatabase, noNamespaces: string | null): Promise<Found> {
   const found = await findPrograms(database);
   const { name, network } = database();
@@ -169,11 +200,22 @@ async function findPrograms(database: KnownDatabase): Promise<Found> {
   const missingPrograms = findMissingPrograms(programs);
   const missing = [...missingPrograms.map((one) => one.command), ...findMissingPackages(packages)];
   const install = [
-    ...new Set((missingPrograms.length === 0 ? programs : missingPrograms).map((one) => installHere(one.package))),
+    ...new Set(
+      (missingPrograms.length === 0 ? programs : missingPrograms).map((one) =>
+        installHere(one.package),
+      ),
+    ),
     ...findMissingPackages(packages).map((one) => `npm install ${one}`),
   ].join(" && ");
-  if (missing.length === 0) return program([findProgram(command) ?? command, ...args], `test of ${name}`, install);
-  return { status: "missing", detail: `no ${missing.join(", ")}`, impact: `no test of ${name}`, install };
+  if (missing.length === 0) {
+    return program([findProgram(command) ?? command, ...args], `test of ${name}`, install);
+  }
+  return {
+    status: "missing",
+    detail: `no ${missing.join(", ")}`,
+    impact: `no test of ${name}`,
+    install,
+  };
 }
 
 async function ports(): Promise<Found> {
@@ -182,7 +224,9 @@ async function ports(): Promise<Found> {
     for (let i = 0; i < PORTS; i++) servers.push(await listening());
     const range = "/proc/sys/net/ipv4/ip_local_port_range";
     const [from, to] = existsSync(range) ? readFileSync(range, "utf8").trim().split(/\s+/) : [];
-    return available(`${PORTS} at once on 127.0.0.1${from === undefined ? "" : `, of ${from} to ${to}`}`);
+    return available(
+      `${PORTS} at once on 127.0.0.1${from === undefined ? "" : `, of ${from} to ${to}`}`,
+    );
   } catch (error) {
     const why = errorMessage(error);
     const detail = `${servers.length} of ${PORTS} on 127.0.0.1, then: ${why}`;
@@ -204,7 +248,10 @@ const listening = (): Promise<Server> =>
     server.listen(0, "127.0.0.1", () => resolve(server));
   });
 
-/** Checks the free space and measures syncs. Every acknowledged write of the reference store waits for one or two. */
+/**
+ * Checks the free space and measures syncs. Every acknowledged write of the reference store waits
+ * for one or two.
+ */
 function disk(): Found {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-doctor-"));
   try {
@@ -222,7 +269,12 @@ function disk(): Found {
     const freeGb = (bavail * bsize) / 1e9;
     const detail = `${freeGb.toFixed(1)} GB free here; a sync takes ${(took[FSYNCS / 2] ?? 0).toFixed(2)} ms, at most ${(took.at(-1) ?? 0).toFixed(2)} ms`;
     if (freeGb >= 0.2) return available(detail);
-    return { status: "broken", detail, impact: "a run of a minute can write 100 MB", install: "free some space" };
+    return {
+      status: "broken",
+      detail,
+      impact: "a run of a minute can write 100 MB",
+      install: "free some space",
+    };
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }
@@ -240,7 +292,9 @@ async function processStates(install: string): Promise<Found> {
 const gb = (bytes: number): string => (bytes / 2 ** 30).toFixed(1);
 
 function size(): Found {
-  return available(`${availableParallelism()} cores, ${gb(freemem())} of ${gb(totalmem())} GB free`);
+  return available(
+    `${availableParallelism()} cores, ${gb(freemem())} of ${gb(totalmem())} GB free`,
+  );
 }
 
 function root(isRoot: boolean): Found {
@@ -252,18 +306,31 @@ function root(isRoot: boolean): Found {
 function namespaces(obstacle: Obstacle | null): Found {
   if (obstacle === null) return available("every node gets its own network and processes");
   const status = obstacle.fix === null ? "missing" : "broken";
-  return { status, detail: obstacle.why, impact: LINUX_ONLY["network namespaces"], install: describeFix(obstacle) };
+  return {
+    status,
+    detail: obstacle.why,
+    impact: LINUX_ONLY["network namespaces"],
+    install: describeFix(obstacle),
+  };
 }
 
 /** Checks that the clock really changes, because libfaketime can fail silently. */
 async function faketime(install: string): Promise<Found> {
   const impact = LINUX_ONLY.libfaketime;
-  const { status, out } = await runProgram(["faketime", "-f", "@2001-02-03 04:05:06", "date", "+%Y"]);
+  const { status, out } = await runProgram([
+    "faketime",
+    "-f",
+    "@2001-02-03 04:05:06",
+    "date",
+    "+%Y",
+  ]);
   const library = findFaketime();
-  if (status === "ok" && out === "2001" && library !== null)
+  if (status === "ok" && out === "2001" && library !== null) {
     return available(`changes the clock of a process (${library})`);
-  if (status === "ok" && out === "2001")
+  }
+  if (status === "ok" && out === "2001") {
     return { status: "broken", detail: "its library was not found", impact, install };
+  }
   return {
     status: status === "missing" ? "missing" : "broken",
     detail: status === "ok" ? `the clock stayed in ${out}` : out,
@@ -276,7 +343,9 @@ async function faketime(install: string): Promise<Found> {
 async function diskFaults(install: string): Promise<Found> {
   const impact = LINUX_ONLY["disk faults"];
   const detail = explainNoDiskFaults();
-  if (detail !== null && findExecutable("strace") === null) return { status: "missing", detail, impact, install };
+  if (detail !== null && findExecutable("strace") === null) {
+    return { status: "missing", detail, impact, install };
+  }
   if (detail !== null) return { status: "broken", detail, impact, install: null };
   const dir = mkdtempSync(join(tmpdir(), "kvtest-doctor-"));
   writeFileSync(join(dir, "file"), "");
@@ -320,14 +389,18 @@ async function containerImages(install: string): Promise<Found> {
     // Docker needs its daemon. `podman info` would leave a process of podman behind.
     CONTAINER_ENGINES.map(async (engine) => ({
       engine,
-      ...(await runProgram(engine === "docker" ? [engine, "info", "--format", "ok"] : [engine, "--version"])),
+      ...(await runProgram(
+        engine === "docker" ? [engine, "info", "--format", "ok"] : [engine, "--version"],
+      )),
     })),
   );
   const working = engines.find(({ status }) => status === "ok");
   if (working === undefined) {
     const broken = engines.find(({ status }) => status === "broken");
     const detail =
-      broken === undefined ? `no ${formatList(CONTAINER_ENGINES, "or")}` : `${broken.engine}: ${broken.out}`;
+      broken === undefined
+        ? `no ${formatList(CONTAINER_ENGINES, "or")}`
+        : `${broken.engine}: ${broken.out}`;
     return { status: broken === undefined ? "missing" : "broken", detail, impact, install };
   }
   const { status, out } = await runProgram(["unshare", "--map-root-user", "--mount", "true"]);

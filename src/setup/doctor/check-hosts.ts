@@ -7,12 +7,18 @@ import { connectHosts, findOwnAddress, type RemoteHost } from "../../cluster/rem
 import { requireHostNames } from "../../config/placement.js";
 import type { EnvironmentCheck } from "./check-environment.js";
 
-export async function checkHosts(names: string, via: string | undefined): Promise<readonly EnvironmentCheck[]> {
+export async function checkHosts(
+  names: string,
+  via: string | undefined,
+): Promise<readonly EnvironmentCheck[]> {
   const hosts = requireHostNames(names, via);
   return (await Promise.all(hosts.map((name) => checkHost(name, via)))).flat();
 }
 
-async function checkHost(name: string, via: string | undefined): Promise<readonly EnvironmentCheck[]> {
+async function checkHost(
+  name: string,
+  via: string | undefined,
+): Promise<readonly EnvironmentCheck[]> {
   let host: RemoteHost | undefined;
   const connection = await attempt(name, "needed", "no node on this host", async () => {
     [host] = await connectHosts([name], via);

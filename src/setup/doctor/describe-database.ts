@@ -8,11 +8,16 @@ import { readVersion } from "../../cluster/installed-program.js";
 import { readMeta } from "../../option.js";
 import { WORKLOADS } from "../../workload/presets.js";
 
-/** Its version on this machine, its workloads, its promises, its settings, and options that find a violation. */
+/**
+ * Its version on this machine, its workloads, its promises, its settings, and options that find a
+ * violation.
+ */
 export async function describeDatabase(name: string, database: KnownDatabase): Promise<string> {
   const definition = database();
   const settings = listSettings(database);
-  const violations = database.results.flatMap(({ flags, found }) => (found === null ? [] : [`${flags}  ${found}`]));
+  const violations = database.results.flatMap(({ flags, found }) =>
+    found === null ? [] : [`${flags}  ${found}`],
+  );
   const valid = database.results.flatMap(({ flags, found }) => (found === null ? [flags] : []));
   return [
     `${name}  ${await describeVersion(definition)}`,
@@ -35,7 +40,8 @@ async function describeVersion(definition: DatabaseDefinition): Promise<string> 
 /** `name=a|b  what it changes`, the default first. */
 export const listSettings = ({ options }: KnownDatabase): readonly string[] =>
   Object.entries(options).map(
-    ([name, schema]) => `${name}=${readMeta(schema).placeholder?.slice(1, -1)}  ${schema.description}`,
+    ([name, schema]) =>
+      `${name}=${readMeta(schema).placeholder?.slice(1, -1)}  ${schema.description}`,
   );
 
 const listSupported = (definition: DatabaseDefinition): readonly string[] =>
@@ -51,11 +57,18 @@ function describeWorkloads(definition: DatabaseDefinition): string {
     .filter(([, preset]) => preset().methods === undefined && preset().scans !== true)
     .map(([name]) => name);
   if (!basic.every((name) => workloads.includes(name))) return workloads.join(", ");
-  return ["all of registers and transactions", ...workloads.filter((name) => !basic.includes(name))].join(", ");
+  return [
+    "all of registers and transactions",
+    ...workloads.filter((name) => !basic.includes(name)),
+  ].join(", ");
 }
 
 function describePromises({ promises = {}, ...definition }: DatabaseDefinition): string {
-  const { registers = "linearizable", transactions = "strict-serializable", underFaults = true } = promises;
+  const {
+    registers = "linearizable",
+    transactions = "strict-serializable",
+    underFaults = true,
+  } = promises;
   const workloads = listSupported(definition);
   const models = [
     ...(workloads.includes("register") ? [`registers: ${registers ?? "nothing"}`] : []),

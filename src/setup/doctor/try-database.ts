@@ -5,7 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import { inspectCluster, type ReachableCluster } from "../../database/preflight/check-definition.js";
+import {
+  inspectCluster,
+  type ReachableCluster,
+} from "../../database/preflight/check-definition.js";
 import { DefinitionError, type PreflightResult } from "../../database/preflight/preflight.js";
 import { NodeStartError } from "../../cluster/node.js";
 import { OWN_PREFIX } from "../../core/client.js";
@@ -23,7 +26,8 @@ export interface TriedCluster {
 }
 
 /**
- * No process is left when the promise settles. If it rejects, the logs of the nodes stay in a temporary directory.
+ * No process is left when the promise settles. If it rejects, the logs of the nodes stay in a
+ * temporary directory.
  * @throws UsageError if the cluster does not start, or the signal is aborted
  */
 export async function tryDatabase<T>(
@@ -33,20 +37,39 @@ export async function tryDatabase<T>(
 ): Promise<T> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-preflight-"));
   const keyPrefix = OWN_PREFIX + Date.now().toString(36);
-  const context = { test, dir, keyPrefix, journal: NO_UNDO_JOURNAL, needs: NO_NEEDS, recordMessages: false };
+  const context = {
+    test,
+    dir,
+    keyPrefix,
+    journal: NO_UNDO_JOURNAL,
+    needs: NO_NEEDS,
+    recordMessages: false,
+  };
   let count = 0;
   try {
-    const started = await database.start({ ...context, observer: SILENT_OBSERVER, skipsPreflight: true });
+    const started = await database.start({
+      ...context,
+      observer: SILENT_OBSERVER,
+      skipsPreflight: true,
+    });
     // The cluster of a definition has endpoints.
     const cluster = started.cluster as ReachableCluster;
     const { cwd } = (database as DefinedDatabase).chosen;
     const preflight: TriedCluster["preflight"] = async (definition) => {
-      const result = await inspectCluster(cluster, { definition, cwd, keyPrefix: `${keyPrefix}t${count++}`, signal });
+      const result = await inspectCluster(cluster, {
+        definition,
+        cwd,
+        keyPrefix: `${keyPrefix}t${count++}`,
+        signal,
+      });
       const exit = result.exits.find(({ allowed }) => allowed === null);
       if (exit === undefined) return result;
       if (result.mistake !== null) throw new DefinitionError(database.info.name, result.mistake);
       const hint = cluster.explainFiles?.("") ?? [];
-      throw new UsageError(`${exit.node} exited during the preflight (${exit.status}):`, exit.log.concat(hint));
+      throw new UsageError(
+        `${exit.node} exited during the preflight (${exit.status}):`,
+        exit.log.concat(hint),
+      );
     };
     let result: T;
     try {
@@ -63,7 +86,9 @@ export async function tryDatabase<T>(
     if (signal.aborted) throw new UsageError("interrupted", []);
     if (error instanceof UsageError) error.message += `\n  logs of the nodes: ${join(dir, "logs")}`;
     throw error instanceof NodeStartError
-      ? Object.assign(new UsageError(`${database.info.name} does not start:`, [error.message]), { cause: error })
+      ? Object.assign(new UsageError(`${database.info.name} does not start:`, [error.message]), {
+          cause: error,
+        })
       : error;
   }
 }

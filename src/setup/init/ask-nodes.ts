@@ -11,14 +11,18 @@ import {
   DefiniteError,
   type OperationOptions,
 } from "../../database/definition.js";
-import { findEndpoint, listEndpoints, type ReachableCluster } from "../../database/preflight/check-definition.js";
+import {
+  findEndpoint,
+  listEndpoints,
+  type ReachableCluster,
+} from "../../database/preflight/check-definition.js";
 import type { Mistake } from "../../database/preflight/corrections.js";
 import { lacksValue } from "../../database/templates/template-client.js";
 import { FOLLOWER } from "../../database/templates/template.js";
 
 /**
- * refused: the node says that this is not its job. failed: a server error, or silence. behind: it answers a read, but
- * without the value.
+ * refused: the node says that this is not its job. failed: a server error, or silence. behind: it
+ * answers a read, but without the value.
  */
 interface Answer {
   readonly kind: "ok" | "refused" | "failed" | "behind";
@@ -54,13 +58,19 @@ export async function askNodes(
     const signal = AbortSignal.timeout(TIMEOUT_MS);
     try {
       await client.connect?.();
-      const value = await operate(client, { signal, onExchange: (one) => void exchanges.push(one) }, node);
+      const value = await operate(
+        client,
+        { signal, onExchange: (one) => void exchanges.push(one) },
+        node,
+      );
       if (f === "read" && value === null) return { kind: "behind", text: "no value" };
       const { node: last = node } = exchanges.at(-1) ?? {};
       return { kind: "ok", text: last === node ? "" : `redirected to ${last}` };
     } catch (error) {
       const said = signal.aborted ? `no reply within ${TIMEOUT_MS / 1000} s` : errorMessage(error);
-      if (f === "read" && lacksValue(error)) return { kind: "failed", text: shorten(said, TEXT_LENGTH) };
+      if (f === "read" && lacksValue(error)) {
+        return { kind: "failed", text: shorten(said, TEXT_LENGTH) };
+      }
       const isRefusal =
         (error instanceof DefiniteError && error.error !== "unreachable") ||
         (exchanges.at(-1)?.reply?.status ?? 500) < 500 ||
@@ -71,17 +81,26 @@ export async function askNodes(
     }
   };
   const prefix = `${OWN_PREFIX}ask${Date.now().toString(36)}`;
-  const keyOf = (node: string): string => `${prefix}n${cluster.nodes.findIndex(({ name }) => name === node)}`;
-  const askAll = async (f: "read" | "write", operate: Parameters<typeof ask>[2]): Promise<readonly Answer[]> => {
+  const keyOf = (node: string): string =>
+    `${prefix}n${cluster.nodes.findIndex(({ name }) => name === node)}`;
+  const askAll = async (
+    f: "read" | "write",
+    operate: Parameters<typeof ask>[2],
+  ): Promise<readonly Answer[]> => {
     for (const untilMs = performance.now() + RETRY_FOR_MS; ; await sleep(RETRY_FOR_MS / 4)) {
       const answers = await Promise.all(cluster.nodes.map(({ name }) => ask(name, f, operate)));
       const kinds = answers.map(({ kind }) => kind);
-      const isSettled = kinds.includes("ok") && !kinds.includes("failed") && !kinds.includes("behind");
+      const isSettled =
+        kinds.includes("ok") && !kinds.includes("failed") && !kinds.includes("behind");
       if (isSettled || performance.now() > untilMs) return answers;
     }
   };
-  const writes = await askAll("write", (client, options, node) => client.write!(keyOf(node), 1, options));
-  const accepting = cluster.nodes.map(({ name }) => ({ node: name })).filter((_, i) => writes[i]!.kind === "ok");
+  const writes = await askAll("write", (client, options, node) =>
+    client.write!(keyOf(node), 1, options),
+  );
+  const accepting = cluster.nodes
+    .map(({ name }) => ({ node: name }))
+    .filter((_, i) => writes[i]!.kind === "ok");
   const { clientNodes, writeNodes } = definition;
   // A node that clients never write to need not pass its writes on.
   const [writer] = keepNodes(accepting, typeof writeNodes === "object" ? writeNodes : clientNodes);
@@ -90,8 +109,11 @@ export async function askNodes(
   return cluster.nodes.map(({ name }, i) => ({ node: name, write: writes[i]!, read: reads[i]! }));
 }
 
-const listWith = (answers: readonly NodeAnswers[], f: "write" | "read", ...kinds: readonly Answer["kind"][]) =>
-  answers.flatMap((one) => (kinds.includes(one[f].kind) ? one.node : []));
+const listWith = (
+  answers: readonly NodeAnswers[],
+  f: "write" | "read",
+  ...kinds: readonly Answer["kind"][]
+) => answers.flatMap((one) => (kinds.includes(one[f].kind) ? one.node : []));
 
 /** `nodes`: absent if all. */
 const keepNodes = <T extends { readonly node: string }>(
@@ -99,7 +121,10 @@ const keepNodes = <T extends { readonly node: string }>(
   nodes: ServingNodes["clientNodes"],
 ): readonly T[] => answers.filter(({ node }) => typeof nodes !== "object" || nodes.includes(node));
 
-/** Leaves out the nodes that refuse, and keeps those that fail, so that runs judge them. What is `chosen` stays. */
+/**
+ * Leaves out the nodes that refuse, and keeps those that fail, so that runs judge them. What is
+ * `chosen` stays.
+ */
 export function chooseNodes(answers: readonly NodeAnswers[], chosen: ServingNodes): ServingNodes {
   const asked = keepNodes(answers, chosen.clientNodes);
   const readers = listWith(asked, "read", "ok", "failed", "behind");
@@ -111,11 +136,15 @@ export function chooseNodes(answers: readonly NodeAnswers[], chosen: ServingNode
   const hasFailed = clientNodes !== "leader" && listWith(clients, "write", "failed").length > 0;
   const hasFollowers = clientNodes === "leader" || listWith(clients, "write", "refused").length > 0;
   const leaderIfAny = hasFollowers ? "leader" : undefined;
-  const { writeNodes = hasFailed ? listWith(clients, "write", "ok", "failed") : leaderIfAny } = chosen;
+  const { writeNodes = hasFailed ? listWith(clients, "write", "ok", "failed") : leaderIfAny } =
+    chosen;
   return { ...(clientNodes && { clientNodes }), ...(writeNodes && { writeNodes }) };
 }
 
-/** Only the user knows whether nodes that fail are meant to serve clients. Null: none fails, or the user has `chosen`. */
+/**
+ * Only the user knows whether nodes that fail are meant to serve clients. Null: none fails, or the
+ * user has `chosen`.
+ */
 export function findOpenRole(
   answers: readonly NodeAnswers[],
   nodes: ServingNodes,
@@ -135,7 +164,10 @@ export function findOpenRole(
 }
 
 /** A line for each node, and what follows from the answers for a definition. */
-export function describeAnswers(answers: readonly NodeAnswers[], definition: DatabaseDefinition): readonly string[] {
+export function describeAnswers(
+  answers: readonly NodeAnswers[],
+  definition: DatabaseDefinition,
+): readonly string[] {
   const { clientNodes, writeNodes = clientNodes } = definition;
   const describe = ({ kind, text }: Answer): string => (text === "" ? kind : `${kind}: ${text}`);
   const rows = answers.map(({ node, write, read }) => [node, describe(write), describe(read)]);
@@ -147,14 +179,17 @@ export function describeAnswers(answers: readonly NodeAnswers[], definition: Dat
     ] as const
   ).flatMap(([f, kind, text]) => {
     const nodes =
-      clientNodes === "leader" ? [] : listWith(keepNodes(answers, f === "read" ? clientNodes : writeNodes), f, kind);
+      clientNodes === "leader"
+        ? []
+        : listWith(keepNodes(answers, f === "read" ? clientNodes : writeNodes), f, kind);
     return nodes.length === 0 ? [] : `FINDING: ${text} ${nodes.join(", ")}`;
   });
   const format = (nodes: ServingNodes["clientNodes"]): string => {
     if (nodes === undefined) return "every node";
     return nodes === "leader" ? "the current leader" : nodes.join(", ");
   };
-  const isPartial = clientNodes === "leader" || keepNodes(answers, clientNodes).length < answers.length;
+  const isPartial =
+    clientNodes === "leader" || keepNodes(answers, clientNodes).length < answers.length;
   return [
     ...formatTable([["node", "write", "read"], ...rows]),
     ...findings,

@@ -33,15 +33,22 @@ const READERS: readonly (readonly [RegExp, (lines: Pasted<string>) => PastedTemp
   [/^(?:nc|ncat|netcat|telnet)$/, readNetcat],
 ];
 
-/** The lines are examples with the same key, or contain {key}, {value}, {from} and {to}. @throws UsageError */
+/**
+ * The lines are examples with the same key, or contain {key}, {value}, {from} and {to}.
+ * @throws UsageError
+ */
 export function readCommands(lines: Pasted<string>): PastedTemplates {
   const readers = mapPasted(lines, (line, f) => {
     const words = splitWords(`--${f}`, line);
-    const program = /^(?:echo|printf)$/.test(words[0] ?? "") ? words[words.indexOf("|") + 1] : words[0];
+    const program = /^(?:echo|printf)$/.test(words[0] ?? "")
+      ? words[words.indexOf("|") + 1]
+      : words[0];
     return READERS.find(([name]) => name.test(basename(program ?? "")))?.[1] ?? readShell;
   });
   mapPasted(readers, (reader, f) => {
-    if (reader !== readers.write) throw refuse(f, lines[f]!, "expected the same kind of command as for --write");
+    if (reader !== readers.write) {
+      throw refuse(f, lines[f]!, "expected the same kind of command as for --write");
+    }
   });
   return readers.write(lines);
 }
@@ -73,21 +80,35 @@ const GRPCURL_TEXTS = [
 function parseGrpcurl(f: Operation, line: string) {
   const args = listArguments(f, line).map((word) => word.replace(/^-(?=[a-z])/i, "--"));
   const options = Object.fromEntries(GRPCURL_TEXTS.map((name) => [name, TEXTS]));
-  const { values, positionals } = parseArgs({ args, options, strict: false, allowPositionals: true });
+  const { values, positionals } = parseArgs({
+    args,
+    options,
+    strict: false,
+    allowPositionals: true,
+  });
   const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
   const [address = "", symbol = ""] = positionals;
   const method = /^([\w.]+)[./](\w+)$/.exec(symbol)?.slice(1).join("/");
   const body = all("d").at(-1) ?? "{}";
-  if (method === undefined || values["plaintext"] === undefined || !isJsonTemplate(body))
-    throw refuse(f, line, `expected a call without TLS and with JSON after -d, such as ${GRPCURL_EXAMPLE}`);
-  if (all("protoset").length > 0) throw refuse(f, line, "expected -proto or reflection instead of -protoset");
+  if (method === undefined || values["plaintext"] === undefined || !isJsonTemplate(body)) {
+    throw refuse(
+      f,
+      line,
+      `expected a call without TLS and with JSON after -d, such as ${GRPCURL_EXAMPLE}`,
+    );
+  }
+  if (all("protoset").length > 0) {
+    throw refuse(f, line, "expected -proto or reflection instead of -protoset");
+  }
   const headers = Object.fromEntries([...all("H"), ...all("rpc-header")].map(parseHeader));
   return { method, port: Number(/:(\d+)$/.exec(address)?.[1] ?? 0), path: "", headers, body, all };
 }
 
 function readGrpcurl(lines: Pasted<string>): PastedTemplates {
   const calls = Object.values(mapPasted(lines, (line, f) => parseGrpcurl(f, line)));
-  const collect = (flag: string): readonly string[] => [...new Set(calls.flatMap(({ all }) => all(flag)))];
+  const collect = (flag: string): readonly string[] => [
+    ...new Set(calls.flatMap(({ all }) => all(flag))),
+  ];
   const proto = collect("proto");
   const importPaths = collect("import-path");
   const requests = markRequests(lines, parseGrpcurl);
@@ -111,35 +132,47 @@ function readRedisCli(lines: Pasted<string>): PastedTemplates {
       const flag = words.shift()!;
       if (flag === "-p") port = Number(words.shift());
       else if (flag === "-h") words.shift();
-      else if (!["-c", "-2", "-e", "--raw", "--no-raw"].includes(flag))
+      else if (!["-c", "-2", "-e", "--raw", "--no-raw"].includes(flag)) {
         throw refuse(
           f,
           line,
           `expected no option but -h, -p and -c, found ${flag}; a password goes into REDISCLI_AUTH`,
         );
+      }
     }
-    if (words.length === 0) throw refuse(f, line, "expected a command, such as redis-cli -p 6379 GET foo");
-    return { port, text: words.map((word) => (/^[\w{}:.-]+$/.test(word) ? word : quote(word))).join(" ") };
+    if (words.length === 0) {
+      throw refuse(f, line, "expected a command, such as redis-cli -p 6379 GET foo");
+    }
+    return {
+      port,
+      text: words.map((word) => (/^[\w{}:.-]+$/.test(word) ? word : quote(word))).join(" "),
+    };
   });
   const texts = markWords(
     lines,
     mapPasted(parsed, ({ text }) => text),
   );
-  return { templates: { redis: mapPasted(texts, (send) => ({ send })) }, port: parsed.write.port || null };
+  return {
+    templates: { redis: mapPasted(texts, (send) => ({ send })) },
+    port: parsed.write.port || null,
+  };
 }
 
 function parseNetcat(f: Operation, line: string): CurlRequest {
   const args = listArguments(f, line);
   const words = args.filter((word) => !/^-[neE]+$/.test(word));
   const isFormat = words.length > 1 && words[0]!.includes("%s");
-  const text = isFormat ? words[0]!.replaceAll("%s", () => words.splice(1, 1).join()) : words.join(" ");
+  const text = isFormat
+    ? words[0]!.replaceAll("%s", () => words.splice(1, 1).join())
+    : words.join(" ");
   const body = text
     .replaceAll("\\r", "\r")
     .replaceAll("\\n", "\n")
     .replace(/(?<!\r)\n$/, "");
   const receiver = /\|\s*\S*(?:nc|ncat|netcat|telnet)\s([^|]*)/.exec(line)?.[1];
-  if (receiver === undefined || body === "" || /(?:^|\s)-\w*[uU]/.test(receiver))
+  if (receiver === undefined || body === "" || /(?:^|\s)-\w*[uU]/.test(receiver)) {
     throw refuse(f, line, 'expected a line over TCP, such as echo "GET foo" | nc localhost 7000');
+  }
   const port = Number(/(?:^|\s)(\d{2,5})(?:\s+-.*)?\s*$/.exec(receiver)?.[1] ?? 0);
   const needsReturn = /(?:^|\s)-C\b/.test(receiver) && !body.endsWith("\n");
   return { method: "", port, path: "", headers: {}, body: needsReturn ? `${body}\r\n` : body };
@@ -150,14 +183,19 @@ function readNetcat(lines: Pasted<string>): PastedTemplates {
   const isJson = isJsonTemplate(parsed.write.body);
   const bodies = mapPasted(isJson ? markRequests(lines, parseNetcat) : parsed, ({ body }) => body);
   const texts = isJson ? bodies : markWords(lines, bodies);
-  return { templates: { tcp: mapPasted(texts, (send) => ({ send })) }, port: parsed.write.port || null };
+  return {
+    templates: { tcp: mapPasted(texts, (send) => ({ send })) },
+    port: parsed.write.port || null,
+  };
 }
 
 const LOCAL = String.raw`(?:localhost|127\.0\.0\.1|0\.0\.0\.0)`;
 /** A port after a local host or a flag. */
 const PORT = new RegExp(String.raw`(?<=${LOCAL}[: ]|[ =]:|(?:\s-p|port)[ =])\d{2,5}\b`, "gi");
 
-/** One address is that of the node of each client. Several are those of all nodes, in their order. */
+/**
+ * One address is that of the node of each client. Several are those of all nodes, in their order.
+ */
 function markAddresses(line: string): string {
   const marked = line
     .replace(/^\s*\$ /, "")
@@ -168,7 +206,10 @@ function markAddresses(line: string): string {
     .replaceAll(/\{host\}:\{port\}(?: +\{host\}:\{port\})+/g, "{nodes...}");
   if (line.includes("{port}") || marked.split("{port}").length <= 2) return marked;
   const counts = { host: 0, port: 0 };
-  return marked.replaceAll(/\{(host|port)\}/g, (_, name: keyof typeof counts) => `{n${++counts[name]}.${name}}`);
+  return marked.replaceAll(
+    /\{(host|port)\}/g,
+    (_, name: keyof typeof counts) => `{n${++counts[name]}.${name}}`,
+  );
 }
 
 function readShell(lines: Pasted<string>): PastedTemplates {
@@ -178,12 +219,16 @@ function readShell(lines: Pasted<string>): PastedTemplates {
 }
 
 /**
- * What may be a key or a value: no flag, name of a parameter, placeholder or length of the next word.
- * `hasPhrases`: words in quotes count as one.
+ * What may be a key or a value: no flag, name of a parameter, placeholder or length of the next
+ * word. `hasPhrases`: words in quotes count as one.
  */
 function findWords(text: string, hasPhrases: boolean) {
   const phrase = hasPhrases ? `${PHRASE.source}|` : "";
-  return [...text.matchAll(new RegExp(String.raw`\{[\w.-]+\}|\\\w|(?<=\s)--?[\w-]+|[\w.-]+=|${phrase}[\w.-]+`, "g"))]
+  return [
+    ...text.matchAll(
+      new RegExp(String.raw`\{[\w.-]+\}|\\\w|(?<=\s)--?[\w-]+|[\w.-]+=|${phrase}[\w.-]+`, "g"),
+    ),
+  ]
     .map(({ 0: word, index }) => ({ word, index }))
     .filter(({ word }) => !/^[-\\]|=$|^\{(?!(?:key|value|from|to)\})/.test(word))
     .filter(({ word }, i, all) => word !== String(all[i + 1]?.word.length));
@@ -194,13 +239,18 @@ const PHRASE = /(?<=\s')\w[\w ]*(?=')/g;
 /** The key is the word that the write shares with the read, and the value is the word after it. */
 function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string> {
   // Quotes that only the read has enclose its whole request, as in echo 'GET foo' | client.
-  const hasPhrases = (texts.read.match(PHRASE) ?? []).every((phrase) => texts.write.includes(phrase));
+  const hasPhrases = (texts.read.match(PHRASE) ?? []).every((phrase) =>
+    texts.write.includes(phrase),
+  );
   const listWords = (text: string) => findWords(text, hasPhrases);
   const inRead = new Set(listWords(texts.read).map(({ word }) => word));
   const inWrite = listWords(texts.write).map(({ word }) => word);
-  // The first word that differs is the name of the operation, unless that is a flag and only the value differs.
+  // The first word that differs is the name of the operation, unless that is a flag and only the
+  // value differs.
   const start = inWrite.slice(0, -1).findIndex((word) => !inRead.has(word));
-  const at = inWrite.findIndex((word, i) => i > start && !inRead.has(word) && inRead.has(inWrite[i - 1]!));
+  const at = inWrite.findIndex(
+    (word, i) => i > start && !inRead.has(word) && inRead.has(inWrite[i - 1]!),
+  );
   const key = inWrite[at - 1];
   const value = inWrite[at];
   return mapPasted(texts, (given, f) => {
@@ -210,7 +260,9 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
       choose: (words: ReturnType<typeof listWords>) => { word: string; index: number } | undefined,
     ): void => {
       if (text.includes(`{${name}}`)) return;
-      const found = choose(listWords(text).filter(({ index }) => name === "key" || index > text.indexOf("{key}")));
+      const found = choose(
+        listWords(text).filter(({ index }) => name === "key" || index > text.indexOf("{key}")),
+      );
       if (found === undefined) throw new UnclearRequest(f, lines[f]!, name);
       const length = new RegExp(String.raw`\b${found.word.length}(?=[\s:]+$)`);
       text = `${text.slice(0, found.index).replace(length, `{${name}Length}`)}{${name}}${text.slice(found.index + found.word.length)}`;

@@ -1,4 +1,7 @@
-/** Turns pasted `curl` lines into request templates, and finds the key and the values in any request with JSON. */
+/**
+ * Turns pasted `curl` lines into request templates, and finds the key and the values in any request
+ * with JSON.
+ */
 
 import { parseArgs } from "node:util";
 import { split } from "shlex";
@@ -59,22 +62,37 @@ const CURL_OPTIONS = {
 } as const;
 
 /** Of `Name: value`. */
-export const parseHeader = (header: string) => /^([^:]*):?\s*(.*)$/.exec(header)!.slice(1) as [string, string];
+export const parseHeader = (header: string) =>
+  /^([^:]*):?\s*(.*)$/.exec(header)!.slice(1) as [string, string];
 
 function parseCurl(f: Operation, line: string): CurlRequest {
   const words = splitWords(`--${f}`, line);
   const args = words.slice(1, words.includes("|") ? words.indexOf("|") : undefined);
-  const { values, positionals } = parseArgs({ args, options: CURL_OPTIONS, strict: false, allowPositionals: true });
+  const { values, positionals } = parseArgs({
+    args,
+    options: CURL_OPTIONS,
+    strict: false,
+    allowPositionals: true,
+  });
   const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
-  const url = /^(?:http:\/\/)?[^/?:]+(?::(\d+|\{port\}))?([/?].*)?$/.exec([...all("url"), ...positionals][0] ?? "");
-  if (!/^curl(?:\.exe)?$/.test(words[0] ?? "") || url === null)
+  const url = /^(?:http:\/\/)?[^/?:]+(?::(\d+|\{port\}))?([/?].*)?$/.exec(
+    [...all("url"), ...positionals][0] ?? "",
+  );
+  if (!/^curl(?:\.exe)?$/.test(words[0] ?? "") || url === null) {
     throw refuse(f, line, `expected a request over plain HTTP, such as ${EXAMPLES[f]}`);
+  }
   const data = DATA.flatMap(all).join("&");
-  if (data.startsWith("@") || all("form").length > 0) throw refuse(f, line, "expected the body as text after -d");
+  if (data.startsWith("@") || all("form").length > 0) {
+    throw refuse(f, line, "expected the body as text after -d");
+  }
   const headers = [
     ...all("header").map(parseHeader),
-    ...all("user").map((user) => ["Authorization", `Basic ${Buffer.from(user).toString("base64")}`] as const),
-  ].filter(([name, value]) => !/^content-(?:length:|type:application\/json$)/i.test(`${name}:${value}`));
+    ...all("user").map(
+      (user) => ["Authorization", `Basic ${Buffer.from(user).toString("base64")}`] as const,
+    ),
+  ].filter(
+    ([name, value]) => !/^content-(?:length:|type:application\/json$)/i.test(`${name}:${value}`),
+  );
   const path = (url[2] ?? "/").replace(/^\?/, "/?");
   const isQuery = values["get"] === true && data !== "";
   return {
@@ -95,14 +113,20 @@ interface Slot {
 
 /** Replaces the slots for which `replace` returns a placeholder. */
 function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null): CurlRequest {
-  const at = (place: Slot["place"], name: string, text: string): string => replace({ place, name, text }) ?? text;
+  const at = (place: Slot["place"], name: string, text: string): string =>
+    replace({ place, name, text }) ?? text;
   const mapParameters = (query: string): string =>
-    query.replace(/([^&=]+)=([^&]*)/g, (_, name: string, text: string) => `${name}=${at("parameter", name, text)}`);
+    query.replace(
+      /([^&=]+)=([^&]*)/g,
+      (_, name: string, text: string) => `${name}=${at("parameter", name, text)}`,
+    );
   const mapJson = (json: Json, name: string): string => {
     if (Array.isArray(json)) return `[${json.map((item: Json) => mapJson(item, name)).join()}]`;
     if (
       isObject(json) &&
-      (name === "" || !VALUE_NAME.test(name) || Object.keys(json).some((one) => VALUE_NAME.test(one)))
+      (name === "" ||
+        !VALUE_NAME.test(name) ||
+        Object.keys(json).some((one) => VALUE_NAME.test(one)))
     ) {
       const members = Object.entries(json).map(
         ([one, value]) => `${JSON.stringify(at("name", "", one))}:${mapJson(value, one)}`,
@@ -116,7 +140,9 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
   const path =
     segments.replace(/[^/]+/g, (text) => at("segment", "", text)) +
     (query === undefined ? "" : `?${mapParameters(query)}`);
-  const headers = Object.entries(request.headers).map(([name, text]) => [name, at("header", name, text)] as const);
+  const headers = Object.entries(request.headers).map(
+    ([name, text]) => [name, at("header", name, text)] as const,
+  );
   // The result of JSON.parse.
   const json = parseJson(request.body) as Json | undefined;
   const mapText = (text: string): string =>
@@ -147,8 +173,10 @@ const has = ({ path, headers, body }: CurlRequest, placeholder: string): boolean
   JSON.stringify([path, headers, body]).includes(placeholder);
 
 /** The last slot that passes the first test that any does; -1: none. */
-const findSlot = (slots: readonly Slot[], tests: readonly ((slot: Slot, index: number) => boolean)[]): number =>
-  tests.map((test) => slots.findLastIndex(test)).find((index) => index >= 0) ?? -1;
+const findSlot = (
+  slots: readonly Slot[],
+  tests: readonly ((slot: Slot, index: number) => boolean)[],
+): number => tests.map((test) => slots.findLastIndex(test)).find((index) => index >= 0) ?? -1;
 
 const isNamedKey = ({ name }: Slot): boolean => /^(?:x-)?key$/i.test(name);
 /** One whose text could be a key. */
@@ -161,7 +189,10 @@ export type Pasted<Request> = { readonly [f in "read" | "write"]: Request } & {
   readonly [f in "delete" | "cas"]?: Request;
 };
 
-export const mapPasted = <From, To>(all: Pasted<From>, change: (one: From, f: Operation) => To): Pasted<To> => ({
+export const mapPasted = <From, To>(
+  all: Pasted<From>,
+  change: (one: From, f: Operation) => To,
+): Pasted<To> => ({
   read: change(all.read, "read"),
   write: change(all.write, "write"),
   ...(all.delete !== undefined && { delete: change(all.delete, "delete") }),
@@ -176,7 +207,11 @@ export class UnclearRequest extends UsageError {
 
   constructor(operation: Operation, line: string, part: string) {
     super("invalid options:", [
-      invalidValue(`--${operation}`, line, `cannot tell which part is the ${part}: write {${part}} there`),
+      invalidValue(
+        `--${operation}`,
+        line,
+        `cannot tell which part is the ${part}: write {${part}} there`,
+      ),
     ]);
     this.operation = operation;
     this.line = line;
@@ -185,7 +220,8 @@ export class UnclearRequest extends UsageError {
 }
 
 /**
- * The lines are examples with some key and value, or contain {key}, {value}, {from} and {to}. `port`: that of the write.
+ * The lines are examples with some key and value, or contain {key}, {value}, {from} and {to}.
+ * `port`: that of the write.
  * @throws UsageError if a line is no HTTP request, or its key or value cannot be found
  */
 export function readCurlLines(
@@ -219,52 +255,77 @@ export function markRequests(
   };
   const readSlots = listSlots(read);
   const writeSlots = listSlots(write);
-  const findInWrite = ({ text }: Slot): readonly Slot[] => writeSlots.filter((slot) => slot.text === text);
+  const findInWrite = ({ text }: Slot): readonly Slot[] =>
+    writeSlots.filter((slot) => slot.text === text);
   const readKey = findSlot(readSlots, [
     isNamedKey,
-    // An option has the same name in both requests. So a text that they have under different names is the key.
-    (slot) =>
-      isField(slot) && findInWrite(slot).length > 0 && findInWrite(slot).every(({ name }) => name !== slot.name),
-    ({ name }) => KEY_NAME.test(name),
-    ({ place }) => place === "body",
-    (slot) => slot === readSlots.findLast(isSegment) && findInWrite(slot).length > 0 && read.method === "GET",
+    // An option has the same name in both requests. So a text that they have under different names
+    // is the key.
     (slot) =>
       isField(slot) &&
       findInWrite(slot).length > 0 &&
-      readSlots.filter((one) => isField(one) && findInWrite(one).length > 0).every((one) => one === slot),
+      findInWrite(slot).every(({ name }) => name !== slot.name),
+    ({ name }) => KEY_NAME.test(name),
+    ({ place }) => place === "body",
+    (slot) =>
+      slot === readSlots.findLast(isSegment) &&
+      findInWrite(slot).length > 0 &&
+      read.method === "GET",
+    (slot) =>
+      isField(slot) &&
+      findInWrite(slot).length > 0 &&
+      readSlots
+        .filter((one) => isField(one) && findInWrite(one).length > 0)
+        .every((one) => one === slot),
     isSegment,
   ]);
   const example = readSlots[readKey]?.text;
-  // The write names its key, and the read has neither that nor a place for another one. So it returns all keys.
+  // The write names its key, and the read has neither that nor a place for another one. So it
+  // returns all keys.
   const named = writeSlots.find(isNamedKey)?.text;
-  const hasPlace = !readSlots.every(isSegment) || (readSlots.length > 1 && findInWrite(readSlots.at(-1)!).length === 0);
+  const hasPlace =
+    !readSlots.every(isSegment) ||
+    (readSlots.length > 1 && findInWrite(readSlots.at(-1)!).length === 0);
   const readsAll =
-    read.path !== "" && named !== undefined && !hasPlace && readSlots.every(({ text }) => text !== named);
+    read.path !== "" &&
+    named !== undefined &&
+    !hasPlace &&
+    readSlots.every(({ text }) => text !== named);
   if (!readsAll) read = mark("read", read, readKey, "key");
   const writeKey = findSlot(writeSlots, [
     isNamedKey,
     ({ text, name }) => text === example && !VALUE_NAME.test(name),
     ({ name }) => KEY_NAME.test(name),
     ({ place, text }) =>
-      place === "name" && !VALUE_NAME.test(text) && writeSlots.filter((slot) => slot.place === "name").length === 1,
+      place === "name" &&
+      !VALUE_NAME.test(text) &&
+      writeSlots.filter((slot) => slot.place === "name").length === 1,
     isSegment,
   ]);
   write = mark("write", write, writeKey, "key");
   const slots = listSlots(write);
   const isFree = ({ text }: Slot): boolean => !text.includes("{key}");
-  const inBody = slots.filter((slot) => isFree(slot) && (slot.place === "member" || slot.place === "body"));
+  const inBody = slots.filter(
+    (slot) => isFree(slot) && (slot.place === "member" || slot.place === "body"),
+  );
   const onlyInWrite = inBody.filter(({ name }) => readSlots.every((slot) => slot.name !== name));
   const value = findSlot(slots, [
     (slot) => isFree(slot) && /^val(?:ue)?$/i.test(slot.name),
     (slot) => isFree(slot) && VALUE_NAME.test(slot.name),
     (slot) => inBody.length === 1 && slot === inBody[0],
     (slot) => onlyInWrite.length === 1 && slot === onlyInWrite[0],
-    (slot, index) => write.body === "" && isFree(slot) && index === writeKey + 1 && slot.place !== "header",
+    (slot, index) =>
+      write.body === "" && isFree(slot) && index === writeKey + 1 && slot.place !== "header",
   ]);
   write = mark("write", write, value, "value");
   const readOther = (f: "delete" | "cas", line: string): CurlRequest => {
     const tests = {
-      key: [isNamedKey, ({ text }: Slot) => text === example, ({ name }: Slot) => KEY_NAME.test(name), isSegment],
+      key: [
+        isNamedKey,
+        ({ text }: Slot) => text === example,
+        ({ name }: Slot) => KEY_NAME.test(name),
+        isSegment,
+      ],
       ...(f === "cas" && {
         from: [({ name }: Slot) => FROM_NAME.test(name)],
         to: [({ name }: Slot) => TO_NAME.test(name), ({ name }: Slot) => VALUE_NAME.test(name)],
@@ -285,7 +346,10 @@ export function markRequests(
   });
 }
 
-const toTemplate = ({ method, path, headers, body }: CurlRequest, usualMethod: string): HttpRequest => ({
+const toTemplate = (
+  { method, path, headers, body }: CurlRequest,
+  usualMethod: string,
+): HttpRequest => ({
   ...(method !== usualMethod && { method }),
   path,
   ...(Object.keys(headers).length > 0 && { headers }),

@@ -1,4 +1,6 @@
-/** The part of a definition that follows from the user's answers, before the store has been started. */
+/**
+ * The part of a definition that follows from the user's answers, before the store has been started.
+ */
 
 import { resolve } from "node:path";
 import { invalidValue } from "../../../checker/base/text.js";
@@ -41,16 +43,23 @@ export const EXPECTATIONS = {
   converges: "only that the replicas agree in the end and lose no acknowledged write",
 } as const;
 
-export const usesPeers = (command: string): boolean => /\{(?:peers|nodes)(?:\.\.\.)?\}/.test(command);
+export const usesPeers = (command: string): boolean =>
+  /\{(?:peers|nodes)(?:\.\.\.)?\}/.test(command);
 
 const refuse = (flag: string, value: string, why: string): UsageError =>
   new UsageError("invalid options:", [invalidValue(flag, value, why)]);
 
 /** `port`: that of the pasted write, if there is one. @throws UsageError */
-export function draftDefinition(name: string, dir: string, answers: Answers, port: number | null): DatabaseDefinition {
+export function draftDefinition(
+  name: string,
+  dir: string,
+  answers: Answers,
+  port: number | null,
+): DatabaseDefinition {
   const { compose, afterStart, writable, shared, expect = "linearizable" } = answers;
   const problems: string[] = [];
-  // `promises` names one model. Anything else that `kvtest run` takes becomes the default of its runs.
+  // `promises` names one model. Anything else that `kvtest run` takes becomes the default of its
+  // runs.
   const isModel = parseConsistencyName(expect).kind !== "problem";
   readExpected(expect, false, problems);
   const readyWithinMs = parseValue(
@@ -80,7 +89,9 @@ function draftServices(
   dir: string,
   port: number | null,
 ): Partial<DatabaseDefinition> {
-  const services = listServices(resolve(dir, file)).filter(({ role }) => role === "replica" || role === "router");
+  const services = listServices(resolve(dir, file)).filter(
+    ({ role }) => role === "replica" || role === "router",
+  );
   return {
     compose: programs === undefined ? file : { file, programs },
     ...(port !== null && services.every((service) => service.port === null) && { port }),
@@ -93,19 +104,27 @@ function draftCommands(
 ): Partial<DatabaseDefinition> {
   const fixedPorts = fixed?.split(",").map(Number) ?? [];
   const nodes = count ?? String(fixedPorts.length || 3);
-  if (fixed !== undefined && (!/^\d+(?:,\d+)*$/.test(fixed) || String(fixedPorts.length) !== nodes))
+  if (
+    fixed !== undefined &&
+    (!/^\d+(?:,\d+)*$/.test(fixed) || String(fixedPorts.length) !== nodes)
+  ) {
     throw refuse("--ports", fixed, "expected a port for each node, such as 5001,5002,5003");
-  if (!/^[1-9]\d*$/.test(nodes) || Number(nodes) > NODES_MAX)
+  }
+  if (!/^[1-9]\d*$/.test(nodes) || Number(nodes) > NODES_MAX) {
     throw refuse("--nodes", nodes, `expected an integer from 1 to ${NODES_MAX}`);
+  }
   const all = [start, first, router, afterStart, peer].join(" ");
-  if (peer !== undefined && !usesPeers(all)) throw refuse("--peer", peer, "the command has no {peers} or {nodes}");
+  if (peer !== undefined && !usesPeers(all)) {
+    throw refuse("--peer", peer, "the command has no {peers} or {nodes}");
+  }
   const ports = [...new Set([...all.matchAll(/\bports\.([\w-]+)\}/g)].map(([, one]) => one!))];
   // As separate arguments, "--peer {host}" is two of them.
   const peerWords = peer !== undefined && all.includes("...}") ? splitWords("--peer", peer) : [];
   const names = nameNodes(Number(nodes));
   const describe = (index: number): NodeDefinition => ({
     ...(fixed !== undefined && { port: fixedPorts[index]! }),
-    ...(first !== undefined && (index === 0 ? { start: parseCommand("--first", first) } : { after: ["n1"] })),
+    ...(first !== undefined &&
+      (index === 0 ? { start: parseCommand("--first", first) } : { after: ["n1"] })),
   });
   const routers: Record<string, NodeDefinition> =
     router === undefined
@@ -147,18 +166,29 @@ export function adoptPorts(
   for (const [name, { open: ports, expected }] of Object.entries(seen)) {
     const isWrong = ports.length > 0 && !ports.includes(expected);
     const port = ports.find((one) => one === pasted) ?? ports[position] ?? ports[0];
-    if (isWrong || draft.compose === undefined) nodes[name] = { ...nodes[name], ...(isWrong && { port }) };
+    if (isWrong || draft.compose === undefined) {
+      nodes[name] = { ...nodes[name], ...(isWrong && { port }) };
+    }
     hasChanged ||= isWrong;
   }
   return hasChanged ? { ...draft, nodes } : null;
 }
 
-/** Assignments before the program become its environment. A line with operators or variables runs in a shell. */
+/**
+ * Assignments before the program become its environment. A line with operators or variables runs in
+ * a shell.
+ */
 function parseCommand(flag: string, line: string): LaunchCommand {
-  if (/[;&|<>`$]/.test(line.replaceAll(/'[^']*'|"[^"$`]*"/g, ""))) return { command: "sh", args: ["-c", line] };
+  if (/[;&|<>`$]/.test(line.replaceAll(/'[^']*'|"[^"$`]*"/g, ""))) {
+    return { command: "sh", args: ["-c", line] };
+  }
   const words = splitWords(flag, line);
   const at = words.findIndex((word) => !/^\w+=/.test(word));
   if (at < 0) throw refuse(flag, line, "expected a program with its arguments");
   const env = words.slice(0, at).map((word) => word.split(/=(.*)/, 2) as [string, string]);
-  return { command: words[at]!, args: words.slice(at + 1), ...(env.length > 0 && { env: Object.fromEntries(env) }) };
+  return {
+    command: words[at]!,
+    args: words.slice(at + 1),
+    ...(env.length > 0 && { env: Object.fromEntries(env) }),
+  };
 }

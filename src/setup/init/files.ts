@@ -34,17 +34,23 @@ const ABOUT_TRIALS = `# Without a list of tests, \`npx kvtest ci\` runs all tria
 /** A comment above each field of a definition, in the order of the file. */
 const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   name: "",
-  compose: "Its services are the nodes. Its variables are settings: npx kvtest sweep --set NAME=1..3",
-  start: "Runs once for each node. {data} survives restarts; the output is in logs/ of the run directory.",
+  compose:
+    "Its services are the nodes. Its variables are settings: npx kvtest sweep --set NAME=1..3",
+  start:
+    "Runs once for each node. {data} survives restarts; the output is in logs/ of the run directory.",
   port: "",
   ports: "",
   nodes: "",
   readyWithinMs: "",
   writable: "Each node gets a private copy of these folders.",
-  shared: "All nodes get the same copy of these folders. No partition cuts what they exchange there.",
+  shared:
+    "All nodes get the same copy of these folders. No partition cuts what they exchange there.",
   afterStart: "Follows every start of a node, and is repeated until it succeeds.",
   ...Object.fromEntries(
-    PROTOCOL_NAMES.map((name) => [name, "A write without a successful reply is unknown: it may have taken effect."]),
+    PROTOCOL_NAMES.map((name) => [
+      name,
+      "A write without a successful reply is unknown: it may have taken effect.",
+    ]),
   ),
   clientNodes: "The nodes that answer reads. leader: clients read only at the current leader.",
   writeNodes: "The nodes that get the writes. leader: those that accept them at the time.",
@@ -65,7 +71,9 @@ function formatFlow(value: unknown): string {
       if (String(scalar.value).includes("\n")) scalar.type = "QUOTE_DOUBLE";
     },
   });
-  return document.toString({ collectionStyle: "flow", lineWidth: 0, doubleQuotedAsJSON: true }).trim();
+  return document
+    .toString({ collectionStyle: "flow", lineWidth: 0, doubleQuotedAsJSON: true })
+    .trim();
 }
 
 const ABSENT_OR_FAILED =
@@ -94,7 +102,12 @@ function formatField(field: string, value: unknown, comment: Comment): readonly 
 export const OPEN = "CHANGE";
 
 /** What is open, and how to settle it. */
-export const describeOpen = ({ problem, evidence = [], hint, advice }: Mistake): readonly string[] =>
+export const describeOpen = ({
+  problem,
+  evidence = [],
+  hint,
+  advice,
+}: Mistake): readonly string[] =>
   [problem, ...evidence.map((line) => `  ${line}`), hint ?? [], advice ?? []]
     .flat()
     .map((line) => escapeInvisible(hideSecrets(line)));
@@ -109,9 +122,13 @@ interface SuiteFacts {
 }
 
 /** The suite of a user's store. */
-export function formatOwnSuite(learned: DatabaseDefinition, { nodes, slowestMs, open = null }: SuiteFacts): string {
+export function formatOwnSuite(
+  learned: DatabaseDefinition,
+  { nodes, slowestMs, open = null }: SuiteFacts,
+): string {
   // A problem that belongs to no field is one of the nodes.
-  const openPath = open?.field.slice(0, 2).join() || (learned.compose === undefined ? "start" : "compose");
+  const openPath =
+    open?.field.slice(0, 2).join() || (learned.compose === undefined ? "start" : "compose");
   const mark: Comment = (...path) =>
     open !== null && path.join() === openPath ? `${OPEN}: ${describeOpen(open).join("\n")}` : "";
   const definition = {
@@ -129,7 +146,11 @@ export function formatOwnSuite(learned: DatabaseDefinition, { nodes, slowestMs, 
     const value: unknown = Reflect.get(definition, field);
     return value === undefined
       ? []
-      : [...formatComment(comment), ...formatComment(mark(field)), ...formatField(field, value, mark)];
+      : [
+          ...formatComment(comment),
+          ...formatComment(mark(field)),
+          ...formatField(field, value, mark),
+        ];
   });
   return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs all trials. After a change: \`npx kvtest doctor\`.
 # All fields: node_modules/kvtest/src/docs/reference/fields.md
@@ -164,7 +185,10 @@ export function listSteps({ programs = [], packages = [] }: DatabaseDefinition):
 }
 
 /** `suite`: name of the suite file. */
-export const formatWorkflow = (suite: string, { install, packages }: WorkflowSteps): string => `name: kvtest
+export const formatWorkflow = (
+  suite: string,
+  { install, packages }: WorkflowSteps,
+): string => `name: kvtest
 on: [push, pull_request]
 permissions:
   contents: read

@@ -25,8 +25,10 @@ export interface Lesson {
 const CORRECTIONS_MAX = 16;
 
 /**
- * Applies the corrections of the preflight until it passes. The nodes that `first` names are the user's choice.
- * @throws DefinitionError for a mistake without a correction, unless a value was written and read; UsageError if no write succeeds
+ * Applies the corrections of the preflight until it passes. The nodes that `first` names are the
+ * user's choice.
+ * @throws DefinitionError for a mistake without a correction, unless a value was written and read;
+ * UsageError if no write succeeds
  */
 export async function learnReplies(
   { cluster, preflight }: TriedCluster,
@@ -40,22 +42,38 @@ export async function learnReplies(
   for (let count = 0; ; count++) {
     const result = await preflight({ ...definition, ...learned });
     const mistake = (count < CORRECTIONS_MAX ? result.improvement : null) ?? result.mistake;
-    if (mistake !== null && mistake.correction === undefined && result.hasWorked)
+    if (mistake !== null && mistake.correction === undefined && result.hasWorked) {
       return { learned, result, facts: reasons, open: mistake };
+    }
     if (mistake !== null) {
-      const field = (["clientNodes", "writeNodes"] as const).find((one) => one === mistake.field[0]);
-      if (mistake.correction === undefined || count >= CORRECTIONS_MAX || (field && first[field] !== undefined))
+      const field = (["clientNodes", "writeNodes"] as const).find(
+        (one) => one === mistake.field[0],
+      );
+      if (
+        mistake.correction === undefined ||
+        count >= CORRECTIONS_MAX ||
+        (field && first[field] !== undefined)
+      ) {
         throw new DefinitionError(definition.name, mistake);
-      // Its correction would also leave out the nodes that fail, and take an elected leader for a fixed one.
+      }
+      // Its correction would also leave out the nodes that fail, and take an elected leader for a
+      // fixed one.
       const isOpen = field !== undefined && { ...definition, ...learned }[field] === undefined;
       const correction =
-        (isOpen ? chooseNodes(await ask(), { ...definition, ...learned })[field] : undefined) ?? mistake.correction;
+        (isOpen ? chooseNodes(await ask(), { ...definition, ...learned })[field] : undefined) ??
+        mistake.correction;
       if (field !== undefined) reasons.push(`${mistake.problem}, so the definition has ${field}`);
       // A correction has the type of its field.
-      learned = setField(learned as unknown as Json, mistake.field, correction) as unknown as Learned;
+      learned = setField(
+        learned as unknown as Json,
+        mistake.field,
+        correction,
+      ) as unknown as Learned;
       continue;
     }
-    if (result.writers.length === 0) throw new UsageError(`${definition.name} acknowledges no write:`, result.warnings);
+    if (result.writers.length === 0) {
+      throw new UsageError(`${definition.name} acknowledges no write:`, result.warnings);
+    }
     const answers = await ask();
     const nodes = chooseNodes(answers, { ...definition, ...learned });
     if (!sameJson(nodes.clientNodes ?? null, { ...definition, ...learned }.clientNodes ?? null)) {

@@ -1,13 +1,23 @@
 /** Writes the files of `kvtest init` into a project, without losing anything that is there. */
 
-import { copyFileSync, existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { isObject, parseJson } from "../../../checker/base/json.js";
 
 export const SUITE = "kvtest.config.yaml";
 export const WORKFLOW = ".github/workflows/kvtest.yml";
 
-/** `workflow`: null for none. Returns what was done, a line for each file, and what is left to do. */
+/**
+ * `workflow`: null for none. Returns what was done, a line for each file, and what is left to do.
+ */
 export function writeProject(dir: string, suite: string, workflow: string | null) {
   const done: string[] = [];
   const next: string[] = [];
@@ -33,7 +43,8 @@ export function writeProject(dir: string, suite: string, workflow: string | null
   // `npm ci` in a fresh checkout finds only files of the repository.
   const source = findSource(read("package.json"));
   const path = source?.startsWith("file:") === true ? source.slice("file:".length) : null;
-  const isArchive = path !== null && statSync(resolve(dir, path), { throwIfNoEntry: false })?.isFile() === true;
+  const isArchive =
+    path !== null && statSync(resolve(dir, path), { throwIfNoEntry: false })?.isFile() === true;
   const isOutside = path !== null && relative(dir, resolve(dir, path)).startsWith("..");
   let archive: string | null;
   if (!isArchive) archive = null;
@@ -45,21 +56,23 @@ export function writeProject(dir: string, suite: string, workflow: string | null
     done.push(`copied ${path} to ${show(basename(path))}`);
     for (const file of ["package.json", "package-lock.json"]) {
       const text = read(file);
-      if (text !== null)
+      if (text !== null) {
         write(
           file,
           text.replaceAll(JSON.stringify(source), () => JSON.stringify(`file:${archive}`)),
         );
+      }
     }
   }
-  if (workflow !== null && (source === null || (path !== null && !isArchive && isOutside)))
+  if (workflow !== null && (source === null || (path !== null && !isArchive && isOutside))) {
     next.push(
       "for the workflow: copy the archive of `npm pack` here, and npm install --prefix . --save-dev ./kvtest-VERSION.tgz",
     );
-  else if (workflow !== null)
+  } else if (workflow !== null) {
     next.push(
       `git add ${[".gitignore", ".github", SUITE, "package.json", "package-lock.json", archive ?? []].flat().join(" ")}`,
     );
+  }
 
   const ignored = read(".gitignore") ?? "";
   const present = ignored.split("\n").map((line) => line.trim().replaceAll(/^\/|\/$/g, ""));
@@ -70,7 +83,9 @@ export function writeProject(dir: string, suite: string, workflow: string | null
     ...(archive === null || workflow === null ? [] : [`!/${archive}`]),
   ];
   const missing = wanted.filter((line) => !present.includes(line.replace(/\/$/, "")));
-  if (missing.length > 0) write(".gitignore", `${ignored.replace(/[^\n]$/, "$&\n")}${missing.join("\n")}\n`);
+  if (missing.length > 0) {
+    write(".gitignore", `${ignored.replace(/[^\n]$/, "$&\n")}${missing.join("\n")}\n`);
+  }
   return { done, next };
 }
 
@@ -78,5 +93,8 @@ export function writeProject(dir: string, suite: string, workflow: string | null
 function findSource(manifest: string | null): string | null {
   const json = parseJson(manifest ?? "");
   const lists = isObject(json) ? [json["devDependencies"], json["dependencies"]] : [];
-  return lists.map((list) => isObject(list) && list["kvtest"]).find((one) => typeof one === "string") ?? null;
+  return (
+    lists.map((list) => isObject(list) && list["kvtest"]).find((one) => typeof one === "string") ??
+    null
+  );
 }

@@ -78,10 +78,13 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
   expect(suite.tests.map(({ line }) => line)).toEqual([5, 6]);
 });
 
-test.each([...DATABASES])("the suite that kvtest init --db %s writes is valid", async (name, database) => {
-  const suite = await load("kvtest.config.yaml", formatBuiltInSuite(name, database));
-  expect(suite.tests.map(({ planned }) => planned.test.database.name)).toEqual([name]);
-});
+test.each([...DATABASES])(
+  "the suite that kvtest init --db %s writes is valid",
+  async (name, database) => {
+    const suite = await load("kvtest.config.yaml", formatBuiltInSuite(name, database));
+    expect(suite.tests.map(({ planned }) => planned.test.database.name)).toEqual([name]);
+  },
+);
 
 test("all problems are reported with their lines", async () => {
   const text = `unknown: maybe
@@ -110,16 +113,24 @@ tests:
     expect.stringMatching(/^line 1: run\.color: unknown option \(expected one of workload, /),
     expect.stringMatching(/^line 7: tests\[0\]\.expect\[0\]: "linearisable": expected a claim/),
     expect.stringMatching(/^line 8: tests\[0\]\.expect\[1\]: "p99 < 3 parsecs"/),
-    expect.stringMatching(/^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/),
-    expect.stringMatching(/^line 10: tests\[1\]\.run\.json: not supported in a suite \(use kvtest ci --json\)/),
+    expect.stringMatching(
+      /^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/,
+    ),
+    expect.stringMatching(
+      /^line 10: tests\[1\]\.run\.json: not supported in a suite \(use kvtest ci --json\)/,
+    ),
     expect.stringMatching(/^line 10: tests\[1\]\.run\.read-repair: unknown option/),
-    expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --write-quorum: "9" \(expected 0\.\.2/),
+    expect.stringMatching(
+      /^line 4: tests\[0\]\.run: invalid value for --write-quorum: "9" \(expected 0\.\.2/,
+    ),
     expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --nemesis: "floods"/),
   ]);
   expect(await problemsOf("kvtest.config.yaml", "tests:\n  - name: [\n")).toEqual([
     expect.stringMatching(/^line \d: /),
   ]);
-  expect(await problemsOf("kvtest.config.yaml", "")).toEqual([expect.stringContaining("expected object")]);
+  expect(await problemsOf("kvtest.config.yaml", "")).toEqual([
+    expect.stringContaining("expected object"),
+  ]);
 });
 
 const OWN = `
@@ -138,7 +149,9 @@ tests:
   - { name: four }
 `;
   expect(await problemsOf("kvtest.config.yml", text)).toEqual([
-    expect.stringContaining("tests[0].run: --mode applies to the reference store only, not to notes"),
+    expect.stringContaining(
+      "tests[0].run: --mode applies to the reference store only, not to notes",
+    ),
     expect.stringContaining("tests[1].run: --workload bank requires a client with transact"),
   ]);
   const suite = await load("kvtest.config.yml", `${OWN}\ntests: [{ name: four }]\n`);
@@ -158,7 +171,10 @@ const database = defineDatabase({ name: "in code", start: ({ name, port }) => ({
 export default defineConfig({ database, tests: [{ name: "typed" as string, expect: "linearizable" }] });
 `;
   const suite = await load("kvtest.config.ts", text);
-  expect(suite.tests[0]).toMatchObject({ name: "typed", planned: { test: { database: { name: "in code" } } } });
+  expect(suite.tests[0]).toMatchObject({
+    name: "typed",
+    planned: { test: { database: { name: "in code" } } },
+  });
   expect(suite.tests[0]?.line).toBeNull();
   expect(chosenOf(suite).definition.client).toBeTypeOf("function");
 });
@@ -184,6 +200,9 @@ test("a database starts in the directory of its definition, wherever the suite i
     join(dir, "store/db.yaml"),
     "name: notes\nstart: { command: ./notes }\nhttp: { read: { path: / }, write: { path: / } }\n",
   );
-  writeFileSync(join(dir, "kvtest.config.yaml"), "database: store/db.yaml\ntests: [{ name: one }]\n");
+  writeFileSync(
+    join(dir, "kvtest.config.yaml"),
+    "database: store/db.yaml\ntests: [{ name: one }]\n",
+  );
   expect(chosenOf(await loadSuite(dir, 100)).cwd).toBe(join(dir, "store"));
 });

@@ -34,7 +34,10 @@ function failureOf(run: () => void): string | null {
   }
 }
 
-/** An impossible history for each workload or model. Its operations run one after the other, as `f value -> result`. */
+/**
+ * An impossible history for each workload or model. Its operations run one after the other, as
+ * `f value -> result`.
+ */
 const IMPOSSIBLE: readonly (readonly [judgedAs: string, ...operations: readonly string[]])[] = [
   ["register", "write 1", "write 2", "read null -> 1"],
   ["lock", "acquire null", "acquire null"],
@@ -61,13 +64,15 @@ test("the command line and the matchers agree on histories of every workload", a
   const answers = await Promise.all(
     IMPOSSIBLE.map(async ([judgedAs, ...operations]) => {
       const events = operations.flatMap((operation, process) => {
-        const [, f = "", value = "", result = value] = /^(\S+) (.*?)(?: -> (.*))?$/.exec(operation) ?? [];
+        const [, f = "", value = "", result = value] =
+          /^(\S+) (.*?)(?: -> (.*))?$/.exec(operation) ?? [];
         return [`${process} invoke ${f} ${value}`, `${process} ok ${f} ${result}`];
       });
       const text = lines(...events);
       const { exitCode, stdout } = await kvtest(["check", "-"], repoRoot, text);
       const isRefuted =
-        failureOf(() => expect(text).toBeValid()) !== null && failureOf(() => expect(text).not.toBeValid()) === null;
+        failureOf(() => expect(text).toBeValid()) !== null &&
+        failureOf(() => expect(text).not.toBeValid()) === null;
       return [/judged as ([\w-]+)/.exec(stdout)?.[1], exitCode, isRefuted, judgedAs];
     }),
   );
@@ -96,7 +101,10 @@ describe("matchers", () => {
       key: null,
     }));
     expect(events).not.toBeLinearizable();
-    const kept = readFileSync(join(repoRoot, "runs/gallery/stale-read-from-a-follower/history.jsonl"), "utf8");
+    const kept = readFileSync(
+      join(repoRoot, "runs/gallery/stale-read-from-a-follower/history.jsonl"),
+      "utf8",
+    );
     expect(kept).not.toBeLinearizable();
     expect(kept).not.toHaveFreshReads();
     expect(kept).toConverge();
@@ -114,7 +122,9 @@ describe("matchers", () => {
     ];
     expect([...before, { ...read, type: "ok", value: 1 }]).toBeLinearizable();
     expect([...before, { ...read, type: "ok", value: null }]).not.toBeLinearizable();
-    expect(failureOf(() => expect([...before, { type: "ok" }]).toBeLinearizable())).toContain("line 4");
+    expect(failureOf(() => expect([...before, { type: "ok" }]).toBeLinearizable())).toContain(
+      "line 4",
+    );
   });
 
   test("an unknown verdict fails the matcher and its negation", () => {
@@ -122,8 +132,12 @@ describe("matchers", () => {
       [NOTHING, {}],
       ["", {}],
     ] as const) {
-      expect(failureOf(() => expect(history).toBeLinearizable(options))).toContain("unknown whether");
-      expect(failureOf(() => expect(history).not.toBeLinearizable(options))).toContain("unknown whether");
+      expect(failureOf(() => expect(history).toBeLinearizable(options))).toContain(
+        "unknown whether",
+      );
+      expect(failureOf(() => expect(history).not.toBeLinearizable(options))).toContain(
+        "unknown whether",
+      );
     }
     // The history has neither dumps nor faults.
     expect(failureOf(() => expect(FRESH).toConverge())).toContain("unknown whether");
@@ -137,15 +151,24 @@ describe("matchers", () => {
   });
 
   test("options are passed to the checker", () => {
-    const queue = lines("0 invoke enqueue 1", "0 ok enqueue 1", "1 invoke dequeue", "1 ok dequeue 2");
+    const queue = lines(
+      "0 invoke enqueue 1",
+      "0 ok enqueue 1",
+      "1 invoke dequeue",
+      "1 ok dequeue 2",
+    );
     expect(queue).not.toBeLinearizable({ model: "queue", stepsMax: 1000 });
   });
 
   test("invalid histories and limits are reported", () => {
-    expect(failureOf(() => expect("{}\nrubbish").toBeLinearizable())).toMatch(/invalid history:\n.*line 1/);
+    expect(failureOf(() => expect("{}\nrubbish").toBeLinearizable())).toMatch(
+      /invalid history:\n.*line 1/,
+    );
     expect(failureOf(() => expect(7).toBeLinearizable())).toContain("got number");
     expect(failureOf(() => expect(FRESH).toMeetLimit("speed < 3"))).toContain("speed");
-    expect(failureOf(() => expect(FRESH).toMeetLimit("linearizable"))).toContain("is a claim, not a limit");
+    expect(failureOf(() => expect(FRESH).toMeetLimit("linearizable"))).toContain(
+      "is a claim, not a limit",
+    );
   });
 });
 
@@ -160,18 +183,29 @@ test("all matchers are exported for expect.extend", () => {
 });
 
 test("a client may read the text of a number that it wrote, as with kvtest check", () => {
-  expect(lines("0 invoke write 1", "0 ok write 1", "1 invoke read", '1 ok read "1"')).toBeLinearizable({
+  expect(
+    lines("0 invoke write 1", "0 ok write 1", "1 invoke read", '1 ok read "1"'),
+  ).toBeLinearizable({
     map: "values=numbers",
   });
-  expect(lines("0 invoke write 1", "0 ok write 1", "1 invoke read", '1 ok read "2"')).not.toBeLinearizable();
+  expect(
+    lines("0 invoke write 1", "0 ok write 1", "1 invoke read", '1 ok read "2"'),
+  ).not.toBeLinearizable();
 });
 
 test("locks whose values may be names or owners are refused until an option decides it", async () => {
-  const text = lines('0 invoke acquire "a"', '0 ok acquire "a"', '1 invoke acquire "b"', '1 ok acquire "b"');
+  const text = lines(
+    '0 invoke acquire "a"',
+    '0 ok acquire "a"',
+    '1 invoke acquire "b"',
+    '1 ok acquire "b"',
+  );
   expect(failureOf(() => expect(text).toBeValid())).toContain("either the names of several locks");
   expect(text).not.toBeValid({ model: "lock" });
   const flags = [[], ["--map", "key=value"], ["--model", "lock"]];
-  const results = await Promise.all(flags.map((each) => kvtest(["check", "-", ...each], repoRoot, text)));
+  const results = await Promise.all(
+    flags.map((each) => kvtest(["check", "-", ...each], repoRoot, text)),
+  );
   expect(results.map(({ exitCode }) => exitCode)).toEqual([254, 0, 1]);
 });
 
@@ -186,5 +220,7 @@ test("a model decides the verdict, whatever workload the operations resemble", (
   expect(ids(2, 1)).toBeValid();
   expect(ids(2, 1)).not.toBeValid({ model });
   expect(ids(1, 2)).toBeValid({ model });
-  expect(() => expect(FRESH).toHaveFreshReads({ model })).toThrow("the option model has no effect on this matcher");
+  expect(() => expect(FRESH).toHaveFreshReads({ model })).toThrow(
+    "the option model has no effect on this matcher",
+  );
 });

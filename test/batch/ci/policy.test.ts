@@ -2,7 +2,12 @@ import { describe, expect, test } from "vitest";
 import type { SuiteTest } from "../../../src/config/suite.js";
 import { formatAnnotations, formatSummary } from "../../../src/batch/ci/github.js";
 import { formatJunit } from "../../../src/batch/ci/junit.js";
-import { type Attempt, shouldRetry, decideOutcome, type TestResult } from "../../../src/batch/ci/run-suite.js";
+import {
+  type Attempt,
+  shouldRetry,
+  decideOutcome,
+  type TestResult,
+} from "../../../src/batch/ci/run-suite.js";
 
 type Policy = Pick<SuiteTest, "expected" | "unknown" | "retries">;
 const ordinary: Policy = { expected: "valid", unknown: "fail", retries: 2 };
@@ -55,7 +60,9 @@ test("a proven violation is not retried; an unknown verdict and a missed limit c
   const retry: Policy = { ...ordinary, unknown: "retry" };
   expect(shouldRetry(retry, [attempt({})])).toBe(false);
   expect(shouldRetry(retry, [proven])).toBe(false);
-  expect(shouldRetry(retry, [attempt({ dir: null, outcome: "fail", verdict: "unknown" })])).toBe(false);
+  expect(shouldRetry(retry, [attempt({ dir: null, outcome: "fail", verdict: "unknown" })])).toBe(
+    false,
+  );
   expect(shouldRetry(ordinary, [unknown])).toBe(false);
   expect(shouldRetry(retry, [unknown])).toBe(true);
   expect(shouldRetry(retry, [unknown, unknown])).toBe(true);
@@ -78,7 +85,13 @@ const result = (over: Partial<TestResult>): TestResult => ({
 });
 const results: readonly TestResult[] = [
   result({}),
-  result({ name: NASTY, index: 1, outcome: "fail", because: NASTY, attempts: [attempt({ because: NASTY })] }),
+  result({
+    name: NASTY,
+    index: 1,
+    outcome: "fail",
+    because: NASTY,
+    attempts: [attempt({ because: NASTY })],
+  }),
   result({ name: "unsure", index: 2, outcome: "unknown", because: "the budget ran out" }),
   result({
     name: "slow",
@@ -101,7 +114,10 @@ test("JUnit XML counts failures, errors and flaky tests, and escapes messages", 
 });
 
 test("annotations are single lines with the position of the test, and exclude passed tests", () => {
-  const lines = formatAnnotations(results, { file: "a,b:c.yaml", tests: results.map((_, i) => ({ line: 10 + i })) });
+  const lines = formatAnnotations(results, {
+    file: "a,b:c.yaml",
+    tests: results.map((_, i) => ({ line: 10 + i })),
+  });
   expect(lines).toHaveLength(3);
   expect(lines.join("").includes("\n")).toBe(false);
   expect(lines[0]).toMatch(/^::error file=a%2Cb%3Ac\.yaml,line=11,title=kvtest%3A <\/testsuite>/);
@@ -109,7 +125,9 @@ test("annotations are single lines with the position of the test, and exclude pa
   expect(lines[1]).toBe(
     "::error file=a%2Cb%3Ac.yaml,line=12,title=kvtest%3A unsure::the budget ran out%0Areproduce: again",
   );
-  expect(lines[2]).toContain("::warning file=a%2Cb%3Ac.yaml,line=13,title=kvtest%3A slow::flaky: passed at attempt 2");
+  expect(lines[2]).toContain(
+    "::warning file=a%2Cb%3Ac.yaml,line=13,title=kvtest%3A slow::flaky: passed at attempt 2",
+  );
 });
 
 test("the job summary has one row per test, with escaped cells", () => {

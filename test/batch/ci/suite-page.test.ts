@@ -18,7 +18,10 @@ const suite: FinishedSuite = {
 };
 
 const writePage = (changes: Partial<FinishedSuite>): string =>
-  readFileSync(writeSuitePage(join(dir, "runs"), { ...suite, ...changes }, { warning: expect.unreachable })!, "utf8");
+  readFileSync(
+    writeSuitePage(join(dir, "runs"), { ...suite, ...changes }, { warning: expect.unreachable })!,
+    "utf8",
+  );
 
 test("an interrupted suite is not shown as a pass, and lists the tests that did not finish", () => {
   const page = writePage({ interrupted: true });

@@ -3,7 +3,8 @@ import { expect, test } from "vitest";
 import { TrialQueue } from "../../../src/batch/ci/trial-queue.js";
 import type { Trial } from "../../../src/core/trial.js";
 
-const plan = (...names: readonly string[]): readonly Trial[] => names.map((name) => ({ name, steps: [] }));
+const plan = (...names: readonly string[]): readonly Trial[] =>
+  names.map((name) => ({ name, steps: [] }));
 const TRIALS = plan("no fault", "killed", "isolated", "killed", "paused", "many writes");
 
 test("every trial is handed out once, in whichever order the clusters ask", () => {
@@ -18,7 +19,9 @@ test("every trial is handed out once, in whichever order the clusters ask", () =
 
 test("the trials are handed out in the order of the plan", () => {
   const queue = new TrialQueue<string>(() => true);
-  expect(["a", "a", "b", "b", "a"].map((cluster) => queue.pick(cluster, TRIALS, 0))).toEqual([0, 1, 2, 3, 4]);
+  expect(["a", "a", "b", "b", "a"].map((cluster) => queue.pick(cluster, TRIALS, 0))).toEqual([
+    0, 1, 2, 3, 4,
+  ]);
 });
 
 test("if only one cluster has found the leader, the trials of both plans are run", () => {

@@ -56,7 +56,10 @@ for (const [name, at] of series) {
 }
 
 test("draws of one index with different labels are independent", () => {
-  const pairs = Array.from({ length: N }, (_, i) => (Math.floor(draw(1, i, "a") * 10) + draw(1, i, "b")) / 10);
+  const pairs = Array.from(
+    { length: N },
+    (_, i) => (Math.floor(draw(1, i, "a") * 10) + draw(1, i, "b")) / 10,
+  );
   expect(chiSquare(pairs)).toBeLessThan(chiSquareMax);
 });
 
@@ -92,7 +95,9 @@ test("zipf returns index i with a probability proportional to 1 / (i + 1)^skew",
     const counts = Array.from({ length: 10 }, () => 0);
     for (let i = 0; i < N; i++) counts[index(draw(3, i, "zipf"))]! += 1;
     const sum = counts.map((_, i) => (i + 1) ** -skew).reduce((a, b) => a + b);
-    for (const [i, n] of counts.entries()) expect(Math.abs(n / N - (i + 1) ** -skew / sum)).toBeLessThan(0.006);
+    for (const [i, n] of counts.entries()) {
+      expect(Math.abs(n / N - (i + 1) ** -skew / sum)).toBeLessThan(0.006);
+    }
   }
 });
 

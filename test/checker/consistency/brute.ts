@@ -1,4 +1,6 @@
-/** Reference checkers that follow the definitions and try every order. For about eight operations. */
+/**
+ * Reference checkers that follow the definitions and try every order. For about eight operations.
+ */
 
 import type { History, Operation } from "../../../checker/history/operation.js";
 
@@ -10,18 +12,25 @@ interface Facts {
   readonly rf: ReadonlyMap<Operation, Operation | null>;
 }
 
-const so = (a: Operation, b: Operation): boolean => a.process === b.process && a.invoked < b.invoked;
+const so = (a: Operation, b: Operation): boolean =>
+  a.process === b.process && a.invoked < b.invoked;
 
 const factsOf = (history: History): Facts => {
   const ops = history.operations.filter(
     (op) =>
       op.type === "ok" ||
-      (op.f === "write" && history.operations.some((r) => r.f === "read" && r.key === op.key && r.result === op.value)),
+      (op.f === "write" &&
+        history.operations.some(
+          (r) => r.f === "read" && r.key === op.key && r.result === op.value,
+        )),
   );
   const rf = new Map<Operation, Operation | null>();
   for (const read of ops) {
     if (read.f !== "read") continue;
-    rf.set(read, ops.find((op) => op.f === "write" && op.key === read.key && op.value === read.result) ?? null);
+    rf.set(
+      read,
+      ops.find((op) => op.f === "write" && op.key === read.key && op.value === read.result) ?? null,
+    );
   }
   return { ops, so, rf };
 };
@@ -47,7 +56,12 @@ const someOrder = (
   const extend = (prefix: readonly Operation[]): boolean => {
     if (prefix.length === ops.length) return true;
     return ops.some((op) => {
-      if (prefix.includes(op) || ops.some((a) => a !== op && !prefix.includes(a) && before(a, op))) return false;
+      if (
+        prefix.includes(op) ||
+        ops.some((a) => a !== op && !prefix.includes(a) && before(a, op))
+      ) {
+        return false;
+      }
       const next = [...prefix, op];
       return good(next) && extend(next);
     });
@@ -59,7 +73,11 @@ const lastWrite = (prefix: readonly Operation[], key: string | null): Operation 
   prefix.findLast((op) => isWrite(op) && op.key === key) ?? null;
 
 /** All writes that the rules make visible to a read. */
-const visibleTo = (read: Operation, rules: Relation, { ops, so, rf }: Facts): ReadonlySet<Operation> => {
+const visibleTo = (
+  read: Operation,
+  rules: Relation,
+  { ops, so, rf }: Facts,
+): ReadonlySet<Operation> => {
   const visible = new Set<Operation>();
   const add = (op: Operation | null | undefined): void => void (op && visible.add(op));
   if (rules.has("ryw")) for (const op of ops) if (isWrite(op) && so(op, read)) add(op);
@@ -86,10 +104,14 @@ const sharedOrder = (facts: Facts, rules: Relation): boolean => {
   return [...new Set(ops.map((op) => op.key))].every((key) => {
     const before = (a: Operation, b: Operation): boolean =>
       (rules.has("mw") && so(a, b)) ||
-      (rules.has("wfr") && reads.some((read) => read.key === key && rf.get(read) === a && so(read, b))) ||
+      (rules.has("wfr") &&
+        reads.some((read) => read.key === key && rf.get(read) === a && so(read, b))) ||
       reads.some((read) => read.key === key && rf.get(read) === b && visible.get(read)!.has(a));
     const isContradiction = reads.some(
-      (read) => read.key === key && rf.get(read) === null && [...visible.get(read)!].some((op) => op.key === key),
+      (read) =>
+        read.key === key &&
+        rf.get(read) === null &&
+        [...visible.get(read)!].some((op) => op.key === key),
     );
     const writes = ops.filter((op) => isWrite(op) && op.key === key);
     return (
@@ -103,7 +125,8 @@ const sharedOrder = (facts: Facts, rules: Relation): boolean => {
   });
 };
 
-const causalOrderOf = ({ ops, so, rf }: Facts) => closure(ops, (a, b) => so(a, b) || rf.get(b) === a);
+const causalOrderOf = ({ ops, so, rf }: Facts) =>
+  closure(ops, (a, b) => so(a, b) || rf.get(b) === a);
 
 export const BRUTE: { readonly [guarantee: string]: (history: History) => boolean } = {
   "read-your-writes": (history) => sharedOrder(factsOf(history), new Set(["ryw"])),
@@ -133,7 +156,11 @@ export const BRUTE: { readonly [guarantee: string]: (history: History) => boolea
     return facts.ops.every((read) => {
       if (!facts.rf.has(read)) return true;
       const past = facts.ops.filter((op) => co(op, read) || op === read);
-      return someOrder(past, co, (prefix) => prefix.at(-1) !== read || explains(prefix, read, facts.rf));
+      return someOrder(
+        past,
+        co,
+        (prefix) => prefix.at(-1) !== read || explains(prefix, read, facts.rf),
+      );
     });
   },
   /** One order of all writes explains every read from its causal past. */
@@ -153,7 +180,10 @@ export const BRUTE: { readonly [guarantee: string]: (history: History) => boolea
       );
     });
   },
-  /** The causal past of every operation can be ordered so that it explains the earlier reads of its session. */
+  /**
+   * The causal past of every operation can be ordered so that it explains the earlier reads of its
+   * session.
+   */
   "causal-memory": (history) => {
     const { ops, so, rf } = factsOf(history);
     const co = causalOrderOf({ ops, so, rf });

@@ -1,4 +1,6 @@
-/** Programs as test histories, random programs, and a reference checker for sequential consistency. */
+/**
+ * Programs as test histories, random programs, and a reference checker for sequential consistency.
+ */
 
 import type { Json } from "../../../checker/history/event.js";
 import type { History, Operation } from "../../../checker/history/operation.js";
@@ -6,8 +8,9 @@ import { draws } from "../staleness/draws.js";
 import { history, type Line } from "../staleness/histories.js";
 
 /**
- * One string per process: "wx1 rx1 ry_ cx1,2 wx3?" writes 1 to x, reads 1, reads the initial value of y, changes x from 1
- * to 2, and writes 3 with unknown outcome. The processes take turns, one operation each.
+ * One string per process: "wx1 rx1 ry_ cx1,2 wx3?" writes 1 to x, reads 1, reads the initial value
+ * of y, changes x from 1 to 2, and writes 3 with unknown outcome. The processes take turns, one
+ * operation each.
  */
 export const programs = (...texts: readonly string[]): History => {
   const steps = texts.map((text) => text.split(" ").filter((step) => step !== ""));
@@ -35,11 +38,18 @@ const lineOf = (step: string, process: number, from: number): Line => {
 
 /** Tries all orders that keep the order of each process. */
 export const bruteSequential = ({ operations }: History): boolean => {
-  const counted = operations.filter(({ type, f }) => type === "ok" || (type === "info" && f !== "read"));
-  const extend = (left: readonly Operation[], values: ReadonlyMap<string | null, Json>): boolean => {
+  const counted = operations.filter(
+    ({ type, f }) => type === "ok" || (type === "info" && f !== "read"),
+  );
+  const extend = (
+    left: readonly Operation[],
+    values: ReadonlyMap<string | null, Json>,
+  ): boolean => {
     if (left.every(({ type }) => type === "info")) return true;
     return left.some((op) => {
-      if (left.some((other) => other.process === op.process && other.invoked < op.invoked)) return false;
+      if (left.some((other) => other.process === op.process && other.invoked < op.invoked)) {
+        return false;
+      }
       const held = values.get(op.key) ?? null;
       const rest = left.filter((other) => other !== op);
       if (op.f === "read") return op.result === held && extend(rest, values);
@@ -62,7 +72,10 @@ export interface Shape {
   readonly wrong: number;
 }
 
-/** Random programs, executed in an order that does not match their times. Some reads return wrong values. */
+/**
+ * Random programs, executed in an order that does not match their times. Some reads return wrong
+ * values.
+ */
 export const randomPrograms = (seed: number, shape: Shape): History => {
   const draw = draws(seed);
   const under = (n: number): number => Math.floor(draw() * n);
@@ -82,7 +95,12 @@ export const randomPrograms = (seed: number, shape: Shape): History => {
       continue;
     }
     const cas = kind < 0.5 + shape.cas;
-    own[process]!.push({ process, key, f: cas ? "cas" : "write", value: cas ? [seen, value] : value });
+    own[process]!.push({
+      process,
+      key,
+      f: cas ? "cas" : "write",
+      value: cas ? [seen, value] : value,
+    });
     held.set(key, value);
     values.push(value);
   }

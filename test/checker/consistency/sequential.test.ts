@@ -11,7 +11,11 @@ import { chooseSeed, rounds } from "../../rounds.js";
 const valid = (...texts: readonly string[]): string => checkSequential(programs(...texts)).status;
 
 test("a stale read is sequentially consistent, because real time does not matter", () => {
-  const stale = history([w(0, 1, 1, { process: 0 }), w(2, 3, 2, { process: 0 }), r(4, 5, 1, { process: 1 })]);
+  const stale = history([
+    w(0, 1, 1, { process: 0 }),
+    w(2, 3, 2, { process: 0 }),
+    r(4, 5, 1, { process: 1 }),
+  ]);
   expect(checkLinearizable(stale).status).toBe("invalid");
   expect(checkSequential(stale).status).toBe("valid");
 });
@@ -75,7 +79,10 @@ test("a read by another operation of unknown outcome does not prove that a write
 });
 
 test("a phantom value is invalid", () => {
-  expect(checkSequential(programs("wx1", "rx9"))).toMatchObject({ status: "invalid", witness: [4, 5] });
+  expect(checkSequential(programs("wx1", "rx9"))).toMatchObject({
+    status: "invalid",
+    witness: [4, 5],
+  });
   const failed = history([w(0, 1, 1, { type: "fail" }), r(2, 3, 1, { process: 1 })]);
   expect(checkSequential(failed).details.pattern).toBe("thin air");
 });
@@ -88,9 +95,9 @@ test("with repeated values, all orders are searched", () => {
 
 test("siblings and other operations make the verdict unknown, unless the rest has no order", () => {
   const sibling = r(4, 5, 2, { process: 1, siblings: [1, 2] });
-  expect(checkSequential(history([w(0, 1, 1), w(2, 3, 2), sibling, r(6, 7, 2, { process: 2 })])).status).toBe(
-    "unknown",
-  );
+  expect(
+    checkSequential(history([w(0, 1, 1), w(2, 3, 2), sibling, r(6, 7, 2, { process: 2 })])).status,
+  ).toBe("unknown");
   const append = { from: 10, to: 11, f: "append", value: 1, process: 3 };
   expect(checkSequential(history([append, r(12, 13, 1)])).status).toBe("unknown");
   // An operation without a key may have changed every key.
@@ -108,8 +115,17 @@ test("a read may return the initial value of its key", () => {
 });
 
 test("all choices are tried if the constraints alone have no cycle", () => {
-  // Either x = 1 precedes x = 2 or the reverse, and the same for y. Each of the four combinations has a cycle.
-  const gadget = ["wx1 wa1", "wx2 wc1", "wy1 we1", "wy2 wg1", "ra1 rc1 ry1", "ra1 rc1 ry2", "re1 rg1 rx1"];
+  // Either x = 1 precedes x = 2 or the reverse, and the same for y. Each of the four combinations
+  // has a cycle.
+  const gadget = [
+    "wx1 wa1",
+    "wx2 wc1",
+    "wy1 we1",
+    "wy2 wg1",
+    "ra1 rc1 ry1",
+    "ra1 rc1 ry2",
+    "re1 rg1 rx1",
+  ];
   const verdict = checkSequential(programs(...gadget, "re1 rg1 rx2"));
   expect(verdict.status).toBe("invalid");
   expect(verdict.details.pattern).toBe("no order");
@@ -134,8 +150,8 @@ const SHAPES: readonly Shape[] = [
 ];
 
 /**
- * Checks a history and verifies the evidence: a valid history has a sequential order, and the operations of a
- * counterexample have none, even if all orders are tried.
+ * Checks a history and verifies the evidence: a valid history has a sequential order, and the
+ * operations of a counterexample have none, even if all orders are tried.
  */
 const verifyVerdict = (given: History): string => {
   const verdict = checkSequential(given);
@@ -156,9 +172,9 @@ test.each(SHAPES)("random programs match the definition %#", (shape) => {
     const given = randomPrograms(seed + i * 7919, shape);
     const answer = verifyVerdict(given);
     tally[answer as keyof typeof tally]++;
-    if (answer === "unknown")
+    if (answer === "unknown") {
       expect(given.operations.some(({ f, type }) => type === "ok" && f !== "write")).toBe(false);
-    else expect(answer === "valid", textOf(given)).toBe(bruteSequential(given));
+    } else expect(answer === "valid", textOf(given)).toBe(bruteSequential(given));
   }
   console.log(shape, tally);
   expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(50));
@@ -177,7 +193,12 @@ test("a linearizable history is sequentially consistent, without a search if val
       infoShare: 0.05,
       correct: i % 3 === 0 ? 0.95 : 1,
     });
-    if (checkLinearizable(given).status !== "valid" || !given.operations.some(({ f }) => f === "read")) continue;
+    if (
+      checkLinearizable(given).status !== "valid" ||
+      !given.operations.some(({ f }) => f === "read")
+    ) {
+      continue;
+    }
     linearizable++;
     const verdict = checkSequential(given);
     expect(verdict.status, `${verdict.because} ${textOf(given)}`).toBe("valid");

@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
-import { SESSION_GUARANTEES, type SessionGuarantee } from "../../../checker/consistency/session-details.js";
+import {
+  SESSION_GUARANTEES,
+  type SessionGuarantee,
+} from "../../../checker/consistency/session-details.js";
 import { computeCausalOrder, buildSessionAndReadEdges } from "../../../checker/consistency/past.js";
 import { checkSession } from "../../../checker/consistency/session.js";
 import { groupBySession, collectSessionWrites } from "../../../checker/consistency/sessions.js";
@@ -10,7 +13,9 @@ import { cas, history, type Line, r, w } from "../staleness/histories.js";
 import { BRUTE } from "./brute.js";
 import { chooseSeed, rounds } from "../../rounds.js";
 
-/** One string per session: "wx1 rx1 ry_" writes 1 to x, reads 1 of x, reads the initial value of y. */
+/**
+ * One string per session: "wx1 rx1 ry_" writes 1 to x, reads 1 of x, reads the initial value of y.
+ */
 const sessions = (...lines: readonly string[]) => {
   let index = 0;
   return history(
@@ -18,7 +23,14 @@ const sessions = (...lines: readonly string[]) => {
       line.split(" ").map((step): Line => {
         const value = step.slice(2) === "_" ? null : Number(step.slice(2));
         const from = index++;
-        return { process, key: step.charAt(1), from, to: index++, f: step.startsWith("w") ? "write" : "read", value };
+        return {
+          process,
+          key: step.charAt(1),
+          from,
+          to: index++,
+          f: step.startsWith("w") ? "write" : "read",
+          value,
+        };
       }),
     ),
   );
@@ -26,7 +38,9 @@ const sessions = (...lines: readonly string[]) => {
 
 const verdicts = (...lines: readonly string[]) => {
   const given = sessions(...lines);
-  return Object.fromEntries(SESSION_GUARANTEES.map((name) => [name, checkSession(given, name).status]));
+  return Object.fromEntries(
+    SESSION_GUARANTEES.map((name) => [name, checkSession(given, name).status]),
+  );
 };
 
 const ALL_HOLD = Object.fromEntries(SESSION_GUARANTEES.map((name) => [name, "valid"]));
@@ -60,7 +74,9 @@ test("returning to an older value violates monotonic reads", () => {
   const verdict = checkSession(sessions("wx1", "wx2", "rx1 rx2 rx1"), "monotonic-reads");
   expect(verdict.status).toBe("invalid");
   expect(verdict.witness).toEqual([0, 1, 2, 3, 6, 7, 8, 9]);
-  expect(verdict.because).toContain('client 2\'s read of "x" = 2 (#6) had to see client 0\'s write of "x" = 1 (#0)');
+  expect(verdict.because).toContain(
+    'client 2\'s read of "x" = 2 (#6) had to see client 0\'s write of "x" = 1 (#0)',
+  );
 });
 
 test("two readers that see two writes in opposite orders break monotonic reads over one shared order, but not PRAM", () => {
@@ -89,7 +105,8 @@ test("seeing a later write of a session on one key and not an earlier one on ano
 });
 
 test("seeing an answer without its question violates writes-follow-reads and causality, but not PRAM", () => {
-  // Process 0 asks (x), process 1 reads it and answers (y), process 2 sees the answer and not the question.
+  // Process 0 asks (x), process 1 reads it and answers (y), process 2 sees the answer and not the
+  // question.
   expect(verdicts("wx1", "rx1 wy1", "ry1 rx_")).toEqual({
     ...ALL_HOLD,
     "writes-follow-reads": "invalid",
@@ -102,7 +119,10 @@ test("seeing an answer without its question violates writes-follow-reads and cau
 test("causal memory and causal convergence are different: two examples after Bouajjani et al.", () => {
   // (b) CCv but not CM: each session reads the other's second write, then its own first.
   const convergent = verdicts("wz1 wx1 wy1", "wx2 rz_ ry1 rx2");
-  expect([convergent["causal-convergence"], convergent["causal-memory"]]).toEqual(["valid", "invalid"]);
+  expect([convergent["causal-convergence"], convergent["causal-memory"]]).toEqual([
+    "valid",
+    "invalid",
+  ]);
   // (a) CM but not CCv: two sessions that see each other's write over their own.
   const memory = verdicts("wx1 rx2", "wx2 rx1");
   expect([memory["causal"], memory["causal-convergence"], memory["causal-memory"]]).toEqual([
@@ -116,7 +136,10 @@ test("reads of later writes form a causality cycle", () => {
   const verdict = checkSession(sessions("rx1 wy1", "ry1 wx1"), "causal");
   expect(verdict.status).toBe("invalid");
   expect(verdict.details.pattern).toBe("circular causality");
-  expect(verdicts("rx1 wy1", "ry1 wx1")).toMatchObject({ pram: "valid", "writes-follow-reads": "invalid" });
+  expect(verdicts("rx1 wy1", "ry1 wx1")).toMatchObject({
+    pram: "valid",
+    "writes-follow-reads": "invalid",
+  });
 });
 
 test("a phantom value violates PRAM and causality, and leaves the session guarantees unknown", () => {
@@ -134,13 +157,21 @@ test("a phantom value violates PRAM and causality, and leaves the session guaran
 
 test("repeated values make the verdict unknown, unless the other reads show a violation", () => {
   expect(verdicts("wx1 wx1", "rx1")["causal"]).toBe("unknown");
-  expect(checkSession(sessions("wx1 wx1", "rx1"), "causal").because).toContain("1 of 1 reads are ambiguous");
+  expect(checkSession(sessions("wx1 wx1", "rx1"), "causal").because).toContain(
+    "1 of 1 reads are ambiguous",
+  );
   expect(verdicts("wx1 wx1 wy2 ry_", "rx1")["causal"]).toBe("invalid");
 });
 
 test("a cas is a read followed by a write", () => {
-  const lines = [w(0, 1, 1, { process: 0 }), cas(2, 3, 1, 2, { process: 1 }), r(4, 5, 2, { process: 2 })];
-  expect(checkSession(history([...lines, r(6, 7, 1, { process: 2 })]), "causal").status).toBe("invalid");
+  const lines = [
+    w(0, 1, 1, { process: 0 }),
+    cas(2, 3, 1, 2, { process: 1 }),
+    r(4, 5, 2, { process: 2 }),
+  ];
+  expect(checkSession(history([...lines, r(6, 7, 1, { process: 2 })]), "causal").status).toBe(
+    "invalid",
+  );
   expect(checkSession(history(lines), "causal").status).toBe("valid");
 });
 
@@ -162,12 +193,21 @@ test("without reads the verdict is unknown", () => {
 
 test("with an exhausted budget the verdict is unknown", () => {
   const given = sessions("wx1 rx1 wx2 rx2", "rx_ rx1 rx2");
-  for (const name of ["monotonic-writes", "pram", "causal", "causal-convergence", "causal-memory"] as const) {
+  for (const name of [
+    "monotonic-writes",
+    "pram",
+    "causal",
+    "causal-convergence",
+    "causal-memory",
+  ] as const) {
     expect(checkSession(given, name, { stepsMax: 1 }).status).toBe("unknown");
   }
 });
 
-/** Writes are distinct; a read returns the newest value, an older one, the initial one, or one from the future. */
+/**
+ * Writes are distinct; a read returns the newest value, an older one, the initial one, or one from
+ * the future.
+ */
 const randomSessions = (
   seed: number,
   { operations, processes, keys }: { operations: number; processes: number; keys: number },
@@ -186,12 +226,15 @@ const randomSessions = (
       return { ...op, from: 2 * i, to: draw() < 0.05 ? null : to, f: "write", process: op.process };
     }
     const until = draw() < 0.03 ? operations : i;
-    const values = plan.slice(0, until).flatMap(({ key, value }) => (key === op.key && value !== null ? [value] : []));
+    const values = plan
+      .slice(0, until)
+      .flatMap(({ key, value }) => (key === op.key && value !== null ? [value] : []));
     const older = [values[under(values.length)], null];
     const value = draw() < newest ? values.at(-1) : older[under(older.length)];
     return { ...op, from: 2 * i, to, f: "read", value: value ?? null };
   });
-  // A process that reads a few values in random order, each once, so that its reads alone are rarely a violation.
+  // A process that reads a few values in random order, each once, so that its reads alone are
+  // rarely a violation.
   const values = plan.filter(({ value }) => value !== null).sort(() => draw() - 0.5);
   for (const { key, value } of values.slice(0, 1 + under(3))) {
     const from = 2 * lines.length;
@@ -202,32 +245,37 @@ const randomSessions = (
   return history(
     lines.map((line) => {
       const process = line.process! + (retired.get(line.process!) ?? 0);
-      if (line.to === null) retired.set(line.process!, (retired.get(line.process!) ?? 0) + processes);
+      if (line.to === null) {
+        retired.set(line.process!, (retired.get(line.process!) ?? 0) + processes);
+      }
       return { ...line, process };
     }),
   );
 };
 
-test.each(SESSION_GUARANTEES)("%s: random histories match the definition", (name: SessionGuarantee) => {
-  const seed = chooseSeed(name);
-  const tally = { valid: 0, invalid: 0, unknown: 0 };
-  for (let i = 0; i < rounds(2500); i++) {
-    const random = randomSessions(seed + i * 31337, {
-      operations: 4 + (i % 5),
-      processes: 2 + (i % 2),
-      keys: 1 + (i % 3 === 0 ? 0 : 1),
-    });
-    const verdict = checkSession(random, name);
-    tally[verdict.status]++;
-    if (verdict.details.reads === 0) continue;
-    const text = `${verdict.because} ${JSON.stringify(random.operations.map(({ process, f, key, value, result, type }) => [process, f, key, f === "read" ? result : value, type]))}`;
-    if (verdict.status === "unknown") expect(BRUTE["monotonic-reads"]!(random), text).toBe(false);
-    else expect(verdict.status === "valid", text).toBe(BRUTE[name]!(random));
-    if (verdict.status === "invalid") expect(verdict.witness.length).toBeGreaterThan(0);
-  }
-  console.log(name, tally);
-  expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(5));
-});
+test.each(SESSION_GUARANTEES)(
+  "%s: random histories match the definition",
+  (name: SessionGuarantee) => {
+    const seed = chooseSeed(name);
+    const tally = { valid: 0, invalid: 0, unknown: 0 };
+    for (let i = 0; i < rounds(2500); i++) {
+      const random = randomSessions(seed + i * 31337, {
+        operations: 4 + (i % 5),
+        processes: 2 + (i % 2),
+        keys: 1 + (i % 3 === 0 ? 0 : 1),
+      });
+      const verdict = checkSession(random, name);
+      tally[verdict.status]++;
+      if (verdict.details.reads === 0) continue;
+      const text = `${verdict.because} ${JSON.stringify(random.operations.map(({ process, f, key, value, result, type }) => [process, f, key, f === "read" ? result : value, type]))}`;
+      if (verdict.status === "unknown") expect(BRUTE["monotonic-reads"]!(random), text).toBe(false);
+      else expect(verdict.status === "valid", text).toBe(BRUTE[name]!(random));
+      if (verdict.status === "invalid") expect(verdict.witness.length).toBeGreaterThan(0);
+    }
+    console.log(name, tally);
+    expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(5));
+  },
+);
 
 test("checking a view with clocks gives the same result as with edges, on longer random histories", () => {
   const seed = chooseSeed("views");
@@ -247,7 +295,9 @@ test("checking a view with clocks gives the same result as with edges, on longer
         if (found.writer[node]! >= 0) include(found.writer[node]!);
       };
       const budget = { steps: 0, stepsMax: 1e8 };
-      const slow = saturateView(found, { viewer, edges, streams, budget }).kind as "holds" | "broken";
+      const slow = saturateView(found, { viewer, edges, streams, budget }).kind as
+        | "holds"
+        | "broken";
       expect(checkView({ sessions: found, streams, given, budget }, viewer)).toBe(slow);
       tally[slow]++;
     }

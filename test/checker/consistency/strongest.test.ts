@@ -26,9 +26,14 @@ test("every name and alias is accepted in any case, and an unknown one lists the
       expect(parseConsistencyName(alias.toUpperCase())).toEqual({ kind: "model", model: name });
     }
   }
-  expect(parseConsistencyName("read your writes")).toEqual({ kind: "model", model: "read-your-writes" });
+  expect(parseConsistencyName("read your writes")).toEqual({
+    kind: "model",
+    model: "read-your-writes",
+  });
   const unknown = parseConsistencyName("eventual");
-  expect(unknown.kind === "problem" && unknown.problem).toMatch(/"eventual": expected linearizable or .*CCv/);
+  expect(unknown.kind === "problem" && unknown.problem).toMatch(
+    /"eventual": expected linearizable or .*CCv/,
+  );
   expect(() => checkConsistency(programs("wx1 rx1"), "eventual")).toThrow(TypeError);
 });
 
@@ -51,11 +56,19 @@ test("a linearizable history satisfies all models, and only linearizability is n
     violated: [],
     unknown: [],
   });
-  expect(checkStrongest(given)).toMatchObject({ status: "valid", because: "Holds: linearizable.", witness: [] });
+  expect(checkStrongest(given)).toMatchObject({
+    status: "valid",
+    because: "Holds: linearizable.",
+    witness: [],
+  });
 });
 
 test("a stale read of another process is sequentially consistent, but not a safe register", () => {
-  const stale = history([w(0, 1, 1, { process: 0 }), w(2, 3, 2, { process: 0 }), r(4, 5, 1, { process: 1 })]);
+  const stale = history([
+    w(0, 1, 1, { process: 0 }),
+    w(2, 3, 2, { process: 0 }),
+    r(4, 5, 1, { process: 1 }),
+  ]);
   expect(strongestConsistency(stale)).toMatchObject({
     holds: ["sequential"],
     violated: ["safe"],
@@ -104,15 +117,22 @@ test("the explanation names the strongest valid and the weakest violated models,
 
 test("the verdict depends on the claimed models", () => {
   const given = programs("wx1 ry_", "wy1 rx_");
-  expect(checkStrongest(given, { claimed: ["CCv", "PRAM"] })).toMatchObject({ status: "valid", witness: [] });
+  expect(checkStrongest(given, { claimed: ["CCv", "PRAM"] })).toMatchObject({
+    status: "valid",
+    witness: [],
+  });
   const broken = checkStrongest(given, { claimed: ["CCv", "sequential"] });
   expect(broken.status).toBe("invalid");
   expect(broken.witness.length).toBeGreaterThan(0);
-  expect(() => checkStrongest(given, { claimed: ["eventual"] })).toThrow("unknown consistency model");
+  expect(() => checkStrongest(given, { claimed: ["eventual"] })).toThrow(
+    "unknown consistency model",
+  );
 });
 
 test("the witness contains all operations named in the explanation", () => {
-  const { because, witness } = checkStrongest(programs("wx1 wy2", "ry2 rx_"), { claimed: ["linearizable"] });
+  const { because, witness } = checkStrongest(programs("wx1 wy2", "ry2 rx_"), {
+    claimed: ["linearizable"],
+  });
   const named = [...because.matchAll(/#(\d+)/g)].map(([, index]) => Number(index));
   expect(named.length).toBeGreaterThan(1);
   for (const index of named) expect(witness).toContain(index);
@@ -126,12 +146,18 @@ test("histories of other objects, or without reads, are unknown in every model",
 });
 
 test("models not decided within the budget are unknown", () => {
-  const found = checkStrongest(programs("wx1 ry_", "wy1 rx_"), { stepsMax: 1, claimed: ["sequential"] });
+  const found = checkStrongest(programs("wx1 ry_", "wy1 rx_"), {
+    stepsMax: 1,
+    claimed: ["sequential"],
+  });
   expect(found.status).toBe("unknown");
   expect(found.because).toContain("Not decided");
 });
 
-/** The definitions, which try every order. Those in `BRUTE` support only reads and writes of distinct values. */
+/**
+ * The definitions, which try every order. Those in `BRUTE` support only reads and writes of
+ * distinct values.
+ */
 const definitions: { readonly [model in ConsistencyName]?: (given: History) => boolean } = {
   ...BRUTE,
   sequential: bruteSequential,
@@ -151,16 +177,22 @@ test("each implication between models holds by their definitions, and the models
       wrong: i % 2 === 0 ? 0.5 : 1,
     }),
   );
-  // Random histories rarely tell sequential consistency and causal convergence apart; store buffering does.
+  // Random histories rarely tell sequential consistency and causal convergence apart; store
+  // buffering does.
   for (const given of [programs("wx1 ry_", "wy1 rx_"), ...random]) {
-    const holds = new Map(Object.entries(definitions).map(([name, definition]) => [name, definition(given)]));
+    const holds = new Map(
+      Object.entries(definitions).map(([name, definition]) => [name, definition(given)]),
+    );
     for (const name of CONSISTENCY_NAMES) {
       if (!holds.has(name)) continue;
       for (const weaker of weakerThan(name)) {
         if (!holds.has(weaker)) continue;
-        if (holds.get(name)! && !holds.get(weaker)!) expect.fail(`${name} implies ${weaker}: ${textOf(given)}`);
-        if (!holds.get(name)! && holds.get(weaker)!)
+        if (holds.get(name)! && !holds.get(weaker)!) {
+          expect.fail(`${name} implies ${weaker}: ${textOf(given)}`);
+        }
+        if (!holds.get(name)! && holds.get(weaker)!) {
           apart.set(`${name} ${weaker}`, (apart.get(`${name} ${weaker}`) ?? 0) + 1);
+        }
       }
     }
   }
@@ -200,23 +232,31 @@ test("the checkers never contradict the implications between models, for any kin
   for (let i = 0; i < rounds(600); i++) {
     const one = given(seed + i * 7919, i);
     const valid = new Map(
-      CONSISTENCY_NAMES.map((name) => [name, checkConsistency(one, name, { stepsMax: 2e6 }).status]),
+      CONSISTENCY_NAMES.map((name) => [
+        name,
+        checkConsistency(one, name, { stepsMax: 2e6 }).status,
+      ]),
     );
     const wrong: string[] = [];
     for (const name of CONSISTENCY_NAMES) {
       tally[valid.get(name)!]++;
       if (valid.get(name) !== "valid") continue;
-      for (const weaker of weakerThan(name)) if (valid.get(weaker) === "invalid") wrong.push(`${name}, not ${weaker}`);
+      for (const weaker of weakerThan(name)) {
+        if (valid.get(weaker) === "invalid") wrong.push(`${name}, not ${weaker}`);
+      }
     }
     const found = strongestConsistency(one, { stepsMax: 2e7 });
     for (const { model, status: implied } of found.models) {
       const own = valid.get(model)!;
       // An implication can decide a model that its own checker cannot, but never contradicts it.
-      if (own !== "unknown" && implied !== "unknown" && implied !== own)
+      if (own !== "unknown" && implied !== "unknown" && implied !== own) {
         wrong.push(`${model} is ${own}, but ${implied} by implication`);
+      }
     }
     for (const name of found.holds) {
-      for (const other of found.violated) if (weakerThan(name).has(other)) wrong.push(`holds ${name}, not ${other}`);
+      for (const other of found.violated) {
+        if (weakerThan(name).has(other)) wrong.push(`holds ${name}, not ${other}`);
+      }
     }
     if (wrong.length > 0) expect.fail(`${wrong.join("; ")}: ${textOf(one)}`);
   }

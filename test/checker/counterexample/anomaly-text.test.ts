@@ -72,7 +72,9 @@ const describeEdges = (anomaly: ExplainedAnomaly): readonly string[] =>
 const findAnomaly = (type: string, picture: string): ExplainedAnomaly => {
   const { anomalies } = lists(picture).details;
   const anomaly = anomalies.find((each) => each.type === type);
-  if (anomaly === undefined) throw new Error(`no ${type} among ${anomalies.map((each) => each.type).join(", ")}`);
+  if (anomaly === undefined) {
+    throw new Error(`no ${type} among ${anomalies.map((each) => each.type).join(", ")}`);
+  }
   return anomaly;
 };
 
@@ -121,7 +123,9 @@ test("two incompatible reads are drawn side by side, each next to its writer", (
     4 invoke r x
     4 ok     r x [1 3 2]`,
   );
-  expect(anomaly.because).toBe("T2 read x = [1, 2] but T3 read x = [1, 3, 2], and neither is a prefix of the other");
+  expect(anomaly.because).toBe(
+    "T2 read x = [1, 2] but T3 read x = [1, 3, 2], and neither is a prefix of the other",
+  );
   expect(describeEdges(anomaly)).toEqual([
     "T1 wr T2: T1 appended 2 to x, which T2 read",
     "T2 differs T3: T2 read 2, and T3 read 3 as item 2 of x, although lists grow only at their end",
@@ -146,7 +150,13 @@ test("a dirty update has an edge from the aborted write, and one to a read that 
     "T1 ww T2: T1 appended 1 to x and aborted, and T2 appended 2 next",
     "T2 wr T3: T3 read x = [1, 2], which shows that order",
   ]);
-  expect(anomaly.edges[0]).toMatchObject({ key: "x", value: 1, nextValue: 2, fromMop: 0, toMop: 0 });
+  expect(anomaly.edges[0]).toMatchObject({
+    key: "x",
+    value: 1,
+    nextValue: 2,
+    fromMop: 0,
+    toMop: 0,
+  });
 });
 
 test("a long dirty update shows its first and last writes and counts the others", () => {
@@ -157,7 +167,9 @@ test("a long dirty update shows its first and last writes and counts the others"
   const read = `20 invoke r x\n20 ok r x [${writes.map((_, i) => i).join(" ")}]`;
   const anomaly = findAnomaly("dirty-update", [...writes, read].join("\n"));
   expect([anomaly.transactions.length, anomaly.edges.length, anomaly.omitted]).toEqual([7, 6, 3]);
-  expect(anomaly.edges[2]?.because).toBe("T3 appended 2 to x and aborted, and T4 appended 6 later on");
+  expect(anomaly.edges[2]?.because).toBe(
+    "T3 appended 2 to x and aborted, and T4 appended 6 later on",
+  );
 });
 
 test("a duplicate element has two edges from its only append", () => {
@@ -171,7 +183,10 @@ test("a duplicate element has two edges from its only append", () => {
     "T1 wr T2: T1 appended 1 to x, which T2 read as item 1",
     "T1 wr T2: T2 read it again as item 2, though T1 appended it once",
   ]);
-  const phantom = findAnomaly("duplicate-elements", repeated.replaceAll("append x 1", "append y 1"));
+  const phantom = findAnomaly(
+    "duplicate-elements",
+    repeated.replaceAll("append x 1", "append y 1"),
+  );
   expect(phantom.edges).toEqual([]);
 });
 
@@ -190,10 +205,15 @@ test("a future read has an edge back from the append", () => {
 test("a very long cycle is cut after its first edges", () => {
   const n = 150;
   const ring = (type: string): string =>
-    Array.from({ length: n }, (_, t) => `${t} ${type} r k${t}, append k${(t + 1) % n} 1`).join("\n");
-  const anomaly = lists(`${ring("invoke")}\n${ring("ok")}`, { consistency: ["serializable"] }).details.anomalies[0]!;
+    Array.from({ length: n }, (_, t) => `${t} ${type} r k${t}, append k${(t + 1) % n} 1`).join(
+      "\n",
+    );
+  const anomaly = lists(`${ring("invoke")}\n${ring("ok")}`, { consistency: ["serializable"] })
+    .details.anomalies[0]!;
   expect(anomaly.type).toBe("G2-item");
-  expect([anomaly.edges.length, anomaly.transactions.length, anomaly.omitted]).toEqual([100, 101, 49]);
+  expect([anomaly.edges.length, anomaly.transactions.length, anomaly.omitted]).toEqual([
+    100, 101, 49,
+  ]);
   expect(anomaly.because).toContain("and so on for 142 more steps, back to T1");
   expect(drawAnomalyText(anomaly)).toContain("(49 more transactions)");
 });

@@ -23,7 +23,8 @@ function findCounterexample(model: ModelName, calls: readonly Call[]) {
   return { because: found?.because, shown: found?.operations.length, found };
 }
 
-const repeat = (calls: readonly Call[], times: number): Call[] => Array.from({ length: times }, () => calls).flat();
+const repeat = (calls: readonly Call[], times: number): Call[] =>
+  Array.from({ length: times }, () => calls).flat();
 
 test("a lock acquired twice after a long history is explained from the last state", () => {
   const { because, shown, found } = findCounterexample("lock", [
@@ -45,7 +46,10 @@ test("a lock acquired twice after a long history is explained from the last stat
 });
 
 test("a counter that lost an increment is explained by its value", () => {
-  const { because } = findCounterexample("counter", [...repeat([["increment", 1]], 40), ["read", null, 39]]);
+  const { because } = findCounterexample("counter", [
+    ...repeat([["increment", 1]], 40),
+    ["read", null, 39],
+  ]);
   expect(because).toBe("after event 79 the counter is 40, but client 0's read returned 39");
 });
 

@@ -9,13 +9,21 @@ import { rounds } from "../../rounds.js";
 const SEED = 404;
 const ROUNDS = rounds(3000);
 
-/** Checks a part of a history by brute force. Incomplete: it has a read, but no operation that wrote its value. */
+/**
+ * Checks a part of a history by brute force. Incomplete: it has a read, but no operation that wrote
+ * its value.
+ */
 function judge(part: readonly Operation[]): "legal" | "illegal" | "incomplete" {
   const written = new Set<unknown>([null]);
-  for (const op of part)
-    if (op.f !== "read") written.add(op.f === "cas" ? (op.value as [unknown, unknown])[1] : op.value);
+  for (const op of part) {
+    if (op.f !== "read") {
+      written.add(op.f === "cas" ? (op.value as [unknown, unknown])[1] : op.value);
+    }
+  }
   const incomplete = part.some(
-    (op) => op.f !== "write" && !written.has(op.f === "cas" ? (op.value as [unknown, unknown])[0] : op.result),
+    (op) =>
+      op.f !== "write" &&
+      !written.has(op.f === "cas" ? (op.value as [unknown, unknown])[0] : op.result),
   );
   if (incomplete) return "incomplete";
   return bruteForce(part) ? "legal" : "illegal";
@@ -39,15 +47,19 @@ test("counterexamples of random histories are illegal, made of real operations, 
     const verdict = checkLinearizable(pairEvents(events));
     if (verdict.status !== "invalid") continue;
     const [found] = verdict.details.counterexamples;
-    const part = operations.filter((op) => found!.operations.some((shown) => shown.invoked === op.invoked));
+    const part = operations.filter((op) =>
+      found!.operations.some((shown) => shown.invoked === op.invoked),
+    );
     const context = `seed ${SEED}, round ${round}`;
     expect(part.length, context).toBe(found!.operations.length);
     expect(bruteForce(part), `${context}: still not linearizable`).toBe(false);
     expect(verdict.witness, context).toEqual(
-      part.flatMap((op) => (op.completed === null ? [op.invoked] : [op.invoked, op.completed])).sort((a, b) => a - b),
+      part
+        .flatMap((op) => (op.completed === null ? [op.invoked] : [op.invoked, op.completed]))
+        .sort((a, b) => a - b),
     );
-    // Minimal: without any one operation, the rest is legal or incomplete. It can be illegal only if the counterexample
-    // has to show every possible source of a value.
+    // Minimal: without any one operation, the rest is legal or incomplete. It can be illegal only
+    // if the counterexample has to show every possible source of a value.
     const rests = part.map((op) => judge(part.filter((other) => other !== op)));
     if (rests.every((rest) => rest !== "illegal")) minimal++;
     sizes.push(part.length);
@@ -64,7 +76,15 @@ test("a stale read after a long chain of cas has a small counterexample", () => 
   const events: OpEvent[] = [];
   const push = (f: string, value: Json, result: Json = value): void => {
     for (const type of ["invoke", "ok"] as const) {
-      events.push({ index: events.length, time: 0, process, type, f, key: "k", value: type === "ok" ? result : value });
+      events.push({
+        index: events.length,
+        time: 0,
+        process,
+        type,
+        f,
+        key: "k",
+        value: type === "ok" ? result : value,
+      });
     }
     process = (process + 1) % 3;
   };
@@ -72,6 +92,8 @@ test("a stale read after a long chain of cas has a small counterexample", () => 
   for (let n = 0; n < 300; n++) push("cas", [n, n + 1]);
   push("read", null, 299);
   const verdict = checkLinearizable(pairEvents(events));
-  expect(verdict.because).toBe("key k: client 1 read 299 after client 0's cas from 299 to 300 had overwritten 299");
+  expect(verdict.because).toBe(
+    "key k: client 1 read 299 after client 0's cas from 299 to 300 had overwritten 299",
+  );
   expect(verdict.details.counterexamples[0]?.operations).toHaveLength(3);
 });

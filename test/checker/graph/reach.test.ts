@@ -22,8 +22,12 @@ test("the table of a window agrees with a search from every node", () => {
       const reach = new Reach(order, window);
       for (const start of ALL) {
         const found = new Set([start]);
-        for (const reached of found) for (const [from, to] of edges) if (from === reached) found.add(to);
-        const expected = ALL.filter((to) => found.has(to) && window.includes(start) && window.includes(to));
+        for (const reached of found) {
+          for (const [from, to] of edges) if (from === reached) found.add(to);
+        }
+        const expected = ALL.filter(
+          (to) => found.has(to) && window.includes(start) && window.includes(to),
+        );
         expect(ALL.filter((to) => reach.has(start, to))).toEqual(expected);
       }
     },

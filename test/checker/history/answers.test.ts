@@ -33,7 +33,9 @@ test("each such operation without an answer explains one unknown value", () => {
   expect(verdictOf(after("add", "add nil -> 10", "read nil -> #{10 11}"))).toBe("valid");
   expect(verdictOf(after("add", "add nil -> 10", "read nil -> #{10 11 12}"))).toBe("invalid");
   expect(verdictOf(after("write", "write nil -> 10", "read nil -> 11"))).toBe("valid");
-  expect(verdictOf(after("write", "write nil -> 10", "read nil -> 11", "read nil -> 10"))).toBe("invalid");
+  expect(verdictOf(after("write", "write nil -> 10", "read nil -> 11", "read nil -> 10"))).toBe(
+    "invalid",
+  );
 });
 
 test("a dequeue's -1 is empty for the built-in checkers, and stays -1 for a user's model", () => {
@@ -74,7 +76,9 @@ test.each([
 ])("a transaction whose answer has other steps is refused: %s", (steps) => {
   expect(verdictOf(inTurn(`txn ${steps}`))).toContain("has other steps than its request (line 1)");
   const long = steps.replaceAll(":r", ":read").replaceAll(/:w|:append/g, ":write");
-  expect(checkHistory(inTurn(`txn ${long}`)).verdict.because).toContain("has other steps than its request");
+  expect(checkHistory(inTurn(`txn ${long}`)).verdict.because).toContain(
+    "has other steps than its request",
+  );
 });
 
 test("the request of a transaction may leave out values, and counts if there is no answer", () => {
@@ -92,7 +96,10 @@ test("a counter or set that was never changed may read as nil", () => {
 });
 
 test("accounts may come and go, as long as the total stays", () => {
-  const moved = (amount: number) => ["read nil -> {0 100}", `transfer {:from 0 :to 3 :amount ${amount}}`];
+  const moved = (amount: number) => [
+    "read nil -> {0 100}",
+    `transfer {:from 0 :to 3 :amount ${amount}}`,
+  ];
   expect(verdictOf(inTurn(...moved(4), "read nil -> {0 96 3 4}"))).toBe("valid");
   expect(verdictOf(inTurn(...moved(100), "read nil -> {3 100}"))).toBe("valid");
   expect(verdictOf(inTurn(...moved(4), "read nil -> {0 100 3 4}"))).toBe("invalid");
@@ -130,22 +137,34 @@ test("monotonic judges increments and reads that return maps", () => {
 
 test("CockroachDB's monotonic test is recognized, and its values must grow with their timestamps", () => {
   // Timestamps have 29 digits. Only the answer of an insert has a row id.
-  const row = (val: number, sts: number, more = "") => `{:val ${val} :sts 1482${sts}000000000000000000000000N${more}}`;
+  const row = (val: number, sts: number, more = "") =>
+    `{:val ${val} :sts 1482${sts}000000000000000000000000N${more}}`;
   const adds = [1, 2].map((n) => `add [0 nil] -> [0 ${row(n, n, " :rowid 7")}]`);
   const read = (...rows: string[]) => `read [0 nil] -> [0 [${rows.join(" ")}]]`;
   const because = (text: string) => checkHistory(text, { allowVacuous: true }).verdict.because;
   expect(verdictOf(inTurn(...adds, read(row(1, 1), row(2, 2))))).toBe("valid");
-  expect(because(inTurn(...adds, read(row(2, 1), row(1, 2))))).toMatch(/read 2 \(timestamp .*\) before 1 /);
-  expect(because(inTurn(...adds, read(row(1, 1))))).toContain("inserted 2, which the last read lacks");
-  expect(because(inTurn(...adds, adds[1]!, read(row(1, 1), row(2, 2))))).toContain("both inserted 2");
+  expect(because(inTurn(...adds, read(row(2, 1), row(1, 2))))).toMatch(
+    /read 2 \(timestamp .*\) before 1 /,
+  );
+  expect(because(inTurn(...adds, read(row(1, 1))))).toContain(
+    "inserted 2, which the last read lacks",
+  );
+  expect(because(inTurn(...adds, adds[1]!, read(row(1, 1), row(2, 2))))).toContain(
+    "both inserted 2",
+  );
   const three = inTurn(...adds, read(row(1, 1), row(2, 2), row(3, 3)));
   expect(because(three)).toContain("more rows than were inserted: 3");
-  expect(verdictOf(`${events("1 invoke add [0 nil]", "1 info add [0 nil]")}\n${three}`)).toBe("valid");
+  expect(verdictOf(`${events("1 invoke add [0 nil]", "1 info add [0 nil]")}\n${three}`)).toBe(
+    "valid",
+  );
 });
 
 test("a write's 0 or 1 is its outcome only if a rule says so", () => {
-  const text = "client,op,value,result,start,end\n1,write,5,1,1,2\n1,write,6,0,3,4\n1,read,,5,5,6\n";
-  expect(verdictOf(text)).toContain("the result of write is 1 (expected ok, fail, info or no; --map 'write:1=OUTCOME'");
+  const text =
+    "client,op,value,result,start,end\n1,write,5,1,1,2\n1,write,6,0,3,4\n1,read,,5,5,6\n";
+  expect(verdictOf(text)).toContain(
+    "the result of write is 1 (expected ok, fail, info or no; --map 'write:1=OUTCOME'",
+  );
   expect(verdictOf(text, { map: "write:1=ok,write:0=fail" })).toBe("valid");
   expect(verdictOf(text, { map: "write:*=ok" })).toBe("invalid");
   const read = readHistory(text, { keepResults: true });
@@ -162,8 +181,12 @@ test("the workloads of Maelstrom are known by its names", () => {
 
 test("the faults of another tool have an unknown effect", () => {
   const fault = (f: string) => events(`:nemesis info ${f} nil`, `:nemesis info ${f} nil`);
-  const text = [fault("start-partition"), inTurn("write 1", "read nil -> 1"), fault("stop-partition")].join("\n");
-  expect(checkHistory(text).verdict.verdicts.find(({ checker }) => checker === "not-vacuous")!.because).toBe(
-    "1 read and 1 write succeeded; 2 operations ran during 1 fault (1 of unknown effect).",
-  );
+  const text = [
+    fault("start-partition"),
+    inTurn("write 1", "read nil -> 1"),
+    fault("stop-partition"),
+  ].join("\n");
+  expect(
+    checkHistory(text).verdict.verdicts.find(({ checker }) => checker === "not-vacuous")!.because,
+  ).toBe("1 read and 1 write succeeded; 2 operations ran during 1 fault (1 of unknown effect).");
 });

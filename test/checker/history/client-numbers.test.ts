@@ -9,17 +9,34 @@ import { transactionsOf } from "../../../checker/history/transactions.js";
 import { lineOf } from "../../../checker/history/write.js";
 import { checkLinearizable } from "../../../checker/index.js";
 
-type Step = readonly [process: number, type: "ok" | "fail" | "info", f: string, value: Json, result?: Json];
+type Step = readonly [
+  process: number,
+  type: "ok" | "fail" | "info",
+  f: string,
+  value: Json,
+  result?: Json,
+];
 
-const START = { faults: [], serving: [], optional: [], seesExits: true, load: { clients: 5, timeLimitMs: 1 } };
+const START = {
+  faults: [],
+  serving: [],
+  optional: [],
+  seesExits: true,
+  load: { clients: 5, timeLimitMs: 1 },
+};
 
 /** The same events, paired in memory and read from a file. */
 function record(steps: readonly Step[], isRun = true): readonly History[] {
   const events = [
-    ...(isRun ? [{ process: "nemesis", type: "info", f: "start", phase: "run", value: START } as const] : []),
+    ...(isRun
+      ? [{ process: "nemesis", type: "info", f: "start", phase: "run", value: START } as const]
+      : []),
     ...steps.flatMap(([process, type, f, value, result = value]) => {
       const key = f === "txn" ? null : "x";
-      return [{ process, type: "invoke", f, key, value } as const, { process, type, f, key, value: result }];
+      return [
+        { process, type: "invoke", f, key, value } as const,
+        { process, type, f, key, value: result },
+      ];
     }),
   ].map((event, index): HistoryEvent => ({ ...event, index, time: index }));
   const read = readHistory(events.map((event) => lineOf(event).trimEnd()).join("\n"));
@@ -33,9 +50,12 @@ const STALE: readonly Step[] = [
 ];
 
 test("in a run of kvtest a sentence names the client thread, and elsewhere the process", () => {
-  for (const history of record(STALE)) expect(checkLinearizable(history).because).toMatch(/lient 2 read.*client 1's/);
-  for (const history of record(STALE, false))
+  for (const history of record(STALE)) {
+    expect(checkLinearizable(history).because).toMatch(/lient 2 read.*client 1's/);
+  }
+  for (const history of record(STALE, false)) {
     expect(checkLinearizable(history).because).toMatch(/lient 112 read.*client 111's/);
+  }
 });
 
 test("a transaction keeps its process for the checks, and has the number of its client", () => {

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
-import { lossesOf, OUTPUT_FORMATS, type OutputFormat, writeHistory } from "../../../checker/history/convert.js";
+import {
+  lossesOf,
+  OUTPUT_FORMATS,
+  type OutputFormat,
+  writeHistory,
+} from "../../../checker/history/convert.js";
 import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import type { History } from "../../../checker/history/operation.js";
 import { readHistory } from "../../../checker/history/reader.js";
@@ -12,7 +17,8 @@ import { rounds } from "../../rounds.js";
 
 const FORMATS = Object.keys(OUTPUT_FORMATS) as readonly OutputFormat[];
 
-const serialize = (history: History, format: OutputFormat): string => [...writeHistory(history, format)].join("");
+const serialize = (history: History, format: OutputFormat): string =>
+  [...writeHistory(history, format)].join("");
 
 function read(text: string) {
   const found = readHistory(text);
@@ -28,32 +34,45 @@ const contents = ({ operations }: History): readonly unknown[] =>
 
 /** Which operations precede which. */
 const precedence = ({ operations }: History): string =>
-  operations.map((a) => operations.map((b) => (a.completed ?? Number.POSITIVE_INFINITY) < b.invoked)).join("\n");
+  operations
+    .map((a) => operations.map((b) => (a.completed ?? Number.POSITIVE_INFINITY) < b.invoked))
+    .join("\n");
 
 const check = ({ history, transactions }: ReturnType<typeof read>): string =>
   transactions === null
     ? checkLinearizable(history).status
     : checkIsolation(transactions, { workload: transactions.workload }).status;
 
-test.each(FORMATS)("a history converted to %s keeps its operations, their order and the verdict", (format) => {
-  const draw = drawsOf(11);
-  const verdicts = new Set<string>();
-  for (let round = 0; round < rounds(600); round++) {
-    const shape = { processes: 3, operations: 8, info: 0.1, fail: 0.1, wrong: 0.1, values: 5, cas: true };
-    const events = round % 3 === 0 ? randomTransactions(draw) : randomEvents(draw, shape);
-    const original = read(events.map((event) => `${lineOf(event)}\n`).join(""));
-    expect(lossesOf(original.history, format)).toEqual([]);
-    const text = serialize(original.history, format);
-    const copy = read(text);
-    const context = `round ${round}\n${text}`;
-    expect(contents(copy.history), context).toEqual(contents(original.history));
-    expect(precedence(copy.history), context).toBe(precedence(original.history));
-    expect(check(copy), context).toBe(check(original));
-    expect(serialize(copy.history, format), context).toBe(text);
-    verdicts.add(check(original));
-  }
-  expect(verdicts).toEqual(new Set(["valid", "invalid"]));
-});
+test.each(FORMATS)(
+  "a history converted to %s keeps its operations, their order and the verdict",
+  (format) => {
+    const draw = drawsOf(11);
+    const verdicts = new Set<string>();
+    for (let round = 0; round < rounds(600); round++) {
+      const shape = {
+        processes: 3,
+        operations: 8,
+        info: 0.1,
+        fail: 0.1,
+        wrong: 0.1,
+        values: 5,
+        cas: true,
+      };
+      const events = round % 3 === 0 ? randomTransactions(draw) : randomEvents(draw, shape);
+      const original = read(events.map((event) => `${lineOf(event)}\n`).join(""));
+      expect(lossesOf(original.history, format)).toEqual([]);
+      const text = serialize(original.history, format);
+      const copy = read(text);
+      const context = `round ${round}\n${text}`;
+      expect(contents(copy.history), context).toEqual(contents(original.history));
+      expect(precedence(copy.history), context).toBe(precedence(original.history));
+      expect(check(copy), context).toBe(check(original));
+      expect(serialize(copy.history, format), context).toBe(text);
+      verdicts.add(check(original));
+    }
+    expect(verdicts).toEqual(new Set(["valid", "invalid"]));
+  },
+);
 
 const VALUES: readonly Json[] = [
   null,
@@ -90,7 +109,16 @@ test.each(FORMATS)("%s preserves every value", (format) => {
 });
 
 const partitioned: readonly HistoryEvent[] = [
-  { index: 0, time: 0, process: "nemesis", type: "info", f: "partition", phase: "begin", fault: "p1", value: null },
+  {
+    index: 0,
+    time: 0,
+    process: "nemesis",
+    type: "info",
+    f: "partition",
+    phase: "begin",
+    fault: "p1",
+    value: null,
+  },
   { index: 1, time: 1, process: 0, type: "invoke", f: "read", key: null, value: null },
   { index: 2, time: 2, process: 0, type: "ok", f: "read", key: null, value: 1, siblings: [1, 2] },
   {

@@ -1,4 +1,7 @@
-/** Damages files of every format. Each must be rejected with a line number, or have its original verdict. */
+/**
+ * Damages files of every format. Each must be rejected with a line number, or have its original
+ * verdict.
+ */
 
 import { expect } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
@@ -19,7 +22,15 @@ const ednLine = ({ index, time, process, type, f, key, value }: OpEvent): string
   `{:index ${index}, :time ${time}, :process ${process}, :type :${type}, :f :${f}, ${key === null ? "" : `:key "${key}", `}:value ${ednOf(value)}}`;
 
 const registers = (draw: Draw): OpEvent[] => {
-  const shape = { processes: 3, operations: 6, info: 0.1, fail: 0.1, wrong: 0.15, values: 5, cas: true };
+  const shape = {
+    processes: 3,
+    operations: 6,
+    info: 0.1,
+    fail: 0.1,
+    wrong: 0.15,
+    values: 5,
+    cas: true,
+  };
   return randomEvents(draw, shape);
 };
 
@@ -45,7 +56,13 @@ export function randomTransactions(draw: Draw): OpEvent[] {
     }
     const type = draw() < 0.1 ? "info" : "ok";
     const common = { process, f: "txn", key: null };
-    events.push({ ...common, index: events.length, time: events.length, type: "invoke", value: invoked });
+    events.push({
+      ...common,
+      index: events.length,
+      time: events.length,
+      type: "invoke",
+      value: invoked,
+    });
     events.push({
       ...common,
       index: events.length,
@@ -65,10 +82,17 @@ const list = (lines: readonly string[], comma: string): string[] => [
 ];
 
 /** Invocation and completion in one record. */
-const callsOf = (events: readonly OpEvent[]): { readonly begin: OpEvent; readonly end: OpEvent | undefined }[] =>
+const callsOf = (
+  events: readonly OpEvent[],
+): { readonly begin: OpEvent; readonly end: OpEvent | undefined }[] =>
   events.flatMap((begin, i) => {
     if (begin.type !== "invoke") return [];
-    return { begin, end: events.slice(i).find(({ process, type }) => process === begin.process && type !== "invoke") };
+    return {
+      begin,
+      end: events
+        .slice(i)
+        .find(({ process, type }) => process === begin.process && type !== "invoke"),
+    };
   });
 
 interface Format {
@@ -85,7 +109,8 @@ export const FORMATS: { readonly [name: string]: Format } = {
   "history.txt": {
     lines: (draw) =>
       registers(draw).map(
-        ({ process, type, f, value }) => `${process}\t:${type}\t:${f}\t${ednOf(type === "info" ? "timeout" : value)}`,
+        ({ process, type, f, value }) =>
+          `${process}\t:${type}\t:${f}\t${ednOf(type === "info" ? "timeout" : value)}`,
       ),
     isNumbered: false,
   },
@@ -108,7 +133,15 @@ export const FORMATS: { readonly [name: string]: Format } = {
     lines: (draw) => [
       "client,f,value,type,result,start,end",
       ...callsOf(registers(draw)).map(({ begin, end }) =>
-        [begin.process, begin.f, begin.value, end?.type ?? "info", end?.value ?? null, begin.index, end?.index ?? null]
+        [
+          begin.process,
+          begin.f,
+          begin.value,
+          end?.type ?? "info",
+          end?.value ?? null,
+          begin.index,
+          end?.index ?? null,
+        ]
           .map((cell) => {
             if (cell === null) return "";
             return typeof cell === "object" ? `"${JSON.stringify(cell)}"` : `${cell}`;
@@ -118,13 +151,20 @@ export const FORMATS: { readonly [name: string]: Format } = {
     ],
     isNumbered: false,
   },
-  "transactions as JSON": { lines: (draw) => randomTransactions(draw).map(lineOf), isNumbered: true },
-  "transactions as EDN": { lines: (draw) => randomTransactions(draw).map(ednLine), isNumbered: true },
+  "transactions as JSON": {
+    lines: (draw) => randomTransactions(draw).map(lineOf),
+    isNumbered: true,
+  },
+  "transactions as EDN": {
+    lines: (draw) => randomTransactions(draw).map(ednLine),
+    isNumbered: true,
+  },
 };
 
 const randomIndex = (draw: Draw, length: number): number => Math.floor(draw() * length);
 const joinLines = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
-const without = (text: string, place: number): string => text.slice(0, place) + text.slice(place + 1);
+const without = (text: string, place: number): string =>
+  text.slice(0, place) + text.slice(place + 1);
 
 /** Returns null if there is nothing to damage, or if the damage cannot be detected. */
 type Damage = (lines: readonly string[], draw: Draw, format: Format) => string | null;
@@ -138,14 +178,18 @@ const DAMAGES: { readonly [name: string]: Damage } = {
     return rest === "" || lines.includes(rest) || !/^[\s[]*\{/.test(lines[0]!) ? null : cut;
   },
   "a missing line": (lines, draw, { isNumbered }) =>
-    isNumbered && lines.length > 3 ? joinLines(lines.toSpliced(1 + randomIndex(draw, lines.length - 2), 1)) : null,
+    isNumbered && lines.length > 3
+      ? joinLines(lines.toSpliced(1 + randomIndex(draw, lines.length - 2), 1))
+      : null,
   "a duplicate line": (lines, draw, { isNumbered }) => {
     const i = randomIndex(draw, lines.length);
     return isNumbered ? joinLines(lines.toSpliced(i, 0, lines[i]!)) : null;
   },
   "two lines swapped": (lines, draw, { isNumbered }) => {
     const i = randomIndex(draw, lines.length - 1);
-    return isNumbered && lines.length > 1 ? joinLines(lines.toSpliced(i, 2, lines[i + 1]!, lines[i]!)) : null;
+    return isNumbered && lines.length > 1
+      ? joinLines(lines.toSpliced(i, 2, lines[i + 1]!, lines[i]!))
+      : null;
   },
   "a missing bracket or quote": (lines, draw) => {
     const text = joinLines(lines);
@@ -155,7 +199,10 @@ const DAMAGES: { readonly [name: string]: Damage } = {
   "an invalid process": (lines, draw) => {
     const i = randomIndex(draw, lines.length);
     const wrong = ["{}", "[]", "true", "1.5", '"x"'][randomIndex(draw, 5)]!;
-    const line = lines[i]!.replace(/("process":|:process )\d+/, (_, name: string) => `${name}${wrong}`);
+    const line = lines[i]!.replace(
+      /("process":|:process )\d+/,
+      (_, name: string) => `${name}${wrong}`,
+    );
     return line === lines[i] ? null : joinLines(lines.with(i, line));
   },
   "an unknown type": (lines, draw) => {
@@ -173,7 +220,8 @@ const DAMAGES: { readonly [name: string]: Damage } = {
     const [member] = members.slice(randomIndex(draw, members.length));
     return member === undefined ? null : joinLines(lines.with(i, lines[i]!.replace(member[0], "")));
   },
-  "an unrelated line": (lines, draw) => joinLines(lines.toSpliced(randomIndex(draw, lines.length + 1), 0, "Killed")),
+  "an unrelated line": (lines, draw) =>
+    joinLines(lines.toSpliced(randomIndex(draw, lines.length + 1), 0, "Killed")),
   "a random byte": (lines, draw) => {
     const text = joinLines(lines);
     const i = randomIndex(draw, text.length);
@@ -186,15 +234,22 @@ const check = (text: string): string => {
   if (!read.ok) {
     expect(read.problemCount).toBeGreaterThan(0);
     const last = text.split("\n").length;
-    expect(read.problems.filter(({ line, message }) => line < 1 || line > last || message === "")).toEqual([]);
+    expect(
+      read.problems.filter(({ line, message }) => line < 1 || line > last || message === ""),
+    ).toEqual([]);
     return "rejected";
   }
   const { transactions: found, history } = read;
   if (found === null) return checkLinearizable(history).status;
-  return found.problemCount > 0 ? "rejected" : checkIsolation(found, { workload: found.workload }).status;
+  return found.problemCount > 0
+    ? "rejected"
+    : checkIsolation(found, { workload: found.workload }).status;
 };
 
-/** Checks `rounds` damaged files of one format. Returns how often each kind of damage was not detected. */
+/**
+ * Checks `rounds` damaged files of one format. Returns how often each kind of damage was not
+ * detected.
+ */
 export function damageFiles(name: string, rounds: number, seed: number): string {
   const format = FORMATS[name]!;
   const draw = drawsOf(seed);

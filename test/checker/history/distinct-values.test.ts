@@ -5,7 +5,10 @@ type Event = readonly [process: number, type: string, f: string, value: unknown,
 
 const jsonLines = (...events: Event[]): string =>
   events
-    .map(([process, type, f, value, key]) => `${JSON.stringify({ process, type, f, value, ...(key && { key }) })}\n`)
+    .map(
+      ([process, type, f, value, key]) =>
+        `${JSON.stringify({ process, type, f, value, ...(key && { key }) })}\n`,
+    )
     .join("");
 
 const problemsIn = (text: string): readonly string[] => {
@@ -59,13 +62,19 @@ test("repeated values are reported with the right lines in every format", () => 
     ),
   ).toEqual([`4: 3 ${again}`]);
   expect(
-    problemsIn("\nINFO  jepsen.util - 0\t:invoke\t:write\t3\nINFO  jepsen.util - 1\t:invoke\t:cas\t[4 3]\n"),
+    problemsIn(
+      "\nINFO  jepsen.util - 0\t:invoke\t:write\t3\nINFO  jepsen.util - 1\t:invoke\t:cas\t[4 3]\n",
+    ),
   ).toEqual([`3: 3 ${again}`]);
   const independent = [0, 1].flatMap((process) => [
     `{:process ${process}, :type :invoke, :f :write, :value ["k" 3]}`,
     `{:process ${process}, :type :ok, :f :write, :value ["k" 3]}`,
   ]);
-  expect(problemsIn(`{:process 9, :type :invoke, :f :read, :value ["j" nil]}\n${independent.join("\n")}\n`)).toEqual([
+  expect(
+    problemsIn(
+      `{:process 9, :type :invoke, :f :read, :value ["j" nil]}\n${independent.join("\n")}\n`,
+    ),
+  ).toEqual([
     '4: 3 is written to key "k" although line 2 wrote it before: every value must be written once',
   ]);
 });

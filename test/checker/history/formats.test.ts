@@ -1,6 +1,11 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
-import { HistoryReader, readHistory, type ReadOptions, type ReadResult } from "../../../checker/history/reader.js";
+import {
+  HistoryReader,
+  readHistory,
+  type ReadOptions,
+  type ReadResult,
+} from "../../../checker/history/reader.js";
 import { Scanner } from "../../../checker/history/scanner.js";
 import { suggestModel } from "../../../checker/history/suggest-model.js";
 import { Values } from "../../../checker/history/values.js";
@@ -67,7 +72,12 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
       [0, "read", null, null, 4, "ok"],
     ],
   ],
-  ["history.txt", "0\t:invoke\t:write\t1\n:nemesis\t:info\t:start\tnil\n0\t:ok\t:write\t1\n", "log", oneWrite],
+  [
+    "history.txt",
+    "0\t:invoke\t:write\t1\n:nemesis\t:info\t:start\tnil\n0\t:ok\t:write\t1\n",
+    "log",
+    oneWrite,
+  ],
   ["jepsen.log", jepsenLog, "log", oneWrite],
   [
     "Porcupine's key-value logs",
@@ -136,7 +146,14 @@ test("columns with unknown names can be given as options", () => {
 const spansOf = (text: string): unknown => {
   const found = readHistory(text);
   return found.ok
-    ? [found.history.operations.map(({ process, invoked, completed }) => [process, invoked, completed]), found.notes]
+    ? [
+        found.history.operations.map(({ process, invoked, completed }) => [
+          process,
+          invoked,
+          completed,
+        ]),
+        found.notes,
+      ]
     : found;
 };
 
@@ -146,7 +163,8 @@ const call = (start: string, end: string, process: number): string =>
 describe("calls with start and end times", () => {
   test("are ordered by all digits of their times, with invocations before completions at the same time", () => {
     const text =
-      call("1768913364454407051", "1768913364454407053", 0) + call("1768913364454407050", "1768913364454407051", 1);
+      call("1768913364454407051", "1768913364454407053", 0) +
+      call("1768913364454407050", "1768913364454407051", 1);
     expect(spansOf(text)).toEqual([
       [
         [1, 0, 2],
@@ -172,15 +190,17 @@ describe("calls with start and end times", () => {
         '"0 (2)" is client 1',
       ],
     ]);
-    expect(spansOf('{"op":"read","result":1,"start":1,"end":5}\n{"op":"read","result":1,"start":6,"end":7}\n')).toEqual(
+    expect(
+      spansOf(
+        '{"op":"read","result":1,"start":1,"end":5}\n{"op":"read","result":1,"start":6,"end":7}\n',
+      ),
+    ).toEqual([
       [
-        [
-          [0, 0, 1],
-          [1, 2, 3],
-        ],
-        ["read with --map 'f=op'", "2 operations name no client; each counts as a separate client"],
+        [0, 0, 1],
+        [1, 2, 3],
       ],
-    );
+      ["read with --map 'f=op'", "2 operations name no client; each counts as a separate client"],
+    ]);
   });
 });
 
@@ -189,7 +209,8 @@ const line = (type: string, process: number, f: string, value: string): string =
 
 describe("EDN histories", () => {
   test("one operation per line, with Jepsen's tag and gaps between indexes", () => {
-    const read = readHistory(`#jepsen.history.Op{:index 0, :time 5, :type :invoke, :process 0, :f :acquire, :value nil}
+    const read =
+      readHistory(`#jepsen.history.Op{:index 0, :time 5, :type :invoke, :process 0, :f :acquire, :value nil}
 #jepsen.history.Op{:index 3, :time 9, :type :ok, :process 0, :f :acquire}
 `);
     expect(read).toMatchObject({
@@ -197,11 +218,18 @@ describe("EDN histories", () => {
       format: "edn",
       notes: ["2 events missing in the file (first before line 2)"],
     });
-    expect(read.ok && read.history.operations[0]).toMatchObject({ invoked: 0, completed: 1, completedTime: 9 });
+    expect(read.ok && read.history.operations[0]).toMatchObject({
+      invoked: 0,
+      completed: 1,
+      completedTime: 9,
+    });
   });
 
   test("a list instead of a vector, and files without events", () => {
-    expect(readHistory("({:process 1 :type :invoke :f :read})")).toMatchObject({ ok: true, format: "edn" });
+    expect(readHistory("({:process 1 :type :invoke :f :read})")).toMatchObject({
+      ok: true,
+      format: "edn",
+    });
     expect(readHistory("[]")).toMatchObject({ ok: true, history: { events: 0 } });
     expect(readHistory("; nothing\n")).toMatchObject({ ok: true });
     expect(readHistory("")).toMatchObject({ ok: true });
@@ -218,18 +246,22 @@ describe("EDN histories", () => {
       [0, "write", "3", 1, 1, "ok"],
       [1, "read", "3", null, 1, "ok"],
     ]);
-    expect(summarize(readHistory(line("invoke", 0, "write", "[3 1]") + line("invoke", 1, "cas", "[3 [1 2]]")))).toEqual(
-      [
-        [0, "write", "3", 1, null, "info"],
-        [1, "cas", "3", [1, 2], null, "info"],
-      ],
-    );
-    expect(summarize(readHistory(line("invoke", 0, "write", "[3 1]") + line("invoke", 1, "cas", "[3 nil 2]")))).toEqual(
-      [
-        [0, "write", "3", 1, null, "info"],
-        [1, "cas", "3", [null, 2], null, "info"],
-      ],
-    );
+    expect(
+      summarize(
+        readHistory(line("invoke", 0, "write", "[3 1]") + line("invoke", 1, "cas", "[3 [1 2]]")),
+      ),
+    ).toEqual([
+      [0, "write", "3", 1, null, "info"],
+      [1, "cas", "3", [1, 2], null, "info"],
+    ]);
+    expect(
+      summarize(
+        readHistory(line("invoke", 0, "write", "[3 1]") + line("invoke", 1, "cas", "[3 nil 2]")),
+      ),
+    ).toEqual([
+      [0, "write", "3", 1, null, "info"],
+      [1, "cas", "3", [null, 2], null, "info"],
+    ]);
     // Otherwise, lists are values.
     expect(summarize(readHistory(text.replace("[3 nil]", "nil")))).toEqual([
       [0, "write", null, [3, 1], [3, 1], "ok"],
@@ -238,7 +270,10 @@ describe("EDN histories", () => {
   });
 
   test.each([
-    ["[{:process 0 :type :invoke :f :read}", "1: the file ends before the ] that closes its list of events"],
+    [
+      "[{:process 0 :type :invoke :f :read}",
+      "1: the file ends before the ] that closes its list of events",
+    ],
     ["[{:process 0 :type :invoke :f :read}]]", "1: expected an event: ]"],
     ["{:process 0 :type\n", "1: the file ends before this event does"],
     ["{:process 0 :type :invoke :f}\n", "1: a name has no value: {:process 0 :type :invoke :f}"],
@@ -253,8 +288,9 @@ describe("EDN histories", () => {
 });
 
 test("a file with several histories is refused", () => {
-  for (const history of [array, `{"history": ${array}}`])
+  for (const history of [array, `{"history": ${array}}`]) {
     expect(readHistory(`${history}\n${history}`), history).toMatchObject({ ok: false });
+  }
 });
 
 const parse = (text: string, isEdn: boolean): Json => {
@@ -358,16 +394,26 @@ test("the input of a call can contain its operation, key and value, as in histor
 
 test("events without a client are paired by operation and value", () => {
   const events = (...lines: readonly string[]): string =>
-    lines.map((text) => `{:type ${text.replace(" ", ", :f ").replace(/ (?=\S+$)/, ", :value ")}}\n`).join("");
+    lines
+      .map((text) => `{:type ${text.replace(" ", ", :f ").replace(/ (?=\S+$)/, ", :value ")}}\n`)
+      .join("");
   const read = readHistory(
-    events(":invoke :read nil", ":invoke :write 1", ":ok :write 1", ":invoke :write 2", ":ok :read 1"),
+    events(
+      ":invoke :read nil",
+      ":invoke :write 1",
+      ":ok :write 1",
+      ":invoke :write 2",
+      ":ok :read 1",
+    ),
   );
   expect(summarize(read)).toEqual([
     [0, "read", null, null, 1, "ok"],
     [1, "write", null, 1, 1, "ok"],
     [1, "write", null, 2, null, "info"],
   ]);
-  expect(summarize(readHistory(events(":invoke :read nil", ":invoke :read nil", ":ok :read 1")))).toEqual([
+  expect(
+    summarize(readHistory(events(":invoke :read nil", ":invoke :read nil", ":ok :read 1"))),
+  ).toEqual([
     '3: "process" is missing, and the event completes one of 2 operations, invoked on lines 1, 2',
   ]);
 });
@@ -394,9 +440,9 @@ describe("the workload and the model are detected from the operations:", () => {
   ])("%s", (text, workload, model) => {
     const read = readHistory(text);
     if (!read.ok) throw new Error(JSON.stringify(read.problems));
-    expect([detectWorkload(read.history, ["serializable"])?.name ?? null, suggestModel(read.history)]).toEqual([
-      workload,
-      model,
-    ]);
+    expect([
+      detectWorkload(read.history, ["serializable"])?.name ?? null,
+      suggestModel(read.history),
+    ]).toEqual([workload, model]);
   });
 });

@@ -32,21 +32,26 @@ test("observed initial values were read before any write of them, and apply to o
 });
 
 test("maps can begin with values", () => {
-  const text = "0 :invoke :get nil\n0 :ok :get 5\n0 :invoke :put 6\n0 :ok :put 6\n0 :invoke :get nil\n0 :ok :get 6\n";
+  const text =
+    "0 :invoke :get nil\n0 :ok :get 5\n0 :invoke :put 6\n0 :ok :put 6\n0 :invoke :get nil\n0 :ok :get 6\n";
   const read = readHistory(text);
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
   expect(checkLinearizable(read.history).status).toBe("invalid");
-  for (const initial of [{ kind: "value", value: 5 }, { kind: "observed" }] as const)
+  for (const initial of [{ kind: "value", value: 5 }, { kind: "observed" }] as const) {
     expect(checkLinearizable(withInitial(read.history, initial)).status).toBe("valid");
+  }
 });
 
 test("counters and semaphores begin with the initial value, which must be a number", () => {
   const text = [":f :add :value 2", ":f :read :value 7"]
-    .flatMap((operation) => ["invoke", "ok"].map((type) => `{:process 0 :type :${type} ${operation}}`))
+    .flatMap((operation) =>
+      ["invoke", "ok"].map((type) => `{:process 0 :type :${type} ${operation}}`),
+    )
     .join("\n");
   const read = readHistory(text);
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
-  const check = (value: Json): string => checkLinearizable(withInitial(read.history, { kind: "value", value })).status;
+  const check = (value: Json): string =>
+    checkLinearizable(withInitial(read.history, { kind: "value", value })).status;
   expect([5, 4, "5"].map(check)).toEqual(["valid", "invalid", "unknown"]);
 });
 
@@ -92,8 +97,13 @@ describe("a first operation init gives the initial rows", () => {
   });
 
   test("of a key-value store", () => {
-    const after = (scanned: string) => judge(inTurn("init {:a 1 :b 2}", "put [:a 3]", `scan [nil nil] -> ${scanned}`));
-    expect([after("{:a 3 :b 2}"), after("{:a 3}"), after("{:a 1 :b 2}")]).toEqual(["valid", "invalid", "invalid"]);
+    const after = (scanned: string) =>
+      judge(inTurn("init {:a 1 :b 2}", "put [:a 3]", `scan [nil nil] -> ${scanned}`));
+    expect([after("{:a 3 :b 2}"), after("{:a 3}"), after("{:a 1 :b 2}")]).toEqual([
+      "valid",
+      "invalid",
+      "invalid",
+    ]);
     expect(judge(inTurn("init {:a 1}", "read [:a nil] -> [:a 1]"))).toBe("valid");
     expect(judge(inTurn("init {:a 1}", "read [:a nil] -> [:a nil]"))).toBe("invalid");
   });

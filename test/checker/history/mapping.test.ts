@@ -1,4 +1,7 @@
-/** Logs of other tools: the mapping that is proposed, and what happens if the verdict depends on a guess. */
+/**
+ * Logs of other tools: the mapping that is proposed, and what happens if the verdict depends on a
+ * guess.
+ */
 
 import { describe, expect, test } from "vitest";
 import { checkHistory, type CheckOptions, HistoryError } from "../../../checker/check-history.js";
@@ -18,36 +21,97 @@ function verdictOf(text: string, options: CheckOptions | string = {}): string {
   }
 }
 
-const lines = (records: readonly object[]): string => records.map((record) => JSON.stringify(record)).join("\n");
+const lines = (records: readonly object[]): string =>
+  records.map((record) => JSON.stringify(record)).join("\n");
 /** Calls that follow each other. */
 const calls = (...records: readonly object[]): string =>
   lines(records.map((record, i) => ({ client: i % 2, ...record, start: 10 * i, end: 10 * i + 5 })));
 const porcupine = (...pairs: readonly (readonly [object, object])[]): string =>
-  lines(pairs.map(([Input, Output], i) => ({ ClientId: 0, Input, Call: 10 * i, Output, Return: 10 * i + 5 })));
+  lines(
+    pairs.map(([Input, Output], i) => ({
+      ClientId: 0,
+      Input,
+      Call: 10 * i,
+      Output,
+      Return: 10 * i + 5,
+    })),
+  );
 const write = (value: unknown, more: object = {}): object => ({ op: "write", value, ...more });
 const read = (result: unknown, more: object = {}): object => ({ op: "read", result, ...more });
-const cas = (from: number, to: number, more: object): object => ({ op: "cas", value: [from, to], ...more });
+const cas = (from: number, to: number, more: object): object => ({
+  op: "cas",
+  value: [from, to],
+  ...more,
+});
 
 describe("outcomes", () => {
   test.each<[what: string, text: string, verdict: string]>([
-    ["a read of a word that was written is data", calls(write("failed"), write("up"), read("failed")), "invalid"],
+    [
+      "a read of a word that was written is data",
+      calls(write("failed"), write("up"), read("failed")),
+      "invalid",
+    ],
     ["the error OK is none", calls(write(1, { err: "OK" }), read(null, { err: "" })), "invalid"],
-    ["a missing key is an answer", calls(write(1), read(null, { error: "key not found" })), "invalid"],
-    ["a missing key may be right", calls(read(null, { error: "ErrNoKey" }), write(1), read(1)), "valid"],
+    [
+      "a missing key is an answer",
+      calls(write(1), read(null, { error: "key not found" })),
+      "invalid",
+    ],
+    [
+      "a missing key may be right",
+      calls(read(null, { error: "ErrNoKey" }), write(1), read(1)),
+      "valid",
+    ],
     ["a timeout is no answer", calls(write(1), read(null, { error: "i/o timeout" })), "valid"],
-    ["a write with any error may happen", calls(write(1, { error: "EOF" }), read(null), read(1)), "valid"],
-    ["a cas that returned 0 did not happen", calls(write(1), cas(5, 2, { result: 0 }), read(1)), "valid"],
-    ["a cas that returned 1 happened", calls(write(1), cas(1, 2, { result: 1 }), read(1)), "invalid"],
-    ["the flag unknown counts first", calls(write(1, { ok: false, unknown: true }), read(1, { ok: true })), "valid"],
-    ["a cas may name what it expects", calls(write(1), { op: "cas", expected: 1, value: 2 }, read(1)), "invalid"],
-    ["the type may be the operation", calls({ type: "write", value: 1 }, { type: "read", result: null }), "invalid"],
+    [
+      "a write with any error may happen",
+      calls(write(1, { error: "EOF" }), read(null), read(1)),
+      "valid",
+    ],
+    [
+      "a cas that returned 0 did not happen",
+      calls(write(1), cas(5, 2, { result: 0 }), read(1)),
+      "valid",
+    ],
+    [
+      "a cas that returned 1 happened",
+      calls(write(1), cas(1, 2, { result: 1 }), read(1)),
+      "invalid",
+    ],
+    [
+      "the flag unknown counts first",
+      calls(write(1, { ok: false, unknown: true }), read(1, { ok: true })),
+      "valid",
+    ],
+    [
+      "a cas may name what it expects",
+      calls(write(1), { op: "cas", expected: 1, value: 2 }, read(1)),
+      "invalid",
+    ],
+    [
+      "the type may be the operation",
+      calls({ type: "write", value: 1 }, { type: "read", result: null }),
+      "invalid",
+    ],
   ])("%s", (_, text, verdict) => {
     expect(verdictOf(text)).toBe(verdict);
   });
 
-  test.each<[what: string, text: string, selector: string, verdicts: { readonly [outcome: string]: string }]>([
-    ["an unknown error", calls(write(1), read(null, { error: "E17" })), "error:E17", { no: "invalid", info: "valid" }],
-    ["false", calls(write(1, { ok: false }), read(1, { ok: true })), "type:false", { fail: "invalid", info: "valid" }],
+  test.each<
+    [what: string, text: string, selector: string, verdicts: { readonly [outcome: string]: string }]
+  >([
+    [
+      "an unknown error",
+      calls(write(1), read(null, { error: "E17" })),
+      "error:E17",
+      { no: "invalid", info: "valid" },
+    ],
+    [
+      "false",
+      calls(write(1, { ok: false }), read(1, { ok: true })),
+      "type:false",
+      { fail: "invalid", info: "valid" },
+    ],
     [
       "a status",
       calls(write(1, { status: 504 }), read(null, { status: "ok" })),
@@ -60,11 +124,17 @@ describe("outcomes", () => {
       "cas:-1",
       { ok: "invalid", no: "valid" },
     ],
-    ["a word that nobody wrote", calls(write(1), read("timeout")), "read:timeout", { ok: "invalid", info: "valid" }],
+    [
+      "a word that nobody wrote",
+      calls(write(1), read("timeout")),
+      "read:timeout",
+      { ok: "invalid", info: "valid" },
+    ],
   ])("%s is refused with the rule that settles it", (_, text, selector, verdicts) => {
     expect(verdictOf(text)).toMatch(new RegExp(`^refused: .*--map '${selector}=`));
-    for (const [outcome, verdict] of Object.entries(verdicts))
+    for (const [outcome, verdict] of Object.entries(verdicts)) {
       expect(verdictOf(text, `${selector}=${outcome}`)).toBe(verdict);
+    }
   });
 
   test("a guess that does not matter is no obstacle", () => {
@@ -77,9 +147,15 @@ describe("results with two meanings", () => {
   const increment = (result: number, value = 1): object => ({ op: "increment", value, result });
 
   test("increments that return their argument may have lost an update", () => {
-    for (const text of [calls(increment(1), increment(1)), calls(increment(5, 5), increment(5, 5), read(10))]) {
+    for (const text of [
+      calls(increment(1), increment(1)),
+      calls(increment(5, 5), increment(5, 5), read(10)),
+    ]) {
       expect(verdictOf(text)).toMatch(/^refused: .*returns=state.*returns=argument/);
-      expect([verdictOf(text, "returns=state"), verdictOf(text, "returns=argument")]).toEqual(["invalid", "valid"]);
+      expect([verdictOf(text, "returns=state"), verdictOf(text, "returns=argument")]).toEqual([
+        "invalid",
+        "valid",
+      ]);
     }
     for (const map of ["", "returns=state"]) {
       expect(verdictOf(calls(increment(1), increment(2)), map)).toBe("valid");
@@ -87,11 +163,15 @@ describe("results with two meanings", () => {
     }
     const add = { op: "increment", value: 1 };
     expect(verdictOf(calls(add, add, read(2)))).toBe("valid");
-    expect(verdictOf(calls({ ...add, result: "ok" }, { ...add, result: "ok" }, read(2)))).toBe("valid");
+    expect(verdictOf(calls({ ...add, result: "ok" }, { ...add, result: "ok" }, read(2)))).toBe(
+      "valid",
+    );
   });
 
   test("increments of Jepsen repeat their argument, also after a conversion", () => {
-    const add = ["invoke", "ok"].map((type) => `{:process 0 :type :${type} :f :increment :value 1}\n`).join("");
+    const add = ["invoke", "ok"]
+      .map((type) => `{:process 0 :type :${type} :f :increment :value 1}\n`)
+      .join("");
     const converted = [...writeHistory(checkHistory(add + add).history, "calls")].join("");
     expect([verdictOf(add + add), verdictOf(converted)]).toEqual(["valid", "valid"]);
   });
@@ -110,16 +190,26 @@ describe("results with two meanings", () => {
   });
 
   test("a cas may return a flag or its new value", () => {
-    const text = (result: number): string => calls(write(0), { op: "cas", expected: 0, value: 2, result }, read(2));
-    expect([1, 0].map((flag) => verdictOf(text(flag), "cas:1=ok,cas:0=no"))).toEqual(["valid", "invalid"]);
+    const text = (result: number): string =>
+      calls(write(0), { op: "cas", expected: 0, value: 2, result }, read(2));
+    expect([1, 0].map((flag) => verdictOf(text(flag), "cas:1=ok,cas:0=no"))).toEqual([
+      "valid",
+      "invalid",
+    ]);
     expect(verdictOf(text(2), "returns=argument")).toBe("valid");
   });
 
   test("the result of a read may be its outcome", () => {
-    const text = (value: number): string => calls(write(7, { result: true }), read(true, { value }));
+    const text = (value: number): string =>
+      calls(write(7, { result: true }), read(true, { value }));
     expect(verdictOf(text(7))).toMatch(/^refused: .*--map type=result/);
-    expect([7, 8].map((value) => verdictOf(text(value), "type=result"))).toEqual(["valid", "invalid"]);
-    expect(verdictOf(calls(write(7), read(200, { value: 7 })))).toMatch(/^refused: .*--map type=result/);
+    expect([7, 8].map((value) => verdictOf(text(value), "type=result"))).toEqual([
+      "valid",
+      "invalid",
+    ]);
+    expect(verdictOf(calls(write(7), read(200, { value: 7 })))).toMatch(
+      /^refused: .*--map type=result/,
+    );
     expect(verdictOf(calls(write(true), write(false), read(true)))).toBe("invalid");
   });
 
@@ -144,15 +234,19 @@ describe("fields that were not used", () => {
   });
 
   test("may hide a violation", () => {
-    expect(verdictOf(calls(write(1, { rev: 0 }), write(2, { rev: 0 }), read(2)))).toMatch(/^refused: .* rev/);
+    expect(verdictOf(calls(write(1, { rev: 0 }), write(2, { rev: 0 }), read(2)))).toMatch(
+      /^refused: .* rev/,
+    );
     const put = [{ Op: "put", Key: "k", Value: "a", Rev: 0 }, {}] as const;
     expect(verdictOf(porcupine(put, put))).toMatch(/^refused: .* Input.Rev/);
   });
 
   test("are only listed if they are the same in all operations concerned", () => {
-    expect(verdictOf(calls(write(1, { path: "/a" }), read(null, { path: "/a" }), read(1, { path: "/b" })))).toBe(
-      "invalid",
-    );
+    expect(
+      verdictOf(
+        calls(write(1, { path: "/a" }), read(null, { path: "/a" }), read(1, { path: "/b" })),
+      ),
+    ).toBe("invalid");
     const { verdict, notes } = checkHistory(
       calls(write(1, { dc: "eu", latency: 3 }), read(1, { dc: "eu", latency: 4 })),
     );
@@ -183,7 +277,9 @@ test("the printed mapping gives the same operations", () => {
     ],
   );
   const first = checkHistory(text);
-  expect(first.history.operations.map(({ f, key, type, result }) => [f, key, type, result])).toEqual([
+  expect(
+    first.history.operations.map(({ f, key, type, result }) => [f, key, type, result]),
+  ).toEqual([
     ["put", "k", "ok", "p"],
     ["append", "k", "info", ""],
     ["get", "j", "ok", null],
@@ -194,7 +290,10 @@ test("the printed mapping gives the same operations", () => {
 });
 
 test("rules can rename operations and reach into values", () => {
-  const text = calls({ cmd: "SET", args: ["x", 1] }, { cmd: "FETCH", args: ["x"], reply: { data: null } });
+  const text = calls(
+    { cmd: "SET", args: ["x", 1] },
+    { cmd: "FETCH", args: ["x"], reply: { data: null } },
+  );
   const map = "f=cmd,f:SET=write,f:FETCH=read,key=args.0,value=args.1,result=reply.data";
   expect(verdictOf(text, map)).toBe("invalid");
   expect(verdictOf(text.replace("null", "1"), map)).toBe("valid");
@@ -225,8 +324,12 @@ test.each([
 });
 
 test("a star in a rule stands for any characters", () => {
-  expect(["a*c", "*b*", "abc*", "*", "a*b*c"].filter((pattern) => !selects(pattern, "abc"))).toEqual([]);
-  expect(["ab", "ab*bc", "*d*", "b*", "*c*b*"].filter((pattern) => selects(pattern, "abc"))).toEqual([]);
+  expect(
+    ["a*c", "*b*", "abc*", "*", "a*b*c"].filter((pattern) => !selects(pattern, "abc")),
+  ).toEqual([]);
+  expect(
+    ["ab", "ab*bc", "*d*", "b*", "*c*b*"].filter((pattern) => selects(pattern, "abc")),
+  ).toEqual([]);
 });
 
 describe("values", () => {
@@ -235,13 +338,18 @@ describe("values", () => {
 
   test("that were both written are different", () => {
     expect(verdictOf(table("write,1.1", "write,1.10", "read,1.1"))).toBe("invalid");
-    expect(verdictOf(calls(write({ id: "1" }), write({ id: 1 }), read({ id: "1" })))).toBe("invalid");
+    expect(verdictOf(calls(write({ id: "1" }), write({ id: 1 }), read({ id: "1" })))).toBe(
+      "invalid",
+    );
   });
 
   test("in two notations leave the verdict open, unless there is a violation in any case", () => {
     for (const text of [calls(write(1), read("1")), table("write,1.5", "read,1.50")]) {
       expect(verdictOf(text)).toMatch(/^unknown: .*values=numbers/);
-      expect([verdictOf(text, "values=numbers"), verdictOf(text, "values=exact")]).toEqual(["valid", "invalid"]);
+      expect([verdictOf(text, "values=numbers"), verdictOf(text, "values=exact")]).toEqual([
+        "valid",
+        "invalid",
+      ]);
     }
     expect(verdictOf(calls(write(1), write(2), read("1")))).toBe("invalid");
   });
@@ -254,7 +362,9 @@ describe("times", () => {
         { ...write(1), start: 1, end },
         { ...read(null), start: 8, end: 9 },
       ]);
-    for (const end of ["5ms", true, {}]) expect(verdictOf(text(end))).toMatch(/^refused: the time of the return/);
+    for (const end of ["5ms", true, {}]) {
+      expect(verdictOf(text(end))).toMatch(/^refused: the time of the return/);
+    }
     for (const end of [null, "", undefined]) expect(verdictOf(text(end))).toBe("valid");
   });
 
@@ -265,7 +375,9 @@ describe("times", () => {
       [0, "invoke", "write", 1, 1],
       [0, "ok", "write", 1, 2],
     ];
-    const json = lines(events.map(([process, type, f, value, time]) => ({ process, type, f, value, time })));
+    const json = lines(
+      events.map(([process, type, f, value, time]) => ({ process, type, f, value, time })),
+    );
     for (const text of [json, json.replace(/"(\w+)":/g, ":$1 ").replaceAll("null", "nil")]) {
       expect(verdictOf(text)).toMatch(/^refused: the time goes back/);
       expect(verdictOf(text, "ignore=time")).toBe("valid");
@@ -273,10 +385,19 @@ describe("times", () => {
   });
 
   test("that are equal keep the order of a client, or leave the verdict open", () => {
-    const at = (client: number, record: object): object => ({ client, ...record, start: 5, end: 5 });
+    const at = (client: number, record: object): object => ({
+      client,
+      ...record,
+      start: 5,
+      end: 5,
+    });
     const forgetful = [at(0, write(1)), at(0, read(null))];
     expect(verdictOf(lines(forgetful))).toBe("invalid");
-    const both = lines([at(1, read(null, { key: "y" })), at(1, read(null, { key: "y" })), ...forgetful]);
+    const both = lines([
+      at(1, read(null, { key: "y" })),
+      at(1, read(null, { key: "y" })),
+      ...forgetful,
+    ]);
     expect(verdictOf(both)).toMatch(/^unknown: .*ties=concurrent/);
     expect(verdictOf(both, "ties=concurrent")).toBe("valid");
   });
@@ -294,8 +415,9 @@ describe("times", () => {
         const call = open.get(client);
         if (call === undefined) {
           if (step < 40) open.set(client, { client, start: time });
-        } else if (call["op"] === undefined) Object.assign(call, draw() < 0.5 ? write((state = step)) : read(state));
-        else if (open.delete(client)) done.push({ ...call, end: time });
+        } else if (call["op"] === undefined) {
+          Object.assign(call, draw() < 0.5 ? write((state = step)) : read(state));
+        } else if (open.delete(client)) done.push({ ...call, end: time });
       }
       seen.add(verdictOf(lines(done)).split(":")[0]!);
       expect(verdictOf(lines(done), "ties=concurrent"), lines(done)).toBe("valid");
@@ -310,7 +432,9 @@ describe("another initial value", () => {
     expect(verdictOf(text)).toMatch(/^unknown: .*held 0 .*--initial 0 /);
     expect(verdictOf(text, { initial: { kind: "observed" } })).toBe("valid");
     expect(verdictOf(text, { initial: { kind: "value", value: null } })).toBe("invalid");
-    expect(verdictOf(calls(read(7, { key: "a" }), read(8, { key: "b" })))).toMatch(/^unknown: .*--initial observed/);
+    expect(verdictOf(calls(read(7, { key: "a" }), read(8, { key: "b" })))).toMatch(
+      /^unknown: .*--initial observed/,
+    );
     expect(verdictOf(calls(write(4, { error: "timeout" }), read(0)))).toMatch(/^unknown: /);
   });
 
@@ -329,24 +453,41 @@ describe("another initial value", () => {
 });
 
 describe("a revision that the store returned", () => {
-  const put = (value: number, revision: number): object => ({ op: "put", key: "a", value, revision });
-  const get = (value: number, revision: number): object => ({ op: "get", key: "a", value, revision });
+  const put = (value: number, revision: number): object => ({
+    op: "put",
+    key: "a",
+    value,
+    revision,
+  });
+  const get = (value: number, revision: number): object => ({
+    op: "get",
+    key: "a",
+    value,
+    revision,
+  });
   const correct = calls(put(1, 5), put(2, 6), get(2, 6));
 
   test("is not taken for a condition, or for the number of changes", () => {
-    expect(verdictOf(correct, "version=revision")).toMatch(/^refused: .* use --map ignore=revision instead/);
-    expect(verdictOf(correct, "result-version=revision")).toMatch(/^refused: .* use --map ignore=revision instead/);
+    expect(verdictOf(correct, "version=revision")).toMatch(
+      /^refused: .* use --map ignore=revision instead/,
+    );
+    expect(verdictOf(correct, "result-version=revision")).toMatch(
+      /^refused: .* use --map ignore=revision instead/,
+    );
     expect(verdictOf(correct, "ignore=revision")).toBe("valid");
     expect(verdictOf(correct, "version=revision,returns=argument")).toBe("invalid");
   });
 
-  test.each([[{}], [{ revision: 0 }]])("is not taken for a condition if the invocations have %j", (asked) => {
-    const events = [1, 2].flatMap((value) => [
-      { process: 0, type: "invoke", f: "put", key: "a", value, ...asked },
-      { process: 0, type: "ok", f: "put", key: "a", value, revision: 4 + value },
-    ]);
-    expect(verdictOf(lines(events), "version=revision")).toMatch(/^(refused|unknown)/);
-  });
+  test.each([[{}], [{ revision: 0 }]])(
+    "is not taken for a condition if the invocations have %j",
+    (asked) => {
+      const events = [1, 2].flatMap((value) => [
+        { process: 0, type: "invoke", f: "put", key: "a", value, ...asked },
+        { process: 0, type: "ok", f: "put", key: "a", value, revision: 4 + value },
+      ]);
+      expect(verdictOf(lines(events), "version=revision")).toMatch(/^(refused|unknown)/);
+    },
+  );
 
   test("does not excuse what is wrong in both readings", () => {
     expect(verdictOf(calls(put(1, 5), put(2, 6), get(1, 5)), "version=revision")).toBe("invalid");

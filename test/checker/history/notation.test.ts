@@ -7,7 +7,8 @@ import { drawsOf } from "../linearizability/random.js";
 
 type Draw = () => number;
 
-const pick = <Item>(draw: Draw, items: readonly Item[]): Item => items[Math.floor(draw() * items.length)]!;
+const pick = <Item>(draw: Draw, items: readonly Item[]): Item =>
+  items[Math.floor(draw() * items.length)]!;
 
 const TEXTS = [
   "",
@@ -24,7 +25,22 @@ const TEXTS = [
   'a"b',
   "\\",
 ];
-const NUMBERS = [0, 1, 7, 10, 42, 999_999_999, 1_000_000_000, 1_073_741_824, 2 ** 53 - 1, -1, -12, 0.5, -1.25, 1e-7];
+const NUMBERS = [
+  0,
+  1,
+  7,
+  10,
+  42,
+  999_999_999,
+  1_000_000_000,
+  1_073_741_824,
+  2 ** 53 - 1,
+  -1,
+  -12,
+  0.5,
+  -1.25,
+  1e-7,
+];
 
 function valueOf(draw: Draw, depth = 0): Json {
   const kind = draw();
@@ -44,11 +60,16 @@ function write(value: Json, draw: Draw): string {
     return pick(draw, [`${value}.0`, `${value}e0`, `${value}E+0`, `${value}.00e+0`]);
   }
   if (typeof value === "string") {
-    const escape = (unit: string): string => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
-    return JSON.stringify(value).replace(/[a-z0-9](?!.*\\)/g, (unit) => (draw() < 0.05 ? escape(unit) : unit));
+    const escape = (unit: string): string =>
+      `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`;
+    return JSON.stringify(value).replace(/[a-z0-9](?!.*\\)/g, (unit) =>
+      draw() < 0.05 ? escape(unit) : unit,
+    );
   }
   if (value === null || typeof value !== "object") return JSON.stringify(value);
-  if (Array.isArray(value)) return `[${value.map((member: Json) => spaced(write(member, draw))).join(",")}]`;
+  if (Array.isArray(value)) {
+    return `[${value.map((member: Json) => spaced(write(member, draw))).join(",")}]`;
+  }
   const members = Object.entries(value).map(
     ([name, member]) => `${spaced(JSON.stringify(name))}:${spaced(write(member, draw))}`,
   );
@@ -75,7 +96,9 @@ test("a JSON line has the same values as with JSON.parse, in any notation", () =
     });
     const read = readHistory(lines.join(pick(draw, ["\n", "\r\n", "\n\n"])));
     if (!read.ok) expect.fail(`seed ${seed}: ${JSON.stringify(read.problems)}`);
-    const parsed = lines.map((line) => JSON.parse(line) as { readonly time: number; readonly value: Json });
+    const parsed = lines.map(
+      (line) => JSON.parse(line) as { readonly time: number; readonly value: Json },
+    );
     const found = read.history.operations.flatMap((op) => [
       { time: op.invokedTime, value: op.value },
       { time: op.completedTime, value: op.result },

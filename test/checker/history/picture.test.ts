@@ -6,7 +6,9 @@ test("a picture describes a history: columns are times, rows are processes", () 
     0: |--x.w1--| |-r_-?
     1:    |-c1,two-!
    10:          |-r5`);
-  expect(events.map(({ index, process, type, f, key, value }) => [index, process, type, f, key, value])).toEqual([
+  expect(
+    events.map(({ index, process, type, f, key, value }) => [index, process, type, f, key, value]),
+  ).toEqual([
     [0, 0, "invoke", "write", "x", 1],
     [1, 1, "invoke", "cas", null, [1, "two"]],
     [2, 10, "invoke", "read", null, null],

@@ -5,10 +5,10 @@
  *     1:   |-r1-|    |-r_-|
  *     2:          |--c1,2--?
  *
- * One row per process. `w1` writes 1, `r1` reads 1, `c1,2` is a cas from 1 to 2; `_` is null, words are strings. A key
- * comes first, with a dot: `x.w1`. An interval ends with `|` (ok), `?` (info), `!` (fail), or not at all if the history
- * ends before it. Each column is a millisecond. In the same column, invocations come before completions, so touching
- * intervals overlap.
+ * One row per process. `w1` writes 1, `r1` reads 1, `c1,2` is a cas from 1 to 2; `_` is null, words
+ * are strings. A key comes first, with a dot: `x.w1`. An interval ends with `|` (ok), `?` (info),
+ * `!` (fail), or not at all if the history ends before it. Each column is a millisecond. In the
+ * same column, invocations come before completions, so touching intervals overlap.
  */
 
 import type { EventType, Json, OpEvent } from "../../../checker/history/event.js";
@@ -50,12 +50,19 @@ export function eventsOfPicture(picture: string): OpEvent[] {
 /** Invocations come before completions in the same column. */
 const late = (type: EventType): number => (type === "invoke" ? 0 : 1);
 
-function operationOf(name: string): { f: string; key: string | null; argument: Json; result: Json } {
+function operationOf(name: string): {
+  f: string;
+  key: string | null;
+  argument: Json;
+  result: Json;
+} {
   const [, key = null, letter, value = ""] = /^(?:(\w+)\.)?([rwc])(.*)$/.exec(name) ?? [];
   if (letter === "r") return { f: "read", key, argument: null, result: valueOf(value) };
   if (letter === "w") return { f: "write", key, argument: valueOf(value), result: valueOf(value) };
   const pair = value.split(",").map(valueOf);
-  if (letter !== "c" || pair.length !== 2) throw new Error(`"${name}" is not an operation (expected w1, r1 or c1,2)`);
+  if (letter !== "c" || pair.length !== 2) {
+    throw new Error(`"${name}" is not an operation (expected w1, r1 or c1,2)`);
+  }
   return { f: "cas", key, argument: pair, result: pair };
 }
 

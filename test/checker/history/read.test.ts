@@ -24,7 +24,16 @@ describe("a well-formed history", () => {
     const read = readHistory(
       [
         op(0, "invoke", { node: "n1" }),
-        { index: 1, time: 10, process: "nemesis", type: "info", f: "kill", phase: "begin", fault: "f0", value: ["n1"] },
+        {
+          index: 1,
+          time: 10,
+          process: "nemesis",
+          type: "info",
+          f: "kill",
+          phase: "begin",
+          fault: "f0",
+          value: ["n1"],
+        },
         { index: 2, time: 20, process: 1, type: "invoke", f: "read", key: "y", value: null },
         op(3, "info", { value: null, error: "timeout: no reply" }),
         { index: 4, time: 40, process: 2, type: "invoke", f: "dump", value: null },
@@ -52,10 +61,24 @@ describe("a well-formed history", () => {
         error: "timeout: no reply",
         siblings: null,
       },
-      expect.objectContaining({ process: 1, f: "read", key: "y", type: "info", invoked: 2, completed: null }),
+      expect.objectContaining({
+        process: 1,
+        f: "read",
+        key: "y",
+        type: "info",
+        invoked: 2,
+        completed: null,
+      }),
     ]);
     expect(read.history.dumps).toEqual([
-      expect.objectContaining({ process: 2, f: "dump", key: null, type: "info", completed: null, completedTime: null }),
+      expect.objectContaining({
+        process: 2,
+        f: "dump",
+        key: null,
+        type: "info",
+        completed: null,
+        completedTime: null,
+      }),
     ]);
   });
 
@@ -67,7 +90,9 @@ describe("a well-formed history", () => {
     );
     expect(read).toMatchObject({ ok: true });
     if (!read.ok) return;
-    expect(read.history.operations).toMatchObject([{ invoked: 0, completed: 2, result: 3, key: null }]);
+    expect(read.history.operations).toMatchObject([
+      { invoked: 0, completed: 2, result: 3, key: null },
+    ]);
     expect(read.history.faults).toMatchObject([{ f: "partition", phase: "begin", index: 1 }]);
   });
 
@@ -86,7 +111,9 @@ describe("a well-formed history", () => {
   });
 
   test("may have a byte order mark and Windows line endings", () => {
-    expect(readHistory(`\uFEFF${line(op(0, "invoke"))}${line(op(1, "ok"))}`.replaceAll("\n", "\r\n")).ok).toBe(true);
+    expect(
+      readHistory(`\uFEFF${line(op(0, "invoke"))}${line(op(1, "ok"))}`.replaceAll("\n", "\r\n")).ok,
+    ).toBe(true);
   });
 });
 
@@ -174,14 +201,24 @@ describe("invalid input is reported with its line:", () => {
       1,
       '"value" is missing (expected the value that this write writes)',
     ],
-    ["an object as key", line(op(0, "invoke", { key: {} })), 1, '"key" is {} (expected a string or a number)'],
+    [
+      "an object as key",
+      line(op(0, "invoke", { key: {} })),
+      1,
+      '"key" is {} (expected a string or a number)',
+    ],
     [
       "siblings that are not a list",
       `${invoke}${line(op(1, "ok", { siblings: 1 }))}`,
       2,
       '"siblings" is 1 (expected a list)',
     ],
-    ["a missing index", `${invoke}${line(op(0, "ok", { index: undefined }))}`, 2, `"index" is missing, ${missing}`],
+    [
+      "a missing index",
+      `${invoke}${line(op(0, "ok", { index: undefined }))}`,
+      2,
+      `"index" is missing, ${missing}`,
+    ],
     [
       "an index that is not a number",
       `${invoke}${line(op(1, "ok", { index: "1" }))}`,
@@ -233,7 +270,14 @@ describe("invalid input is reported with its line:", () => {
     ["a truncated last line", `${invoke}{"index":1,"ti`, 2, "the file ends before this event does"],
     [
       "a fault with an invalid phase",
-      line({ process: "nemesis", type: "info", f: "kill", phase: "middle", fault: "f0", value: null }),
+      line({
+        process: "nemesis",
+        type: "info",
+        f: "kill",
+        phase: "middle",
+        fault: "f0",
+        value: null,
+      }),
       1,
       '"phase" is "middle" (expected begin, end or run)',
     ],
@@ -258,7 +302,9 @@ describe("invalid input is reported with its line:", () => {
 
   test("after an invalid invocation, its completion is not reported as well", () => {
     expect(
-      problemsOf(`{"process":0,"type":"invoke","f":}\n${line({ process: 0, type: "ok", f: "read", value: 1 })}`),
+      problemsOf(
+        `{"process":0,"type":"invoke","f":}\n${line({ process: 0, type: "ok", f: "read", value: 1 })}`,
+      ),
     ).toHaveLength(1);
   });
 
@@ -266,7 +312,10 @@ describe("invalid input is reported with its line:", () => {
     const reader = new HistoryReader();
     reader.push(new TextEncoder().encode(invoke));
     reader.push(
-      Buffer.from('{"index":1,"time":10,"process":0,"type":"ok","f":"write","key":"x","value":"\xff"}\n', "latin1"),
+      Buffer.from(
+        '{"index":1,"time":10,"process":0,"type":"ok","f":"write","key":"x","value":"\xff"}\n',
+        "latin1",
+      ),
     );
     expect(reader.end()).toMatchObject({ problems: [{ line: 2, message: "not UTF-8" }] });
   });
@@ -275,16 +324,27 @@ describe("invalid input is reported with its line:", () => {
 test("64-bit integers keep all digits, as keys, as values and within values", () => {
   const read = readHistory(
     [9007199254740992n, 9007199254740993n, -9223372036854775808n, 18446744073709551615n]
-      .map((id, i) => `{"process":${i},"type":"invoke","f":"write","key":${id},"value":{"of":[${id}]}}\n`)
+      .map(
+        (id, i) =>
+          `{"process":${i},"type":"invoke","f":"write","key":${id},"value":{"of":[${id}]}}\n`,
+      )
       .join(""),
   );
-  const ids = ["9007199254740992", "9007199254740993", "-9223372036854775808", "18446744073709551615"];
+  const ids = [
+    "9007199254740992",
+    "9007199254740993",
+    "-9223372036854775808",
+    "18446744073709551615",
+  ];
   expect(read.ok && read.history.operations.map(({ key }) => key)).toEqual(ids);
-  expect(read.ok && read.history.operations.map(({ value }) => value)).toEqual(ids.map((id) => ({ of: [id] })));
+  expect(read.ok && read.history.operations.map(({ value }) => value)).toEqual(
+    ids.map((id) => ({ of: [id] })),
+  );
 });
 
 describe("a truncated line", () => {
-  const whole = line(op(0, "invoke")) + line(op(1, "ok", { value: "größer" })) + line(op(2, "invoke"));
+  const whole =
+    line(op(0, "invoke")) + line(op(1, "ok", { value: "größer" })) + line(op(2, "invoke"));
 
   test("is accepted at the end of the file with allowTruncatedTail", () => {
     const bytes = new TextEncoder().encode(whole);
@@ -299,7 +359,9 @@ describe("a truncated line", () => {
       const atEnd = cut === 0 || bytes[cut - 1] === 0x0a || bytes[cut - 1] === 0x7d;
       expect(read.truncated, `cut at ${cut}`).toBe(!atEnd);
       const completeLines = cut < bytes.length - 1 ? 1 : 2;
-      expect(read.history.operations.length, `cut at ${cut}`).toBe(cut < first - 1 ? 0 : completeLines);
+      expect(read.history.operations.length, `cut at ${cut}`).toBe(
+        cut < first - 1 ? 0 : completeLines,
+      );
     }
   });
 
@@ -321,9 +383,10 @@ test("a history is read correctly if a thousand chunks end in the middle of a li
     reader.push(text.slice(cut));
   }
   const read = reader.end();
-  expect(read.ok && read.history.operations.every((each) => JSON.stringify(each.result) === "[1,[2,[3,4]]]")).toBe(
-    true,
-  );
+  expect(
+    read.ok &&
+      read.history.operations.every((each) => JSON.stringify(each.result) === "[1,[2,[3,4]]]"),
+  ).toBe(true);
 });
 
 const plain = (read: ReadResult): unknown =>
@@ -331,13 +394,21 @@ const plain = (read: ReadResult): unknown =>
     ? {
         ...read,
         doubts: read.doubts.length,
-        history: { ...read.history, operations: read.history.operations.map((operation) => copyOperation(operation)) },
+        history: {
+          ...read.history,
+          operations: read.history.operations.map((operation) => copyOperation(operation)),
+        },
       }
     : read;
 
 test("the result does not depend on how a file is split into chunks of text or bytes", () => {
   const draw = drawsOf(3);
-  const text = [op(0, "invoke", { value: "äöü€😀" }), op(1, "ok", { value: "€" }), op(2, "invoke"), op(3, "fail")]
+  const text = [
+    op(0, "invoke", { value: "äöü€😀" }),
+    op(1, "ok", { value: "€" }),
+    op(2, "invoke"),
+    op(3, "fail"),
+  ]
     .map(line)
     .join("");
   const expected = readHistory(text);
@@ -351,7 +422,8 @@ test("the result does not depend on how a file is split into chunks of text or b
       const size = 1 + Math.floor(draw() * 60);
       const chunk = buffer.subarray(0, Buffer.from(bytes.subarray(at, at + size)).copy(buffer));
       const isWhole =
-        (chunk[0]! & 0xc0) !== 0x80 && (bytes[at + size] === undefined || (bytes[at + size]! & 0xc0) !== 0x80);
+        (chunk[0]! & 0xc0) !== 0x80 &&
+        (bytes[at + size] === undefined || (bytes[at + size]! & 0xc0) !== 0x80);
       reader.push(round % 2 === 0 && isWhole && draw() < 0.5 ? chunk.toString() : chunk);
       at += size;
     }
@@ -361,7 +433,8 @@ test("the result does not depend on how a file is split into chunks of text or b
 
 test("a long line is read correctly if it arrives in many chunks", () => {
   const value = "a".repeat(3_000_000);
-  const line = (type: string): string => `{"process":0,"type":"${type}","f":"write","key":"x","value":"${value}"}\n`;
+  const line = (type: string): string =>
+    `{"process":0,"type":"${type}","f":"write","key":"x","value":"${value}"}\n`;
   const bytes = Buffer.from(line("invoke") + line("ok"));
   const reader = new HistoryReader();
   const chunk = Buffer.alloc(10_000);

@@ -43,7 +43,9 @@ test("add and read suggest a counter if reads return numbers", () => {
 });
 
 test("transactions of reads and writes suggest multi-register, and transactions with appends no model", () => {
-  expect(suggestModel(history([["txn", [["r", "x", null]], [["r", "x", 1]]]]))).toBe("multi-register");
+  expect(suggestModel(history([["txn", [["r", "x", null]], [["r", "x", 1]]]]))).toBe(
+    "multi-register",
+  );
   expect(suggestModel(history([["txn", [["append", "x", 1]], [["append", "x", 1]]]]))).toBe(null);
 });
 
@@ -236,7 +238,9 @@ test.each([
 ] as const)("%s, operations %j, allowed: %s", (name, ops, allowed) => {
   const model = createModel(name);
   let state: unknown = model.init;
-  for (const op of history(ops).operations) if (state !== INCONSISTENT) state = model.step(state, op);
+  for (const op of history(ops).operations) {
+    if (state !== INCONSISTENT) state = model.step(state, op);
+  }
   expect(state !== INCONSISTENT).toBe(allowed);
 });
 

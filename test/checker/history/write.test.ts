@@ -50,7 +50,9 @@ test("an event is written as one line of JSON, without a key that is null", () =
       const line = lineOf(event);
       expect(line).not.toContain("\n");
       const { key, ...rest } = event as { key?: string | null };
-      expect(JSON.parse(line)).toEqual(JSON.parse(JSON.stringify(typeof key === "string" ? event : rest)));
+      expect(JSON.parse(line)).toEqual(
+        JSON.parse(JSON.stringify(typeof key === "string" ? event : rest)),
+      );
     }),
     { seed: 5, numRuns: rounds(4000) },
   );
@@ -58,40 +60,55 @@ test("an event is written as one line of JSON, without a key that is null", () =
 
 test("a written history is read back unchanged", () => {
   fc.assert(
-    fc.property(fc.array(fc.record({ f: text, key: fc.option(text), value: json, result: json })), (ops) => {
-      const events = ops.flatMap(({ f, key, value, result }, i): HistoryEvent[] => [
-        { index: 2 * i, time: i, process: i, type: "invoke", f: `f${f}`, key, value },
-        {
-          index: 2 * i + 1,
-          time: i,
-          process: i,
-          type: "ok",
-          f: `f${f}`,
-          key,
-          value: result,
-          node: "n1",
-          siblings: [value],
-        },
-      ]);
-      const read = readHistory(events.map((event) => `${lineOf(event)}\n`).join(""));
-      expect(read.ok && read.history.operations).toMatchObject(
-        ops.map(({ f, key, value, result }) => ({
-          f: `f${f}`,
-          key,
-          value,
-          result,
-          type: "ok",
-          node: "n1",
-          siblings: [value],
-        })),
-      );
-    }),
+    fc.property(
+      fc.array(fc.record({ f: text, key: fc.option(text), value: json, result: json })),
+      (ops) => {
+        const events = ops.flatMap(({ f, key, value, result }, i): HistoryEvent[] => [
+          { index: 2 * i, time: i, process: i, type: "invoke", f: `f${f}`, key, value },
+          {
+            index: 2 * i + 1,
+            time: i,
+            process: i,
+            type: "ok",
+            f: `f${f}`,
+            key,
+            value: result,
+            node: "n1",
+            siblings: [value],
+          },
+        ]);
+        const read = readHistory(events.map((event) => `${lineOf(event)}\n`).join(""));
+        expect(read.ok && read.history.operations).toMatchObject(
+          ops.map(({ f, key, value, result }) => ({
+            f: `f${f}`,
+            key,
+            value,
+            result,
+            type: "ok",
+            node: "n1",
+            siblings: [value],
+          })),
+        );
+      },
+    ),
     { seed: 6, numRuns: rounds(2000) },
   );
 });
 
 test("the order of members is fixed, so equal histories give equal files", () => {
   expect(
-    lineOf({ value: [1, 2], key: "k", f: "cas", type: "ok", process: 3, time: 20, index: 4, error: "e", node: "n" }),
-  ).toBe('{"index":4,"time":20,"process":3,"type":"ok","f":"cas","key":"k","value":[1,2],"node":"n","error":"e"}');
+    lineOf({
+      value: [1, 2],
+      key: "k",
+      f: "cas",
+      type: "ok",
+      process: 3,
+      time: 20,
+      index: 4,
+      error: "e",
+      node: "n",
+    }),
+  ).toBe(
+    '{"index":4,"time":20,"process":3,"type":"ok","f":"cas","key":"k","value":[1,2],"node":"n","error":"e"}',
+  );
 });

@@ -1,9 +1,11 @@
 /**
- * Checks isolation levels by their axioms. Tries every order of commits: in one of them, each transaction must have
- * read the latest version of each key among those that the level makes visible to it. For small histories only.
+ * Checks isolation levels by their axioms. Tries every order of commits: in one of them, each
+ * transaction must have read the latest version of each key among those that the level makes
+ * visible to it. For small histories only.
  *
- * Biswas and Enea (OOPSLA 2019) for all but read uncommitted and committed (Adya 1999) and parallel snapshot isolation
- * (Cerone, Bernardi and Gotsman, CONCUR 2015). Shares only the history with the checker.
+ * Biswas and Enea (OOPSLA 2019) for all but read uncommitted and committed (Adya 1999) and parallel
+ * snapshot isolation (Cerone, Bernardi and Gotsman, CONCUR 2015). Shares only the history with the
+ * checker.
  */
 
 import type { Level } from "../../../checker/isolation/levels.js";
@@ -20,7 +22,10 @@ import {
 /** A read of values that other transactions wrote. */
 interface Read {
   readonly key: string;
-  /** The writers of these values: at most one for a register, those of all elements in order for a list. */
+  /**
+   * The writers of these values: at most one for a register, those of all elements in order for a
+   * list.
+   */
   readonly from: readonly number[];
 }
 
@@ -31,16 +36,23 @@ interface Txn {
   readonly consistent: boolean;
 }
 
-/** Null: undecided. Reads of uncommitted appends prove no order, so they do not decide read uncommitted on lists. */
+/**
+ * Null: undecided. Reads of uncommitted appends prove no order, so they do not decide read
+ * uncommitted on lists.
+ */
 export const holdsByAxioms = (history: TxnHistory, level: Level): boolean | null => {
   // Reads of registers do not show the order of writes, so they cannot contradict it.
   if (level.rule === "uncommitted" && history.workload === "rw-register") return true;
-  const all = Array.from({ length: history.txns }, (_, txn) => txn).filter((txn) => history.txnType[txn] !== FAIL);
+  const all = Array.from({ length: history.txns }, (_, txn) => txn).filter(
+    (txn) => history.txnType[txn] !== FAIL,
+  );
   const open = all.filter((txn) => history.txnType[txn] === INFO);
   // Each transaction of unknown outcome may have committed or not.
   let holds: boolean | null = false;
   for (let chosen = 0; chosen < 2 ** open.length; chosen++) {
-    const committed = all.filter((txn) => !open.includes(txn) || (chosen & (1 << open.indexOf(txn))) !== 0);
+    const committed = all.filter(
+      (txn) => !open.includes(txn) || (chosen & (1 << open.indexOf(txn))) !== 0,
+    );
     holds = holdsOf(history, level, committed);
     if (holds === true) return true;
   }
@@ -48,7 +60,11 @@ export const holdsByAxioms = (history: TxnHistory, level: Level): boolean | null
 };
 
 /** Null if a transaction read a value that none of these wrote. */
-const holdsOf = (history: TxnHistory, { rule, order }: Level, committed: readonly number[]): boolean | null => {
+const holdsOf = (
+  history: TxnHistory,
+  { rule, order }: Level,
+  committed: readonly number[],
+): boolean | null => {
   const lists = history.workload === "list-append";
   const writes = new Map(committed.map((txn) => [txn, writesOf(history, txn)]));
   const txns = new Map<number, Txn>();
@@ -89,7 +105,9 @@ const holdsOf = (history: TxnHistory, { rule, order }: Level, committed: readonl
       }
     }
     if (rule === "uncommitted" || rule === "committed") return true;
-    const closure = (step: (a: number, b: number) => boolean): ((a: number, b: number) => boolean) => {
+    const closure = (
+      step: (a: number, b: number) => boolean,
+    ): ((a: number, b: number) => boolean) => {
       const reached = new Set<string>();
       const from = (start: number, at: number): void => {
         for (const next of committed) {
@@ -113,15 +131,24 @@ const holdsOf = (history: TxnHistory, { rule, order }: Level, committed: readonl
       "parallel-snapshot": closure((a, b) => direct(a, b) || (wroteSame(a, b) && before(a, b))),
       prefix: (a, b) => committed.some((c) => c !== b && notAfter(a, c) && direct(c, b)),
       snapshot: (a, b) =>
-        committed.some((c) => c !== b && notAfter(a, c) && (direct(c, b) || (wroteSame(c, b) && before(c, b)))),
+        committed.some(
+          (c) => c !== b && notAfter(a, c) && (direct(c, b) || (wroteSame(c, b) && before(c, b))),
+        ),
       serializable: before,
     };
     const mustSee = sees[rule]!;
     for (const [reader, { reads }] of txns) {
       for (const [i, { key, from }] of reads.entries()) {
         for (const writer of committed) {
-          if (writer === reader || from.includes(writer) || !txns.get(writer)!.writes.has(key)) continue;
-          if (mustSee(writer, reader, i) && (lists || from.length === 0 || !before(writer, from[0]!))) return false;
+          if (writer === reader || from.includes(writer) || !txns.get(writer)!.writes.has(key)) {
+            continue;
+          }
+          if (
+            mustSee(writer, reader, i) &&
+            (lists || from.length === 0 || !before(writer, from[0]!))
+          ) {
+            return false;
+          }
         }
       }
     }
@@ -170,13 +197,16 @@ const readsOf = (
       else seen = [value];
 
       const mine = own.get(name) ?? [];
-      const ends = mine.length > 0 && mine.every((each, i) => each === seen[seen.length - mine.length + i]);
+      const ends =
+        mine.length > 0 && mine.every((each, i) => each === seen[seen.length - mine.length + i]);
       if (ends && f !== "append" && history.workload === "rw-register") continue;
       if (ends) seen = seen.slice(0, seen.length - mine.length);
       else if (mine.length > 0) consistent = false;
       const from: number[] = [];
       for (let at = 0; at < seen.length; ) {
-        const writer = [...writes].find(([other, written]) => other !== txn && written.get(name)?.includes(seen[at]));
+        const writer = [...writes].find(
+          ([other, written]) => other !== txn && written.get(name)?.includes(seen[at]),
+        );
         const all = writer?.[1].get(name) ?? [];
         if (writer === undefined || !all.every((each, i) => each === seen[at + i])) return null;
         from.push(writer[0]);
@@ -188,12 +218,18 @@ const readsOf = (
   return { reads, writes: writes.get(txn)!, consistent };
 };
 
-/** A transaction without an invocation follows the previous completion of its process, and everything before that. */
+/**
+ * A transaction without an invocation follows the previous completion of its process, and
+ * everything before that.
+ */
 const precedes = (history: TxnHistory, a: number, b: number): boolean => {
   const { txnType, txnInvoked, txnCompleted, txnProcess } = history;
   if (txnType[a] !== OK || txnCompleted[a] === NEVER) return false;
   if (txnInvoked[b] !== NOT_INVOKED) return txnCompleted[a]! < txnInvoked[b]!;
   return Array.from(txnCompleted).some(
-    (completed, c) => txnProcess[c] === txnProcess[b] && completed >= txnCompleted[a]! && completed < txnCompleted[b]!,
+    (completed, c) =>
+      txnProcess[c] === txnProcess[b] &&
+      completed >= txnCompleted[a]! &&
+      completed < txnCompleted[b]!,
   );
 };

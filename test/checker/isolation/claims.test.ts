@@ -12,7 +12,9 @@ describe("claims", () => {
 
   test("a level for single operations is rejected with an alternative", () => {
     const consistency = ["linearizable"];
-    expect(() => lists(valid, { consistency })).toThrow("for transactions, use strict-serializable");
+    expect(() => lists(valid, { consistency })).toThrow(
+      "for transactions, use strict-serializable",
+    );
   });
 
   test("all names of a model are equivalent", () => {
@@ -34,7 +36,9 @@ describe("claims", () => {
   });
 
   test("an unknown name is rejected", () => {
-    expect(() => lists(valid, { consistency: ["serialisable"] })).toThrow("serialisable: unknown isolation level");
+    expect(() => lists(valid, { consistency: ["serialisable"] })).toThrow(
+      "serialisable: unknown isolation level",
+    );
   });
 
   test("an empty history is unknown", () => {
@@ -43,7 +47,10 @@ describe("claims", () => {
   });
 });
 
-/** A store that loses every write: half of the transactions append to one key, the others read it as empty. */
+/**
+ * A store that loses every write: half of the transactions append to one key, the others read it as
+ * empty.
+ */
 const losingStore = (pairs: number): string =>
   Array.from({ length: pairs }, (_, i) => {
     const [a, r] = [`append x ${i}`, "r x"];

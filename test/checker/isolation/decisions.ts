@@ -9,7 +9,9 @@ export interface Comparison {
   /** The first few histories and levels on which they disagree. */
   readonly wrong: readonly string[];
   /** Number of histories that satisfy and that violate each level. */
-  readonly counts: { readonly [level: string]: { readonly holds: number; readonly violated: number } };
+  readonly counts: {
+    readonly [level: string]: { readonly holds: number; readonly violated: number };
+  };
 }
 
 export const compareWithAxioms = (histories: Iterable<TxnHistory>): Comparison => {
@@ -29,8 +31,9 @@ export const compareWithAxioms = (histories: Iterable<TxnHistory>): Comparison =
       if (holds === null) continue;
       const count = (counts[level.name] ??= { holds: 0, violated: 0 });
       count[holds ? "holds" : "violated"]++;
-      if (holds === violated.has(level.name))
+      if (holds === violated.has(level.name)) {
         wrong.push(`history ${i}: ${level.name} ${holds ? "holds" : "is violated"}`);
+      }
     }
   }
   return { wrong: wrong.slice(0, 5), counts };

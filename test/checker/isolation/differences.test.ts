@@ -74,7 +74,8 @@ const rows = [
   ],
 ] as const;
 
-const workloadOf = (name: string): TransactionWorkload => (name === "list-append" ? "list-append" : "rw-register");
+const workloadOf = (name: string): TransactionWorkload =>
+  name === "list-append" ? "list-append" : "rw-register";
 
 describe("differences from Elle", () => {
   for (const [title, options, picture, kvtest] of rows) {

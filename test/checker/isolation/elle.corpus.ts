@@ -1,6 +1,7 @@
 /**
- * Compares the isolation checker with Elle's verdicts on Elle's own tests and on some hundred other histories, each with
- * several claims. Every difference must be of a kind that `checker/isolation/README.md` lists.
+ * Compares the isolation checker with Elle's verdicts on Elle's own tests and on some hundred other
+ * histories, each with several claims. Every difference must be of a kind that
+ * `checker/isolation/README.md` lists.
  */
 
 import { readFileSync } from "node:fs";
@@ -19,14 +20,26 @@ const ASSUMPTIONS = ["wfr-keys?", "sequential-keys?", "linearizable-keys?"] as c
 const missesOwnWrite = ({ type, transactions: [txn] }: ExplainedAnomaly): boolean =>
   type === "internal" &&
   txn!.value.some(
-    ([f, key], at) => f === "r" && txn!.value.slice(0, at).some((mop) => mop[0] !== "r" && mop[1] === key),
+    ([f, key], at) =>
+      f === "r" && txn!.value.slice(0, at).some((mop) => mop[0] !== "r" && mop[1] === key),
   );
 
 /** The kind of difference, in the words of the README; null: it has none of them. */
-function classify(history: TxnHistory | null, { options, expected }: Row["checks"][number]): string | null {
-  const models = "consistency-models" in options ? (options["consistency-models"] ?? []) : ["strict-serializable"];
-  if (models.length === 0 || (options.anomalies ?? []).length > 0 || levelProblems(models).length > 0)
+function classify(
+  history: TxnHistory | null,
+  { options, expected }: Row["checks"][number],
+): string | null {
+  const models =
+    "consistency-models" in options
+      ? (options["consistency-models"] ?? [])
+      : ["strict-serializable"];
+  if (
+    models.length === 0 ||
+    (options.anomalies ?? []).length > 0 ||
+    levelProblems(models).length > 0
+  ) {
     return "single anomalies are forbidden";
+  }
   if (history === null) return "the file is refused";
   const { status, details } = check(history, { consistency: models });
   let elle: "valid" | "unknown" | "invalid" | "error" | "timeout";
@@ -41,16 +54,23 @@ function classify(history: TxnHistory | null, { options, expected }: Row["checks
   if (elle === "unknown") return "Elle infers no dependency";
   if (status === "invalid") {
     const types = details.anomalyTypes;
-    if (types.includes("future-read") || types.includes("garbage-read"))
+    if (types.includes("future-read") || types.includes("garbage-read")) {
       return "reads of values that nobody had written";
-    if (types.includes("internal") && models.includes("repeatable-read")) return "two reads of a key differ";
-    if (types.includes("internal") && details.anomalies.some(missesOwnWrite))
+    }
+    if (types.includes("internal") && models.includes("repeatable-read")) {
+      return "two reads of a key differ";
+    }
+    if (types.includes("internal") && details.anomalies.some(missesOwnWrite)) {
       return "a transaction misses its own write";
-    if (history.workload === "rw-register") return "cycles through writes whose order Elle does not infer";
+    }
+    if (history.workload === "rw-register") {
+      return "cycles through writes whose order Elle does not infer";
+    }
     return (details.lostAppends?.lost ?? 0) > 0 ? "cycles through appends that nobody read" : null;
   }
   // Strict serializability implies what these options assume.
-  const isAssumed = ASSUMPTIONS.some((name) => options[name] === true) && !models.includes("strict-serializable");
+  const isAssumed =
+    ASSUMPTIONS.some((name) => options[name] === true) && !models.includes("strict-serializable");
   if (isAssumed || "transaction-order" in options) return "Elle was given the order of writes";
   const isWeak = models.every((model) => WEAKEST.includes(model));
   return isWeak && expected.anomaly_types.every((type) => OF_ORDER.includes(type))
@@ -70,9 +90,14 @@ test("every difference from Elle's verdicts is of a documented kind", () => {
       else counts.set(kind, (counts.get(kind) ?? 0) + 1);
     }
   }
-  process.stdout.write([...counts].map(([kind, count]) => `${String(count).padStart(5)} ${kind}\n`).join(""));
+  process.stdout.write(
+    [...counts].map(([kind, count]) => `${String(count).padStart(5)} ${kind}\n`).join(""),
+  );
   expect(unexplained).toEqual([]);
-  const readme = readFileSync(new URL("../../../checker/isolation/README.md", import.meta.url), "utf8");
+  const readme = readFileSync(
+    new URL("../../../checker/isolation/README.md", import.meta.url),
+    "utf8",
+  );
   expect([...counts.keys()].filter((kind) => !readme.includes(`| ${kind} |`))).toEqual([]);
   expect(counts.get("same verdict")).toBeGreaterThan(2000);
 });

@@ -1,4 +1,7 @@
-/** Reads histories of transactions from bytes and from objects, with random chunks, spacing and values. */
+/**
+ * Reads histories of transactions from bytes and from objects, with random chunks, spacing and
+ * values.
+ */
 
 import { describe, expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
@@ -18,7 +21,10 @@ import { Draws } from "./random.js";
 import { fromEvents, type TxnEvent, events, history } from "./txns.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const transactionsIn = (text: string, workload: TransactionWorkload = "list-append"): TxnHistory => {
+const transactionsIn = (
+  text: string,
+  workload: TransactionWorkload = "list-append",
+): TxnHistory => {
   const found = readHistory(text, { workload });
   if (!found.ok) throw new Error(JSON.stringify(found.problems));
   return found.transactions!;
@@ -38,7 +44,18 @@ const plain = (h: TxnHistory) =>
 const SEED = 99_173;
 
 const key = (draws: Draws): Json =>
-  [draws.below(5), "x", 'quo"te\\', "käse ☃ 💾", -3, 1.5, 12_345_678_901, ["a", 1], { k: [] }, true][draws.below(10)]!;
+  [
+    draws.below(5),
+    "x",
+    'quo"te\\',
+    "käse ☃ 💾",
+    -3,
+    1.5,
+    12_345_678_901,
+    ["a", 1],
+    { k: [] },
+    true,
+  ][draws.below(10)]!;
 
 const randomEvents = (draws: Draws, workload: TransactionWorkload): readonly TxnEvent[] => {
   const result: TxnEvent[] = [];
@@ -54,7 +71,11 @@ const randomEvents = (draws: Draws, workload: TransactionWorkload): readonly Txn
       const [f, name, argument] = mop as readonly Json[];
       if (f !== "r" || draws.chance(0.3)) return [f!, name!, argument!];
       if (workload === "rw-register") return ["r", name!, draws.below(20)];
-      return ["r", name!, Array.from({ length: draws.below(5) }, (_, n) => (draws.chance(0.9) ? n + 1 : key(draws)))];
+      return [
+        "r",
+        name!,
+        Array.from({ length: draws.below(5) }, (_, n) => (draws.chance(0.9) ? n + 1 : key(draws))),
+      ];
     });
     const type = ["ok", "ok", "ok", "info", "fail"][draws.below(5)]!;
     const process = draws.chance(0.1) ? "nemesis" : i;
@@ -73,11 +94,13 @@ const randomEvents = (draws: Draws, workload: TransactionWorkload): readonly Txn
 
 const spaced = (draws: Draws, value: Json): string => {
   const gap = (): string => ["", "", " ", "\t", "  "][draws.below(5)]!;
-  if (Array.isArray(value))
+  if (Array.isArray(value)) {
     return `[${gap()}${value.map((item) => spaced(draws, item)).join(`${gap()},${gap()}`)}${gap()}]`;
+  }
   if (typeof value !== "object" || value === null) return JSON.stringify(value);
   const fields = Object.entries(value as { [name: string]: Json }).map(
-    ([name, item]) => `${gap()}${JSON.stringify(name)}${gap()}:${gap()}${spaced(draws, item)}${gap()}`,
+    ([name, item]) =>
+      `${gap()}${JSON.stringify(name)}${gap()}:${gap()}${spaced(draws, item)}${gap()}`,
   );
   return `{${fields.join(",")}}`;
 };
@@ -110,11 +133,19 @@ const operation = (
   siblings: null,
 });
 
-const validEvent = JSON.stringify({ index: 0, process: 0, type: "invoke", f: "txn", value: [["append", "x", 1]] });
+const validEvent = JSON.stringify({
+  index: 0,
+  process: 0,
+  type: "invoke",
+  f: "txn",
+  value: [["append", "x", 1]],
+});
 /** Problems of the reader or, if there are none, of the transactions. */
 const problems = (text: string, workload: TransactionWorkload = "list-append"): string[] => {
   const found = readHistory(text, { workload });
-  return (found.ok ? found.transactions!.problems : found.problems).map(({ line, message }) => `${line}: ${message}`);
+  return (found.ok ? found.transactions!.problems : found.problems).map(
+    ({ line, message }) => `${line}: ${message}`,
+  );
 };
 
 describe("bytes and objects give the same history", () => {
@@ -125,7 +156,9 @@ describe("bytes and objects give the same history", () => {
       for (let round = 0; round < rounds(300); round++) {
         const given = randomEvents(draws, workload);
         const text = bytes(
-          given.map((event) => spaced(draws, shuffled(draws, event))).join(draws.chance(0.5) ? "\n" : "\r\n"),
+          given
+            .map((event) => spaced(draws, shuffled(draws, event)))
+            .join(draws.chance(0.5) ? "\n" : "\r\n"),
         );
         const reader = new HistoryReader({ workload });
         for (let at = 0; at < text.length; ) {
@@ -136,7 +169,9 @@ describe("bytes and objects give the same history", () => {
         const found = reader.end();
         if (!found.ok) throw new Error(JSON.stringify(found.problems));
         const fromBytes = found.transactions!;
-        const operations = pairEvents(given.map((event) => ({ ...event, key: null }) as HistoryEvent)).operations;
+        const operations = pairEvents(
+          given.map((event) => ({ ...event, key: null }) as HistoryEvent),
+        ).operations;
         const fromObjects = fromOperations(operations, workload);
         expect(plain(fromBytes)).toEqual(plain(fromObjects));
         expect(fromBytes.problems.map(({ line, kind }) => [line, kind])).toEqual(
@@ -163,18 +198,26 @@ describe("bytes and objects give the same history", () => {
       1 ok     r x [1]
       0 ok     append x 1
       2 invoke append x 2`;
-    expect(plain(fromOperations(operations, "list-append"))).toEqual(plain(history(picture, "list-append")));
+    expect(plain(fromOperations(operations, "list-append"))).toEqual(
+      plain(history(picture, "list-append")),
+    );
   });
 });
 
 describe("input errors are reported with their line, not as anomalies", () => {
   test("invalid events", () => {
-    expect(problems(`${validEvent}\n{"process": 1,`)).toEqual(["2: the file ends before this event does"]);
+    expect(problems(`${validEvent}\n{"process": 1,`)).toEqual([
+      "2: the file ends before this event does",
+    ]);
     expect(problems(`{"process":0,"type":"ok","f":"txn","value":[["r","x",7]]}`)).toEqual([
       "1: a write w, or a read of a single value, in a history of list-append: one history cannot have both",
     ]);
-    expect(problems(`{"process":0,"type":"ok","f":"txn","value":[["r","x",[1,}]]}`)).toHaveLength(1);
-    expect(problems(`{"process":0,"type":"invoke","f":"txn","value":[["r","x"],["frob","x",1]]}`)).toEqual([
+    expect(problems(`{"process":0,"type":"ok","f":"txn","value":[["r","x",[1,}]]}`)).toHaveLength(
+      1,
+    );
+    expect(
+      problems(`{"process":0,"type":"invoke","f":"txn","value":[["r","x"],["frob","x",1]]}`),
+    ).toEqual([
       '1: unknown micro-operation "frob" (expected append, r, scan, rp, w, insert, delete)',
     ]);
   });
@@ -205,7 +248,9 @@ describe("input errors are reported with their line, not as anomalies", () => {
     const again = validEvent
       .replace('"index":0,"process":0', '"index":1,"process":1')
       .replace("]]", '],["append","x",1]]');
-    const verdict = checkIsolation(transactionsIn(`${validEvent}\n${again}`), { workload: "list-append" });
+    const verdict = checkIsolation(transactionsIn(`${validEvent}\n${again}`), {
+      workload: "list-append",
+    });
     expect(verdict.status).toBe("unknown");
     expect(verdict.because).toMatch(/^not a history that can be judged: line 2: /);
     expect(verdict.details.problemCount).toBeGreaterThan(0);
@@ -237,10 +282,19 @@ test("reads that are prefixes of one list share its storage, and other lists are
 
 test("a large key is still recognized after smaller keys were added", () => {
   const keys = [5000, 100, 1000, 2000, 5000];
-  const steps = keys.map((key, i) => (i === 0 ? ["w", key, 1] : ["r", key, i === keys.length - 1 ? 1 : null]));
+  const steps = keys.map((key, i) =>
+    i === 0 ? ["w", key, 1] : ["r", key, i === keys.length - 1 ? 1 : null],
+  );
   const parsed = fromEvents(
     steps.flatMap((step, i) =>
-      ["invoke", "ok"].map((type, j) => ({ index: 2 * i + j, time: 0, process: 0, type, f: "txn", value: [step] })),
+      ["invoke", "ok"].map((type, j) => ({
+        index: 2 * i + j,
+        time: 0,
+        process: 0,
+        type,
+        f: "txn",
+        value: [step],
+      })),
     ),
     "rw-register",
   );

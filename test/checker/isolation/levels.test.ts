@@ -19,7 +19,10 @@ for (const workload of ["list-append", "rw-register"] as const) {
   test(`${workload}: so do the verdicts on large transactions (seed ${SEED})`, () => {
     const { wrong, counts } = compareWithAxioms(wideHistories(workload, rounds(600), SEED));
     expect(wrong).toEqual([]);
-    for (const level of ["read-atomic", "snapshot-isolation", "serializable"])
-      expect(Math.min(counts[level]!.holds, counts[level]!.violated), level).toBeGreaterThan(rounds(10));
+    for (const level of ["read-atomic", "snapshot-isolation", "serializable"]) {
+      expect(Math.min(counts[level]!.holds, counts[level]!.violated), level).toBeGreaterThan(
+        rounds(10),
+      );
+    }
   });
 }

@@ -1,4 +1,7 @@
-/** Hand-written histories for every cycle of list-append: its name, the violated levels and its edges. */
+/**
+ * Hand-written histories for every cycle of list-append: its name, the violated levels and its
+ * edges.
+ */
 
 import { describe, expect, test } from "vitest";
 import { lists, registers, summary } from "./txns.js";
@@ -115,7 +118,9 @@ describe("list-append: cycles", () => {
       not: ["strong-read-atomic"],
       edges: ["T1 rw T2", "T2 realtime T1"],
     });
-    expect(lists(staleRead(1), { consistency: ["strong-session-serializable"] }).status).toBe("valid");
+    expect(lists(staleRead(1), { consistency: ["strong-session-serializable"] }).status).toBe(
+      "valid",
+    );
     expect(lists(staleRead(1), { consistency: ["serializable"] }).details.strongest).toEqual([
       "strong-monotonic-atomic-view",
       "strong-session-serializable",
@@ -123,7 +128,9 @@ describe("list-append: cycles", () => {
   });
 
   test("G-single-item-process: a stale read in the same process", () => {
-    expect(summary(lists(staleRead(0), { consistency: ["strong-session-snapshot-isolation"] }))).toEqual({
+    expect(
+      summary(lists(staleRead(0), { consistency: ["strong-session-snapshot-isolation"] })),
+    ).toEqual({
       status: "invalid",
       types: ["G-single-item-process"],
       not: ["strong-session-read-atomic"],
@@ -189,7 +196,9 @@ test("without invocations, the order of a process can violate a level with real 
   const tolerant = lists(completions, { consistency: ["serializable"] });
   expect(tolerant.status).toBe("valid");
   expect(tolerant.details.strongest).not.toContain("strong-session-serializable");
-  expect(registers(completions.replaceAll("append", "w").replace("[1]", "1")).status).toBe("invalid");
+  expect(registers(completions.replaceAll("append", "w").replace("[1]", "1")).status).toBe(
+    "invalid",
+  );
 });
 
 test("without invocations, a transaction follows everything before the previous completion of its process", () => {

@@ -60,7 +60,9 @@ describe("list-append: anomalies of single reads", () => {
       2 ok     r x [1 2]
       3 ok     r x [2 1]`);
     expect(verdict.details.anomalyTypes).toContain("incompatible-order");
-    expect(verdict.details.anomalies[0]?.because).toMatch(/T2 read x = \[., .\] but T3 read x = \[., .\]/);
+    expect(verdict.details.anomalies[0]?.because).toMatch(
+      /T2 read x = \[., .\] but T3 read x = \[., .\]/,
+    );
   });
 
   test("an element that was never appended is a garbage read", () => {
@@ -171,8 +173,13 @@ test("a transaction that reads its own append twice has a duplicate", () => {
   expect(details.anomalyTypes).toEqual(["duplicate-elements"]);
 });
 
-test.each(["[2 1 3]", "[1 3]", "[3]"])("the appends of a transaction are all there, in their order: not %s", (read) => {
-  const appends = "append x 1, append x 2, append x 3";
-  const picture = `0 invoke ${appends}\n0 ok ${appends}\n1 invoke r x\n1 ok r x ${read}`;
-  expect(lists(picture, { consistency: ["read-committed"] }).details.anomalyTypes).toEqual(["skipped-append"]);
-});
+test.each(["[2 1 3]", "[1 3]", "[3]"])(
+  "the appends of a transaction are all there, in their order: not %s",
+  (read) => {
+    const appends = "append x 1, append x 2, append x 3";
+    const picture = `0 invoke ${appends}\n0 ok ${appends}\n1 invoke r x\n1 ok r x ${read}`;
+    expect(lists(picture, { consistency: ["read-committed"] }).details.anomalyTypes).toEqual([
+      "skipped-append",
+    ]);
+  },
+);

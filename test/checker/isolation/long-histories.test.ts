@@ -1,4 +1,7 @@
-/** Histories that are too long for the axioms, from a store that has snapshot isolation by construction. */
+/**
+ * Histories that are too long for the axioms, from a store that has snapshot isolation by
+ * construction.
+ */
 
 import { expect, test } from "vitest";
 import type { TxnHistory } from "../../../checker/history/transaction-columns.js";
@@ -9,7 +12,10 @@ import { observe } from "../../../checker/isolation/observed.js";
 import { Draws } from "./random.js";
 import { check, registers, untimedHistory } from "./txns.js";
 
-/** In each round, some of ten clients read one snapshot and write different keys. Listed by client, without times. */
+/**
+ * In each round, some of ten clients read one snapshot and write different keys. Listed by client,
+ * without times.
+ */
 function recordSnapshots(seed: number, rounds: number): TxnHistory {
   const draws = new Draws(seed);
   const keys = Array.from({ length: 40 }, (_, key) => key);
@@ -19,10 +25,14 @@ function recordSnapshots(seed: number, rounds: number): TxnHistory {
     const snapshot = new Map(store);
     for (const [client, session] of sessions.entries()) {
       if (draws.chance(0.5)) continue;
-      const reads = keys.filter(() => draws.chance(0.08)).map((key) => `r ${key} ${snapshot.get(key) ?? ""}`);
+      const reads = keys
+        .filter(() => draws.chance(0.08))
+        .map((key) => `r ${key} ${snapshot.get(key) ?? ""}`);
       const written = keys.filter((key) => draws.chance(0.08) && store.get(key) !== round);
       for (const key of written) store.set(key, round);
-      session.push(`${client} ok ${[...reads, ...written.map((key) => `w ${key} ${round}`)].join(", ")}`);
+      session.push(
+        `${client} ok ${[...reads, ...written.map((key) => `w ${key} ${round}`)].join(", ")}`,
+      );
     }
   }
   return untimedHistory(sessions.flat().join("\n"), "rw-register");
@@ -31,7 +41,9 @@ function recordSnapshots(seed: number, rounds: number): TxnHistory {
 const levels = LEVELS.filter(({ order }) => order !== "realtime");
 
 test("the strongest level of sessions without times is found", () => {
-  const { status, details } = check(recordSnapshots(1, 100), { consistency: ["snapshot-isolation"] });
+  const { status, details } = check(recordSnapshots(1, 100), {
+    consistency: ["snapshot-isolation"],
+  });
   expect(status).toBe("valid");
   expect(details).toMatchObject({
     strongest: ["strong-session-snapshot-isolation"],
@@ -59,16 +71,27 @@ test("a level whose own search ran out of budget is decided by another one", () 
 test("levels that nobody claims share a number of searches", () => {
   const { committed } = observe(separateWrites(recordSnapshots(2, 30)));
   const findUndecided = (passesMax: number) => {
-    const questions = { levels, known: new Map(), stepsMax: () => 1e8, isNeeded: () => false, passesMax };
-    return [...decideAll(committed, questions)].flatMap(([{ rule }, { kind }]) => (kind === "unknown" ? rule : []));
+    const questions = {
+      levels,
+      known: new Map(),
+      stepsMax: () => 1e8,
+      isNeeded: () => false,
+      passesMax,
+    };
+    return [...decideAll(committed, questions)].flatMap(([{ rule }, { kind }]) =>
+      kind === "unknown" ? rule : [],
+    );
   };
   expect(findUndecided(10)).toEqual([]);
-  expect(new Set(findUndecided(0))).toEqual(new Set(["prefix", "parallel-snapshot", "snapshot", "serializable"]));
+  expect(new Set(findUndecided(0))).toEqual(
+    new Set(["prefix", "parallel-snapshot", "snapshot", "serializable"]),
+  );
 });
 
 test.each([3, 20, 100])("seeing only a part of a transaction with %i writes is found", (size) => {
   const writes = Array.from({ length: size }, (_, key) => `w ${key} 1`).join(", ");
-  const violated = (reads: string): readonly string[] => registers(`0 ok ${writes}\n1 ok ${reads}`).details.not;
+  const violated = (reads: string): readonly string[] =>
+    registers(`0 ok ${writes}\n1 ok ${reads}`).details.not;
   expect(violated(`r 1 1, r ${size - 1} 1, r other`)).toEqual([]);
   expect(violated(`r 1 1, r ${size - 1}`)).toEqual(["monotonic-atomic-view"]);
   expect(violated(`r ${size - 1}, r 1 1`)).toEqual(["read-atomic"]);
@@ -77,6 +100,8 @@ test.each([3, 20, 100])("seeing only a part of a transaction with %i writes is f
 test("every anomaly of a store with snapshot isolation is named as write skew", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { anomalyTypes } = check(recordSnapshots(seed, 40)).details;
-    expect(new Set(anomalyTypes.map((type) => type.replace("-process", "")))).toEqual(new Set(["G2-item"]));
+    expect(new Set(anomalyTypes.map((type) => type.replace("-process", "")))).toEqual(
+      new Set(["G2-item"]),
+    );
   }
 });

@@ -49,24 +49,41 @@ test("lost appends are exactly those that are missing in all last reads", () => 
       else if (draws.chance(0.5)) type = "info";
 
       if (draws.chance(0.5)) return { f: "append", value: i, ...when, type };
-      const value = Array.from({ length: count }, (_, element) => element).filter(() => draws.chance(0.5));
+      const value = Array.from({ length: count }, (_, element) => element).filter(() =>
+        draws.chance(0.5),
+      );
       return { f: "r", value, ...when, type };
     });
     const events: TxnEvent[] = [];
     lines.forEach(({ f, value, invoked, completed, type }, process) => {
       const event = (index: number, kind: string, result: unknown): TxnEvent =>
-        ({ index, time: index, process, type: kind, f: "txn", value: [[f, "x", result]] }) as TxnEvent;
+        ({
+          index,
+          time: index,
+          process,
+          type: kind,
+          f: "txn",
+          value: [[f, "x", result]],
+        }) as TxnEvent;
       events[invoked] = event(invoked, "invoke", f === "r" ? null : value);
       events[completed] = event(completed, type, value);
     });
     const reads = lines.filter(({ f, type }) => f === "r" && type === "ok");
     const last = reads.filter((read) => reads.every(({ invoked }) => invoked < read.completed));
     const judged = lines.filter(
-      ({ f, type, completed }) => f === "append" && type === "ok" && last.some((read) => read.invoked > completed),
+      ({ f, type, completed }) =>
+        f === "append" && type === "ok" && last.some((read) => read.invoked > completed),
     );
-    const lost = judged.filter(({ value }) => !last.some((read) => (read.value as number[]).includes(value as number)));
-    const { details } = checkIsolation(fromEvents(events, "list-append"), { workload: "list-append" });
-    expect(details.lostAppends, `seed ${seed}, round ${round}`).toEqual({ judged: judged.length, lost: lost.length });
+    const lost = judged.filter(
+      ({ value }) => !last.some((read) => (read.value as number[]).includes(value as number)),
+    );
+    const { details } = checkIsolation(fromEvents(events, "list-append"), {
+      workload: "list-append",
+    });
+    expect(details.lostAppends, `seed ${seed}, round ${round}`).toEqual({
+      judged: judged.length,
+      lost: lost.length,
+    });
     tally[lost.length > 0 ? "lost" : "kept"]++;
   }
   expect(Math.min(tally.lost, tally.kept)).toBeGreaterThan(rounds(300));

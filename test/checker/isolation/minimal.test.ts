@@ -31,12 +31,18 @@ const committed: Committed = {
   writeVersion: none,
 };
 
-test.each([[[4]], [[0, 8]], [[1, 2, 6]]])("only the transactions %j that contradict each other are kept", (needed) => {
-  const contradicts = ({ id }: Committed): boolean => needed.every((txn) => id.includes(txn));
-  expect(minimalTransactions(committed, TXNS, contradicts)).toEqual(needed);
-});
+test.each([[[4]], [[0, 8]], [[1, 2, 6]]])(
+  "only the transactions %j that contradict each other are kept",
+  (needed) => {
+    const contradicts = ({ id }: Committed): boolean => needed.every((txn) => id.includes(txn));
+    expect(minimalTransactions(committed, TXNS, contradicts)).toEqual(needed);
+  },
+);
 
-/** Each transaction misses the write of the next one, and the last that of the first. None can be left out. */
+/**
+ * Each transaction misses the write of the next one, and the last that of the first. None can be
+ * left out.
+ */
 function checkRing(size: number) {
   const ring = (type: string) =>
     Array.from({ length: size }, (_, i) => ({
@@ -48,7 +54,9 @@ function checkRing(size: number) {
         ["w", i, 1],
       ],
     }));
-  return check(fromEvents([...ring("invoke"), ...ring("ok")], "rw-register"), { consistency: ["serializable"] });
+  return check(fromEvents([...ring("invoke"), ...ring("ok")], "rw-register"), {
+    consistency: ["serializable"],
+  });
 }
 
 test("a cycle that cannot be shortened is named while the budget lasts, and stays a proof when it is used up", () => {

@@ -24,13 +24,24 @@ const together = (...txns: readonly string[]): string =>
 
 // Kleppmann, Hermitage: testing the "I" in ACID. The table has the rows 1 = 10 and 2 = 20.
 describe("Hermitage:", () => {
-  const levels = ["read-committed", "monotonic-atomic-view", "repeatable-read", "snapshot-isolation", "serializable"];
+  const levels = [
+    "read-committed",
+    "monotonic-atomic-view",
+    "repeatable-read",
+    "snapshot-isolation",
+    "serializable",
+  ];
   const table = inTurn("txn [[:insert 1 10] [:insert 2 20]]");
-  const allowing = (text: string) => levels.filter((level) => judge(`${table}\n${text}`, level).status === "valid");
-  const skew = together("[[:rp [:mod 3 0] {}] [:insert 3 30]]", "[[:rp [:mod 3 0] {}] [:insert 4 42]]");
+  const allowing = (text: string) =>
+    levels.filter((level) => judge(`${table}\n${text}`, level).status === "valid");
+  const skew = together(
+    "[[:rp [:mod 3 0] {}] [:insert 3 30]]",
+    "[[:rp [:mod 3 0] {}] [:insert 4 42]]",
+  );
 
   test("snapshot isolation prevents predicate-many-preceders (PMP), and Adya's repeatable read does not", () => {
-    const reads = (second: string) => together(`[[:rp [:= 30] {}] [:rp [:mod 3 0] ${second}]]`, "[[:insert 3 30]]");
+    const reads = (second: string) =>
+      together(`[[:rp [:= 30] {}] [:rp [:mod 3 0] ${second}]]`, "[[:insert 3 30]]");
     expect(allowing(reads("{3 30}"))).toEqual(levels.slice(0, 3));
     expect(allowing(reads("{}"))).toEqual(levels);
     expect(judge(reads("{3 30}"), "snapshot-isolation").details.anomalyTypes).toEqual(["G-single"]);
@@ -49,7 +60,9 @@ describe("Hermitage:", () => {
   });
 
   test("a predicate write skew is named and drawn", () => {
-    expect(drawAnomalyText(judge(skew, "serializable").details.anomalies[0]!)).toMatchInlineSnapshot(`
+    expect(
+      drawAnomalyText(judge(skew, "serializable").details.anomalies[0]!),
+    ).toMatchInlineSnapshot(`
       "G2
 
         T1 ─rwp→ T2 ─rwp→ T1
@@ -65,24 +78,48 @@ describe("Hermitage:", () => {
 });
 
 test.each([
-  ["a deleted row is read", "[[:delete :a]]", "[[:r :a nil]] -> [[:r :a 2]]", "G-single-item-process"],
+  [
+    "a deleted row is read",
+    "[[:delete :a]]",
+    "[[:r :a nil]] -> [[:r :a 2]]",
+    "G-single-item-process",
+  ],
   [
     "a deleted row is scanned",
     "[[:delete :a]]",
     "[[:scan [nil nil] nil]] -> [[:scan [nil nil] {:a 2}]]",
     "G-single-item-process",
   ],
-  ["a row is missed", "[[:insert :b 1]]", "[[:rp true nil]] -> [[:rp true {:a 2}]]", "G-single-process"],
-  ["a row does not match", "[[:w :a 3]]", "[[:rp [:= 2] nil]] -> [[:rp [:= 2] {:a 3}]]", "wrong-row"],
-  ["an own row is missed", "[[:r :b nil]]", "[[:w :b 7] [:rp [:> 5] nil]] -> [[:w :b 7] [:rp [:> 5] {}]]", "internal"],
+  [
+    "a row is missed",
+    "[[:insert :b 1]]",
+    "[[:rp true nil]] -> [[:rp true {:a 2}]]",
+    "G-single-process",
+  ],
+  [
+    "a row does not match",
+    "[[:w :a 3]]",
+    "[[:rp [:= 2] nil]] -> [[:rp [:= 2] {:a 3}]]",
+    "wrong-row",
+  ],
+  [
+    "an own row is missed",
+    "[[:r :b nil]]",
+    "[[:w :b 7] [:rp [:> 5] nil]] -> [[:w :b 7] [:rp [:> 5] {}]]",
+    "internal",
+  ],
 ])("%s", (_, change, read, type) => {
-  expect(judge(inTurn("txn [[:insert :a 2]]", `txn ${change}`, `txn ${read}`)).details.anomalyTypes).toContain(type);
+  expect(
+    judge(inTurn("txn [[:insert :a 2]]", `txn ${change}`, `txn ${read}`)).details.anomalyTypes,
+  ).toContain(type);
 });
 
 test("a scan that succeeded without an answer is refused, instead of counting as empty", () => {
   const after = (type: string) =>
     `${inTurn("txn [[:insert :a 2]]")}\n${events("1 invoke txn [[:rp true nil]]", `1 ${type} txn [[:rp true nil]]`)}`;
-  expect(() => judge(after("ok"))).toThrow("rp true returned null, expected values by key ({} if there are none)");
+  expect(() => judge(after("ok"))).toThrow(
+    "rp true returned null, expected values by key ({} if there are none)",
+  );
   expect(judge(after("info")).status).toBe("valid");
 });
 
@@ -91,8 +128,12 @@ test("rows that were there at first are asked for, and must then be returned", (
     "txn [[:rp true nil] [:w :b 1]] -> [[:rp true {:a 5}] [:w :b 1]]",
     "txn [[:rp true nil]] -> [[:rp true {:b 1}]]",
   );
-  expect(checkHistory(text, { initial: { kind: "observed" } }).verdict.because).toContain("did not return a");
-  expect(checkHistory(text.replace("{:b 1}", "{:a 5 :b 1}")).verdict.because).toContain("add --initial");
+  expect(checkHistory(text, { initial: { kind: "observed" } }).verdict.because).toContain(
+    "did not return a",
+  );
+  expect(checkHistory(text.replace("{:b 1}", "{:a 5 :b 1}")).verdict.because).toContain(
+    "add --initial",
+  );
 });
 
 type Step = readonly [f: string, subject: Json, value: Json];
@@ -100,10 +141,14 @@ const KEYS = ["a", "b"];
 
 /** Values are distinct. Odd ones match, and those above 100 stand for deletes. */
 const selects = ([f, subject]: Step, key: string, value: Json): boolean =>
-  value !== null && Number(value) < 100 && (f === "rp" ? Number(value) % 2 === 1 : key >= (subject as string[])[0]!);
+  value !== null &&
+  Number(value) < 100 &&
+  (f === "rp" ? Number(value) % 2 === 1 : key >= (subject as string[])[0]!);
 
 /** Transactions that read current or older states. */
-function drawTransactions(draws: Draws): { readonly steps: readonly Step[]; readonly type: string }[] {
+function drawTransactions(
+  draws: Draws,
+): { readonly steps: readonly Step[]; readonly type: string }[] {
   const states: { [key: string]: Json }[] = [{}];
   let next = 0;
   return Array.from({ length: 3 + draws.below(2) }, () => {
@@ -117,7 +162,9 @@ function drawTransactions(draws: Draws): { readonly steps: readonly Step[]; read
       return [
         step[0],
         step[1],
-        Object.fromEntries(Object.entries(view).filter(([name, value]) => selects(step, name, value))),
+        Object.fromEntries(
+          Object.entries(view).filter(([name, value]) => selects(step, name, value)),
+        ),
       ];
     });
     states.push({ ...states.at(-1), ...own });
@@ -126,7 +173,10 @@ function drawTransactions(draws: Draws): { readonly steps: readonly Step[]; read
 }
 
 const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
-  choices.reduce<Item[][]>((some, next) => some.flatMap((one) => next.map((item) => [...one, item])), [[]]);
+  choices.reduce<Item[][]>(
+    (some, next) => some.flatMap((one) => next.map((item) => [...one, item])),
+    [[]],
+  );
 
 test("a level holds exactly if its axioms hold for some versions of the rows that were not returned", () => {
   const seed = chooseSeed("predicates");
@@ -137,8 +187,11 @@ test("a level holds exactly if its axioms hold for some versions of the rows tha
     const isLate = txns.map(() => draws.chance(0.5));
     const record = (all: readonly (readonly Step[])[]) => {
       const ends = (late: boolean, i: number): TxnEvent[] =>
-        isLate[i] === late ? [{ process: process(i), type: txns[i]!.type, f: "txn", value: all[i]! }] : [];
-      const process = (i: number): number => (isLate[i]! || txns[i]!.type === "info" ? 10 + i : i % 2);
+        isLate[i] === late
+          ? [{ process: process(i), type: txns[i]!.type, f: "txn", value: all[i]! }]
+          : [];
+      const process = (i: number): number =>
+        isLate[i]! || txns[i]!.type === "info" ? 10 + i : i % 2;
       const begun = all.flatMap((value, i) => [
         { process: process(i), type: "invoke", f: "txn", value },
         ...ends(false, i),
@@ -147,46 +200,67 @@ test("a level holds exactly if its axioms hold for some versions of the rows tha
     };
     const versions = (key: string): Json[] => [
       null,
-      ...txns.flatMap(({ steps }) => steps.flatMap(([f, name, value]) => (f === "w" && name === key ? [value] : []))),
+      ...txns.flatMap(({ steps }) =>
+        steps.flatMap(([f, name, value]) => (f === "w" && name === key ? [value] : [])),
+      ),
     ];
     /** Each way to write a step as reads of single keys. */
     const expand = (step: Step, hasMissed: boolean): Step[][] => {
       if (step[0] === "w") return [[step]];
       const rows = step[2] as { [key: string]: Json };
       const missed = hasMissed
-        ? KEYS.filter((key) => !(key in rows) && versions(key).some((value) => selects(step, key, value)))
+        ? KEYS.filter(
+            (key) => !(key in rows) && versions(key).some((value) => selects(step, key, value)),
+          )
         : [];
       const reads = missed.map((key) =>
         versions(key)
           .filter((value) => !selects(step, key, value))
           .map((value): Step => ["r", key, value]),
       );
-      return product([...Object.entries(rows).map(([key, value]): Step[] => [["r", key, value]]), ...reads]);
+      return product([
+        ...Object.entries(rows).map(([key, value]): Step[] => [["r", key, value]]),
+        ...reads,
+      ]);
     };
     const listReadings = (hasMissed: boolean) =>
-      product(txns.map(({ steps, type }) => product(steps.map((step) => expand(step, hasMissed && type === "ok")))));
+      product(
+        txns.map(({ steps, type }) =>
+          product(steps.map((step) => expand(step, hasMissed && type === "ok"))),
+        ),
+      );
     const readings = listReadings(true);
     if (readings.length > 30) continue;
     const histories = readings.map((reading) => record(reading.map((steps) => steps.flat())));
     const { status, details } = check(
-      record(txns.map(({ steps }) => steps.map((step) => (Number(step[2]) > 100 ? ["delete", step[1], null] : step)))),
+      record(
+        txns.map(({ steps }) =>
+          steps.map((step) => (Number(step[2]) > 100 ? ["delete", step[1], null] : step)),
+        ),
+      ),
     );
-    if (status === "unknown" || txns.every(({ steps }) => steps.every(([f]) => f === "w"))) continue;
+    if (status === "unknown" || txns.every(({ steps }) => steps.every(([f]) => f === "w"))) {
+      continue;
+    }
     const violated = new Set([...details.not, ...details.alsoNot]);
     const context = `seed ${seed}, round ${round}: ${JSON.stringify(txns)}`;
     for (const level of LEVELS) {
       const holds = histories.some((one) => holdsByAxioms(one, level));
       counts[holds ? "holds" : "violated"]++;
-      // The rows of one read have no order, so the level holds if it does for any order that the axioms assume.
+      // The rows of one read have no order, so the level holds if it does for any order that the
+      // axioms assume.
       if (level.rule === "monotonic" && !holds) continue;
       expect(!violated.has(level.name), `${level.name}, ${context}`).toBe(holds);
     }
     const items = record(listReadings(false)[0]!.map((steps) => steps.flat()));
-    const isRepeatable = holdsByAxioms(items, LEVELS.at(-3)!) === true && !violated.has("read-committed");
+    const isRepeatable =
+      holdsByAxioms(items, LEVELS.at(-3)!) === true && !violated.has("read-committed");
     expect(!violated.has("repeatable-read"), context).toBe(isRepeatable);
     if (isRepeatable && violated.has("serializable")) counts.phantoms++;
   }
-  expect(Math.min(counts.holds, counts.violated, 20 * counts.phantoms)).toBeGreaterThan(rounds(200));
+  expect(Math.min(counts.holds, counts.violated, 20 * counts.phantoms)).toBeGreaterThan(
+    rounds(200),
+  );
 });
 
 test("monotonic atomic view orders the steps of a transaction, but not the rows of one step", () => {
@@ -200,15 +274,24 @@ test("monotonic atomic view orders the steps of a transaction, but not the rows 
 describe("a delete of a missing row writes nothing in SQL, so", () => {
   const judgeFile = (level: string, ...parts: string[]) =>
     checkHistory(parts.join("\n"), { workload: { consistency: [level] } }).verdict;
-  const skew = together("[[:r :x nil] [:delete :a] [:w :y 1]]", "[[:r :y nil] [:delete :a] [:w :x 2]]");
+  const skew = together(
+    "[[:r :x nil] [:delete :a] [:w :y 1]]",
+    "[[:r :y nil] [:delete :a] [:w :x 2]]",
+  );
   const insert = inTurn("txn [[:insert :a 1]]");
 
   test("two such deletes are not accused of a conflict", () => {
     const { status, because } = judgeFile("snapshot-isolation", skew);
     expect(status).toBe("unknown");
     expect(because).toContain("in SQL a delete of a missing row writes nothing");
-    expect(judgeFile("strong-snapshot-isolation", insert, inTurn("txn [[:delete :a]]"), skew).status).toBe("unknown");
-    const both = together("[[:r :a nil] [:delete :a]]", "[[:r :a nil] [:insert :a 1]]", "[[:r :a nil] [:delete :a]]");
+    expect(
+      judgeFile("strong-snapshot-isolation", insert, inTurn("txn [[:delete :a]]"), skew).status,
+    ).toBe("unknown");
+    const both = together(
+      "[[:r :a nil] [:delete :a]]",
+      "[[:r :a nil] [:insert :a 1]]",
+      "[[:r :a nil] [:delete :a]]",
+    );
     expect(judgeFile("snapshot-isolation", both).status).not.toBe("invalid");
   });
 
@@ -227,13 +310,18 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
     const draws = new Draws(seed);
     const counts = { accused: 0, excused: 0 };
     for (let round = 0; round < rounds(2000); round++) {
-      const level = ["read-committed", "read-atomic", "snapshot-isolation", "strong-snapshot-isolation"][
-        draws.below(4)
-      ]!;
+      const level = [
+        "read-committed",
+        "read-atomic",
+        "snapshot-isolation",
+        "strong-snapshot-isolation",
+      ][draws.below(4)]!;
       const txns = [1, 2, 3].map((own) =>
         Array.from({ length: 2 + draws.below(2) }, (_, i) => {
           const key = KEYS[draws.below(2)]!;
-          return [`[:delete :${key}]`, `[:w :${key} ${own}${i}]`, `[:r :${key} nil]`][draws.below(3)]!;
+          return [`[:delete :${key}]`, `[:w :${key} ${own}${i}]`, `[:r :${key} nil]`][
+            draws.below(3)
+          ]!;
         }),
       );
       const readings = product(
@@ -241,7 +329,10 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
           product(
             steps.map((step) =>
               step.includes("delete")
-                ? [step.replace(/delete (:.)/, "w $1 nil"), step.replace(/delete :(.)/, 'scan ["$1" "$1!"] {}')]
+                ? [
+                    step.replace(/delete (:.)/, "w $1 nil"),
+                    step.replace(/delete :(.)/, 'scan ["$1" "$1!"] {}'),
+                  ]
                 : [step],
             ),
           ),
@@ -250,15 +341,24 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
       const toText = (all: readonly (readonly string[])[]): string =>
         together(...all.map((steps) => `[${steps.join(" ")}]`));
       if (readings.length > 16) continue;
-      const isViolated = readings.every((reading) => judge(toText(reading), level).status === "invalid");
-      const { status } = checkHistory(toText(txns), { workload: { consistency: [level] }, allowVacuous: true }).verdict;
-      expect(status === "invalid", `seed ${seed}, round ${round}: ${level} ${toText(txns)}`).toBe(isViolated);
+      const isViolated = readings.every(
+        (reading) => judge(toText(reading), level).status === "invalid",
+      );
+      const { status } = checkHistory(toText(txns), {
+        workload: { consistency: [level] },
+        allowVacuous: true,
+      }).verdict;
+      expect(status === "invalid", `seed ${seed}, round ${round}: ${level} ${toText(txns)}`).toBe(
+        isViolated,
+      );
       if (status !== "valid") counts[status === "invalid" ? "accused" : "excused"]++;
     }
     expect(Math.min(counts.accused, counts.excused)).toBeGreaterThan(0);
   });
 
   test("a write of null always conflicts", () => {
-    expect(judgeFile("snapshot-isolation", skew.replaceAll(":delete :a", ":w :a nil")).status).toBe("invalid");
+    expect(judgeFile("snapshot-isolation", skew.replaceAll(":delete :a", ":w :a nil")).status).toBe(
+      "invalid",
+    );
   });
 });

@@ -1,6 +1,7 @@
 /**
- * Compares verdicts with published ones on sessions of read-write transactions, which were recorded from real databases
- * or generated. The published verdicts follow the definitions of Biswas and Enea (OOPSLA 2019).
+ * Compares verdicts with published ones on sessions of read-write transactions, which were recorded
+ * from real databases or generated. The published verdicts follow the definitions of Biswas and
+ * Enea (OOPSLA 2019).
  */
 
 import { expect, test } from "vitest";
@@ -33,7 +34,9 @@ const name = (key: number, value: number | null): string => JSON.stringify([key,
 
 /** Values that were read but never written are initial values. */
 const historyOf = ({ txns }: SessionsRow): TxnHistory => {
-  const written = new Set(txns.flatMap(({ ops }) => ops.flatMap(([f, k, v]) => (f === "w" ? [name(k, v)] : []))));
+  const written = new Set(
+    txns.flatMap(({ ops }) => ops.flatMap(([f, k, v]) => (f === "w" ? [name(k, v)] : []))),
+  );
   const transactions = txns.map(
     ({ session, ops, committed }): SessionTransaction => ({
       process: session,
@@ -42,7 +45,9 @@ const historyOf = ({ txns }: SessionsRow): TxnHistory => {
     }),
   );
   const read = readHistory(formatJsonLines(transactions), { workload: "rw-register" });
-  if (!read.ok || read.transactions === null) throw new Error(`cannot read the transactions: ${JSON.stringify(read)}`);
+  if (!read.ok || read.transactions === null) {
+    throw new Error(`cannot read the transactions: ${JSON.stringify(read)}`);
+  }
   return read.transactions;
 };
 

@@ -2,7 +2,10 @@
 
 import { fromEvents, type TxnEvent } from "./txns.js";
 import type { Json } from "../../../checker/history/event.js";
-import type { TransactionWorkload, TxnHistory } from "../../../checker/history/transaction-columns.js";
+import type {
+  TransactionWorkload,
+  TxnHistory,
+} from "../../../checker/history/transaction-columns.js";
 import { Draws } from "./random.js";
 
 type Mop = readonly [f: string, key: string, value: Json];
@@ -13,7 +16,10 @@ interface PlannedTransaction {
   readonly mops: readonly Mop[];
 }
 
-/** The events of small histories. `values`: written values are reduced to this many, of which one is null. */
+/**
+ * The events of small histories. `values`: written values are reduced to this many, of which one is
+ * null.
+ */
 export function* smallEvents(
   workload: TransactionWorkload,
   count: number,
@@ -22,7 +28,9 @@ export function* smallEvents(
 ): Iterable<readonly TxnEvent[]> {
   const draws = new Draws(seed);
   const reduce = ([f, key, value]: Mop): Mop =>
-    values === undefined || value === null ? [f, key, value] : [f, key, (value as number) % values || null];
+    values === undefined || value === null
+      ? [f, key, value]
+      : [f, key, (value as number) % values || null];
   for (let i = 0; i < count; i++) {
     yield interleave(
       draws,
@@ -34,19 +42,38 @@ export function* smallEvents(
 const smallHistory = (draws: Draws, workload: TransactionWorkload): TxnHistory =>
   fromEvents(interleave(draws, planTransactions(draws, workload)), workload);
 
-export function* smallHistories(workload: TransactionWorkload, count: number, seed: number): Iterable<TxnHistory> {
+export function* smallHistories(
+  workload: TransactionWorkload,
+  count: number,
+  seed: number,
+): Iterable<TxnHistory> {
   const draws = new Draws(seed);
   for (let i = 0; i < count; i++) yield smallHistory(draws, workload);
 }
 
-/** Few transactions with up to 40 operations on up to 24 keys, which the checker indexes differently from small ones. */
-export function* wideHistories(workload: TransactionWorkload, count: number, seed: number): Iterable<TxnHistory> {
+/**
+ * Few transactions with up to 40 operations on up to 24 keys, which the checker indexes differently
+ * from small ones.
+ */
+export function* wideHistories(
+  workload: TransactionWorkload,
+  count: number,
+  seed: number,
+): Iterable<TxnHistory> {
   const draws = new Draws(seed);
-  for (let i = 0; i < count; i++) yield fromEvents(interleave(draws, planWideTransactions(draws, workload)), workload);
+  for (let i = 0; i < count; i++) {
+    yield fromEvents(interleave(draws, planWideTransactions(draws, workload)), workload);
+  }
 }
 
-/** Independent reads would violate every level. So each transaction sees some others completely, except in one key at most. */
-const planWideTransactions = (draws: Draws, workload: TransactionWorkload): readonly PlannedTransaction[] => {
+/**
+ * Independent reads would violate every level. So each transaction sees some others completely,
+ * except in one key at most.
+ */
+const planWideTransactions = (
+  draws: Draws,
+  workload: TransactionWorkload,
+): readonly PlannedTransaction[] => {
   const write = workload === "list-append" ? "append" : "w";
   const keys = 8 + draws.below(17);
   const txns: PlannedTransaction[] = [];
@@ -64,7 +91,9 @@ const planWideTransactions = (draws: Draws, workload: TransactionWorkload): read
       const seen = [...(key === oddKey ? forOddKey : visible).flatMap((txn) => txn.mops), ...mops];
       const values = seen.filter((mop) => mop[0] === write && mop[1] === key).map((mop) => mop[2]);
       mops.push(
-        draws.chance(writeShare) ? [write, key, ++value] : ["r", key, write === "w" ? (values.at(-1) ?? null) : values],
+        draws.chance(writeShare)
+          ? [write, key, ++value]
+          : ["r", key, write === "w" ? (values.at(-1) ?? null) : values],
       );
     }
     txns.push({ process: draws.below(4), type: "ok", mops });
@@ -72,7 +101,10 @@ const planWideTransactions = (draws: Draws, workload: TransactionWorkload): read
   return txns;
 };
 
-const planTransactions = (draws: Draws, workload: TransactionWorkload): readonly PlannedTransaction[] => {
+const planTransactions = (
+  draws: Draws,
+  workload: TransactionWorkload,
+): readonly PlannedTransaction[] => {
   const write = workload === "list-append" ? "append" : "w";
   const keys = ["x", "y", "z"].slice(0, 1 + draws.below(3));
   let value = 0;
@@ -89,10 +121,16 @@ const planTransactions = (draws: Draws, workload: TransactionWorkload): readonly
 
     txns.push({ process: draws.below(processes), type, mops });
   }
-  return txns.map((txn) => ({ ...txn, mops: txn.type === "ok" ? fillReads(draws, txn, txns, write) : txn.mops }));
+  return txns.map((txn) => ({
+    ...txn,
+    mops: txn.type === "ok" ? fillReads(draws, txn, txns, write) : txn.mops,
+  }));
 };
 
-/** Fills in the results of reads. Most are possible: a prefix of one order for lists, a last write for registers. */
+/**
+ * Fills in the results of reads. Most are possible: a prefix of one order for lists, a last write
+ * for registers.
+ */
 const fillReads = (
   draws: Draws,
   txn: PlannedTransaction,
@@ -106,9 +144,13 @@ const fillReads = (
       own.set(key, [...mine, value]);
       return [f, key, value];
     }
-    const others = all.filter((other) => other !== txn && (other.type !== "fail" || draws.chance(0.1)));
+    const others = all.filter(
+      (other) => other !== txn && (other.type !== "fail" || draws.chance(0.1)),
+    );
     const versions = others
-      .map(({ mops }) => mops.filter((mop) => mop[0] === write && mop[1] === key).map((mop) => mop[2]))
+      .map(({ mops }) =>
+        mops.filter((mop) => mop[0] === write && mop[1] === key).map((mop) => mop[2]),
+      )
       .filter((written) => written.length > 0);
     if (write === "append") {
       const seen = versions.slice(0, draws.below(versions.length + 1)).flat();
@@ -126,7 +168,8 @@ const interleave = (draws: Draws, txns: readonly PlannedTransaction[]): readonly
   const waiting = [...txns];
   const open: PlannedTransaction[] = [];
   const emit = ({ process, mops }: PlannedTransaction, type: string): void => {
-    const value = type === "invoke" ? mops.map(([f, key, each]) => [f, key, f === "r" ? null : each]) : mops;
+    const value =
+      type === "invoke" ? mops.map(([f, key, each]) => [f, key, f === "r" ? null : each]) : mops;
     events.push({ index: events.length, time: events.length, process, type, f: "txn", value });
   };
   while (waiting.length + open.length > 0) {

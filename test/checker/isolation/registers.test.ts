@@ -61,11 +61,16 @@ describe("rw-register", () => {
       not: ["strong-read-atomic"],
       edges: ["T1 rw T2", "T2 realtime T1"],
     });
-    expect(strict.details.strongest).toEqual(["strong-monotonic-atomic-view", "strong-session-serializable"]);
+    expect(strict.details.strongest).toEqual([
+      "strong-monotonic-atomic-view",
+      "strong-session-serializable",
+    ]);
     expect(strict.details.anomalies[0]?.edges[0]?.because).toBe(
       "T1 read x = 1 from T3, which T2 overwrote with 2: T3 completed (event 1) 1.000 ms before T2 was invoked (event 2)",
     );
-    expect(registers(picture, { consistency: ["strong-session-serializable"] }).status).toBe("valid");
+    expect(registers(picture, { consistency: ["strong-session-serializable"] }).status).toBe(
+      "valid",
+    );
     expect(registers(picture, { consistency: ["serializable"] }).status).toBe("valid");
   });
 
@@ -82,7 +87,10 @@ describe("rw-register", () => {
       2 invoke r x
       2 ok     r x 1`;
     const session = registers(picture, { consistency: ["strong-session-serializable"] });
-    expect([session.status, session.details.not]).toEqual(["invalid", ["causal", "strong-read-atomic"]]);
+    expect([session.status, session.details.not]).toEqual([
+      "invalid",
+      ["causal", "strong-read-atomic"],
+    ]);
     expect(registers(picture, { consistency: ["serializable"] }).status).toBe("valid");
   });
 
@@ -98,7 +106,10 @@ describe("rw-register", () => {
       3 ok     r x 1
       4 invoke r x
       4 ok     r x 2`;
-    expect([registers(picture).status, registers(picture).details.not]).toEqual(["invalid", ["strong-read-atomic"]]);
+    expect([registers(picture).status, registers(picture).details.not]).toEqual([
+      "invalid",
+      ["strong-read-atomic"],
+    ]);
   });
 
   test("a read-modify-write orders the version that it read before the one that it wrote", () => {

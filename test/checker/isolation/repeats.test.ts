@@ -33,15 +33,26 @@ function listReadings(all: readonly TxnEvent[]): TxnEvent[][] {
     return { ...event, value };
   });
   const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
-    choices.reduce<Item[][]>((some, next) => some.flatMap((one) => next.map((item) => [...one, item])), [[]]);
+    choices.reduce<Item[][]>(
+      (some, next) => some.flatMap((one) => next.map((item) => [...one, item])),
+      [[]],
+    );
   const readings = ([f, key, value]: Mop): Mop[] => {
     const ids =
-      f === "r" ? writes.filter((write) => write.key === key && write.value === value).map(({ id }) => id) : [];
-    return [...ids, ...(value === null || ids.length === 0 ? [value] : [])].map((id) => [f, key, id]);
+      f === "r"
+        ? writes.filter((write) => write.key === key && write.value === value).map(({ id }) => id)
+        : [];
+    return [...ids, ...(value === null || ids.length === 0 ? [value] : [])].map((id) => [
+      f,
+      key,
+      id,
+    ]);
   };
   return product(
     numbered.map((event) =>
-      event.type === "ok" ? product(event.value.map(readings)).map((value) => ({ ...event, value })) : [event],
+      event.type === "ok"
+        ? product(event.value.map(readings)).map((value) => ({ ...event, value }))
+        : [event],
     ),
   );
 }
@@ -65,8 +76,9 @@ test("a level holds exactly if the axioms hold for some choice of writers", () =
 });
 
 /**
- * The transactions of an anomaly alone. So that it is not invalid merely for reading unknown values, the missing writes
- * are there too, each in a transaction of its own that may have committed at any time.
+ * The transactions of an anomaly alone. So that it is not invalid merely for reading unknown
+ * values, the missing writes are there too, each in a transaction of its own that may have
+ * committed at any time.
  */
 function isolate(all: readonly TxnEvent[], { transactions }: ExplainedAnomaly): TxnEvent[] {
   const indexes = new Set(transactions.flatMap(({ invoked, completed }) => [invoked, completed]));
@@ -74,7 +86,10 @@ function isolate(all: readonly TxnEvent[], { transactions }: ExplainedAnomaly): 
   const missing = all
     .filter(({ index, type }) => !indexes.has(index!) && type === "invoke")
     .flatMap((event) => mopsOf(event).filter(([f, , value]) => f !== "r" && value !== null))
-    .filter((mop) => !shown.flatMap(mopsOf).some((other) => JSON.stringify(other) === JSON.stringify(mop)))
+    .filter(
+      (mop) =>
+        !shown.flatMap(mopsOf).some((other) => JSON.stringify(other) === JSON.stringify(mop)),
+    )
     .map((mop, i) => ({ process: 100 + i, type: "invoke", f: "txn", value: [mop] }));
   return [...missing, ...shown].map((event, index) => ({ ...event, index, time: index }));
 }
@@ -93,9 +108,14 @@ test.each([
     for (const anomaly of details.anomalies) {
       explained++;
       const alone = isolate(all, anomaly);
-      expect(check(fromEvents(alone, name), { consistency }).status, `${context}: ${anomaly.because}`).toBe("invalid");
+      expect(
+        check(fromEvents(alone, name), { consistency }).status,
+        `${context}: ${anomaly.because}`,
+      ).toBe("invalid");
       if (anomaly.type.startsWith("G") && !anomaly.type.startsWith("G1")) {
-        expect(witness, context).toEqual(expect.arrayContaining(anomaly.transactions.map(({ invoked }) => invoked)));
+        expect(witness, context).toEqual(
+          expect.arrayContaining(anomaly.transactions.map(({ invoked }) => invoked)),
+        );
       }
     }
   }
@@ -103,12 +123,16 @@ test.each([
 });
 
 const serially = (...txns: readonly string[]): string =>
-  txns.map((txn, i) => `${i} invoke ${txn.replaceAll(/(r \w) [^,]+/g, "$1")}\n${i} ok ${txn}`).join("\n");
+  txns
+    .map((txn, i) => `${i} invoke ${txn.replaceAll(/(r \w) [^,]+/g, "$1")}\n${i} ok ${txn}`)
+    .join("\n");
 
 describe("everyday transactions:", () => {
   test("two that read 100 and write 101 lose an update", () => {
     const picture = serially("w n 100", "r n 100, w n 101", "r n 100, w n 101", "r n 101");
-    expect(registers(picture, { consistency: ["snapshot-isolation"] }).details.anomalyTypes).toContain("lost-update");
+    expect(
+      registers(picture, { consistency: ["snapshot-isolation"] }).details.anomalyTypes,
+    ).toContain("lost-update");
   });
 
   test("a lost update names the writer of a value that was also written in vain", () => {
@@ -142,21 +166,31 @@ describe("everyday transactions:", () => {
   });
 
   test("a transaction that failed can be retried", () => {
-    expect(registers(`9 invoke w x 1\n9 fail w x 1\n${serially("w x 1", "r x 1")}`).status).toBe("valid");
-    expect(lists(`9 invoke append x 1\n9 fail append x 1\n${serially("append x 1", "r x [1]")}`).status).toBe("valid");
-    expect(lists(`9 invoke append x 1\n9 fail append x 1\n${serially("append x 1", "r x [1 1]")}`).status).toBe(
-      "invalid",
+    expect(registers(`9 invoke w x 1\n9 fail w x 1\n${serially("w x 1", "r x 1")}`).status).toBe(
+      "valid",
     );
+    expect(
+      lists(`9 invoke append x 1\n9 fail append x 1\n${serially("append x 1", "r x [1]")}`).status,
+    ).toBe("valid");
+    expect(
+      lists(`9 invoke append x 1\n9 fail append x 1\n${serially("append x 1", "r x [1 1]")}`)
+        .status,
+    ).toBe("invalid");
   });
 
   test("one that does not read its own write violates read committed", () => {
-    const { status, because } = registers(serially("w x 1", "w x 2, r x 1"), { consistency: ["read-committed"] });
+    const { status, because } = registers(serially("w x 1", "w x 2, r x 1"), {
+      consistency: ["read-committed"],
+    });
     expect(status).toBe("invalid");
     expect(because).toContain("T1 read x = 1, but its own earlier operations imply 2");
   });
 });
 
-/** Ten clients of a strictly serializable store with four values. `staleAt`: that transaction reads an old state. */
+/**
+ * Ten clients of a strictly serializable store with four values. `staleAt`: that transaction reads
+ * an old state.
+ */
 function recordLong(count: number, staleAt: number): TxnEvent[] {
   const draws = new Draws(SEED);
   const all: TxnEvent[] = [];
@@ -172,14 +206,20 @@ function recordLong(count: number, staleAt: number): TxnEvent[] {
       open.delete(process);
     } else if (txn !== undefined) {
       const mops = txn.mops.map(
-        ([f, key, value]): Mop => [f, key, (f === "w" ? store.set(key, value) : store).get(key) ?? null],
+        ([f, key, value]): Mop => [
+          f,
+          key,
+          (f === "w" ? store.set(key, value) : store).get(key) ?? null,
+        ],
       );
       open.set(process, { mops, isDone: true });
     } else if (begun < count) {
       const mops = Array.from(
         { length: 1 + draws.below(3) },
         (): Mop =>
-          draws.chance(0.5) ? ["r", `k${draws.below(20)}`, null] : ["w", `k${draws.below(20)}`, draws.below(4) || null],
+          draws.chance(0.5)
+            ? ["r", `k${draws.below(20)}`, null]
+            : ["w", `k${draws.below(20)}`, draws.below(4) || null],
       );
       push(process, "invoke", mops);
       open.set(process, { mops, isDone: false });

@@ -22,13 +22,18 @@ test("an element that is read before its retry began is that of the first attemp
   const picture =
     "0 invoke append x 1\n0 info append x 1\n2 invoke r x\n2 ok r x [1]\n1 invoke append x 1\n1 ok append x 1";
   expect(lists(picture).status).toBe("valid");
-  expect(lists(`${picture}\n2 invoke r x\n2 ok r x [1]`).because).toContain("every other order of these appends");
+  expect(lists(`${picture}\n2 invoke r x\n2 ok r x [1]`).because).toContain(
+    "every other order of these appends",
+  );
 });
 
 type Mop = readonly [f: string, key: string, value: Json];
 const mopsOf = ({ value }: TxnEvent) => value as readonly Mop[];
 const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
-  choices.reduce<Item[][]>((some, next) => some.flatMap((one) => next.map((item) => [...one, item])), [[]]);
+  choices.reduce<Item[][]>(
+    (some, next) => some.flatMap((one) => next.map((item) => [...one, item])),
+    [[]],
+  );
 
 test("a claim holds exactly if the axioms hold for some choice of the append behind each occurrence", () => {
   const seed = chooseSeed("retries");
@@ -44,13 +49,22 @@ test("a claim holds exactly if the axioms hold for some choice of the append beh
     if (first === undefined || second === undefined) continue;
     const isRetried = (key: string, element: Json): boolean =>
       key === first[1] && (element === first[2] || element === second[2]);
-    /** All histories in which the two elements are replaced by these in reads, and by `written` in appends. */
+    /**
+     * All histories in which the two elements are replaced by these in reads, and by `written` in
+     * appends.
+     */
     const replace = (read: readonly Json[], written?: Json): TxnEvent[][] => {
       const inMop = ([f, key, value]: Mop): Mop[] =>
         Array.isArray(value)
-          ? product(value.map((one: Json) => (isRetried(key, one) ? read : [one]))).map((list) => [f, key, list])
+          ? product(value.map((one: Json) => (isRetried(key, one) ? read : [one]))).map((list) => [
+              f,
+              key,
+              list,
+            ])
           : [[f, key, isRetried(key, value) ? (written ?? value) : value]];
-      return product(all.map((event) => product(mopsOf(event).map(inMop)).map((value) => ({ ...event, value }))));
+      return product(
+        all.map((event) => product(mopsOf(event).map(inMop)).map((value) => ({ ...event, value }))),
+      );
     };
     const readings = replace([first[2], second[2]]);
     if (readings.length > 32) continue;
@@ -58,7 +72,9 @@ test("a claim holds exactly if the axioms hold for some choice of the append beh
     const { status } = check(fromEvents(replace([first[2]], first[2])[0]!, "list-append"), {
       consistency: [level.name],
     });
-    const holds = readings.some((reading) => holdsByAxioms(fromEvents(reading, "list-append"), level));
+    const holds = readings.some((reading) =>
+      holdsByAxioms(fromEvents(reading, "list-append"), level),
+    );
     counts[status]++;
     expect(status, `seed ${seed}, history ${i}, ${level.name}`).toBe(holds ? "valid" : "invalid");
   }

@@ -3,7 +3,10 @@
 import { checkIsolation, type IsolationOptions } from "../../../checker/check-isolation.js";
 import { fromOperations } from "../../../checker/history/transactions.js";
 import { readHistory, type ReadResult } from "../../../checker/history/reader.js";
-import type { TxnHistory, TransactionWorkload } from "../../../checker/history/transaction-columns.js";
+import type {
+  TxnHistory,
+  TransactionWorkload,
+} from "../../../checker/history/transaction-columns.js";
 import type { Json } from "../../../checker/history/event.js";
 
 /** An event as in a file. */
@@ -29,8 +32,8 @@ export function fromEvents(events: Iterable<TxnEvent>, workload: TransactionWork
  *     0 invoke  r x, append y 1
  *     0 ok      r x [1 2], append y 1
  *
- * A read without a value returned null. Lists are written as [1 2]. A line `0 ok ...` without an invocation is a
- * transaction of which only the completion is known.
+ * A read without a value returned null. Lists are written as [1 2]. A line `0 ok ...` without an
+ * invocation is a transaction of which only the completion is known.
  */
 export const events = (picture: string): readonly TxnEvent[] =>
   picture
@@ -71,9 +74,11 @@ type Options = Omit<IsolationOptions, "workload">;
 export const check = (read: TxnHistory, options: Options = {}) =>
   checkIsolation(read, { workload: read.workload, ...options });
 
-export const lists = (picture: string, options: Options = {}) => check(history(picture, "list-append"), options);
+export const lists = (picture: string, options: Options = {}) =>
+  check(history(picture, "list-append"), options);
 
-export const registers = (picture: string, options: Options = {}) => check(history(picture, "rw-register"), options);
+export const registers = (picture: string, options: Options = {}) =>
+  check(history(picture, "rw-register"), options);
 
 /** The types of anomalies, the weakest violated models, and the edges of the first cycle. */
 export const summary = ({ status, details }: ReturnType<typeof lists>) => ({

@@ -5,8 +5,15 @@ import { pairEvents } from "../../../checker/history/pair.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { draw } from "../../../checker/base/random.js";
 
-/** Concurrent appends to a few strings, and one read of each. Only a search can decide such a history. */
-function createHardHistory(keys: number, appends: number, readValue: (key: number) => string): History {
+/**
+ * Concurrent appends to a few strings, and one read of each. Only a search can decide such a
+ * history.
+ */
+function createHardHistory(
+  keys: number,
+  appends: number,
+  readValue: (key: number) => string,
+): History {
   const events: OpEvent[] = [];
   const push = (event: Omit<OpEvent, "index" | "time">): void => {
     events.push({ ...event, index: events.length, time: events.length });
@@ -17,8 +24,12 @@ function createHardHistory(keys: number, appends: number, readValue: (key: numbe
     const order = Array.from({ length: appends }, (_, i) => i).toSorted(
       (a, b) => draw(n, a, "end") - draw(n, b, "end"),
     );
-    for (let i = 0; i < appends; i++) push({ process: base + i, type: "invoke", f: "append", key, value: `${i % 3}` });
-    for (const i of order) push({ process: base + i, type: "ok", f: "append", key, value: `${i % 3}` });
+    for (let i = 0; i < appends; i++) {
+      push({ process: base + i, type: "invoke", f: "append", key, value: `${i % 3}` });
+    }
+    for (const i of order) {
+      push({ process: base + i, type: "ok", f: "append", key, value: `${i % 3}` });
+    }
     push({ process: base + appends, type: "invoke", f: "get", key, value: null });
     push({ process: base + appends, type: "ok", f: "get", key, value: readValue(n) });
   }
@@ -29,7 +40,9 @@ test("each key has a budget of its own", () => {
   const history = createHardHistory(20, 9, () => "012012012");
   const { status, details } = checkLinearizable(history);
   expect(status).toBe("valid");
-  expect(checkLinearizable(history, { stepsMax: Math.ceil(details.steps / 2) }).status).toBe("valid");
+  expect(checkLinearizable(history, { stepsMax: Math.ceil(details.steps / 2) }).status).toBe(
+    "valid",
+  );
   expect(checkLinearizable(history, { stepsMax: 1 }).status).toBe("unknown");
 });
 

@@ -50,16 +50,30 @@ test("a drawing that is too wide continues below, and no line exceeds the given 
   let windows = 0;
   for (let round = 0; round < rounds(400); round++) {
     const width = 2 + Math.floor(draw() * 40);
-    const shape = { processes: 1 + Math.floor(draw() * 9), operations: width, values: "distinct" as const, cas: true };
+    const shape = {
+      processes: 1 + Math.floor(draw() * 9),
+      operations: width,
+      values: "distinct" as const,
+      cas: true,
+    };
     const events = randomEvents(draw, { ...shape, info: 0.1, fail: 0.1, wrong: 0 });
     const value = ["漢字かな交じり文", "\u001b[2J", "e\u0301", { a: [1, 2] }][round % 4]!;
-    const operations = operationsOf(events).map((op) => ({ ...op, value: round % 3 === 0 ? value : op.value }));
+    const operations = operationsOf(events).map((op) => ({
+      ...op,
+      value: round % 3 === 0 ? value : op.value,
+    }));
     const shown = operations.map(shownOperation);
     const columns = 8 + Math.floor(draw() * 120);
-    const lines = drawCounterexample({ key: null, because: "", pattern: "", operations: shown }, columns).split("\n");
+    const lines = drawCounterexample(
+      { key: null, because: "", pattern: "", operations: shown },
+      columns,
+    ).split("\n");
     if (lines.filter((line) => line.startsWith("event")).length > 1) windows++;
-    for (const line of lines)
-      expect(line.length, `round ${round}, ${columns} columns: ${line}`).toBeLessThanOrEqual(columns);
+    for (const line of lines) {
+      expect(line.length, `round ${round}, ${columns} columns: ${line}`).toBeLessThanOrEqual(
+        columns,
+      );
+    }
     expect(lines.join("")).toMatch(/^[\u0020-\u024f]*$/);
   }
   expect(windows).toBeGreaterThan(rounds(100));

@@ -9,10 +9,16 @@ import { minimize } from "../../../checker/base/minimize.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
 
-/** One client writes 1, 2, ... to each key and reads it back. `stale`: the last read of each key is one behind. */
+/**
+ * One client writes 1, 2, ... to each key and reads it back. `stale`: the last read of each key is
+ * one behind.
+ */
 const countUp = (writes: number, { keys = 1, stale = false }): History =>
   pairEvents(
-    Array.from({ length: keys * writes }, (_, i) => [`k${Math.floor(i / writes)}`, 1 + (i % writes)] as const)
+    Array.from(
+      { length: keys * writes },
+      (_, i) => [`k${Math.floor(i / writes)}`, 1 + (i % writes)] as const,
+    )
       .flatMap(([key, n]) => [
         { key, type: "invoke", f: "write", value: n } as const,
         { key, type: "ok", f: "write", value: n } as const,
@@ -49,7 +55,9 @@ test.each([1, 10])("explaining %i keys that cannot be shortened has one budget",
 test("shrinking stops with its budget", () => {
   const budget = { left: 3 };
   const items = Array.from({ length: 100 }, (_, i) => i);
-  expect(minimize(items, (rest) => (budget.left--, rest.includes(99) ? rest : null), budget).length).toBeGreaterThan(1);
+  expect(
+    minimize(items, (rest) => (budget.left--, rest.includes(99) ? rest : null), budget).length,
+  ).toBeGreaterThan(1);
   expect(budget.left).toBe(0);
 });
 

@@ -24,7 +24,13 @@ describe("the checker agrees with the definition:", () => {
     const counts = { valid: 0, invalid: 0, unknown: 0 };
     for (let round = 0; round < rounds(600); round++) {
       const wrong = round % 3 === 0 ? 0 : 1;
-      const events = randomObjectEvents(draw, name, { processes: 4, operations: 7, values, info, wrong });
+      const events = randomObjectEvents(draw, name, {
+        processes: 4,
+        operations: 7,
+        values,
+        info,
+        wrong,
+      });
       const history = pairEvents(events);
       const verdict = checkLinearizable(history, choice);
       counts[verdict.status]++;
@@ -34,11 +40,16 @@ describe("the checker agrees with the definition:", () => {
         expect(wrong, context).toBeGreaterThan(0);
         continue;
       }
-      expect(verdict.status, context).toBe(bruteForceOf(model, history.operations) ? "valid" : "invalid");
+      expect(verdict.status, context).toBe(
+        bruteForceOf(model, history.operations) ? "valid" : "invalid",
+      );
       if (wrong === 0) expect(verdict.status, context).toBe("valid");
       if (verdict.status === "valid") continue;
       const [found] = verdict.details.counterexamples;
-      expect(findProofProblems(model, history.operations, found!), `${found!.because}\n${context}`).toEqual([]);
+      expect(
+        findProofProblems(model, history.operations, found!),
+        `${found!.because}\n${context}`,
+      ).toEqual([]);
     }
     expect(counts.valid).toBeGreaterThan(rounds(100));
     expect(counts.invalid).toBeGreaterThan(0);
@@ -49,7 +60,14 @@ test("objects with different keys are checked separately", () => {
   const draw = drawsOf(seed);
   let invalid = 0;
   for (let round = 0; round < rounds(600); round++) {
-    const shape = { processes: 4, operations: 14, values: "distinct" as const, info: 0.1, wrong: 0.1, keys: 3 };
+    const shape = {
+      processes: 4,
+      operations: 14,
+      values: "distinct" as const,
+      info: 0.1,
+      wrong: 0.1,
+      keys: 3,
+    };
     const history = pairEvents(randomObjectEvents(draw, "queue", shape));
     const verdict = checkLinearizable(history);
     const expected = ["k0", "k1", "k2"].filter(

@@ -7,7 +7,10 @@ import type { ModelName } from "../../../checker/model/models.js";
 
 type Draw = () => number;
 
-/** A mutable object that returns results. Shares no code with the models, because it is used to test them. */
+/**
+ * A mutable object that returns results. Shares no code with the models, because it is used to test
+ * them.
+ */
 interface Simulated {
   readonly request: (draw: Draw, values: () => number) => { f: string; value: Json };
   readonly make: () => (f: string, value: Json) => Json;
@@ -32,7 +35,9 @@ const container = (put: string, take: string, next: (held: number[]) => number):
   },
 });
 
-export const SIMULATED: { readonly [name in Exclude<ModelName, "register" | "cas-register">]: Simulated } = {
+export const SIMULATED: {
+  readonly [name in Exclude<ModelName, "register" | "cas-register">]: Simulated;
+} = {
   kv: {
     request: (draw, values) => ({
       f: pick(draw, ["get", "get", "put", "put", "append", "append", "delete"]),
@@ -53,7 +58,9 @@ export const SIMULATED: { readonly [name in Exclude<ModelName, "register" | "cas
     request: (draw, values) => ({
       f: "txn",
       value: Array.from({ length: 1 + Math.floor(draw() * 2) }, () =>
-        draw() < 0.5 ? ["read", pick(draw, ["x", "y"]), null] : ["write", pick(draw, ["x", "y"]), values()],
+        draw() < 0.5
+          ? ["read", pick(draw, ["x", "y"]), null]
+          : ["write", pick(draw, ["x", "y"]), values()],
       ),
     }),
     make: () => {
@@ -104,7 +111,10 @@ export const SIMULATED: { readonly [name in Exclude<ModelName, "register" | "cas
   "priority-queue": container("insert", "poll", (held) => held.indexOf(Math.min(...held))),
   "max-priority-queue": container("insert", "poll", (held) => held.indexOf(Math.max(...held))),
   counter: {
-    request: (draw, values) => ({ f: pick(draw, ["increment", "decrement", "read"]), value: values() }),
+    request: (draw, values) => ({
+      f: pick(draw, ["increment", "decrement", "read"]),
+      value: values(),
+    }),
     make: () => {
       let sum = 0;
       return (f, value) => {
@@ -145,8 +155,15 @@ interface Running {
   result: Json;
 }
 
-/** Each operation takes effect at one moment within its interval, or later or never if its outcome is unknown. */
-export function randomObjectEvents(draw: Draw, name: keyof typeof SIMULATED, shape: ObjectShape): OpEvent[] {
+/**
+ * Each operation takes effect at one moment within its interval, or later or never if its outcome
+ * is unknown.
+ */
+export function randomObjectEvents(
+  draw: Draw,
+  name: keyof typeof SIMULATED,
+  shape: ObjectShape,
+): OpEvent[] {
   const { request, make } = SIMULATED[name];
   const objects = new Map<string | null, (f: string, value: Json) => Json>();
   const events: OpEvent[] = [];
@@ -154,7 +171,8 @@ export function randomObjectEvents(draw: Draw, name: keyof typeof SIMULATED, sha
   const [open, indefinite]: [Running[], Running[]] = [[], []];
   const results: Json[] = [];
   let [nextProcess, nextValue, left] = [shape.processes, 0, shape.operations];
-  const values = (): number => (shape.values === "distinct" ? ++nextValue : 1 + Math.floor(draw() * shape.values));
+  const values = (): number =>
+    shape.values === "distinct" ? ++nextValue : 1 + Math.floor(draw() * shape.values);
   const push = (op: Running, type: OpEvent["type"], value: Json): void => {
     const index = events.length;
     events.push({ index, time: index, process: op.process, type, f: op.f, key: op.key, value });
@@ -164,7 +182,8 @@ export function randomObjectEvents(draw: Draw, name: keyof typeof SIMULATED, sha
     op.done = true;
     if (!objects.has(op.key)) objects.set(op.key, make());
     op.result = objects.get(op.key)!(op.f, op.value);
-    // Wrong results of a counter's updates would hide those of its reads. `everyday.test.ts` has them.
+    // Wrong results of a counter's updates would hide those of its reads. `everyday.test.ts` has
+    // them.
     const mayBeWrong = name !== "counter" || op.f === "read";
     if (draw() < shape.wrong && mayBeWrong) {
       const seen = [op.result, ...results];
@@ -204,9 +223,12 @@ export function randomObjectEvents(draw: Draw, name: keyof typeof SIMULATED, sha
   return events;
 }
 
-const returnsValue = (f: string): boolean => ["get", "read", "peek", "contains", "dequeue", "pop", "poll"].includes(f);
+const returnsValue = (f: string): boolean =>
+  ["get", "read", "peek", "contains", "dequeue", "pop", "poll"].includes(f);
 
-/** Whether the model allows some order of the operations that respects real time. Tries all orders. */
+/**
+ * Whether the model allows some order of the operations that respects real time. Tries all orders.
+ */
 export function bruteForceOf(model: Model<unknown>, operations: readonly Operation[]): boolean {
   const extend = (left: readonly Operation[], state: unknown): boolean => {
     if (left.every((op) => op.type === "info")) return true;
@@ -223,7 +245,9 @@ export function bruteForceOf(model: Model<unknown>, operations: readonly Operati
     });
   };
   return extend(
-    operations.filter((op) => op.type !== "fail" && (op.type === "ok" || model.effect(op) !== "read")),
+    operations.filter(
+      (op) => op.type !== "fail" && (op.type === "ok" || model.effect(op) !== "read"),
+    ),
     model.init,
   );
 }

@@ -13,12 +13,23 @@ test("every order found is legal, and if there is one, it is nearly always found
   const draw = drawsOf(seed);
   const seen = { found: 0, missed: 0, none: 0 };
   for (let round = 0; round < rounds(4000); round++) {
-    const shape = { processes: 4, operations: 8, values: 2, cas: true, info: 0.2, fail: 0.1, wrong: 0.2 };
+    const shape = {
+      processes: 4,
+      operations: 8,
+      values: 2,
+      cas: true,
+      info: 0.2,
+      fail: 0.1,
+      wrong: 0.2,
+    };
     const events = randomEvents(draw, shape);
     const legal = bruteForce(operationsOf(events));
     const found = registersIn(columnsOf(pairEvents(events))).every(findsOrder);
-    if (found && !legal)
-      expect.fail(`seed ${seed}, round ${round}\n${events.map((e) => JSON.stringify(e)).join("\n")}`);
+    if (found && !legal) {
+      expect.fail(
+        `seed ${seed}, round ${round}\n${events.map((e) => JSON.stringify(e)).join("\n")}`,
+      );
+    }
     const whenNotFound = legal ? "missed" : "none";
     seen[found ? "found" : whenNotFound]++;
   }
@@ -28,7 +39,8 @@ test("every order found is legal, and if there is one, it is nearly always found
 });
 
 test("the search for an order gives up after a few steps per operation", () => {
-  // Twenty concurrent writes have too many orders to try all of them. The last read rules out every one.
+  // Twenty concurrent writes have too many orders to try all of them. The last read rules out every
+  // one.
   const n = 20;
   const ops = Array.from({ length: n }, (_, i) => i);
   const events: OpEvent[] = [];

@@ -179,7 +179,12 @@ describe("the verdict", () => {
       because: "key a: client 1 read 1 after client 0's write of 2 had overwritten 1",
       witness: [0, 1, 4, 5, 7, 10],
     });
-    expect(verdict.details).toMatchObject({ keys: 2, operations: 7, invalidKeys: ["a"], unknownKeys: [] });
+    expect(verdict.details).toMatchObject({
+      keys: 2,
+      operations: 7,
+      invalidKeys: ["a"],
+      unknownKeys: [],
+    });
   });
 
   test("is unknown with an exhausted budget, and counts the undecided keys", () => {

@@ -9,7 +9,10 @@ interface Row {
   readonly end: number;
 }
 
-/** Whether some order of the operations is legal from this state. Those without an end may be left out. */
+/**
+ * Whether some order of the operations is legal from this state. Those without an end may be left
+ * out.
+ */
 function isLegal(model: Model<unknown>, all: readonly Row[], first: unknown): boolean {
   const tried = new Set<string>();
   const extend = (rows: readonly Row[], state: unknown): boolean => {
@@ -32,7 +35,10 @@ function isLegal(model: Model<unknown>, all: readonly Row[], first: unknown): bo
   return extend(all, first);
 }
 
-/** The states that legal orders can reach by a moment, with the operations left in each. Not all if there are many. */
+/**
+ * The states that legal orders can reach by a moment, with the operations left in each. Not all if
+ * there are many.
+ */
 function endsOf(
   model: Model<unknown>,
   all: readonly Row[],
@@ -46,11 +52,15 @@ function endsOf(
     const name = `${rows.map(({ op }) => op.invoked).join(" ")} ${JSON.stringify(state)}`;
     if (tried.has(name)) continue;
     tried.add(name);
-    if (rows.every(({ end }) => end > moment)) found.push({ state, left: new Set(rows.map(({ op }) => op.invoked)) });
+    if (rows.every(({ end }) => end > moment)) {
+      found.push({ state, left: new Set(rows.map(({ op }) => op.invoked)) });
+    }
     for (const { op } of rows) {
       if (rows.some((other) => other.end < op.invoked)) continue;
       const after = model.step(state, op);
-      if (after !== INCONSISTENT) open.push({ rows: rows.filter((other) => other.op !== op), state: after });
+      if (after !== INCONSISTENT) {
+        open.push({ rows: rows.filter((other) => other.op !== op), state: after });
+      }
     }
   }
   return found;
@@ -63,14 +73,24 @@ function findDeadEndProblems(found: Counterexample): string[] {
   const problems: string[] = [];
   for (const { order, steps } of deadEnds ?? []) {
     const named = [...order, ...steps.map(({ operation }) => operation)];
-    if (named.some((index) => !found.operations.some((op) => op.invoked === index) && !found.beside?.includes(index)))
+    if (
+      named.some(
+        (index) =>
+          !found.operations.some((op) => op.invoked === index) && !found.beside?.includes(index),
+      )
+    ) {
       problems.push("a dead end names an operation that is not shown");
+    }
   }
   return problems;
 }
 
 /** Returns an empty list if the counterexample is a proof. */
-export function findProofProblems(model: Model<unknown>, all: readonly Operation[], found: Counterexample): string[] {
+export function findProofProblems(
+  model: Model<unknown>,
+  all: readonly Operation[],
+  found: Counterexample,
+): string[] {
   const until = found.until ?? Number.POSITIVE_INFINITY;
   const kept = found.only === undefined ? null : new Set(found.only);
   const rowOf = (op: Operation): Row[] => {
@@ -86,7 +106,9 @@ export function findProofProblems(model: Model<unknown>, all: readonly Operation
     .flatMap(rowOf)
     .map(({ op }): Row => ({ op, end: Number.POSITIVE_INFINITY }));
   const problems: string[] = [];
-  if (listed.length !== found.operations.length) problems.push("some operations are not in the history");
+  if (listed.length !== found.operations.length) {
+    problems.push("some operations are not in the history");
+  }
   problems.push(...findDeadEndProblems(found));
   const alone = listed.filter((op) => op.type !== "fail").map((op) => ({ op, end: endOf(op) }));
   if (isLegal(model, alone, model.init)) problems.push("it is legal by itself");
@@ -95,8 +117,11 @@ export function findProofProblems(model: Model<unknown>, all: readonly Operation
     if (isLegal(model, shown, model.init)) problems.push("it is legal");
     return problems;
   }
-  const starts: readonly { readonly state: unknown; readonly done: readonly number[]; readonly holds?: string }[] =
-    found.context?.starts ?? [{ state: model.init, done: [] }];
+  const starts: readonly {
+    readonly state: unknown;
+    readonly done: readonly number[];
+    readonly holds?: string;
+  }[] = found.context?.starts ?? [{ state: model.init, done: [] }];
   const legalWithout = (gone: Operation | null): boolean =>
     starts.some(({ state, done, holds }) =>
       isLegal(
@@ -109,16 +134,26 @@ export function findProofProblems(model: Model<unknown>, all: readonly Operation
   if (legalWithout(null)) problems.push("it is legal");
   const context = found.context;
   if (context?.starts !== undefined) {
-    const relevant = all.filter((op) => op.type === "ok" || (op.type === "info" && model.effect(op) !== "read"));
+    const relevant = all.filter(
+      (op) => op.type === "ok" || (op.type === "info" && model.effect(op) !== "read"),
+    );
     const before = relevant.filter((op) => op.invoked <= context.at).flatMap(rowOf);
     for (const { state, left } of endsOf(model, before, context.at)) {
-      const rest = [...shown, ...beside].filter(({ op }) => op.invoked > context.at || left.has(op.invoked));
-      if (isLegal(model, rest, state)) problems.push(`it is legal from ${JSON.stringify(state)} after ${context.at}`);
+      const rest = [...shown, ...beside].filter(
+        ({ op }) => op.invoked > context.at || left.has(op.invoked),
+      );
+      if (isLegal(model, rest, state)) {
+        problems.push(`it is legal from ${JSON.stringify(state)} after ${context.at}`);
+      }
     }
   }
-  // Two gets that contradict each other. Each is also illegal alone, because no put or append is shown.
+  // Two gets that contradict each other. Each is also illegal alone, because no put or append is
+  // shown.
   if (model.name === "kv" && found.deadEnds === undefined) return problems;
-  for (const { op } of shown)
-    if (model.effect(op) === "read" && !legalWithout(op)) problems.push(`${op.f} at ${op.invoked} is not needed`);
+  for (const { op } of shown) {
+    if (model.effect(op) === "read" && !legalWithout(op)) {
+      problems.push(`${op.f} at ${op.invoked} is not needed`);
+    }
+  }
   return problems;
 }

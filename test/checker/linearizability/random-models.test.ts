@@ -118,8 +118,13 @@ const RESULTS: readonly Json[] = [false, -1, null, 1];
 type Call = Pick<Operation, "f" | "key" | "process">;
 type Outcome = { readonly next: number; readonly result: Json };
 
-/** A random automaton: the possible outcomes depend on the state, the name, the key and the client. */
-function randomTable(draw: () => number, choices: number): (state: number, call: Call) => readonly Outcome[] {
+/**
+ * A random automaton: the possible outcomes depend on the state, the name, the key and the client.
+ */
+function randomTable(
+  draw: () => number,
+  choices: number,
+): (state: number, call: Call) => readonly Outcome[] {
   const table = new Map<string, Outcome[]>();
   const below = (n: number): number => Math.floor(draw() * n);
   const outcome = (state: number): Outcome => ({
@@ -127,7 +132,9 @@ function randomTable(draw: () => number, choices: number): (state: number, call:
     result: RESULTS[below(4)]!,
   });
   for (const state of upTo(STATES)) {
-    for (const call of FS.flatMap((f) => ["a 0", "a 1", "b 0", "b 1"].map((rest) => `${f} ${rest}`))) {
+    for (const call of FS.flatMap((f) =>
+      ["a 0", "a 1", "b 0", "b 1"].map((rest) => `${f} ${rest}`),
+    )) {
       table.set(
         `${state} ${call}`,
         upTo(1 + below(choices)).map(() => outcome(state)),
@@ -150,14 +157,19 @@ function randomHistory(draw: () => number, outcomes: ReturnType<typeof randomTab
   for (let [state, left] = [0, 7]; left > 0 || clients.some(({ call }) => call !== null); ) {
     const client = pick(clients);
     if (client.call === null) {
-      if (left-- > 0)
-        push((client.call = { f: pick(FS), key: pick(["a", "b"]), process: client.process }), "invoke", null);
+      if (left-- > 0) {
+        push(
+          (client.call = { f: pick(FS), key: pick(["a", "b"]), process: client.process }),
+          "invoke",
+          null,
+        );
+      }
     } else if (draw() < 0.08) {
       push(client.call, "info", null);
       Object.assign(client, { call: null, result: undefined, process: client.process + 4 });
-    } else if (client.result === undefined)
+    } else if (client.result === undefined) {
       ({ next: state, result: client.result } = pick(outcomes(state, client.call)));
-    else {
+    } else {
       push(client.call, "ok", draw() < 0.2 ? pick(RESULTS) : client.result);
       Object.assign(client, { call: null, result: undefined });
     }
@@ -182,7 +194,10 @@ function enumerate(next: Next, left: readonly Operation[], state = 0): boolean {
   );
 }
 
-function compareWithEnumeration(choices: number, define: (next: Next, round: number) => Model<unknown>): void {
+function compareWithEnumeration(
+  choices: number,
+  define: (next: Next, round: number) => Model<unknown>,
+): void {
   const draw = drawsOf(SEED);
   const counts = { valid: 0, invalid: 0, unknown: 0 };
   for (let round = 0; round < rounds(300); round++) {
@@ -193,7 +208,10 @@ function compareWithEnumeration(choices: number, define: (next: Next, round: num
       );
     const history = randomHistory(draw, outcomes);
     const { operations } = history;
-    const { status, details } = checkLinearizable(history, { model: define(next, round), order: true });
+    const { status, details } = checkLinearizable(history, {
+      model: define(next, round),
+      order: true,
+    });
     const context = `seed ${SEED}, round ${round}`;
     counts[status]++;
     expect(status, context).toBe(enumerate(next, operations) ? "valid" : "invalid");
@@ -255,7 +273,9 @@ describe.each(Object.entries(ENCODINGS))("a state that is stored in: %s", (_, { 
 });
 
 /** One call after the other, as a file. */
-function readCalls(...calls: readonly (readonly [f: string, value: Json, result: Json])[]): History {
+function readCalls(
+  ...calls: readonly (readonly [f: string, value: Json, result: Json])[]
+): History {
   const lines = calls.flatMap(([f, value, result]) => [
     JSON.stringify({ process: 0, type: "invoke", f, value }),
     JSON.stringify({ process: 0, type: "ok", f, value: result }),
@@ -281,7 +301,10 @@ describe("a model that cannot be trusted is refused:", () => {
   });
 
   test("it changes a part that it did not copy", () => {
-    const step = (state: { list: string[] }, { f }: Operation) => ({ ...state, size: state.list.push(f) });
+    const step = (state: { list: string[] }, { f }: Operation) => ({
+      ...state,
+      size: state.list.push(f),
+    });
     expect(check({ init: { list: [] as string[] }, step })).toThrow("changed a state");
   });
 
@@ -298,16 +321,24 @@ describe("a model that cannot be trusted is refused:", () => {
   });
 
   test("it writes in an operation that it declares readonly", () => {
-    expect(check({ init: 0, step: (n) => n + 1, readonly: () => true })).toThrow("declares add (#0) readonly");
+    expect(check({ init: 0, step: (n) => n + 1, readonly: () => true })).toThrow(
+      "declares add (#0) readonly",
+    );
   });
 
   test("it throws", () => {
-    expect(check({ init: "", step: (text) => JSON.parse(text) })).toThrow("the model m failed in step at add (#0)");
+    expect(check({ init: "", step: (text) => JSON.parse(text) })).toThrow(
+      "the model m failed in step at add (#0)",
+    );
   });
 });
 
 test("a model gets a cas that answered false in a file", () => {
-  const model = defineModel({ name: "m", init: 0, step: (n, op) => (op.result === false ? INCONSISTENT : n) });
+  const model = defineModel({
+    name: "m",
+    init: 0,
+    step: (n, op) => (op.result === false ? INCONSISTENT : n),
+  });
   expect(checkLinearizable(readCalls(["cas", [0, 1], false]), { model }).status).toBe("invalid");
 });
 

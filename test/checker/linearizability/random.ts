@@ -29,8 +29,8 @@ export interface Shape {
 }
 
 /**
- * Random operations of a register. Each takes effect at one moment within its interval, or later or never if its
- * outcome is unknown. Some results are replaced by random ones.
+ * Random operations of a register. Each takes effect at one moment within its interval, or later or
+ * never if its outcome is unknown. Some results are replaced by random ones.
  */
 export function randomEvents(draw: () => number, shape: Shape): OpEvent[] {
   const int = (n: number): number => Math.floor(draw() * n);
@@ -67,7 +67,11 @@ export function randomEvents(draw: () => number, shape: Shape): OpEvent[] {
       else op.refused = true;
     }
   };
-  const push = (op: (typeof open)[number], type: OpEvent["type"], value: OpEvent["value"]): void => {
+  const push = (
+    op: (typeof open)[number],
+    type: OpEvent["type"],
+    value: OpEvent["value"],
+  ): void => {
     events.push({
       index: events.length,
       time: events.length * 1000,
@@ -110,8 +114,9 @@ export function randomEvents(draw: () => number, shape: Shape): OpEvent[] {
         continue;
       }
       free.push(op.process);
-      if (outcome < shape.info + shape.fail && (op.f === "read" || !op.done)) push(op, "fail", op.value);
-      else {
+      if (outcome < shape.info + shape.fail && (op.f === "read" || !op.done)) {
+        push(op, "fail", op.value);
+      } else {
         takeEffect(op);
         if (op.refused) push(op, "fail", op.value);
         else push(op, "ok", op.f === "read" ? op.result : op.value);
@@ -121,14 +126,18 @@ export function randomEvents(draw: () => number, shape: Shape): OpEvent[] {
   return events;
 }
 
-export const operationsOf = (events: readonly OpEvent[]): readonly Operation[] => pairEvents(events).operations;
+export const operationsOf = (events: readonly OpEvent[]): readonly Operation[] =>
+  pairEvents(events).operations;
 
 /**
- * Whether some order of the operations is legal. It must respect real time and contain every ok operation, and each
- * step must be what a register does. Tries all orders, and is kept simple on purpose.
+ * Whether some order of the operations is legal. It must respect real time and contain every ok
+ * operation, and each step must be what a register does. Tries all orders, and is kept simple on
+ * purpose.
  */
 export function bruteForce(operations: readonly Operation[]): boolean {
-  const relevant = operations.filter((op) => op.type === "ok" || (op.type === "info" && op.f !== "read"));
+  const relevant = operations.filter(
+    (op) => op.type === "ok" || (op.type === "info" && op.f !== "read"),
+  );
   const extend = (left: readonly Operation[], state: unknown): boolean => {
     if (left.every((op) => op.type === "info")) return true;
     return left.some((op) => {

@@ -12,7 +12,10 @@ import { readHistory } from "../../../checker/history/reader.js";
 import { suggestModel } from "../../../checker/history/suggest-model.js";
 import type { History } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { checkLinearizable, type LinearizableOptions } from "../../../checker/check-linearizable.js";
+import {
+  checkLinearizable,
+  type LinearizableOptions,
+} from "../../../checker/check-linearizable.js";
 
 const repoRoot = fileURLToPath(new URL("../../../", import.meta.url));
 const corpus = join(repoRoot, "../shared/corpus/linearizability");
@@ -25,7 +28,14 @@ interface Answers {
     model: string;
     initial: Json;
     verdict: "ok" | "illegal";
-    ops: readonly { c: number; f: string; value: Json; call: number; return: number | null; type?: "info" | "fail" }[];
+    ops: readonly {
+      c: number;
+      f: string;
+      value: Json;
+      call: number;
+      return: number | null;
+      type?: "info" | "fail";
+    }[];
   }[];
   readonly histories: readonly { file: string; model: string; verdict: "ok" | "illegal" }[];
 }
@@ -33,12 +43,17 @@ interface Answers {
 interface Scaling {
   readonly histories: readonly {
     readonly file: string;
-    readonly generator: { readonly ops: number; readonly procs: number; readonly [name: string]: string | number };
+    readonly generator: {
+      readonly ops: number;
+      readonly procs: number;
+      readonly [name: string]: string | number;
+    };
     readonly verdict: "ok" | "illegal";
   }[];
 }
 
-const answers = (): Answers => JSON.parse(readFileSync(join(corpus, "answers.json"), "utf8")) as Answers;
+const answers = (): Answers =>
+  JSON.parse(readFileSync(join(corpus, "answers.json"), "utf8")) as Answers;
 const rowsOf = (file: string): unknown[] =>
   gunzipSync(readFileSync(join(corpus, file)))
     .toString()
@@ -49,13 +64,21 @@ const expected = { ok: "valid", illegal: "invalid" } as const;
 
 const table: string[] = [];
 /** Compares all verdicts at once, so that a failure shows every difference. */
-function expectAgreement(name: string, rows: readonly { name: string; expected: string; actual: string }[]): void {
+function expectAgreement(
+  name: string,
+  rows: readonly { name: string; expected: string; actual: string }[],
+): void {
   const right = rows.filter((row) => row.actual === row.expected).length;
   table.push(`${name.padEnd(46)} ${right} of ${rows.length}`);
-  expect(rows.map((row) => `${row.name} ${row.actual}`)).toEqual(rows.map((row) => `${row.name} ${row.expected}`));
+  expect(rows.map((row) => `${row.name} ${row.actual}`)).toEqual(
+    rows.map((row) => `${row.name} ${row.expected}`),
+  );
 }
 
-/** Converts intervals to events. In some sources, intervals that touch overlap; in others, they follow each other. */
+/**
+ * Converts intervals to events. In some sources, intervals that touch overlap; in others, they
+ * follow each other.
+ */
 function eventsOf(
   touching: "overlaps" | "follows",
   ops: readonly {
@@ -69,8 +92,17 @@ function eventsOf(
   }[],
 ): OpEvent[] {
   const events = ops.flatMap((op, process) => {
-    const begin = { at: op.from, late: 0, process, type: "invoke" as const, f: op.f, value: op.value };
-    return op.to === null ? [begin] : [begin, { ...begin, at: op.to, late: 1, type: op.type, value: op.result }];
+    const begin = {
+      at: op.from,
+      late: 0,
+      process,
+      type: "invoke" as const,
+      f: op.f,
+      value: op.value,
+    };
+    return op.to === null
+      ? [begin]
+      : [begin, { ...begin, at: op.to, late: 1, type: op.type, value: op.result }];
   });
   const late = touching === "overlaps" ? 1 : -1;
   events.sort((a, b) => a.at - b.at || late * (a.late - b.late));
@@ -104,27 +136,43 @@ describe.skipIf(!present)("verdicts match those of other checkers", () => {
         const read = readHistory(readFileSync(join(corpus, file)));
         expect(read, file).toMatchObject({ ok: true, format });
         if (!read.ok) throw new Error(file);
-        expect(["register", "lock", "multi-register", model], file).toContain(suggestModel(read.history));
-        return { name: file, expected: expected[verdict], actual: checkLinearizable(read.history).status };
+        expect(["register", "lock", "multi-register", model], file).toContain(
+          suggestModel(read.history),
+        );
+        return {
+          name: file,
+          expected: expected[verdict],
+          actual: checkLinearizable(read.history).status,
+        };
       }),
     );
   });
 
   test("small random cas-registers on which other checkers agree", () => {
-    const rows = rowsOf("fuzz.jsonl.gz") as { name: string; verdict: "ok" | "illegal"; events: unknown[] }[];
+    const rows = rowsOf("fuzz.jsonl.gz") as {
+      name: string;
+      verdict: "ok" | "illegal";
+      events: unknown[];
+    }[];
     expect(rows.length).toBeGreaterThan(100);
     expectAgreement(
       "small random cas-registers",
       rows.map(({ name, verdict, events }) => {
         const read = readHistory(events.map((event) => `${JSON.stringify(event)}\n`).join(""));
         if (!read.ok) throw new Error(name);
-        return { name, expected: expected[verdict], actual: checkLinearizable(read.history).status };
+        return {
+          name,
+          expected: expected[verdict],
+          actual: checkLinearizable(read.history).status,
+        };
       }),
     );
   });
 
   test("examples from the tests of other checkers, for models that kvtest has", () => {
-    const known = answers().inline.filter(({ model }) => ["register", "cas-register", "set", "kv"].includes(model));
+    const known = answers().inline.filter(({ model }) =>
+      ["register", "cas-register", "set", "kv"].includes(model),
+    );
     expect(known.length).toBeGreaterThan(12);
     expectAgreement(
       "examples of other checkers",
@@ -146,8 +194,15 @@ describe.skipIf(!present)("verdicts match those of other checkers", () => {
               })),
           ),
         );
-        const choice = { model, ...(model === "set" || model === "kv" ? {} : { initial }) } as LinearizableOptions;
-        return { name, expected: expected[verdict], actual: checkLinearizable(history, choice).status };
+        const choice = {
+          model,
+          ...(model === "set" || model === "kv" ? {} : { initial }),
+        } as LinearizableOptions;
+        return {
+          name,
+          expected: expected[verdict],
+          actual: checkLinearizable(history, choice).status,
+        };
       }),
     );
   });
@@ -155,7 +210,8 @@ describe.skipIf(!present)("verdicts match those of other checkers", () => {
   test("generated registers and maps, those with the most processes of each size", () => {
     const { histories } = JSON.parse(readFileSync(join(corpus, "scaling.json"), "utf8")) as Scaling;
     const chosen = histories.filter(
-      ({ generator: { ops, procs } }) => procs >= 20 && (ops === 1000 || (ops === 10_000 && procs === 50)),
+      ({ generator: { ops, procs } }) =>
+        procs >= 20 && (ops === 1000 || (ops === 10_000 && procs === 50)),
     );
     expect(chosen.length).toBe(32);
     const dir = mkdtempSync(join(tmpdir(), "kvtest-corpus-"));
@@ -164,11 +220,18 @@ describe.skipIf(!present)("verdicts match those of other checkers", () => {
         "generated registers and maps",
         chosen.map(({ file, generator, verdict }) => {
           const path = join(dir, "history.jsonl");
-          const options = Object.entries(generator).flatMap(([name, value]) => [`--${name}`, String(value)]);
+          const options = Object.entries(generator).flatMap(([name, value]) => [
+            `--${name}`,
+            String(value),
+          ]);
           execFileSync(process.execPath, [join(corpus, "generate.mjs"), path, ...options]);
           const read = readHistory(readFileSync(path));
           if (!read.ok) throw new Error(file);
-          return { name: file, expected: expected[verdict], actual: checkLinearizable(read.history).status };
+          return {
+            name: file,
+            expected: expected[verdict],
+            actual: checkLinearizable(read.history).status,
+          };
         }),
       );
     } finally {
@@ -238,7 +301,15 @@ function objectHistory({ events, model }: ObjectRow): History {
 
     const value = takes || model === "semaphore" ? null : first;
     return [
-      { process: event.p, f: nameOf(event.f), value, result: answer, from: event.s, to: event.e, type: "ok" as const },
+      {
+        process: event.p,
+        f: nameOf(event.f),
+        value,
+        result: answer,
+        from: event.s,
+        to: event.e,
+        type: "ok" as const,
+      },
     ];
   });
   return pairEvents(eventsOf("follows", ops));

@@ -17,14 +17,26 @@ import { bruteForce, drawsOf, operationsOf, randomEvents, type Shape } from "./r
 import { rounds } from "../../rounds.js";
 
 const SEED = 99;
-const shape: Shape = { processes: 5, operations: 8, values: 3, cas: true, info: 0.2, fail: 0.05, wrong: 0.15 };
+const shape: Shape = {
+  processes: 5,
+  operations: 8,
+  values: 3,
+  cas: true,
+  info: 0.2,
+  fail: 0.05,
+  wrong: 0.15,
+};
 
 const inputOf = (draw: () => number, round: number) => {
-  const operations = operationsOf(randomEvents(draw, { ...shape, values: round % 2 === 0 ? 3 : "distinct" }));
+  const operations = operationsOf(
+    randomEvents(draw, { ...shape, values: round % 2 === 0 ? 3 : "distinct" }),
+  );
   const [history] = registersIn(columnsFrom(operations));
   if (history === undefined) return null;
   const automaton = new ModelAutomaton(casRegister, history.operations);
-  const recordedEnd = history.operations.map(({ completed }) => completed ?? Number.POSITIVE_INFINITY);
+  const recordedEnd = history.operations.map(
+    ({ completed }) => completed ?? Number.POSITIVE_INFINITY,
+  );
   return { operations, input: { automaton, start: history.start, end: history.end, recordedEnd } };
 };
 
@@ -47,7 +59,9 @@ test("allowing crashed operations to take effect repeatedly never makes a legal 
   let decided = 0;
   for (let round = 0; round < rounds(4000); round++) {
     const sample = inputOf(draw, round);
-    if (sample === null || new Search(sample.input, { unlimited: true }).run(1e6) !== "invalid") continue;
+    if (sample === null || new Search(sample.input, { unlimited: true }).run(1e6) !== "invalid") {
+      continue;
+    }
     decided++;
     expect(bruteForce(sample.operations), `seed ${SEED}, round ${round}`).toBe(false);
   }
@@ -56,7 +70,9 @@ test("allowing crashed operations to take effect repeatedly never makes a legal 
 
 test("without late effects, a search finds an order exactly if each timeout can count as a success or a failure", () => {
   const hasTimelyOrder = (operations: readonly Operation[]): boolean => {
-    const at = operations.findIndex(({ f, type, completed }) => f !== "read" && type === "info" && completed !== null);
+    const at = operations.findIndex(
+      ({ f, type, completed }) => f !== "read" && type === "info" && completed !== null,
+    );
     if (at === -1) return bruteForce(operations);
     return (["ok", "fail"] as const).some((type) =>
       hasTimelyOrder(operations.with(at, copyOperation(operations[at]!, { type }))),
@@ -72,7 +88,9 @@ test("without late effects, a search finds an order exactly if each timeout can 
     const isLegal = bruteForce(sample.operations);
     const whenNotFound = isLegal ? "late" : "invalid";
     counts[isFound ? "timely" : whenNotFound]++;
-    expect(isFound, `seed ${SEED}, round ${round}`).toBe(isLegal && hasTimelyOrder(sample.operations));
+    expect(isFound, `seed ${SEED}, round ${round}`).toBe(
+      isLegal && hasTimelyOrder(sample.operations),
+    );
   }
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(rounds(20));
 });
@@ -91,8 +109,14 @@ test("timeouts that never took effect do not keep a user's model from passing, a
       events(`${i + 2} invoke grow ${2 ** (i + 2)}`, `${i + 2} info grow nil`),
     );
     // The first look sees only the later one of two concurrent updates.
-    const race = [events("1 invoke grow 1"), inTurn("grow 2", "look nil -> 2"), events("1 ok grow 1")];
-    const { history } = loadHistory([...lost, ...race, inTurn(`look nil -> ${seen}`)].join("\n"), { model });
+    const race = [
+      events("1 invoke grow 1"),
+      inTurn("grow 2", "look nil -> 2"),
+      events("1 ok grow 1"),
+    ];
+    const { history } = loadHistory([...lost, ...race, inTurn(`look nil -> ${seen}`)].join("\n"), {
+      model,
+    });
     return checkLinearizable(history, { model, stepsMax: 100_000 }).status;
   };
   expect([check(30, 3), check(5, 3 + 8), check(5, 2)]).toEqual(["valid", "valid", "invalid"]);
@@ -119,8 +143,9 @@ test("a search that runs out of memory is unknown", () => {
     if (sample === null) continue;
     const search = new Search(sample.input, { numbersMax: 60 });
     const answer = search.run(1e6);
-    if (answer !== "unknown") expect(answer).toBe(bruteForce(sample.operations) ? "valid" : "invalid");
-    else {
+    if (answer !== "unknown") {
+      expect(answer).toBe(bruteForce(sample.operations) ? "valid" : "invalid");
+    } else {
       exhausted++;
       expect(search.exhausted).toBe(true);
     }
@@ -132,12 +157,21 @@ test.each([
   [true, "within 1 GB of memory (more steps would not help)"],
   [false, "within 1000 steps"],
 ])("unknown names the limit that was hit: out of memory %s", (isOutOfMemory, limit) => {
-  const result = { key: "x", operations: 9, answer: "unknown", steps: 5, reached: 3, counterexample: null } as const;
+  const result = {
+    key: "x",
+    operations: 9,
+    answer: "unknown",
+    steps: 5,
+    reached: 3,
+    counterexample: null,
+  } as const;
   const { because } = mergeResults({
     model: "kv",
     results: [{ ...result, isOutOfMemory }],
     stepsMax: 1000,
     problem: null,
   });
-  expect(because).toBe(`1 of 1 keys were not decided ${limit}; key x is linearizable up to event 3`);
+  expect(because).toBe(
+    `1 of 1 keys were not decided ${limit}; key x is linearizable up to event 3`,
+  );
 });

@@ -13,17 +13,32 @@ const ROUNDS = rounds(600);
 const initialOf = (name: ModelName, round: number) =>
   name === "multi-register" && round % 2 === 0 ? { x: 0, y: 0 } : undefined;
 
-const CONTAINERS: ReadonlySet<string> = new Set(["queue", "stack", "priority-queue", "max-priority-queue", "list"]);
+const CONTAINERS: ReadonlySet<string> = new Set([
+  "queue",
+  "stack",
+  "priority-queue",
+  "max-priority-queue",
+  "list",
+]);
 
 function eventsOf(name: ModelName, draw: () => number, round: number): OpEvent[] {
   const values = ([3, "distinct"] as const)[round % 2]!;
   const info = round % 4 < 2 ? 0 : 0.1;
   if (name === "register" || name === "cas-register") {
-    const shape = { processes: 5, operations: 30, values, cas: name === "cas-register", info, fail: 0.05, wrong: 0.06 };
+    const shape = {
+      processes: 5,
+      operations: 30,
+      values,
+      cas: name === "cas-register",
+      info,
+      fail: 0.05,
+      wrong: 0.06,
+    };
     return randomEvents(draw, shape);
   }
-  // The order of concurrent insertions is unknown until the elements are read, so the search grows exponentially. In long
-  // histories of strings and counters, proving that an operation is not needed can exceed the step budget.
+  // The order of concurrent insertions is unknown until the elements are read, so the search grows
+  // exponentially. In long histories of strings and counters, proving that an operation is not
+  // needed can exceed the step budget.
   let operations = 30;
   if (CONTAINERS.has(name)) operations = 16;
   else if (name === "kv" || name === "counter") operations = 20;
@@ -39,18 +54,26 @@ describe("counterexamples are proofs, minimal, and small:", () => {
     for (let round = 0; round < ROUNDS; round++) {
       const initial = initialOf(name, round);
       const history = pairEvents(eventsOf(name, draw, round));
-      const verdict = checkLinearizable(history, { model: name, ...(initial === undefined ? {} : { initial }) });
+      const verdict = checkLinearizable(history, {
+        model: name,
+        ...(initial === undefined ? {} : { initial }),
+      });
       if (verdict.status !== "invalid") continue;
       const [found] = verdict.details.counterexamples;
       const model = createModel(name, initial);
       const context = `seed ${seed}, round ${round}: ${found!.because}`;
       expect(findProofProblems(model, history.operations, found!), context).toEqual([]);
       sizes.push(found!.operations.length);
-      if (process.env["SHOW"] !== undefined && found!.operations.length >= Number(process.env["SHOW"]))
+      if (
+        process.env["SHOW"] !== undefined &&
+        found!.operations.length >= Number(process.env["SHOW"])
+      ) {
         console.log(context);
+      }
     }
     sizes.sort((a, b) => a - b);
-    const quantile = (q: number): number => sizes[Math.min(sizes.length - 1, Math.floor(q * sizes.length))]!;
+    const quantile = (q: number): number =>
+      sizes[Math.min(sizes.length - 1, Math.floor(q * sizes.length))]!;
     console.log(
       `${name.padEnd(20)} ${sizes.length} invalid: median ${quantile(0.5)}, 95 % ${quantile(0.95)}, largest ${sizes.at(-1)}`,
     );

@@ -1,4 +1,7 @@
-/** Mistakes in a user's model or client are not reported as violations, and violations are not excused as mistakes. */
+/**
+ * Mistakes in a user's model or client are not reported as violations, and violations are not
+ * excused as mistakes.
+ */
 
 import { expect, test } from "vitest";
 import type { HistoryEvent, Json } from "../../../checker/history/event.js";
@@ -10,7 +13,9 @@ import { HistoryWriter } from "../../../src/directory/history-writer.js";
 type Call = readonly [f: string, value: Json, result?: Json];
 type Step = (level: Json, op: Operation) => Json | typeof INCONSISTENT;
 
-/** Records the calls one after the other, as a run does. One without a result has returned nothing. */
+/**
+ * Records the calls one after the other, as a run does. One without a result has returned nothing.
+ */
 function check(step: Step | "queue", ...calls: readonly Call[]) {
   const events: HistoryEvent[] = [];
   const writer = new HistoryWriter(null, { listener: (event) => events.push(event) });
@@ -66,19 +71,28 @@ test("an event with a result is refused, because its completion would have none"
 });
 
 test("a model that uses both the value and the result finds its violation", () => {
-  const step: Step = (level, { value, result }) => (result === (value ?? level) ? result : INCONSISTENT);
-  expect(check(step, ["fill", 3, 3], ["level", null, 3], ["level", null, 2]).status).toBe("invalid");
+  const step: Step = (level, { value, result }) =>
+    result === (value ?? level) ? result : INCONSISTENT;
+  expect(check(step, ["fill", 3, 3], ["level", null, 3], ["level", null, 2]).status).toBe(
+    "invalid",
+  );
 });
 
 test.each<[string, Step]>([
-  ["allows", (_, { type, value, result }) => (type !== "ok" || result === value ? value : INCONSISTENT)],
+  [
+    "allows",
+    (_, { type, value, result }) => (type !== "ok" || result === value ? value : INCONSISTENT),
+  ],
   ["forgets", (_, { value, result }) => (result === value ? value : INCONSISTENT)],
-])("a missing result is the mistake of the client, for a model that %s unknown outcomes", (_, step) => {
-  expect(() => check(step, ["fill", 3])).toThrow(
-    "the client returned nothing for fill, but the model tank needs a result",
-  );
-  expect(check(step, ["fill", 3, null]).status).toBe("invalid");
-});
+])(
+  "a missing result is the mistake of the client, for a model that %s unknown outcomes",
+  (_, step) => {
+    expect(() => check(step, ["fill", 3])).toThrow(
+      "the client returned nothing for fill, but the model tank needs a result",
+    );
+    expect(check(step, ["fill", 3, null]).status).toBe("invalid");
+  },
+);
 
 test("a write without a result neither hides a violation nor prevents a pass", () => {
   expect(check(ignoresAnswerOfFill, ["fill", 3], ["level", null, 3]).status).toBe("valid");
@@ -86,7 +100,9 @@ test("a write without a result neither hides a violation nor prevents a pass", (
 });
 
 test("a built-in model needs the result of a dequeue, and not that of an enqueue", () => {
-  expect(() => check("queue", ["enqueue", 1], ["dequeue", null])).toThrow("returned nothing for dequeue");
+  expect(() => check("queue", ["enqueue", 1], ["dequeue", null])).toThrow(
+    "returned nothing for dequeue",
+  );
   expect(check("queue", ["enqueue", 1], ["dequeue", null, 2]).status).toBe("invalid");
 });
 
@@ -96,7 +112,10 @@ test.each<[unknown, Json, string]>([
   [3n, 3, "the state is 3n, but client 0's level returned 3"],
   [[3n], [3], "the state is [3n], but client 0's level returned [3]"],
   [Number.NaN, null, "the state is NaN, but client 0's level returned nil"],
-])("a state and a result that differ only in their types are printed differently: %#", (state, result, because) => {
-  const step: Step = (_, op) => (op.f === "fill" ? (state as Json) : INCONSISTENT);
-  expect(check(step, ["fill", 3, null], ["level", null, result]).because).toContain(because);
-});
+])(
+  "a state and a result that differ only in their types are printed differently: %#",
+  (state, result, because) => {
+    const step: Step = (_, op) => (op.f === "fill" ? (state as Json) : INCONSISTENT);
+    expect(check(step, ["fill", 3, null], ["level", null, result]).because).toContain(because);
+  },
+);

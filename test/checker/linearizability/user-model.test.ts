@@ -45,10 +45,22 @@ function randomEvents(draw: () => number): OpEvent[] {
       if (f === "report") best[node] = Math.max(best[node]!, value);
       const result = draw() < 0.2 ? value : best[node]!;
       open.set(process, { f, value: f === "report" ? value : null, node: `n${node}`, result });
-      events.push({ ...base, type: "invoke", f, value: f === "report" ? value : null, node: `n${node}` });
+      events.push({
+        ...base,
+        type: "invoke",
+        f,
+        value: f === "report" ? value : null,
+        node: `n${node}`,
+      });
     } else {
       open.delete(process);
-      events.push({ ...base, type: "ok", f: op.f, value: op.f === "ask" ? op.result : op.value, node: op.node });
+      events.push({
+        ...base,
+        type: "ok",
+        f: op.f,
+        value: op.f === "ask" ? op.result : op.value,
+        node: op.node,
+      });
     }
   }
   return events;
@@ -73,7 +85,9 @@ test("a user-defined model is checked correctly, and separately for each partiti
 });
 
 test("an operation that the model does not support makes the verdict unknown", () => {
-  const history = pairEvents([{ index: 0, time: 0, process: 0, type: "invoke", f: "explode", key: null, value: null }]);
+  const history = pairEvents([
+    { index: 0, time: 0, process: 0, type: "invoke", f: "explode", key: null, value: null },
+  ]);
   expect(checkLinearizable(history, { model: maximum })).toMatchObject({
     status: "unknown",
     because: "the model maximum does not support explode (#0)",
@@ -86,7 +100,9 @@ test("an operation that the model does not support makes the verdict unknown", (
 
 test("an unknown model name is rejected", () => {
   const history = pairEvents([]);
-  expect(() => checkLinearizable(history, { model: "regsiter" as "register" })).toThrow("unknown model: regsiter");
+  expect(() => checkLinearizable(history, { model: "regsiter" as "register" })).toThrow(
+    "unknown model: regsiter",
+  );
 });
 
 test("a step that rejects with false or undefined is an error, but such states are allowed", () => {
@@ -105,8 +121,13 @@ test("a step that rejects with false or undefined is an error, but such states a
     ];
     return checkLinearizable(loadHistory(JSON.stringify(text)).history, { model }).status;
   };
-  for (const rejection of [false, undefined]) expect(() => check(rejection, 1, 2)).toThrow("INCONSISTENT");
-  expect([check(INCONSISTENT, false, false), check(INCONSISTENT, false, true)]).toEqual(["valid", "invalid"]);
+  for (const rejection of [false, undefined]) {
+    expect(() => check(rejection, 1, 2)).toThrow("INCONSISTENT");
+  }
+  expect([check(INCONSISTENT, false, false), check(INCONSISTENT, false, true)]).toEqual([
+    "valid",
+    "invalid",
+  ]);
 });
 
 test("an operation that the model does not support is ignored if it failed, or is a dump", () => {
@@ -120,7 +141,11 @@ test("an operation that the model does not support is ignored if it failed, or i
       key: null,
       value: null,
     }));
-  const history = pairEvents([...call("explode", "fail", 0), ...call("dump", "ok", 2), ...call("report", "ok", 4)]);
+  const history = pairEvents([
+    ...call("explode", "fail", 0),
+    ...call("dump", "ok", 2),
+    ...call("report", "ok", 4),
+  ]);
   expect(checkLinearizable(history, { model: maximum }).status).toBe("valid");
 });
 
@@ -137,7 +162,8 @@ test("the longest order of a user's model is legal, has the states of the model,
   let checked = 0;
   for (let round = 0; round < 200; round++) {
     const history = pairEvents(randomEvents(draw));
-    for (const { longestOrder } of checkLinearizable(history, { model: maximum }).details.counterexamples) {
+    for (const { longestOrder } of checkLinearizable(history, { model: maximum }).details
+      .counterexamples) {
       const { before, steps, rejected } = longestOrder!;
       const find = ({ operation }: (typeof rejected)[number]) =>
         history.operations.find(({ invoked }) => invoked === operation.invoked)!;
@@ -145,11 +171,14 @@ test("the longest order of a user's model is legal, has the states of the model,
       for (const [i, step] of steps.entries()) {
         state = maximum.step(state as { best: number }, find(step));
         expect(JSON.stringify(state), `seed ${SEED}, round ${round}`).toBe(step.state);
-        for (const later of [...steps.slice(i), ...rejected])
+        for (const later of [...steps.slice(i), ...rejected]) {
           expect(endOf(find(later))).toBeGreaterThan(find(step).invoked);
+        }
       }
       expect(rejected).not.toEqual([]);
-      for (const left of rejected) expect(maximum.step(state as { best: number }, find(left))).toBe(INCONSISTENT);
+      for (const left of rejected) {
+        expect(maximum.step(state as { best: number }, find(left))).toBe(INCONSISTENT);
+      }
       checked += steps.length;
     }
   }

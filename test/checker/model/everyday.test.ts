@@ -1,4 +1,7 @@
-/** Key-value stores, counters and sets as clients use them, compared with oracles that share no code with the models. */
+/**
+ * Key-value stores, counters and sets as clients use them, compared with oracles that share no code
+ * with the models.
+ */
 
 import { describe, expect, test } from "vitest";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
@@ -32,18 +35,26 @@ function runKv([held, version]: Entry, [f, value]: Call): readonly [Entry, Json]
   const [first, second] = Array.isArray(value) ? (value as Json[]) : [];
   const change = (to: Json, result: Json = null) => [[to, version + 1], result] as const;
   if (f === "get") return [[held, version], held];
-  if (f === "versioned-get")
+  if (f === "versioned-get") {
     return [
       [held, version],
       [held, version],
     ];
+  }
   if (f === "put") return change(value);
   if (f === "append") return change(`${(held as string | null) ?? ""}${value as string}`);
   if (f === "delete") return [[null, 0], held !== null];
-  return same(first, f === "cas" ? held : version) ? change(second!, true) : [[held, version], false];
+  return same(first, f === "cas" ? held : version)
+    ? change(second!, true)
+    : [[held, version], false];
 }
 
-const kv = (request: Store<Entry>["request"]): Store<Entry> => ({ model: "kv", init: [null, 0], request, run: runKv });
+const kv = (request: Store<Entry>["request"]): Store<Entry> => ({
+  model: "kv",
+  init: [null, 0],
+  request,
+  run: runKv,
+});
 const GET: Call = ["get", null];
 
 const QUEUE: Store<readonly Json[]> = {
@@ -54,14 +65,20 @@ const QUEUE: Store<readonly Json[]> = {
       ["enqueue", n],
       ["dequeue", null],
     ]),
-  run: (queue, [f, value]) => (f === "enqueue" ? [[...queue, value], null] : [queue.slice(1), queue[0] ?? null]),
+  run: (queue, [f, value]) =>
+    f === "enqueue" ? [[...queue, value], null] : [queue.slice(1), queue[0] ?? null],
 };
 
 const STORES: { readonly [name: string]: Store<unknown> } = {
   queue: QUEUE,
   "get and put": kv((pick) => pick<Call>([GET, ["put", pick(VALUES)]])),
   "cas and delete": kv((pick) =>
-    pick<Call>([GET, ["put", pick(VALUES)], ["delete", null], ["cas", [pick([null, ...VALUES]), pick(VALUES)]]]),
+    pick<Call>([
+      GET,
+      ["put", pick(VALUES)],
+      ["delete", null],
+      ["cas", [pick([null, ...VALUES]), pick(VALUES)]],
+    ]),
   ),
   versions: kv((pick) =>
     pick<Call>([
@@ -75,7 +92,11 @@ const STORES: { readonly [name: string]: Store<unknown> } = {
     pick<Call>([GET, GET, ["put", `p${n}`], ["append", `a${n}`], ["append", `a${n}`]]),
   ),
   "ambiguous appends": kv((pick) =>
-    pick<Call>([GET, GET, [pick(["put", "append", "append"]), pick(["a", "b", "ab", "ba", "aba"])]]),
+    pick<Call>([
+      GET,
+      GET,
+      [pick(["put", "append", "append"]), pick(["a", "b", "ab", "ba", "aba"])],
+    ]),
   ),
   "a register whose cas answers": {
     ...kv((pick) =>
@@ -109,7 +130,11 @@ interface Shape {
   readonly wrong: number;
 }
 
-function record(store: Store<unknown>, draw: () => number, { operations, clients, timeouts, wrong }: Shape): OpEvent[] {
+function record(
+  store: Store<unknown>,
+  draw: () => number,
+  { operations, clients, timeouts, wrong }: Shape,
+): OpEvent[] {
   const pick: Pick = (items) => items[Math.floor(draw() * items.length)]!;
   const events: OpEvent[] = [];
   const all = Array.from({ length: clients }, (_, process) => ({
@@ -118,11 +143,22 @@ function record(store: Store<unknown>, draw: () => number, { operations, clients
     results: [] as Json[],
   }));
   const earlier = new Map<string, Json[]>();
-  for (let [state, begun] = [store.init, 0]; begun < operations || all.some(({ call }) => call !== null); ) {
+  for (
+    let [state, begun] = [store.init, 0];
+    begun < operations || all.some(({ call }) => call !== null);
+  ) {
     const client = pick(all);
     const { process, call, results } = client;
     const push = (type: OpEvent["type"], [f, value]: Call) =>
-      events.push({ index: events.length, time: events.length, process, type, f, key: null, value });
+      events.push({
+        index: events.length,
+        time: events.length,
+        process,
+        type,
+        f,
+        key: null,
+        value,
+      });
     if (call === null) {
       if (begun < operations) push("invoke", (client.call = store.request(pick, ++begun)));
     } else if (draw() < timeouts / 2) {
@@ -175,7 +211,9 @@ test.each(Object.entries(STORES))(
       counts[status]++;
       expect(status, context).toBe(isLegal(store, operations) ? "valid" : "invalid");
       for (const found of details.counterexamples) {
-        const shown = operations.filter((op) => found.operations.some(({ invoked }) => invoked === op.invoked));
+        const shown = operations.filter((op) =>
+          found.operations.some(({ invoked }) => invoked === op.invoked),
+        );
         expect(isLegal(store, shown), context).toBe(false);
       }
     }
@@ -185,13 +223,24 @@ test.each(Object.entries(STORES))(
 
 describe("correct stores with timeouts are decided:", () => {
   test.each([
-    ["distinct appends", STORES["distinct appends"]!, { operations: 3000, clients: 30, timeouts: 0.1, wrong: 0 }],
-    ["ambiguous appends", STORES["ambiguous appends"]!, { operations: 200, clients: 4, timeouts: 0.1, wrong: 0 }],
+    [
+      "distinct appends",
+      STORES["distinct appends"]!,
+      { operations: 3000, clients: 30, timeouts: 0.1, wrong: 0 },
+    ],
+    [
+      "ambiguous appends",
+      STORES["ambiguous appends"]!,
+      { operations: 200, clients: 4, timeouts: 0.1, wrong: 0 },
+    ],
     ["queue", QUEUE, { operations: 3000, clients: 10, timeouts: 0.15, wrong: 0 }],
   ] as const)("%s", (_, store, shape) => {
     for (let seed = 1; seed <= rounds(12); seed++) {
       const history = pairEvents(record(store, drawsOf(seed), shape));
-      expect(checkLinearizable(history, { model: store.model, stepsMax: 1e6 }).status, `seed ${seed}`).toBe("valid");
+      expect(
+        checkLinearizable(history, { model: store.model, stepsMax: 1e6 }).status,
+        `seed ${seed}`,
+      ).toBe("valid");
     }
   });
 });
@@ -218,7 +267,9 @@ test.each([
 });
 
 test("two increments that both return 1 are a violation", () => {
-  expect(check(["increment", null, 1], ["increment", null, 1], ["read", null, 2]).status).toBe("invalid");
+  expect(check(["increment", null, 1], ["increment", null, 1], ["read", null, 2]).status).toBe(
+    "invalid",
+  );
 });
 
 test("a lock that refuses must be held", () => {
@@ -228,11 +279,28 @@ test("a lock that refuses must be held", () => {
 
 test("priorities beyond 2^53 are ordered as numbers", () => {
   const [small, large] = ["9007199254740993", "10007199254740993"];
-  expect(check(["insert", small, small], ["insert", large, large], ["poll", null, small]).status).toBe("valid");
-  expect(check(["insert", small, small], ["insert", large, large], ["poll", null, large]).status).toBe("invalid");
+  expect(
+    check(["insert", small, small], ["insert", large, large], ["poll", null, small]).status,
+  ).toBe("valid");
+  expect(
+    check(["insert", small, small], ["insert", large, large], ["poll", null, large]).status,
+  ).toBe("invalid");
 });
 
-test.each([[[]], [[["append", "c", "c"]]]] as const)("a stale get is shown with both puts, after %j", (more) => {
-  const { details } = check(...more, ["put", "a", "a"], ["get", null, "a"], ["put", "b", "b"], ["get", null, "a"]);
-  expect(details.counterexamples[0]!.operations.map(({ value }) => value)).toEqual(["a", "b", "a"]);
-});
+test.each([[[]], [[["append", "c", "c"]]]] as const)(
+  "a stale get is shown with both puts, after %j",
+  (more) => {
+    const { details } = check(
+      ...more,
+      ["put", "a", "a"],
+      ["get", null, "a"],
+      ["put", "b", "b"],
+      ["get", null, "a"],
+    );
+    expect(details.counterexamples[0]!.operations.map(({ value }) => value)).toEqual([
+      "a",
+      "b",
+      "a",
+    ]);
+  },
+);

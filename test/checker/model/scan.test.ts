@@ -20,8 +20,12 @@ test("a scan returns the rows from its lower bound up to its upper bound", () =>
   expect(judge(...puts, "scan [:b nil] -> [[:d 3] [:c 2]]").status).toBe("valid");
   expect(judge(...puts, "scan [:b nil] -> [[:c 2] [:c 2]]").status).toBe("invalid");
   expect(judge(...puts, "scan [:b :d] -> {:a 1 :c 2}").status).toBe("invalid");
-  expect(judge(...puts, "scan [:b :d] -> {:c 2 :d 3}").because).toContain("returned its upper bound");
-  expect(judge("put [9 1]", "put [10 2]", "put [100 3]", "scan [9 11] -> {9 1 10 2}").status).toBe("valid");
+  expect(judge(...puts, "scan [:b :d] -> {:c 2 :d 3}").because).toContain(
+    "returned its upper bound",
+  );
+  expect(judge("put [9 1]", "put [10 2]", "put [100 3]", "scan [9 11] -> {9 1 10 2}").status).toBe(
+    "valid",
+  );
 });
 
 test("a row that a scan misses is a phantom", () => {
@@ -34,14 +38,17 @@ test("a row that a scan misses is a phantom", () => {
 });
 
 test("an initial row that a read misses is called missing, and not a value that nobody wrote", () => {
-  const explain = (read: string) => checkLinearizable(checkHistory(inTurn("init {:b 0}", "put [:a 1]", read)).history);
+  const explain = (read: string) =>
+    checkLinearizable(checkHistory(inTurn("init {:b 0}", "put [:a 1]", read)).history);
   for (const read of ["scan [:a :z] -> {:a 1}", "get [:b nil] -> [:b nil]"]) {
     const { because, details } = explain(read);
     expect(because).toContain("read nil, but the initial value was 0, and nobody deleted it");
     expect(details.counterexamples[0]!.pattern).toBe("missing initial value");
   }
   expect(explain("scan [:a :z] -> {:a 1 :b 7}").because).toContain("7 was never written");
-  expect(judge("init {:b 0}", "txn [[:w :a 1] [:r :b nil]]").because).toContain("it had an initial value");
+  expect(judge("init {:b 0}", "txn [[:w :a 1] [:r :b nil]]").because).toContain(
+    "it had an initial value",
+  );
 });
 
 describe("after puts of a, b, c and d", () => {
@@ -71,18 +78,25 @@ describe("after puts of a, b, c and d", () => {
   ])("scan %s returning %s is %s, also in a transaction", (range, rows, status) => {
     expect(judge(...puts, `scan ${range} -> ${rows}`).status).toBe(status);
     const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
-    expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).status).toBe(status);
+    expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).status).toBe(
+      status,
+    );
   });
 
   test.each([
     ["[:a :d 2]", "{:a 1 :b 2 :c 3}", "returned 3 rows, more than its limit of 2"],
     ["[:a :c]", "[[:a 1] [:a 1] [:b 2]]", "returned key a twice"],
     ["[:a :c]", "{:a 1 :b 2 :d 4}", "returned key d, which is outside its range"],
-  ])("scan %s returning %s is wrong because it %s, also in a transaction", (range, rows, reason) => {
-    expect(judge(...puts, `scan ${range} -> ${rows}`).because).toContain(reason);
-    const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
-    expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).because).toContain(reason);
-  });
+  ])(
+    "scan %s returning %s is wrong because it %s, also in a transaction",
+    (range, rows, reason) => {
+      expect(judge(...puts, `scan ${range} -> ${rows}`).because).toContain(reason);
+      const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
+      expect(
+        judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).because,
+      ).toContain(reason);
+    },
+  );
 
   test.each([
     [
@@ -102,7 +116,8 @@ describe("after puts of a, b, c and d", () => {
 });
 
 test("a scan with a limit and without bounds may sort numbers by size or as texts", () => {
-  const after = (rows: string) => judge("put [8 1]", "put [9 1]", "put [10 1]", `scan [nil nil 1] -> ${rows}`).status;
+  const after = (rows: string) =>
+    judge("put [8 1]", "put [9 1]", "put [10 1]", `scan [nil nil 1] -> ${rows}`).status;
   expect([after("{8 1}"), after("{10 1}"), after("{9 1}")]).toEqual(["valid", "valid", "invalid"]);
 });
 
@@ -123,11 +138,18 @@ test.each([
   ['["｟" nil]', '{"😀" 9}', "invalid"],
   ['["～" "😁"]', '{"～" 2 "😀" 3}', "valid"],
   ['["b" "｟"]', '{"😀" 3}', "invalid"],
-])("a scan may sort texts by code points or by UTF-16 code units: %s returning %s is %s", (range, rows, status) => {
-  expect(judge('put ["a" 1]', 'put ["～" 2]', 'put ["😀" 3]', `scan ${range} -> ${rows}`).status).toBe(status);
-  const insert = 'txn [[:w "a" 1] [:w "～" 2] [:w "😀" 3]]';
-  expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).status).toBe(status);
-});
+])(
+  "a scan may sort texts by code points or by UTF-16 code units: %s returning %s is %s",
+  (range, rows, status) => {
+    expect(
+      judge('put ["a" 1]', 'put ["～" 2]', 'put ["😀" 3]', `scan ${range} -> ${rows}`).status,
+    ).toBe(status);
+    const insert = 'txn [[:w "a" 1] [:w "～" 2] [:w "😀" 3]]';
+    expect(judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).status).toBe(
+      status,
+    );
+  },
+);
 
 describe("however many operations timed out,", () => {
   const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
@@ -139,7 +161,8 @@ describe("however many operations timed out,", () => {
   ]);
   const check = (...parts: string[]) =>
     checkLinearizable(
-      loadHistory([...timeouts, inTurn("put [:a 0]", "delete [:a nil]"), ...parts].join("\n")).history,
+      loadHistory([...timeouts, inTurn("put [:a 0]", "delete [:a nil]"), ...parts].join("\n"))
+        .history,
       { stepsMax: 100_000 },
     );
 
@@ -152,7 +175,10 @@ describe("however many operations timed out,", () => {
     ],
     [
       "repeats an overwritten row",
-      [timeOut(1, "put [:a 1]"), inTurn("scan [nil nil] -> {:a 1}", "put [:a 2]", "scan [nil nil] -> {:a 1}")],
+      [
+        timeOut(1, "put [:a 1]"),
+        inTurn("scan [nil nil] -> {:a 1}", "put [:a 2]", "scan [nil nil] -> {:a 1}"),
+      ],
     ],
   ])("a scan that %s is found without a search", (_, parts) => {
     const { status, details } = check(...parts);
@@ -161,8 +187,16 @@ describe("however many operations timed out,", () => {
   });
 
   test("a scan that saw its keys at different moments is found near its place", () => {
-    const busy = keys.flatMap((key) => [`put [:${key} 2]`, `get [:${key} nil] -> [:${key} 2]`, `put [:${key} 3]`]);
-    const torn = [events("1 invoke scan [:a :c]"), inTurn("put [:a 1]", "put [:b 1]"), events("1 ok scan {:b 1}")];
+    const busy = keys.flatMap((key) => [
+      `put [:${key} 2]`,
+      `get [:${key} nil] -> [:${key} 2]`,
+      `put [:${key} 3]`,
+    ]);
+    const torn = [
+      events("1 invoke scan [:a :c]"),
+      inTurn("put [:a 1]", "put [:b 1]"),
+      events("1 ok scan {:b 1}"),
+    ];
     expect(check(inTurn("scan [nil nil] -> {}", ...busy), ...torn).status).toBe("invalid");
   });
 });
@@ -179,7 +213,9 @@ type Request = Pick<Operation, "f" | "key" | "value">;
 function execute(store: Store, { f, key, value }: Request): readonly [Store, Json] {
   const held = store[key!] ?? null;
   if (f === "get") return [store, held];
-  if (f === "append") return [{ ...store, [key!]: `${(held as string | null) ?? ""}${value as string}` }, null];
+  if (f === "append") {
+    return [{ ...store, [key!]: `${(held as string | null) ?? ""}${value as string}` }, null];
+  }
   if (f === "cas") {
     const [from, to] = value as string[];
     return held === from ? [{ ...store, [key!]: to! }, true] : [store, false];
@@ -191,7 +227,9 @@ function execute(store: Store, { f, key, value }: Request): readonly [Store, Jso
     .sort();
   return [
     store,
-    (descending ? names.reverse() : names).slice(0, limit ?? undefined).map((name) => [name, store[name]!]),
+    (descending ? names.reverse() : names)
+      .slice(0, limit ?? undefined)
+      .map((name) => [name, store[name]!]),
   ];
 }
 
@@ -224,7 +262,10 @@ function hasOrder(
   return canContinue({}, operations);
 }
 
-/** Operations that overlap their neighbours. `wrong`: the share that is answered from an older state. */
+/**
+ * Operations that overlap their neighbours. `wrong`: the share that is answered from an older
+ * state.
+ */
 function drawOperations(
   draw: () => number,
   { length, names, wrong }: { length: number; names: readonly string[]; wrong: number },
@@ -233,7 +274,12 @@ function drawOperations(
   const stores: Store[] = [{}];
   return Array.from({ length }, (_, i): Operation => {
     const f = pick(...names);
-    const range = { from: pick("a", "b"), to: pick("c", "d"), limit: pick(null, 1, 2), descending: pick(false, true) };
+    const range = {
+      from: pick("a", "b"),
+      to: pick("c", "d"),
+      limit: pick(null, 1, 2),
+      descending: pick(false, true),
+    };
     const text = pick("x", "y", `v${i}`);
     const value = { scan: range, put: text, append: text, cas: [pick("x", "y"), text] }[f] ?? null;
     const request = { f, key: f === "scan" ? null : pick("a", "b", "c"), value };
@@ -266,14 +312,21 @@ test.each([
     400,
     { length: 70, names: [...OF_ROWS, "append", "cas"], wrong: 0.04 },
   ],
-  ["long histories of single keys", 200, { length: 99, names: ["put", "get", "get", "append", "cas"], wrong: 0.04 }],
+  [
+    "long histories of single keys",
+    200,
+    { length: 99, names: ["put", "get", "get", "append", "cas"], wrong: 0.04 },
+  ],
 ])("%s are linearizable exactly if some order explains them", (_, count, shape) => {
   const seed = chooseSeed("scans");
   const draw = draws(seed);
   const counts = { valid: 0, invalid: 0, unknown: 0 };
   for (let round = 0; round < rounds(count); round++) {
     const operations = drawOperations(draw, shape);
-    const { status } = checkLinearizable({ operations, faults: [], events: 11_000 }, { model: "kv" });
+    const { status } = checkLinearizable(
+      { operations, faults: [], events: 11_000 },
+      { model: "kv" },
+    );
     counts[status]++;
     expect(status, `seed ${seed}, round ${round}`).toBe(hasOrder(operations) ? "valid" : "invalid");
   }
@@ -285,19 +338,30 @@ test("transactions with scans are strict serializable exactly if some order expl
   const draw = draws(seed);
   const counts = { valid: 0, invalid: 0, unknown: 0 };
   for (let round = 0; round < rounds(1500); round++) {
-    const steps = drawOperations(draw, { length: 8, names: ["put", "put", "delete", "scan", "scan"], wrong: 0.3 });
-    const pairs = steps.filter((_, i) => i % 2 === 0).map((op): Operation => ({ ...op, type: "ok" }));
+    const steps = drawOperations(draw, {
+      length: 8,
+      names: ["put", "put", "delete", "scan", "scan"],
+      wrong: 0.3,
+    });
+    const pairs = steps
+      .filter((_, i) => i % 2 === 0)
+      .map((op): Operation => ({ ...op, type: "ok" }));
     // The answers of steps with an unknown outcome were not drawn.
-    const listSteps = ({ process }: Operation) => steps.slice(process, process + 2).filter(({ type }) => type === "ok");
+    const listSteps = ({ process }: Operation) =>
+      steps.slice(process, process + 2).filter(({ type }) => type === "ok");
     const operations = pairs.map((op) => {
       const value = listSteps(op).map((step) =>
         step.f === "scan" ? ["scan", step.value, step.result] : ["w", step.key, step.value],
       );
       return { ...op, f: "txn", key: null, value, result: value };
     });
-    const { status } = checkIsolation(fromOperations(operations, "rw-register"), { workload: "rw-register" });
+    const { status } = checkIsolation(fromOperations(operations, "rw-register"), {
+      workload: "rw-register",
+    });
     counts[status]++;
-    expect(status, `seed ${seed}, round ${round}`).toBe(hasOrder(pairs, listSteps) ? "valid" : "invalid");
+    expect(status, `seed ${seed}, round ${round}`).toBe(
+      hasOrder(pairs, listSteps) ? "valid" : "invalid",
+    );
   }
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
 });

@@ -1,4 +1,6 @@
-/** The reader, the detection and the check for vacuous histories agree, because they ask one table. */
+/**
+ * The reader, the detection and the check for vacuous histories agree, because they ask one table.
+ */
 
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
@@ -39,14 +41,22 @@ test("a user's model says which of its operations have answers", () => {
   const history = inTurn("insert :a -> 0", "insert :b -> 1");
   const operations = { insert: { argument: "value", answer: "none", writes: true } } as const;
   expect(checkHistory(history, { model: defineModel<number>(spec) }).verdict.status).toBe("valid");
-  expect(checkHistory(history, { model: defineModel<number>({ ...spec, operations }) }).verdict.status).toBe("unknown");
+  expect(
+    checkHistory(history, { model: defineModel<number>({ ...spec, operations }) }).verdict.status,
+  ).toBe("unknown");
 });
 
 test("an operation that is declared not to write is a read in its model", () => {
   const { operations } = checkHistory(inTurn("read nil")).history;
   for (const model of MODEL_NAMES.map((name) => createModel(name))) {
-    for (const [f, { writes }] of Object.entries(model.operations!).filter(([name]) => name !== "txn")) {
-      const effect = model.effect({ ...JSON.parse(JSON.stringify(operations[0])), f, value: [1, 2] });
+    for (const [f, { writes }] of Object.entries(model.operations!).filter(
+      ([name]) => name !== "txn",
+    )) {
+      const effect = model.effect({
+        ...JSON.parse(JSON.stringify(operations[0])),
+        f,
+        value: [1, 2],
+      });
       expect(effect !== "read", `${f} of ${model.name}`).toBe(writes);
     }
   }

@@ -32,7 +32,12 @@ const on = (node: string): Partial<Line> => ({ node });
 const check = (...lines: Line[]) => checkConvergence(history(lines));
 
 test("replicas with equal contents agree, and the time to agree counts from the last write", () => {
-  const verdict = check(w(0, 1, 5), w(2, 4, 6), dump(10, "n1", { x: [6] }), dump(12, "n2", { x: [6] }));
+  const verdict = check(
+    w(0, 1, 5),
+    w(2, 4, 6),
+    dump(10, "n1", { x: [6] }),
+    dump(12, "n2", { x: [6] }),
+  );
   expect(verdict).toEqual({
     checker: "converges",
     status: "valid",
@@ -106,7 +111,9 @@ test("the time to agree ends with the round from which on all replicas agree", (
 
 test("time to agree counts from the last fault's end when that is later", () => {
   const lines = [w(0, 1, 1), dump(10, "n1", { x: [1] }), dump(12, "n2", { x: [1] })];
-  expect(checkConvergence(history(lines, [fault(2, "begin"), fault(8, "end")])).details.timeToAgreeMs).toBe(5);
+  expect(
+    checkConvergence(history(lines, [fault(2, "begin"), fault(8, "end")])).details.timeToAgreeMs,
+  ).toBe(5);
 });
 
 test("dumps before the last write or fault are ignored", () => {
@@ -115,7 +122,9 @@ test("dumps before the last write or fault are ignored", () => {
     status: "unknown",
     because: "No replica state was recorded after the last fault and write.",
   });
-  expect(check(...early, w(6, 7, 1), dump(8, "n1", { x: [1] }), dump(10, "n2", { x: [1] })).status).toBe("valid");
+  expect(
+    check(...early, w(6, 7, 1), dump(8, "n1", { x: [1] }), dump(10, "n2", { x: [1] })).status,
+  ).toBe("valid");
 });
 
 test("a late write that failed does not restart the wait", () => {
@@ -125,15 +134,18 @@ test("a late write that failed does not restart the wait", () => {
 
 test("siblings are compared as a set", () => {
   const writes = [w(0, 1, 1), w(2, 3, 2)];
-  expect(check(...writes, dump(4, "n1", { x: [1, 2] }), dump(6, "n2", { x: [2, 1] })).status).toBe("valid");
+  expect(check(...writes, dump(4, "n1", { x: [1, 2] }), dump(6, "n2", { x: [2, 1] })).status).toBe(
+    "valid",
+  );
   const verdict = check(...writes, dump(4, "n1", { x: [1, 2] }), dump(6, "n2", { x: [2] }));
   expect(verdict.because).toContain('"x" is siblings [1,2] on n1 and 2 on n2');
 });
 
 test("a key that holds only null equals a key that was never written", () => {
-  expect(check(w(0, 1, null), dump(4, "n1", { x: [null] }), dump(6, "n2", {}), dump(8, "n3", { x: [] })).status).toBe(
-    "valid",
-  );
+  expect(
+    check(w(0, 1, null), dump(4, "n1", { x: [null] }), dump(6, "n2", {}), dump(8, "n3", { x: [] }))
+      .status,
+  ).toBe("valid");
 });
 
 test("without dumps the verdict is unknown", () => {
@@ -152,12 +164,16 @@ test("a node without dumps is missing, and the verdict is unknown", () => {
 });
 
 test("replicas that differ are invalid even when another is missing", () => {
-  expect(check(w(0, 1, 1, on("n3")), dump(2, "n1", { x: [1] }), dump(4, "n2", {})).status).toBe("invalid");
+  expect(check(w(0, 1, 1, on("n3")), dump(2, "n1", { x: [1] }), dump(4, "n2", {})).status).toBe(
+    "invalid",
+  );
 });
 
 test("a replica that was not read in the last round counts if it agreed before, and is missing otherwise", () => {
   const first = [w(0, 1, 1), w(2, 3, 2), dump(4, "n1", { x: [1] }), dump(6, "n2", { x: [2] })];
-  expect(check(...first, dump(8, "n1", { x: [2] }), dump(10, "n2", null, failed)).status).toBe("valid");
+  expect(check(...first, dump(8, "n1", { x: [2] }), dump(10, "n2", null, failed)).status).toBe(
+    "valid",
+  );
   const other = check(...first, dump(8, "n1", null, failed), dump(10, "n2", { x: [2] }));
   expect(other.status).toBe("unknown");
   expect(other.details.missingReplicas).toEqual(["n1"]);
@@ -177,12 +193,18 @@ test("replicas that differ before the timeout are unknown, not invalid", () => {
 });
 
 test("an acknowledged write that no replica holds is lost", () => {
-  const verdict = check(w(0, 1, 1), w(2, 3, 2), dump(4, "n1", { x: [1] }), dump(6, "n2", { x: [1] }));
+  const verdict = check(
+    w(0, 1, 1),
+    w(2, 3, 2),
+    dump(4, "n1", { x: [1] }),
+    dump(6, "n2", { x: [1] }),
+  );
   expect(verdict.details.lost).toEqual([{ key: "x", value: 2, invoked: 2 }]);
   expect(checkDurability(verdict)).toMatchObject({
     status: "invalid",
     witness: [2, 4, 6],
-    because: '1 acknowledged write is lost: 2, written to "x" (#2), is returned by no replica, nor is a later write.',
+    because:
+      '1 acknowledged write is lost: 2, written to "x" (#2), is returned by no replica, nor is a later write.',
   });
   // That is no failure to converge.
   expect(verdict.status).toBe("valid");
@@ -190,8 +212,9 @@ test("an acknowledged write that no replica holds is lost", () => {
 
 test("under a weak model, a write is lost only if its node knew the value that remains", () => {
   const count = (held: Json, ...lines: Line[]) =>
-    checkConvergence(history([...lines, dump(20, "n1", held), dump(22, "n2", held)]), { isWeak: true }).details
-      .lostCount;
+    checkConvergence(history([...lines, dump(20, "n1", held), dump(22, "n2", held)]), {
+      isWeak: true,
+    }).details.lostCount;
   const [first, second] = [w(0, 1, 1, on("n1")), w(6, 7, 2, on("n2"))];
   // With Lamport clocks, the second write may have the lower timestamp.
   expect(count({ x: [1] }, first, second)).toBe(0);
@@ -203,7 +226,9 @@ test("under a weak model, a write is lost only if its node knew the value that r
 });
 
 test("durability is unknown if a replica was not read", () => {
-  expect(checkDurability(check(w(0, 1, 1), dump(4, "n1", {}), dump(6, "n2", null, failed))).status).toBe("unknown");
+  expect(
+    checkDurability(check(w(0, 1, 1), dump(4, "n1", {}), dump(6, "n2", null, failed))).status,
+  ).toBe("unknown");
 });
 
 test("a write to a key that no replica has is lost", () => {
@@ -221,9 +246,10 @@ test("an acknowledged write is not lost if an overlapping, later or indefinite w
 });
 
 test("siblings keep a write from being lost", () => {
-  expect(check(w(0, 1, 1), w(2, 3, 2), dump(4, "n1", { x: [1, 2] }), dump(6, "n2", { x: [1, 2] })).status).toBe(
-    "valid",
-  );
+  expect(
+    check(w(0, 1, 1), w(2, 3, 2), dump(4, "n1", { x: [1, 2] }), dump(6, "n2", { x: [1, 2] }))
+      .status,
+  ).toBe("valid");
 });
 
 test("a cas that succeeded can be lost too", () => {
@@ -233,7 +259,10 @@ test("a cas that succeeded can be lost too", () => {
 
 test("no write is reported as lost while a replica is missing, because it may hold the write", () => {
   const verdict = check(w(0, 1, 1), w(2, 3, 2, on("n2")), dump(4, "n1", { x: [1] }));
-  expect(verdict).toMatchObject({ status: "unknown", details: { lost: [], missingReplicas: ["n2"] } });
+  expect(verdict).toMatchObject({
+    status: "unknown",
+    details: { lost: [], missingReplicas: ["n2"] },
+  });
 });
 
 test("a value that was never written is a phantom", () => {
@@ -248,7 +277,9 @@ test("a value that was never written is a phantom", () => {
 });
 
 test("the value of a failed or later write is a phantom, that of a write with unknown outcome is not", () => {
-  expect(check(w(0, 1, 1), w(2, 3, 2, failed), dump(4, "n1", { x: [2] })).details.phantomCount).toBe(1);
+  expect(
+    check(w(0, 1, 1), w(2, 3, 2, failed), dump(4, "n1", { x: [2] })).details.phantomCount,
+  ).toBe(1);
   expect(check(w(0, null, 2), dump(4, "n1", { x: [2] })).status).toBe("valid");
   const early = check(dump(0, "n1", { x: [2] }), w(2, 3, 2), dump(4, "n1", { x: [2] }));
   expect(early.details.phantoms).toHaveLength(1);
@@ -263,7 +294,9 @@ test("a phantom seen once counts, even in a dump that came before the last fault
 test("keys changed by other operations are compared, but not searched for lost writes and phantoms", () => {
   const append: Line = { from: 2, to: 3, f: "append", value: 7 };
   const lines = [w(0, 1, 1), append];
-  expect(check(...lines, dump(4, "n1", { x: [[7]] }), dump(6, "n2", { x: [[7]] })).status).toBe("valid");
+  expect(check(...lines, dump(4, "n1", { x: [[7]] }), dump(6, "n2", { x: [[7]] })).status).toBe(
+    "valid",
+  );
   expect(check(...lines, dump(4, "n1", { x: [[7]] }), dump(6, "n2", {})).status).toBe("invalid");
 });
 
@@ -284,7 +317,9 @@ test("only fifty findings are listed, and all are counted", () => {
 test("a key named __proto__ is a key like any other", () => {
   const odd = JSON.parse('{"__proto__":[1]}') as Json;
   const verdict = check(w(0, 1, 1, { key: "__proto__" }), dump(4, "n1", odd), dump(6, "n2", {}));
-  expect(verdict.details.disagreements).toEqual([{ key: "__proto__", values: { n1: [1], n2: null } }]);
+  expect(verdict.details.disagreements).toEqual([
+    { key: "__proto__", values: { n1: [1], n2: null } },
+  ]);
 });
 
 test("long values are cut short when shown", () => {
@@ -292,8 +327,14 @@ test("long values are cut short when shown", () => {
   expect(formatValue("x".repeat(100))).toHaveLength(40);
 });
 
-/** Whether, in some order of the writes, the replicas hold the value of `lost` or of a later write. */
-const explainable = (lost: Operation, writes: readonly Operation[], shownValues: readonly Json[]): boolean => {
+/**
+ * Whether, in some order of the writes, the replicas hold the value of `lost` or of a later write.
+ */
+const explainable = (
+  lost: Operation,
+  writes: readonly Operation[],
+  shownValues: readonly Json[],
+): boolean => {
   const place = (left: readonly Operation[], seen: boolean, reflected: boolean): boolean => {
     if (left.length === 0) return seen && reflected;
     const soonest = Math.min(...left.map(endOf));
@@ -321,14 +362,19 @@ test("lost writes are exactly those that no order of the writes explains", () =>
     const times = Array.from({ length: 2 * count }, (_, at) => at).sort(() => draw() - 0.5);
     for (let n = 0; n < count; n++) {
       const [a, b] = [times[2 * n]!, times[2 * n + 1]!];
-      lines.push(w(Math.min(a, b), draw() < 0.1 ? null : Math.max(a, b), 1 + Math.floor(draw() * 3)));
+      lines.push(
+        w(Math.min(a, b), draw() < 0.1 ? null : Math.max(a, b), 1 + Math.floor(draw() * 3)),
+      );
     }
-    const hold = (): Json => (draw() < 0.2 ? {} : { x: [lines[Math.floor(draw() * count)]!.value] });
+    const hold = (): Json =>
+      draw() < 0.2 ? {} : { x: [lines[Math.floor(draw() * count)]!.value] };
     const [one, two] = [hold(), hold()];
     const random = history([...lines, dump(100, "n1", one), dump(102, "n2", two)]);
     const writes = random.operations.filter((op) => op.f === "write");
     const shownValues = [one, two].flatMap((state) => (state as { x?: Json[] }).x ?? []);
-    const expected = writes.filter((op) => op.type === "ok" && !explainable(op, writes, shownValues));
+    const expected = writes.filter(
+      (op) => op.type === "ok" && !explainable(op, writes, shownValues),
+    );
     const verdict = checkConvergence(random);
     const [{ details }, { status }] = [verdict, checkDurability(verdict)];
     expect(
@@ -344,9 +390,13 @@ test("lost writes are exactly those that no order of the writes explains", () =>
 
 test("a lost write that was overwritten later is reported, but does not change the verdict", () => {
   const rolledBack = [w(0, 1, 1), w(2, 3, 2), r(4, 5, 1), w(6, 7, 3)];
-  const agreed = checkConvergence(history([...rolledBack, dump(10, "n1", { x: [3] }), dump(12, "n2", { x: [3] })]));
+  const agreed = checkConvergence(
+    history([...rolledBack, dump(10, "n1", { x: [3] }), dump(12, "n2", { x: [3] })]),
+  );
   expect(agreed).toMatchObject({ status: "valid", details: { lostCount: 0, disappearedCount: 1 } });
   expect(checkDurability(agreed).status).toBe("valid");
-  const lost = checkConvergence(history([...rolledBack, dump(10, "n1", { x: [1] }), dump(12, "n2", { x: [1] })]));
+  const lost = checkConvergence(
+    history([...rolledBack, dump(10, "n1", { x: [1] }), dump(12, "n2", { x: [1] })]),
+  );
   expect(lost).toMatchObject({ details: { lostCount: 2, disappearedCount: 0 } });
 });

@@ -9,7 +9,15 @@ type Line = { readonly [field: string]: Json };
 
 const call = (node: string, f: string, value: Json, type = "ok"): readonly Line[] => [
   { process: 0, type: "invoke", f, key: "k", value: f === "read" ? null : value, node },
-  { process: 0, type, f, key: "k", value, node, ...(type === "ok" ? {} : { error: "crash: HTTP 500" }) },
+  {
+    process: 0,
+    type,
+    f,
+    key: "k",
+    value,
+    node,
+    ...(type === "ok" ? {} : { error: "crash: HTTP 500" }),
+  },
 ];
 const note = (f: string, value: Json = null): readonly Line[] => [
   { process: "nemesis", type: "info", f, phase: "run", value },
@@ -18,7 +26,14 @@ const fault = (id: string, phase: string, f = "kill"): readonly Line[] => [
   { process: "nemesis", type: "info", f, phase, fault: id, value: { effective: true } },
 ];
 const exit = (more: Line = {}): readonly Line[] =>
-  note("exit", { node: "n2", state: "running", status: "exit code 2", log: ["panic: oops"], allowed: null, ...more });
+  note("exit", {
+    node: "n2",
+    state: "running",
+    status: "exit code 2",
+    log: ["panic: oops"],
+    allowed: null,
+    ...more,
+  });
 
 const COMPLETE = {
   start: note("start", { faults: ["f1"], serving: ["n1", "n2"], seesExits: true }),
@@ -49,7 +64,11 @@ test("a complete history is valid", () => {
 });
 
 test.each<[string, Partial<typeof COMPLETE>, string]>([
-  ["was interrupted", { end: note("end", { interrupted: true }) }, "the run was interrupted after 1.7 s"],
+  [
+    "was interrupted",
+    { end: note("end", { interrupted: true }) },
+    "the run was interrupted after 1.7 s",
+  ],
   ["has no end", { end: [] }, "its history stops before the end"],
   ["has no start", { start: [] }, "its history stops before the end"],
   [
@@ -100,13 +119,18 @@ const lose = (before: readonly Line[] = []) => ({
   early: [...note("trial", { name: "n2 down" }), ...COMPLETE.early],
   final: [
     ...before,
-    ...note("unrecovered", { lost: [{ node: "n2", kind: "write", error: "HTTP 503" }], waitedMs: 1000 }),
+    ...note("unrecovered", {
+      lost: [{ node: "n2", kind: "write", error: "HTTP 503" }],
+      waitedMs: 1000,
+    }),
     ...COMPLETE.final,
   ],
 });
 
 test("a database that no longer serves what it served in the baseline did not recover", () => {
-  expect(judge(lose())).toMatch(/^invalid: 1 s after the trial "n2 down", n2 serves no write \("HTTP 503"\)/);
+  expect(judge(lose())).toMatch(
+    /^invalid: 1 s after the trial "n2 down", n2 serves no write \("HTTP 503"\)/,
+  );
 });
 
 test("one timeout before the first fault does not excuse a database that never recovers", () => {
@@ -115,14 +139,19 @@ test("one timeout before the first fault does not excuse a database that never r
 });
 
 test("without a baseline, a database that does not recover is not accused, whether there was a fault or not", () => {
-  expect(judge({ ...lose(), start: COMPLETE.start })).toMatch(/^unknown: .*does not record what it served before/);
+  expect(judge({ ...lose(), start: COMPLETE.start })).toMatch(
+    /^unknown: .*does not record what it served before/,
+  );
   expect(judge({ ...lose(), start: note("start", {}), begin: [], heal: [] })).toMatch(/^unknown/);
 });
 
 test("late timers excuse a missed deadline only if they took most of the wait", () => {
   expect(judge(lose(note("late", { ms: 600 })))).toMatch(/^unknown: .*too busy to run kvtest/);
   expect(judge(lose(note("late", { ms: 400 })))).toMatch(/^invalid/);
-  const earlier = [...note("late", { ms: 60_000 }), ...Array.from({ length: 10 }, () => note("leader")).flat()];
+  const earlier = [
+    ...note("late", { ms: 60_000 }),
+    ...Array.from({ length: 10 }, () => note("leader")).flat(),
+  ];
   expect(judge(lose(earlier))).toMatch(/^invalid/);
 });
 
@@ -133,7 +162,9 @@ test("a full disk excuses a later crash or missed deadline, but no earlier crash
     /^unknown: .*the disk of runs.a was full/,
   );
   expect(judge({ during: [...COMPLETE.during, ...exit(), ...full] })).toMatch(/^invalid/);
-  expect(judge({ during: [...full, ...note("late", { ms: 60_000 }), ...call("n1", "read", 7)] })).toMatch(/^invalid/);
+  expect(
+    judge({ during: [...full, ...note("late", { ms: 60_000 }), ...call("n1", "read", 7)] }),
+  ).toMatch(/^invalid/);
 });
 
 test("a trial whose leader was not found is listed as not tested", () => {
@@ -144,7 +175,9 @@ test("a trial whose leader was not found is listed as not tested", () => {
 });
 
 test("a run whose planned trials did not all begin does not pass", () => {
-  expect(judge({ final: [...note("left-out", { faults: ["f2"] }), ...COMPLETE.final] })).toMatch(/^unknown: .*f2/);
+  expect(judge({ final: [...note("left-out", { faults: ["f2"] }), ...COMPLETE.final] })).toMatch(
+    /^unknown: .*f2/,
+  );
 });
 
 test("a pass names its trials, what was read back, and what was not tested", () => {
@@ -157,13 +190,21 @@ test("a pass names its trials, what was read back, and what was not tested", () 
 
 test("a pass names the nodes that served, and what they served", () => {
   expect(judge({})).toContain("Served by: n1 (reads and writes); n2 (reads).");
-  const during = [...COMPLETE.during, ...call("n3", "read", null, "fail"), ...call("n2", "write", 1, "fail")];
-  expect(judge({ during })).toContain("Served by: n1 (reads and writes); n2 (reads); n3 (nothing).");
+  const during = [
+    ...COMPLETE.during,
+    ...call("n3", "read", null, "fail"),
+    ...call("n2", "write", 1, "fail"),
+  ];
+  expect(judge({ during })).toContain(
+    "Served by: n1 (reads and writes); n2 (reads); n3 (nothing).",
+  );
 });
 
 test("a pass names the files that nodes started with, and nodes that share files never pass", () => {
   const withFiles = (files: Json) => judge({ end: [...COMPLETE.end, ...note("files", files)] });
-  expect(withFiles({ earlier: ["data/wal"], shared: [] })).toMatch(/^valid: .*Files from before the run: data\/wal\.$/);
+  expect(withFiles({ earlier: ["data/wal"], shared: [] })).toMatch(
+    /^valid: .*Files from before the run: data\/wal\.$/,
+  );
   expect(withFiles({ earlier: [], shared: ["data/wal"] })).toMatch(
     /^unknown: .*the nodes share files, such as data\/wal/,
   );
@@ -173,8 +214,12 @@ test("a node that exits by itself or does not start again fails the run", () => 
   expect(judge({ during: [...COMPLETE.during, ...exit()] })).toBe(
     "invalid: n2 exited by itself (exit code 2) at 0.8 s. Its log ends with: panic: oops",
   );
-  expect(judge({ during: [...COMPLETE.during, ...exit({ state: "starting" })] })).toMatch(/^invalid: n2 did not start/);
-  expect(judge({ reads: [...exit({ state: "not-ready" }), ...COMPLETE.reads] })).toMatch(/^invalid: n2 did not start/);
+  expect(judge({ during: [...COMPLETE.during, ...exit({ state: "starting" })] })).toMatch(
+    /^invalid: n2 did not start/,
+  );
+  expect(judge({ reads: [...exit({ state: "not-ready" }), ...COMPLETE.reads] })).toMatch(
+    /^invalid: n2 did not start/,
+  );
 });
 
 test.each<[string, readonly Line[]]>([
@@ -212,12 +257,17 @@ const UNPROMISED = { unpromised: ["damage"], allowVacuous: true } as const;
 
 test("a violation after damage that the database does not promise to survive is unknown, and never valid", () => {
   const during = [...inject("damage", { damage: { kind: "flip" } }), ...STALE];
-  expect(judge({ during }, UNPROMISED)).toMatch(/^unknown: .*fault f2 \(damage\) changed files.*not linearizable/);
+  expect(judge({ during }, UNPROMISED)).toMatch(
+    /^unknown: .*fault f2 \(damage\) changed files.*not linearizable/,
+  );
   expect(judge({ during })).toMatch(/^invalid/);
 });
 
 test.each<[string, readonly Line[]]>([
-  ["damage that was never done", inject("damage", { nothing: "failed: no such file" }, { effective: false })],
+  [
+    "damage that was never done",
+    inject("damage", { nothing: "failed: no such file" }, { effective: false }),
+  ],
   ["a power failure", inject("damage", { damage: { kind: "lose-unsynced" } })],
   ["a fault that the database promises to survive", inject("wipe")],
   ["a kill", inject("kill")],
@@ -226,9 +276,13 @@ test.each<[string, readonly Line[]]>([
 });
 
 test("damage excuses neither an earlier crash nor what a checker of the user finds", () => {
-  expect(judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)).toMatch(/^invalid: n2 exited by itself/);
+  expect(judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)).toMatch(
+    /^invalid: n2 exited by itself/,
+  );
   const checkers = [{ name: "mine", check: () => ({ status: "invalid", because: "no" }) as const }];
-  expect(judge({ during: inject("damage") }, { ...UNPROMISED, checkers })).toBe("invalid: mine: no");
+  expect(judge({ during: inject("damage") }, { ...UNPROMISED, checkers })).toBe(
+    "invalid: mine: no",
+  );
 });
 
 test("allowing vacuous runs hides neither a violation nor a crash, and passes no history without operations", () => {
@@ -239,7 +293,9 @@ test("allowing vacuous runs hides neither a violation nor a crash, and passes no
 });
 
 test("a checker of the user replaces only the claim of its name, and no evidence", () => {
-  const accept = (name: string) => ({ checkers: [{ name, check: () => ({ status: "valid", because: "" }) as const }] });
+  const accept = (name: string) => ({
+    checkers: [{ name, check: () => ({ status: "valid", because: "" }) as const }],
+  });
   expect(judge({ during: STALE }, accept("linearizable"))).toMatch(/^valid/);
   expect(judge({ during: STALE }, accept("fresh"))).toMatch(/^invalid/);
   expect(judge({ during: exit() }, accept("survived"))).toMatch(/^invalid/);
@@ -249,18 +305,37 @@ test("a checker of the user replaces only the claim of its name, and no evidence
 
 test("a claim is checked even if it is not among the informational checks, and is unknown without a checker", () => {
   expect(judge({ during: STALE }, { informational: [] })).toMatch(/^invalid/);
-  expect(judge({}, { claims: ["linearizable", "bank"] })).toMatch(/^unknown: .*no checker for registers/);
+  expect(judge({}, { claims: ["linearizable", "bank"] })).toMatch(
+    /^unknown: .*no checker for registers/,
+  );
 });
 
 test("a read of a write that was reported as failed is a violation", () => {
-  expect(judge({ during: [...call("n1", "write", 7, "fail"), ...call("n1", "read", 7)] })).toMatch(/^invalid/);
+  expect(judge({ during: [...call("n1", "write", 7, "fail"), ...call("n1", "read", 7)] })).toMatch(
+    /^invalid/,
+  );
 });
 
 test.each<[string, Line, readonly Line[], string]>([
   ["nothing allows it", {}, inject("pause", {}, { effective: false }), "unknown"],
-  ["another kind is optional", { optional: ["kill"] }, inject("pause", {}, { effective: false }), "unknown"],
-  ["its kind is optional", { optional: ["pause"] }, inject("pause", {}, { effective: false }), "valid"],
-  ["the permission is malformed", { optional: "pause" }, inject("pause", {}, { effective: false }), "unknown"],
+  [
+    "another kind is optional",
+    { optional: ["kill"] },
+    inject("pause", {}, { effective: false }),
+    "unknown",
+  ],
+  [
+    "its kind is optional",
+    { optional: ["pause"] },
+    inject("pause", {}, { effective: false }),
+    "valid",
+  ],
+  [
+    "the permission is malformed",
+    { optional: "pause" },
+    inject("pause", {}, { effective: false }),
+    "unknown",
+  ],
   [
     "the nodes went around it",
     { optional: ["kill"] },
@@ -268,7 +343,12 @@ test.each<[string, Line, readonly Line[], string]>([
     "unknown",
   ],
   ["it never began", { optional: ["pause"] }, [], "unknown"],
-  ["it is stuck", { optional: ["pause"] }, inject("pause", {}, { effective: false, stuck: true }), "unknown"],
+  [
+    "it is stuck",
+    { optional: ["pause"] },
+    inject("pause", {}, { effective: false, stuck: true }),
+    "unknown",
+  ],
 ])("the verdict on a fault without effect follows the plan: %s", (_, plan, lines, status) => {
   const start = note("start", { faults: ["f1", "f2"], serving: [], ...plan });
   expect(judge({ start, during: [...COMPLETE.during, ...lines] }).split(":")[0]).toBe(status);
@@ -277,7 +357,10 @@ test.each<[string, Line, readonly Line[], string]>([
 test.each<[string, Partial<typeof COMPLETE>]>([
   ["a running node logs that a port is in use", { during: exit({ log: ["EADDRINUSE"] }) }],
   ["its allowance is no reason", { during: exit({ allowed: true }) }],
-  ["it crashes in a run that is interrupted", { during: exit({ status: "signal SIGSEGV" }), end: [] }],
+  [
+    "it crashes in a run that is interrupted",
+    { during: exit({ status: "signal SIGSEGV" }), end: [] },
+  ],
   ["another exit is allowed", { during: [...exit({ allowed: "its disk failed" }), ...exit()] }],
 ])("a node is blamed for an exit although %s", (_, changes) => {
   expect(judge(changes)).toMatch(/^invalid: n2 exited by itself/);
@@ -285,7 +368,9 @@ test.each<[string, Partial<typeof COMPLETE>]>([
 
 test("availability counts neither unknown outcomes nor the final phase", () => {
   const during = call("n1", "write", 1, "info").map((line) => ({ ...line, process: 1 }));
-  expect(judge({ during }, { claims: ["available"], availability: 0.7 })).toMatch(/^invalid: available: 2 of 3/);
+  expect(judge({ during }, { claims: ["available"], availability: 0.7 })).toMatch(
+    /^invalid: available: 2 of 3/,
+  );
 });
 
 test.each<[string, number, Line, string]>([
@@ -297,7 +382,10 @@ test.each<[string, number, Line, string]>([
 ])("only replicas at rest decide convergence: they %s", (_, second, wait, status) => {
   const dump = (node: string, value: number) => call(node, "dump", { k: [value] });
   const reads = [...COMPLETE.reads, ...dump("n1", 2), ...dump("n2", second)];
-  const end = [...note("replicas", { nodes: ["n1", "n2"], addsClaim: true, ...wait }), ...COMPLETE.end];
+  const end = [
+    ...note("replicas", { nodes: ["n1", "n2"], addsClaim: true, ...wait }),
+    ...COMPLETE.end,
+  ];
   expect(judge({ reads, end }).split(":")[0]).toBe(status);
 });
 
@@ -322,10 +410,19 @@ const FILE = { start: [], begin: [], heal: [], final: [], reads: [], end: [] };
 
 test("a history from elsewhere needs a successful read and write, and the history of a run its end", () => {
   expect(judge(FILE)).toMatch(/^valid/);
-  expect(judge({ ...FILE, early: [], during: [], readN1: [], readN2: [] })).toContain("no read succeeded");
-  expect(judge({ ...FILE, early: [], during: call("n1", "read", null), write: [], readN1: [], readN2: [] })).toContain(
-    "no write succeeded",
+  expect(judge({ ...FILE, early: [], during: [], readN1: [], readN2: [] })).toContain(
+    "no read succeeded",
   );
+  expect(
+    judge({
+      ...FILE,
+      early: [],
+      during: call("n1", "read", null),
+      write: [],
+      readN1: [],
+      readN2: [],
+    }),
+  ).toContain("no write succeeded");
   expect(judge(FILE, { isRun: true })).toMatch(/^unknown/);
 });
 
@@ -344,13 +441,18 @@ test("only a start that overlaps another fault is excused, and none after the la
   for (const lines of [
     [...other, ...failed],
     [...failed, ...other],
-  ])
+  ]) {
     expect(judge({ during: [...COMPLETE.during, ...lines] })).toMatch(/^invalid: n2 did not start/);
-  const during = (...lines: readonly (readonly Line[])[]) => judge({ during: [...COMPLETE.during, ...lines.flat()] });
-  expect(during(fault("f2", "begin"), exit(), fault("f2", "end"))).toMatch(/^invalid: n2 exited by itself/);
-  for (const line of ["address is already in use", "listen EADDRINUSE"])
-    expect(during(exit({ state: "starting", log: ["starting", line] }))).toMatch(/^valid/);
-  expect(judge({ during: [...COMPLETE.during, ...exit()], end: note("end", { interrupted: true }) })).toMatch(
-    /^invalid/,
+  }
+  const during = (...lines: readonly (readonly Line[])[]) =>
+    judge({ during: [...COMPLETE.during, ...lines.flat()] });
+  expect(during(fault("f2", "begin"), exit(), fault("f2", "end"))).toMatch(
+    /^invalid: n2 exited by itself/,
   );
+  for (const line of ["address is already in use", "listen EADDRINUSE"]) {
+    expect(during(exit({ state: "starting", log: ["starting", line] }))).toMatch(/^valid/);
+  }
+  expect(
+    judge({ during: [...COMPLETE.during, ...exit()], end: note("end", { interrupted: true }) }),
+  ).toMatch(/^invalid/);
 });

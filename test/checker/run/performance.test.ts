@@ -3,7 +3,11 @@ import type { FaultEvent, Json, RunEvent } from "../../../checker/history/event.
 import type { History } from "../../../checker/history/operation.js";
 import { quantile, quantiles, sortNumbers } from "../../../checker/quantile.js";
 import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
-import { describeAvailability, describeUnsent, formatLatency } from "../../../checker/run/performance-text.js";
+import {
+  describeAvailability,
+  describeUnsent,
+  formatLatency,
+} from "../../../checker/run/performance-text.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 // One event is one millisecond.
@@ -67,8 +71,17 @@ describe("what a history does not show is not measured", () => {
 
   test("without times", () => {
     const { operations, ...rest } = history(steady(0, 100));
-    const timeless = { ...rest, operations: operations.map((op) => ({ ...op, invokedTime: 0, completedTime: 0 })) };
-    const none = { durationMs: null, throughput: null, latency: null, availability: null, longestOutageMs: null };
+    const timeless = {
+      ...rest,
+      operations: operations.map((op) => ({ ...op, invokedTime: 0, completedTime: 0 })),
+    };
+    const none = {
+      durationMs: null,
+      throughput: null,
+      latency: null,
+      availability: null,
+      longestOutageMs: null,
+    };
     expect(measurePerformance(timeless).write).toMatchObject({ ok: 10, ...none });
     expect(checkPerformance(timeless).because).toBe("Writes: 10 ok; latency not measured.");
   });
@@ -77,8 +90,9 @@ describe("what a history does not show is not measured", () => {
     expect(writesOf(steady(0, 100)).unsent).toBeNull();
     expect(measurePerformance(recorded(steady(0, 100), [], null)).write?.unsent).toBeNull();
     expect(measurePerformance(recorded(steady(0, 100), [])).write?.unsent).toBe(0);
-    for (const forged of [[[0, 0, 1e15]], [[0, -1, 1]], "many", [[0]]])
+    for (const forged of [[[0, 0, 1e15]], [[0, -1, 1]], "many", [[0]]]) {
       expect(measurePerformance(recorded(steady(0, 100), forged)).write?.unsent).toBeNull();
+    }
   });
 });
 
@@ -97,14 +111,23 @@ test("reads and writes are separate, and a transaction is a write if it writes",
       { from: 200, to: 900, f: "dump", value: {} },
     ]),
   );
-  expect(read).toMatchObject({ ok: 2, fail: 0, throughput: 20, latency: { samples: 2, mean: { ms: 3 } } });
+  expect(read).toMatchObject({
+    ok: 2,
+    fail: 0,
+    throughput: 20,
+    latency: { samples: 2, mean: { ms: 3 } },
+  });
   expect(write).toMatchObject({ ok: 2, fail: 1, rejected: 1, latency: { mean: { ms: 7.5 } } });
   expect(errors).toEqual({ mismatch: 1 });
 });
 
 describe("latency", () => {
   test("among timeouts is a lower bound, and is marked with too few samples", () => {
-    const { latency } = writesOf([...steady(0, 180), w(200, 700, 1, TIMEOUT), w(701, 1201, 1, TIMEOUT)]);
+    const { latency } = writesOf([
+      ...steady(0, 180),
+      w(200, 700, 1, TIMEOUT),
+      w(701, 1201, 1, TIMEOUT),
+    ]);
     const shown = [latency!.p50, latency!.p95, latency!.p99].map(formatLatency);
     expect(shown.join(", ").replaceAll("\u00a0", " ")).toBe("2.0 ms, > 500 ms, > 500 ms*");
   });
@@ -143,10 +166,15 @@ describe("an outage", () => {
       [...steady(1000, 4000, REFUSED), w(4000, 4002, 1, { process: 0 })],
       [w(1000, 4002, 1, { process: 0 })],
     ]) {
-      const given = history([...reads, ...steady(0, 1000), ...down, ...steady(4010, 5000)], partition(999, 3998));
+      const given = history(
+        [...reads, ...steady(0, 1000), ...down, ...steady(4010, 5000)],
+        partition(999, 3998),
+      );
       const { read, write } = measurePerformance(given);
       expect([read?.longestOutageMs, write?.longestOutageMs]).toEqual([0, 3002]);
-      expect([write?.duringFaults?.longestOutageMs, write?.outsideFaults?.longestOutageMs]).toEqual([2998, 4]);
+      expect([write?.duringFaults?.longestOutageMs, write?.outsideFaults?.longestOutageMs]).toEqual(
+        [2998, 4],
+      );
       expect(describeService(given)).toMatch(
         /^Writes were unavailable for 3.00 s \(partition f1\). Reads were always available.$/,
       );
@@ -174,21 +202,33 @@ describe("an outage", () => {
   });
 
   test("does not end with a compare-and-set that fails, and endless aborts are a gap", () => {
-    const mismatches = steady(1003, 2003, { process: 1, f: "cas", type: "fail", error: "mismatch" });
+    const mismatches = steady(1003, 2003, {
+      process: 1,
+      f: "cas",
+      type: "fail",
+      error: "mismatch",
+    });
     const around = [...steady(0, 1000), ...steady(2000, 3000)];
     const aborts = steady(1000, 2000, { type: "fail", error: "conflict" });
-    expect(writesOf([...around, ...mismatches, ...steady(1000, 2000, REFUSED)]).longestOutageMs).toBe(1002);
+    expect(
+      writesOf([...around, ...mismatches, ...steady(1000, 2000, REFUSED)]).longestOutageMs,
+    ).toBe(1002);
     expect(writesOf([...around, ...aborts]).longestGapMs).toBe(1002);
     expect(writesOf([...around, ...mismatches]).longestGapMs).toBe(2);
   });
 
-  test.each(["write", "send"])("includes the time in which every %s is refused, whatever the error is called", (f) => {
-    const refused = steady(1000, 2000, { f, type: "fail", error: "not-found: no such stream" });
-    expect(writesOf([...steady(0, 1000, { f }), ...refused, ...steady(2000, 3000, { f })])).toMatchObject({
-      rejected: 0,
-      longestOutageMs: 1002,
-    });
-  });
+  test.each(["write", "send"])(
+    "includes the time in which every %s is refused, whatever the error is called",
+    (f) => {
+      const refused = steady(1000, 2000, { f, type: "fail", error: "not-found: no such stream" });
+      expect(
+        writesOf([...steady(0, 1000, { f }), ...refused, ...steady(2000, 3000, { f })]),
+      ).toMatchObject({
+        rejected: 0,
+        longestOutageMs: 1002,
+      });
+    },
+  );
 
   test("belongs to its fault, which has a time to recover unless the outage never ends", () => {
     const lines = [
@@ -206,7 +246,11 @@ describe("an outage", () => {
 
   test("gives no time to recover beyond the next fault", () => {
     const lines = [...steady(0, 1000), ...steady(1000, 4000, REFUSED), ...steady(4000, 6000)];
-    const faults = [...partition(999, 2000), ...partition(2500, 3000, "f2"), ...partition(2800, 3500, "f3")];
+    const faults = [
+      ...partition(999, 2000),
+      ...partition(2500, 3000, "f2"),
+      ...partition(2800, 3500, "f3"),
+    ];
     expect(measurePerformance(history(lines, faults)).faults.map(({ write }) => write)).toEqual([
       { outageMs: 1500, recoveryMs: 500, isCut: true },
       { outageMs: 1502, recoveryMs: 0, isCut: true },
@@ -236,7 +280,10 @@ test("a database is available as long as one node serves, whatever was not sent"
 });
 
 test("a wait that the machine explains is no outage, and gets a warning", () => {
-  const run = recorded([...steady(0, 1000), w(1000, 1900, 1, { process: 0 }), ...steady(1910, 3000)], [[1000, 0, 90]]);
+  const run = recorded(
+    [...steady(0, 1000), w(1000, 1900, 1, { process: 0 }), ...steady(1910, 3000)],
+    [[1000, 0, 90]],
+  );
   expect(measurePerformance(run).write?.longestOutageMs).toBe(900);
   expect(describeUnsent(measurePerformance(run))).not.toContain("Warning");
   const late = { ...run.run![0]!, f: "late", time: 1900e6, value: { ms: 800 } };
@@ -253,13 +300,17 @@ test("the start-up of a run is left out, unless it reaches a fault", () => {
     span: { fromMs: 502 },
     write: { availability: 1, longestGapMs: 2, fail: 50 },
   });
-  expect(measurePerformance({ ...run, faults: partition(400, 450) }).write?.longestOutageMs).toBe(502);
+  expect(measurePerformance({ ...run, faults: partition(400, 450) }).write?.longestOutageMs).toBe(
+    502,
+  );
 });
 
 test("quantiles are by nearest rank, sorted as numbers", () => {
   const ascending = sortNumbers([10, 9, 100, 1]);
   expect([...ascending]).toEqual([1, 9, 10, 100]);
-  expect([0, 0.25, 0.5, 0.51, 0.99, 1].map((q) => quantile(ascending, q))).toEqual([1, 1, 9, 10, 100, 100]);
+  expect([0, 0.25, 0.5, 0.51, 0.99, 1].map((q) => quantile(ascending, q))).toEqual([
+    1, 1, 9, 10, 100, 100,
+  ]);
   expect(quantiles(new Float64Array(0))).toBeNull();
 });
 

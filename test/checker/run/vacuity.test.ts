@@ -3,7 +3,13 @@ import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import { checkVacuity } from "../../../checker/run/vacuity.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
-const fault = (index: number, phase: "begin" | "end", value: Json = null, id = "f1", f = "partition"): FaultEvent => ({
+const fault = (
+  index: number,
+  phase: "begin" | "end",
+  value: Json = null,
+  id = "f1",
+  f = "partition",
+): FaultEvent => ({
   index,
   time: index * 1e6,
   process: "nemesis",
@@ -16,9 +22,12 @@ const fault = (index: number, phase: "begin" | "end", value: Json = null, id = "
 const effect = { effective: true, evidence: "41 bytes were held" };
 
 test("a run with reads, writes and an effective fault is not vacuous", () => {
-  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end", effect)]), {
-    plannedFaults: ["f1"],
-  });
+  const verdict = checkVacuity(
+    history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end", effect)]),
+    {
+      plannedFaults: ["f1"],
+    },
+  );
   expect(verdict).toEqual({
     checker: "not-vacuous",
     role: "evidence",
@@ -51,11 +60,15 @@ test("a run with reads, writes and an effective fault is not vacuous", () => {
 });
 
 test("a run without planned faults needs no faults", () => {
-  expect(checkVacuity(history([w(0, 1, 1), r(2, 3, 1)]), { plannedFaults: [] }).status).toBe("valid");
+  expect(checkVacuity(history([w(0, 1, 1), r(2, 3, 1)]), { plannedFaults: [] }).status).toBe(
+    "valid",
+  );
 });
 
 test("a cas, or any operation that is neither read nor dump, counts as a write", () => {
-  expect(checkVacuity(history([cas(0, 1, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).status).toBe("valid");
+  expect(
+    checkVacuity(history([cas(0, 1, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).status,
+  ).toBe("valid");
   const append: Line = { from: 0, to: 1, f: "append", value: 1 };
   expect(checkVacuity(history([append, r(2, 3, [1])]), { plannedFaults: [] }).status).toBe("valid");
   const dump: Line = { from: 0, to: 1, f: "dump", value: {} };
@@ -68,9 +81,9 @@ test("a run without ok reads or ok writes is inconclusive", () => {
     status: "unknown",
     because: "no read succeeded.",
   });
-  expect(checkVacuity(history([w(0, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).details.reasons).toEqual([
-    "no write succeeded",
-  ]);
+  expect(
+    checkVacuity(history([w(0, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).details.reasons,
+  ).toEqual(["no write succeeded"]);
   expect(checkVacuity(history([]), { plannedFaults: [] }).details.reasons).toHaveLength(2);
 });
 
@@ -84,16 +97,21 @@ test("if nothing succeeded, the most frequent error is named", () => {
 });
 
 test("a planned fault that never began is named", () => {
-  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end", effect)]), {
-    plannedFaults: ["f1", "f2"],
-  });
+  const verdict = checkVacuity(
+    history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end", effect)]),
+    {
+      plannedFaults: ["f1", "f2"],
+    },
+  );
   expect(verdict.details.reasons).toEqual(["planned fault f2 never began"]);
   expect(verdict.status).toBe("unknown");
 });
 
 test("a fault without effect is named, with the evidence", () => {
   const end = fault(5, "end", { effective: false, evidence: "0 bytes were held" });
-  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), end]), { plannedFaults: ["f1"] });
+  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), end]), {
+    plannedFaults: ["f1"],
+  });
   expect(verdict.status).toBe("unknown");
   expect(verdict.because).toBe("fault f1 (partition) had no effect (0 bytes were held).");
 });
@@ -115,41 +133,57 @@ test("a partition without effect is accepted if another partition took effect, b
     );
   expect(runWith("partition")).toMatchObject({
     status: "valid",
-    because: "1 read and 1 write succeeded; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
+    because:
+      "1 read and 1 write succeeded; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
   });
-  expect(runWith("kill").details.reasons).toEqual(["fault f1 (partition) had no effect (0 bytes were held)"]);
+  expect(runWith("kill").details.reasons).toEqual([
+    "fault f1 (partition) had no effect (0 bytes were held)",
+  ]);
 });
 
 test("a fault that never ended is named", () => {
-  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin")]), { plannedFaults: ["f1"] });
+  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin")]), {
+    plannedFaults: ["f1"],
+  });
   expect(verdict.details.reasons).toEqual(["fault f1 (partition) never ended"]);
 });
 
 test("an end event without recorded effect does not make a run inconclusive", () => {
-  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end")]), {
-    plannedFaults: [],
-  });
+  const verdict = checkVacuity(
+    history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end")]),
+    {
+      plannedFaults: [],
+    },
+  );
   expect(verdict).toMatchObject({ status: "valid", details: { effective: 0, began: 1 } });
 });
 
 test("faults that overlap no operation make a run inconclusive", () => {
   const faults = [fault(2, "begin"), fault(3, "end", effect)];
-  const verdict = checkVacuity(history([w(0, 1, 1), r(4, 5, 1)], faults), { plannedFaults: ["f1"] });
+  const verdict = checkVacuity(history([w(0, 1, 1), r(4, 5, 1)], faults), {
+    plannedFaults: ["f1"],
+  });
   expect(verdict.details.reasons).toEqual(["no operation overlapped a fault"]);
   // An operation that spans the whole fault overlaps it.
-  expect(checkVacuity(history([w(0, 10, 1), r(11, 12, 1)], faults), { plannedFaults: ["f1"] }).status).toBe("valid");
+  expect(
+    checkVacuity(history([w(0, 10, 1), r(11, 12, 1)], faults), { plannedFaults: ["f1"] }).status,
+  ).toBe("valid");
 });
 
 test("at most five faults are named per reason, the others are counted", () => {
   const planned = Array.from({ length: 9 }, (_, i) => `f${i}`);
-  const { reasons } = checkVacuity(history([w(0, 1, 1), r(2, 3, 1)]), { plannedFaults: planned }).details;
+  const { reasons } = checkVacuity(history([w(0, 1, 1), r(2, 3, 1)]), {
+    plannedFaults: planned,
+  }).details;
   expect(reasons).toHaveLength(6);
   expect(reasons[5]).toBe("4 more faults never began");
 });
 
 const counts = (f: string, value: Json) => {
   const one = w(0, 1, 1);
-  const { details } = checkVacuity(history([{ ...one, f, key: null, value }]), { plannedFaults: [] });
+  const { details } = checkVacuity(history([{ ...one, f, key: null, value }]), {
+    plannedFaults: [],
+  });
   return [details.okReads, details.okWrites];
 };
 
@@ -175,8 +209,11 @@ test("a kill tests nothing if every write before it failed or timed out", () => 
       ),
       { plannedFaults: ["f1"] },
     );
-  for (const type of ["fail", "info"] as const)
-    expect(judge({ ...w(1, 2, 1), type }, 3).because).toContain("none of 1 write succeeded before fault f1 (kill)");
+  for (const type of ["fail", "info"] as const) {
+    expect(judge({ ...w(1, 2, 1), type }, 3).because).toContain(
+      "none of 1 write succeeded before fault f1 (kill)",
+    );
+  }
   expect(judge(w(1, 2, 1), 3).status).toBe("valid");
   expect(judge({ ...w(1, 2, 1), type: "fail" }, 0).status).toBe("valid");
 });
@@ -188,5 +225,8 @@ test("a kind of fault may be allowed to stay idle, but not if the nodes went aro
     const options = { plannedFaults: ["f1", "f2"], optional: ["partition"] };
     return checkVacuity(history([w(0, 1, 1), r(4, 5, 1)], faults), options).status;
   };
-  expect([judge({ effective: false }), judge({ effective: false, bypassed: true })]).toEqual(["valid", "unknown"]);
+  expect([judge({ effective: false }), judge({ effective: false, bypassed: true })]).toEqual([
+    "valid",
+    "unknown",
+  ]);
 });

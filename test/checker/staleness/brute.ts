@@ -3,9 +3,14 @@
 import type { Json } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 
-/** k = 1: linearizable. For one key and about ten operations. `info` operations may never take effect. */
+/**
+ * k = 1: linearizable. For one key and about ten operations. `info` operations may never take
+ * effect.
+ */
 export const isAtomic = (history: History, k = 1, initial: Json = null): boolean => {
-  const ops = history.operations.filter((op) => op.type === "ok" || (op.type === "info" && op.f !== "read"));
+  const ops = history.operations.filter(
+    (op) => op.type === "ok" || (op.type === "info" && op.f !== "read"),
+  );
   const dead = new Set<string>();
   const from = (done: number, latest: readonly Json[]): boolean => {
     if (ops.every((op, i) => op.type === "info" || (done >> i) & 1)) return true;
@@ -13,7 +18,10 @@ export const isAtomic = (history: History, k = 1, initial: Json = null): boolean
     if (dead.has(state)) return false;
     dead.add(state);
     // The next operation must have begun before any remaining one completed.
-    const soonest = ops.reduce((least, op, i) => ((done >> i) & 1 ? least : Math.min(least, endOf(op))), Infinity);
+    const soonest = ops.reduce(
+      (least, op, i) => ((done >> i) & 1 ? least : Math.min(least, endOf(op))),
+      Infinity,
+    );
     return ops.some((op, i) => {
       if ((done >> i) & 1 || op.invoked > soonest) return false;
       const next = apply(op, latest, k);

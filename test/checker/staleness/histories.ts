@@ -42,21 +42,37 @@ export const history = (lines: readonly Line[], faults: History["faults"] = []):
   return { operations: all.filter((op) => !isDump(op)), dumps: all.filter(isDump), faults, events };
 };
 
-export const w = (from: number, to: number | null, value: Json, more: Partial<Line> = {}): Line => ({
+export const w = (
+  from: number,
+  to: number | null,
+  value: Json,
+  more: Partial<Line> = {},
+): Line => ({
   from,
   to,
   f: "write",
   value,
   ...more,
 });
-export const r = (from: number, to: number | null, value: Json, more: Partial<Line> = {}): Line => ({
+export const r = (
+  from: number,
+  to: number | null,
+  value: Json,
+  more: Partial<Line> = {},
+): Line => ({
   from,
   to,
   f: "read",
   value,
   ...more,
 });
-export const cas = (from: number, to: number | null, a: Json, b: Json, more: Partial<Line> = {}): Line => ({
+export const cas = (
+  from: number,
+  to: number | null,
+  a: Json,
+  b: Json,
+  more: Partial<Line> = {},
+): Line => ({
   from,
   to,
   f: "cas",
@@ -71,7 +87,9 @@ export interface RandomOptions {
   readonly values: number;
   readonly casShare: number;
   readonly infoShare: number;
-  /** Probability that a read or cas returns the current value; otherwise it returns a random one. */
+  /**
+   * Probability that a read or cas returns the current value; otherwise it returns a random one.
+   */
   readonly correct: number;
   readonly readShare?: number;
 }
@@ -84,8 +102,9 @@ interface Open {
 }
 
 /**
- * Random concurrent operations of a register. Each takes effect at a random moment between its events. With probability
- * 1 - `correct` a read returns a random written value, so the histories are a mix of valid and invalid ones.
+ * Random concurrent operations of a register. Each takes effect at a random moment between its
+ * events. With probability 1 - `correct` a read returns a random written value, so the histories
+ * are a mix of valid and invalid ones.
  */
 export const randomHistory = (seed: number, options: RandomOptions): History => {
   const draw = draws(seed);

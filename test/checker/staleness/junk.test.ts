@@ -74,7 +74,9 @@ test("no history makes a checker throw; invalid verdicts name events of the hist
       checkVacuity(given, { plannedFaults: ["f1", "__proto__"] }),
       ...SESSION_GUARANTEES.map((name) => checkSession(given, name)),
     ];
-    const events = new Set([...given.operations, ...(given.dumps ?? [])].flatMap((op) => [op.invoked, op.completed]));
+    const events = new Set(
+      [...given.operations, ...(given.dumps ?? [])].flatMap((op) => [op.invoked, op.completed]),
+    );
     for (const { status, witness, because, details, checker } of verdicts) {
       tally[status]!++;
       expect(status === "invalid", `${checker}: ${because}`).toBe(witness.length > 0);

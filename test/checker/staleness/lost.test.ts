@@ -12,12 +12,16 @@ import { drawsOf, randomEvents } from "../linearizability/random.js";
 import { rounds } from "../../rounds.js";
 
 test("in a recorded run with last-write-wins, reads and replicas show the same lost write", () => {
-  // One key of `kvtest run --mode gossip --set versioning=none --set anti-entropy=200 --nemesis partition,kill --seed 3`.
+  // One key of `kvtest run --mode gossip --set versioning=none --set anti-entropy=200 --nemesis
+  // partition,kill --seed 3`.
   const read = readHistory(readFileSync(new URL("lost-write.jsonl", import.meta.url), "utf8"));
   if (!read.ok) throw new Error("the recorded run cannot be read");
   const lost = { key: "k1", value: 7, invoked: 13 };
   expect(registersOf(read.history).flatMap(findDisappearedWrites)).toMatchObject([lost]);
-  expect(checkConvergence(read.history, { timeoutMs: 0 }).details).toMatchObject({ lostCount: 1, lost: [lost] });
+  expect(checkConvergence(read.history, { timeoutMs: 0 }).details).toMatchObject({
+    lostCount: 1,
+    lost: [lost],
+  });
 });
 
 const disappeared = (picture: string): readonly unknown[] =>
@@ -45,7 +49,14 @@ test("disappeared writes are exactly those that the definition names, and a line
   const tally = { some: 0, linearizable: 0 };
   for (let round = 0; round < rounds(3000); round++) {
     const values = round % 2 === 0 ? "distinct" : 3;
-    const shape = { processes: 2, operations: 7, values, cas: round % 3 === 0, info: 0.05, fail: 0.05 } as const;
+    const shape = {
+      processes: 2,
+      operations: 7,
+      values,
+      cas: round % 3 === 0,
+      info: 0.05,
+      fail: 0.05,
+    } as const;
     const history = pairEvents(randomEvents(draw, { ...shape, wrong: round % 4 === 0 ? 0 : 0.6 }));
     const found = registersOf(history).flatMap(findDisappearedWrites);
     const expected = registersOf(history).flatMap(({ writes, written, reads, returned }) =>
@@ -56,7 +67,10 @@ test("disappeared writes are exactly those that the definition names, and a line
         const isOlder = (value: number): boolean =>
           writes.every((other, k) => written[k] !== value || endOf(other) < write.invoked) &&
           (value === INITIAL_ID || written.includes(value));
-        return write.type === "ok" && reads.some((read, k) => isAfterLastReturn(read) && isOlder(returned[k]!));
+        return (
+          write.type === "ok" &&
+          reads.some((read, k) => isAfterLastReturn(read) && isOlder(returned[k]!))
+        );
       }),
     );
     expect(found, `seed ${seed}, round ${round}`).toEqual(expected);

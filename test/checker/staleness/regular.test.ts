@@ -29,7 +29,9 @@ test("a read that overlaps a write may return any value from a safe register, bu
 test("a read of the initial value after a write is neither regular nor safe", () => {
   const verdict = checkWeakRegister(history([w(0, 1, 1), r(2, 3, null)]), "regular");
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3] });
-  expect(verdict.because).toBe("Client 1 read null (#2), although client 0's write (#0) had overwritten it.");
+  expect(verdict.because).toBe(
+    "Client 1 read null (#2), although client 0's write (#0) had overwritten it.",
+  );
 });
 
 test("a cas does not overlap itself", () => {
@@ -45,10 +47,13 @@ const byDefinition = (given: History, kind: "regular" | "safe"): boolean => {
   const writes = given.operations.filter((op) => op.f === "write");
   return given.operations.every((read) => {
     if (read.f !== "read") return true;
-    const overlaps = writes.some((write) => write.invoked < endOf(read) && endOf(write) > read.invoked);
+    const overlaps = writes.some(
+      (write) => write.invoked < endOf(read) && endOf(write) > read.invoked,
+    );
     if (kind === "safe" && overlaps) return true;
     const begun = writes.filter((write) => write.invoked < endOf(read));
-    const notOver = (end: number): boolean => !writes.some((w2) => w2.invoked > end && endOf(w2) < read.invoked);
+    const notOver = (end: number): boolean =>
+      !writes.some((w2) => w2.invoked > end && endOf(w2) < read.invoked);
     return (
       begun.some((write) => write.value === read.result && notOver(endOf(write))) ||
       (read.result === null && notOver(-1))

@@ -13,14 +13,28 @@ test("a read of the newest completed write is fresh", () => {
   const verdict = check(w(0, 1, 1), w(2, 3, 2), r(4, 5, 2));
   expect(verdict.status).toBe("valid");
   expect(verdict.witness).toEqual([]);
-  expect(verdict.details).toMatchObject({ reads: 1, stale: 0, share: 0, staleForMs: null, worst: [] });
+  expect(verdict.details).toMatchObject({
+    reads: 1,
+    stale: 0,
+    share: 0,
+    staleForMs: null,
+    worst: [],
+  });
 });
 
 test("a read of an overwritten value is stale from the moment the newer write completed", () => {
   const verdict = check(w(0, 1, 1), w(2, 3, 2), r(10, 11, 1, { node: "n2" }));
   expect(verdict.status).toBe("invalid");
   expect(verdict.details.worst).toEqual([
-    { invoked: 10, key: "x", time: 10e6, node: "n2", staleForMs: 7, versionsBehind: 1, overwrittenBy: 2 },
+    {
+      invoked: 10,
+      key: "x",
+      time: 10e6,
+      node: "n2",
+      staleForMs: 7,
+      versionsBehind: 1,
+      overwrittenBy: 2,
+    },
   ]);
   expect(verdict.witness).toEqual([0, 1, 2, 3, 10, 11]);
   expect(verdict.because).toBe(
@@ -41,7 +55,11 @@ test("two writes that overlap do not overwrite each other", () => {
 test("a read of the initial value is stale once any write completed", () => {
   const verdict = check(w(0, 1, 1), w(2, 3, 2), r(5, 6, null));
   expect(verdict.status).toBe("invalid");
-  expect(verdict.details.worst[0]).toMatchObject({ staleForMs: 4, versionsBehind: 2, overwrittenBy: 0 });
+  expect(verdict.details.worst[0]).toMatchObject({
+    staleForMs: 4,
+    versionsBehind: 2,
+    overwrittenBy: 0,
+  });
   expect(verdict.witness).toEqual([0, 1, 5, 6]);
 });
 
@@ -56,7 +74,10 @@ test("every overwriter counts as a version", () => {
 });
 
 test("a read that missed only what another read had returned is an inversion, and not stale", () => {
-  expect(check(w(0, 1, 1), w(2, null, 2), r(10, 11, 1)).details).toMatchObject({ stale: 0, inversions: 0 });
+  expect(check(w(0, 1, 1), w(2, null, 2), r(10, 11, 1)).details).toMatchObject({
+    stale: 0,
+    inversions: 0,
+  });
   for (const acknowledged of [null, 20]) {
     const seen = check(w(0, 1, 1), w(2, acknowledged, 2), r(4, 5, 2), r(10, 11, 1));
     expect(seen).toMatchObject({ status: "valid", details: { stale: 0, inversions: 1 } });
@@ -78,10 +99,14 @@ test("a failed write overwrites nothing", () => {
 });
 
 test("a successful cas is a read of the old value and a write of the new one", () => {
-  expect(check(w(0, 1, 1), cas(2, 3, 1, 2), r(4, 5, 1)).details.worst[0]).toMatchObject({ overwrittenBy: 2 });
+  expect(check(w(0, 1, 1), cas(2, 3, 1, 2), r(4, 5, 1)).details.worst[0]).toMatchObject({
+    overwrittenBy: 2,
+  });
   const lost = check(w(0, 1, 1), cas(2, 3, 1, 2), cas(4, 5, 1, 3));
   expect(lost.details.worst[0]).toMatchObject({ invoked: 4, overwrittenBy: 2 });
-  expect(lost.because).toMatch(/^Client 2 read "x" = 1 \(#4\) 1\.00 ms after client 1's cas to 2 \(#2\) had completed/);
+  expect(lost.because).toMatch(
+    /^Client 2 read "x" = 1 \(#4\) 1\.00 ms after client 1's cas to 2 \(#2\) had completed/,
+  );
   expect(check(w(0, 1, 1), cas(2, 3, 7, 2, { type: "fail" }), r(4, 5, 1)).status).toBe("valid");
 });
 
@@ -89,7 +114,11 @@ test("a value written twice is judged by its freshest possible writer", () => {
   expect(check(w(0, 1, 1), w(2, 3, 2), w(4, 5, 1), r(6, 7, 1)).status).toBe("valid");
   const late = check(w(0, 1, 1), w(2, 3, 1), w(4, 5, 2), r(8, 9, 1));
   expect(late.details).toMatchObject({ stale: 1, ambiguous: 0, severalWriters: 1 });
-  expect(late.details.worst[0]).toMatchObject({ staleForMs: 3, versionsBehind: 1, overwrittenBy: 4 });
+  expect(late.details.worst[0]).toMatchObject({
+    staleForMs: 3,
+    versionsBehind: 1,
+    overwrittenBy: 4,
+  });
 });
 
 test("a write of the same value that began after the read does not explain it", () => {
@@ -116,7 +145,9 @@ test("the freshest of several siblings counts", () => {
 test("a write to one key does not affect reads of another", () => {
   const other = { key: "y" };
   expect(check(w(0, 1, 1), w(2, 3, 2, other), r(4, 5, 1), r(6, 7, 2, other)).status).toBe("valid");
-  expect(check(w(0, 1, 1), w(2, 3, 2, other), r(6, 7, null, other)).details.worst[0]).toMatchObject({ key: "y" });
+  expect(check(w(0, 1, 1), w(2, 3, 2, other), r(6, 7, null, other)).details.worst[0]).toMatchObject(
+    { key: "y" },
+  );
 });
 
 test("a phantom value is not stale, and makes the verdict unknown", () => {
@@ -185,7 +216,9 @@ for (const [name, values, casShare] of [
       tally.stale++;
       if (details.versionsBehindMax > 1) tally.more++;
       expect(atomic, JSON.stringify(random.operations)).toBe(false);
-      expect(details.versionsBehindMax + 1, JSON.stringify(random.operations)).toBeLessThanOrEqual(smallestK(random));
+      expect(details.versionsBehindMax + 1, JSON.stringify(random.operations)).toBeLessThanOrEqual(
+        smallestK(random),
+      );
     }
     console.log(name, tally);
     expect(Math.min(tally.atomic, tally.not, tally.stale)).toBeGreaterThan(rounds(200));
@@ -218,13 +251,17 @@ test("with distinct values, every stale read matches the definition", () => {
   expect(stale).toBeGreaterThan(rounds(1000));
 });
 
-/** Compares every read with all pairs of writes. For distinct values without cas. Null stands for an inversion. */
+/**
+ * Compares every read with all pairs of writes. For distinct values without cas. Null stands for an
+ * inversion.
+ */
 const byDefinition = ({ operations }: History) => {
   const reads = operations.filter((op) => op.f === "read" && op.type === "ok");
   const writes = operations.filter((op) => op.f === "write" && op.type !== "fail");
   const readersOf = (write: Operation) =>
     reads.filter((read) => read.result === write.value && endOf(read) > write.invoked);
-  const effectiveFrom = (write: Operation) => Math.min(endOf(write), ...readersOf(write).map(endOf));
+  const effectiveFrom = (write: Operation) =>
+    Math.min(endOf(write), ...readersOf(write).map(endOf));
   return reads.flatMap((read): (StaleRead | null)[] => {
     const own = writes.find((write) => write.value === read.result);
     if (own !== undefined && own.invoked > endOf(read)) return [];
@@ -232,7 +269,9 @@ const byDefinition = ({ operations }: History) => {
     const over = writes.filter(
       (write) => write !== own && write.invoked > since && effectiveFrom(write) < read.invoked,
     );
-    const first = over.filter((write) => endOf(write) < read.invoked).sort((a, b) => endOf(a) - endOf(b))[0];
+    const first = over
+      .filter((write) => endOf(write) < read.invoked)
+      .sort((a, b) => endOf(a) - endOf(b))[0];
     if (first === undefined) return over.length === 0 ? [] : [null];
     return [
       {

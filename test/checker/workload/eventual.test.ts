@@ -29,10 +29,20 @@ test("echo: a reply with another value is invalid, a missing reply is not", () =
 });
 
 test("eventual-set: stale reads are valid, a node that never catches up is not", () => {
-  const behind = [...done(0, "add", 1, 1), ...done(1, "read", null, []), ...done(0, "read", null, [1])];
-  expect(checkEventualSet(historyOf([...behind, ...done(1, "read", null, [1])])).status).toBe("valid");
+  const behind = [
+    ...done(0, "add", 1, 1),
+    ...done(1, "read", null, []),
+    ...done(0, "read", null, [1]),
+  ];
+  expect(checkEventualSet(historyOf([...behind, ...done(1, "read", null, [1])])).status).toBe(
+    "valid",
+  );
   // Complete reads of other processes do not help.
-  const never = [...done(0, "add", 1, 1), ...done(1, "read", null, []), ...done(0, "read", null, [1])];
+  const never = [
+    ...done(0, "add", 1, 1),
+    ...done(1, "read", null, []),
+    ...done(0, "read", null, [1]),
+  ];
   expect(checkEventualSet(historyOf(never))).toMatchObject({
     status: "invalid",
     because: "client 1 never got 1 element (1)",
@@ -40,12 +50,14 @@ test("eventual-set: stale reads are valid, a node that never catches up is not",
 });
 
 test("eventual-set: phantom and duplicate elements are invalid", () => {
-  expect(checkEventualSet(historyOf([...done(0, "broadcast", 1, 1), ...done(0, "read", null, [1, 7])])).status).toBe(
-    "invalid",
-  );
-  expect(checkEventualSet(historyOf([...done(0, "broadcast", 1, 1), ...done(0, "read", null, [1, 1])])).status).toBe(
-    "invalid",
-  );
+  expect(
+    checkEventualSet(historyOf([...done(0, "broadcast", 1, 1), ...done(0, "read", null, [1, 7])]))
+      .status,
+  ).toBe("invalid");
+  expect(
+    checkEventualSet(historyOf([...done(0, "broadcast", 1, 1), ...done(0, "read", null, [1, 1])]))
+      .status,
+  ).toBe("invalid");
 });
 
 /** Additions, some with an unknown outcome, then two reads. The second is sometimes wrong. */
@@ -66,7 +78,11 @@ const counting = (seed: number): History => {
     ] as const;
   });
   const wrong = draws() < 0.5 ? Math.floor(draws() * 5) : 0;
-  return historyOf([...adds.flat(), ...done(10, "read", null, sum), ...done(11, "read", null, sum + wrong)]);
+  return historyOf([
+    ...adds.flat(),
+    ...done(10, "read", null, sum),
+    ...done(11, "read", null, sum + wrong),
+  ]);
 };
 
 /** Tries all subsets of the additions with an unknown outcome. */
@@ -78,7 +94,9 @@ const isPossible = ({ operations }: History): boolean => {
   const sums = Array.from({ length: 2 ** unsure.length }, (_, choice) =>
     unsure.reduce((sum, delta, i) => sum + ((choice >> i) & 1) * delta, sure),
   );
-  return operations.filter(({ f }) => f === "read").every(({ result }) => sums.includes(Number(result)));
+  return operations
+    .filter(({ f }) => f === "read")
+    .every(({ result }) => sums.includes(Number(result)));
 };
 
 test("eventual-counter: valid exactly if some subset of the unknown additions explains all final reads", () => {
@@ -95,10 +113,12 @@ test("eventual-counter: valid exactly if some subset of the unknown additions ex
 
 test("eventual-counter: earlier reads may be too low, but not above everything that was added", () => {
   const end = done(0, "read", null, 3);
-  expect(checkEventualCounter(historyOf([...done(0, "read", null, 0), ...done(0, "add", 3, 3), ...end])).status).toBe(
-    "valid",
-  );
-  expect(checkEventualCounter(historyOf([...done(0, "read", null, 3), ...done(0, "add", 3, 3), ...end])).status).toBe(
-    "invalid",
-  );
+  expect(
+    checkEventualCounter(historyOf([...done(0, "read", null, 0), ...done(0, "add", 3, 3), ...end]))
+      .status,
+  ).toBe("valid");
+  expect(
+    checkEventualCounter(historyOf([...done(0, "read", null, 3), ...done(0, "add", 3, 3), ...end]))
+      .status,
+  ).toBe("invalid");
 });

@@ -11,7 +11,10 @@ function judge(writes: readonly string[], answers: readonly (string | null)[], a
   const reads = answers.flatMap((answer, i) => {
     const common = `:process ${i + 1} :f :read :final? true :node "n${i + 1}"`;
     const type = answer === null ? "info" : "ok";
-    return [`{${common} :type :invoke :value ${argument}}`, `{${common} :type :${type} :value ${answer ?? argument}}`];
+    return [
+      `{${common} :type :invoke :value ${argument}}`,
+      `{${common} :type :${type} :value ${answer ?? argument}}`,
+    ];
   });
   return checkHistory([inTurn(...writes), ...reads].join("\n"), { claims: ["converges"] }).verdict;
 }
@@ -21,7 +24,9 @@ test("replicas whose final reads differ have not converged", () => {
   expect(status).toBe("invalid");
   expect(because).toContain("The final reads differ: n1 returned [1,2] and n2 returned [2].");
   expect(judge(["add 1", "add 2"], ["3", null, "2"]).status).toBe("invalid");
-  expect(judge(["write [:x 1]", "write [:x 2]"], ["[:x 1]", "[:x 2]"], "[:x nil]").status).toBe("invalid");
+  expect(judge(["write [:x 1]", "write [:x 2]"], ["[:x 1]", "[:x 2]"], "[:x nil]").status).toBe(
+    "invalid",
+  );
   expect(judge(["append 1", "append 2"], ["[1 2]", "[2 1]"]).status).toBe("invalid");
 });
 
@@ -34,10 +39,13 @@ test("replicas whose final reads agree have converged, whatever the order of a s
 test("convergence is unknown if a node or a key was not read at the end", () => {
   expect(judge(["add 1"], ["[1]", "[1]", null]).because).toContain("No final read succeeded at n3");
   expect(judge(["add 1"], ["[1]"]).status).toBe("unknown");
-  expect(judge(["write [:x 1]", "write [:y 2]"], ["[:x 1]", "[:x 1]"], "[:x nil]").because).toContain("of key y");
+  expect(
+    judge(["write [:x 1]", "write [:y 2]"], ["[:x 1]", "[:x 1]"], "[:x nil]").because,
+  ).toContain("of key y");
 });
 
-const timeOut = (operation: string): string => events(`9 invoke ${operation}`, `9 info ${operation}`);
+const timeOut = (operation: string): string =>
+  events(`9 invoke ${operation}`, `9 info ${operation}`);
 
 /** A final read at node n1 or n2, such as `get [:x nil] -> [:x 1]`. */
 const readAt = (node: number, read: string): string =>
@@ -59,10 +67,13 @@ test.each([
   ["add 5", "add 2", "0", "7", "invalid"],
   ["append 1", "append 2", "[1]", "[1 2]", "unknown"],
   ["append 1", "append 2", "nil", "[1 2]", "invalid"],
-])("after %s and a %s that timed out, final reads of %s and %s are %s", (write, late, first, second, status) => {
-  const reads = [readAt(1, `read nil -> ${first}`), readAt(2, `read nil -> ${second}`)];
-  expect(check(inTurn(write), timeOut(late), ...reads).verdict.status).toBe(status);
-});
+])(
+  "after %s and a %s that timed out, final reads of %s and %s are %s",
+  (write, late, first, second, status) => {
+    const reads = [readAt(1, `read nil -> ${first}`), readAt(2, `read nil -> ${second}`)];
+    expect(check(inTurn(write), timeOut(late), ...reads).verdict.status).toBe(status);
+  },
+);
 
 test("a write that timed out excuses a difference only until a read has shown that it took effect", () => {
   const writes = [inTurn("write 1"), timeOut("write 8")];

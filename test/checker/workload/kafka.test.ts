@@ -18,7 +18,13 @@ const historyOf = (rows: readonly Row[]): History =>
     ]),
   );
 
-const send = (process: number, message: Json, offset: number): Row => [process, "send", "a", message, offset];
+const send = (process: number, message: Json, offset: number): Row => [
+  process,
+  "send",
+  "a",
+  message,
+  offset,
+];
 const poll = (process: number, from: number, ...messages: readonly Json[]): Row => [
   process,
   "poll",
@@ -39,7 +45,13 @@ const kinds = (...rows: readonly Row[]): readonly string[] =>
 
 test("a log with gaps is valid if all readers see the same order", () => {
   const verdict = checkKafka(
-    historyOf([send(0, 1, 0), send(1, 2, 5), poll(2, 0, [0, 1]), poll(2, 1, [5, 2]), replay(3, [0, 1], [5, 2])]),
+    historyOf([
+      send(0, 1, 0),
+      send(1, 2, 5),
+      poll(2, 0, [0, 1]),
+      poll(2, 1, [5, 2]),
+      replay(3, [0, 1], [5, 2]),
+    ]),
   );
   expect([verdict.status, verdict.because]).toEqual([
     "valid",
@@ -51,8 +63,13 @@ test("each kind of error is detected", () => {
   expect(kinds(send(0, 1, 0), poll(1, 0, [0, 1], [1, 9]))).toEqual(["phantom"]);
   expect(kinds(send(0, 1, 0), send(1, 2, 0), poll(2, 0, [0, 1]))).toEqual(["inconsistent-offset"]);
   expect(kinds(send(0, 1, 0), poll(1, 0, [0, 1], [1, 1]))).toEqual(["duplicate"]);
-  expect(kinds(send(0, 1, 4), send(0, 2, 3), poll(1, 0, [3, 2], [4, 1]))).toEqual(["nonmonotonic-send"]);
-  expect(kinds(send(0, 1, 0), send(0, 2, 1), poll(1, 0, [1, 2], [0, 1]))).toEqual(["nonmonotonic-poll", "skip"]);
+  expect(kinds(send(0, 1, 4), send(0, 2, 3), poll(1, 0, [3, 2], [4, 1]))).toEqual([
+    "nonmonotonic-send",
+  ]);
+  expect(kinds(send(0, 1, 0), send(0, 2, 1), poll(1, 0, [1, 2], [0, 1]))).toEqual([
+    "nonmonotonic-poll",
+    "skip",
+  ]);
   expect(kinds(send(0, 1, 0), send(0, 2, 1), poll(1, 0, [1, 2]))).toEqual(["skip"]);
   expect(kinds(send(0, 1, 0), send(0, 2, 1), replay(1, [0, 1]))).toEqual(["lost"]);
 });
@@ -101,7 +118,10 @@ const random = (seed: number): History => {
   return historyOf([...rows, replay(3, ...log.map((message, i) => [i, message]))]);
 };
 
-/** Whether there is a log that is consistent with all sends, and of which every poll returns a contiguous part. */
+/**
+ * Whether there is a log that is consistent with all sends, and of which every poll returns a
+ * contiguous part.
+ */
 const isOneLog = ({ operations }: History): boolean => {
   const log = new Map<number, Json>();
   const put = (offset: number, message: Json): boolean => {
@@ -110,7 +130,9 @@ const isOneLog = ({ operations }: History): boolean => {
     return log.get(offset) === message;
   };
   type Part = { readonly from: number; readonly messages: readonly (readonly [number, Json])[] };
-  const parts = operations.flatMap(({ f, result }) => (f === "send" ? [] : [(result as { readonly a: Part }).a]));
+  const parts = operations.flatMap(({ f, result }) =>
+    f === "send" ? [] : [(result as { readonly a: Part }).a],
+  );
   const agreed = [
     ...operations.map(({ f, value, result }) => f !== "send" || put(Number(result), value)),
     ...parts.flatMap(({ messages }) => messages.map(([offset, message]) => put(offset, message))),
@@ -123,7 +145,9 @@ const isOneLog = ({ operations }: History): boolean => {
   });
   const whole = parts.every(({ from, messages }) => {
     const last = messages.at(-1)?.[0] ?? -1;
-    const there = [...log.keys()].filter((offset) => offset >= from && offset <= last).toSorted((a, b) => a - b);
+    const there = [...log.keys()]
+      .filter((offset) => offset >= from && offset <= last)
+      .toSorted((a, b) => a - b);
     return JSON.stringify(there) === JSON.stringify(messages.map(([offset]) => offset));
   });
   return agreed && rising && whole;

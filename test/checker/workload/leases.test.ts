@@ -25,7 +25,15 @@ const eventsOf = (calls: readonly Call[], key: string | null) =>
   calls
     .flatMap(({ f, from, to, type = "ok", value = null, result = null }, process) => [
       { time: Math.round(from * 1e6), process, type: "invoke", f, key, value },
-      { time: Math.round(to * 1e6), process, type, f, key, value: result, ...(type !== "ok" && { error: "mismatch" }) },
+      {
+        time: Math.round(to * 1e6),
+        process,
+        type,
+        f,
+        key,
+        value: result,
+        ...(type !== "ok" && { error: "mismatch" }),
+      },
     ])
     .sort((a, b) => a.time - b.time)
     .map((event, index) => ({ ...event, index }) as HistoryEvent);
@@ -38,11 +46,19 @@ function judgeLock(holders: readonly (readonly Call[])[], renewal?: "automatic")
   return checkLock(pairEvents(eventsOf(calls, "a")));
 }
 
-const call = (f: string, from: number, to = from + 0.001, type?: Call["type"]): Call => ({ f, from, to, type });
+const call = (f: string, from: number, to = from + 0.001, type?: Call["type"]): Call => ({
+  f,
+  from,
+  to,
+  type,
+});
 
 test("the signal of a loss may be a tenth of a lease late, but no later", () => {
   const judge = (untoldAt: number) =>
-    judgeLock([[call("acquire", 1), call("check-lock", untoldAt)], [call("acquire", 200)]], "automatic");
+    judgeLock(
+      [[call("acquire", 1), call("check-lock", untoldAt)], [call("acquire", 200)]],
+      "automatic",
+    );
   expect(judge(209).status).toBe("valid");
   expect(judge(215).because).toBe(
     "client 2 acquired the lock a while client 0 still held it: 15 ms later its library had not yet reported the lock as lost",
@@ -63,35 +79,54 @@ test("a lock that comes after its lease is no violation if its holder is notifie
 
 test("a renewal counts from its invocation, and only if it succeeds", () => {
   const judge = (type: Call["type"], secondAt: number) =>
-    judgeLock([[call("acquire", 1), call("renew", 60, 70), call("renew", 120, 130, type)], [call("acquire", secondAt)]])
-      .status;
+    judgeLock([
+      [call("acquire", 1), call("renew", 60, 70), call("renew", 120, 130, type)],
+      [call("acquire", secondAt)],
+    ]).status;
   expect([judge("ok", 205), judge("ok", 215)]).toEqual(["invalid", "valid"]);
   expect([judge("info", 125), judge("fail", 125)]).not.toContain("invalid");
 });
 
-/** For each grant or renewal: when it can have taken effect, and until when the holder then relies on it. */
+/**
+ * For each grant or renewal: when it can have taken effect, and until when the holder then relies
+ * on it.
+ */
 type Claim = { readonly from: number; readonly to: number; readonly until: number };
 
 function listClaims([grant, ...later]: readonly Call[], isAutomatic: boolean): readonly Claim[] {
-  const end = later.find(({ f, type = "ok" }) => type !== "ok" || f === "release" || f === "complete");
+  const end = later.find(
+    ({ f, type = "ok" }) => type !== "ok" || f === "release" || f === "complete",
+  );
   const kept = [grant!, ...later.filter(({ from }) => from < (end?.from ?? Infinity))];
-  if (!isAutomatic)
-    return kept.map(({ from, to }) => ({ from, to, until: Math.min(from + 90, end?.from ?? Infinity) }));
+  if (!isAutomatic) {
+    return kept.map(({ from, to }) => ({
+      from,
+      to,
+      until: Math.min(from + 90, end?.from ?? Infinity),
+    }));
+  }
   const until = kept.at(-1)!.from - 10;
   return [{ ...grant!, until: until > grant!.to ? until : grant!.from }];
 }
 
-/** Whether two are certain of the lock in the same millisecond, or one is so during the whole request of another. */
+/**
+ * Whether two are certain of the lock in the same millisecond, or one is so during the whole
+ * request of another.
+ */
 function haveConflict(holders: readonly (readonly Call[])[], isAutomatic = false): boolean {
   const claims = holders.map((own) => listClaims(own, isAutomatic));
-  const isCertain = (own: readonly Claim[], ms: number) => own.some(({ to, until }) => to <= ms && ms < until);
+  const isCertain = (own: readonly Claim[], ms: number) =>
+    own.some(({ to, until }) => to <= ms && ms < until);
   return claims.some((own) =>
     claims.some(
       (other) =>
         other !== own &&
         other.some(({ to, until }) => {
           const first = Math.min(until, to);
-          const moments = [...Array.from({ length: Math.ceil(to - first) }, (_, i) => first + i), to];
+          const moments = [
+            ...Array.from({ length: Math.ceil(to - first) }, (_, i) => first + i),
+            to,
+          ];
           // Its own claims may leave a gap of less than a millisecond.
           const gaps = own.map((claim) => claim.until).filter((ms) => first <= ms && ms <= to);
           return [...moments, ...gaps].every((ms) => isCertain(own, ms));
@@ -101,7 +136,11 @@ function haveConflict(holders: readonly (readonly Call[])[], isAutomatic = false
 }
 
 /** A grant, some steps and mostly an end, one after the other. */
-function drawHolder(random: () => number, startMs: number, [grant, step, end]: readonly string[]): readonly Call[] {
+function drawHolder(
+  random: () => number,
+  startMs: number,
+  [grant, step, end]: readonly string[],
+): readonly Call[] {
   let nowMs = startMs;
   const next = (f: string, type: Call["type"]): Call => {
     const from = nowMs + 0.01 + 120 * random() ** 2;
@@ -139,18 +178,28 @@ test.each([undefined, "automatic" as const])(
 const TAKE = { leaseMs: 100, redeliveryMs: 200 };
 const pollEmpty = (times: readonly number[]): readonly Call[] =>
   times.map((ms) => ({ ...call("take", ms), value: { owner: -ms, ...TAKE } }));
-const enqueue = (job: number, type?: Call["type"]): Call => ({ ...call("enqueue", job / 10, 0.5, type), value: job });
+const enqueue = (job: number, type?: Call["type"]): Call => ({
+  ...call("enqueue", job / 10, 0.5, type),
+  value: job,
+});
 const workOn = (job: number, owner: number, calls: readonly Call[]): readonly Call[] =>
   calls.map(
     (one): Call =>
-      one.f === "take" ? { ...one, value: { owner, ...TAKE }, result: job } : { ...one, value: { owner, job } },
+      one.f === "take"
+        ? { ...one, value: { owner, ...TAKE }, result: job }
+        : { ...one, value: { owner, job } },
   );
 
 test("a job is lost only if the queue was asked for a lease and the time of a redelivery", () => {
   const begin = [enqueue(1), enqueue(2), ...workOn(1, 0, [call("take", 1), call("complete", 2)])];
   const judge = (times: readonly number[]) => {
-    const events = eventsOf([...begin, ...workOn(2, 1, [call("take", 3)]), ...pollEmpty(times)], null);
-    const { status, because } = checkHistory(events.map((event) => JSON.stringify(event)).join("\n")).verdict;
+    const events = eventsOf(
+      [...begin, ...workOn(2, 1, [call("take", 3)]), ...pollEmpty(times)],
+      null,
+    );
+    const { status, because } = checkHistory(
+      events.map((event) => JSON.stringify(event)).join("\n"),
+    ).verdict;
     return `${status}: ${because}`;
   };
   expect(judge([10, 110, 210, 310])).toMatch(/^invalid: .*1 acknowledged job lost \(2\)/);
@@ -182,9 +231,13 @@ test("jobs are invalid exactly if one is lost, was never added, or has two worke
     ]);
     const isWrong = jobs.some(({ added, workers }) => {
       const mayBeDone = workers.flat().some(({ f, type }) => f === "complete" && type !== "fail");
-      return haveConflict(workers) || (added === "ok" && !mayBeDone) || (added === "fail" && mayBeDone);
+      return (
+        haveConflict(workers) || (added === "ok" && !mayBeDone) || (added === "fail" && mayBeDone)
+      );
     });
-    const { status } = checkJobs(pairEvents(eventsOf([...calls, ...pollEmpty([5000, 5100, 5200, 5300])], null)));
+    const { status } = checkJobs(
+      pairEvents(eventsOf([...calls, ...pollEmpty([5000, 5100, 5200, 5300])], null)),
+    );
     expect(status === "invalid", `seed ${seed + round}`).toBe(isWrong);
     counts.add(status);
   }

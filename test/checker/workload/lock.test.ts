@@ -9,7 +9,12 @@ import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
 
 /** Times in ms: when the lock was asked for, granted, and released. The lease is 100 ms. */
-type Holder = readonly [asked: number, granted: number, released: number | null, token: number | null];
+type Holder = readonly [
+  asked: number,
+  granted: number,
+  released: number | null,
+  token: number | null,
+];
 
 interface Options {
   readonly fencing?: boolean;
@@ -17,7 +22,10 @@ interface Options {
   readonly hasRefusal?: boolean;
 }
 
-function eventsOf(holders: readonly Holder[], { fencing = true, clockFault, hasRefusal = true }: Options = {}) {
+function eventsOf(
+  holders: readonly Holder[],
+  { fencing = true, clockFault, hasRefusal = true }: Options = {},
+) {
   const event = (ms: number, process: number, type: string, f: string, rest: object) =>
     ({ time: Math.round(ms * 1e6), process, type, f, key: "a", ...rest }) as HistoryEvent;
   const acquire = (ms: number, owner: number) =>
@@ -30,9 +38,16 @@ function eventsOf(holders: readonly Holder[], { fencing = true, clockFault, hasR
         event(released!, owner, type, "release", { value: { owner } }),
       ),
     ]),
-    ...(hasRefusal ? [acquire(1, 9), event(2, 9, "fail", "acquire", { value: null, error: "mismatch: held" })] : []),
+    ...(hasRefusal
+      ? [acquire(1, 9), event(2, 9, "fail", "acquire", { value: null, error: "mismatch: held" })]
+      : []),
     ...(clockFault ?? []).map((ms, i) =>
-      event(ms, 0, "info", "clock", { process: "nemesis", phase: i === 0 ? "begin" : "end", fault: "f1", value: null }),
+      event(ms, 0, "info", "clock", {
+        process: "nemesis",
+        phase: i === 0 ? "begin" : "end",
+        fault: "f1",
+        value: null,
+      }),
     ),
   ];
   return events.sort((a, b) => a.time - b.time).map((one, index) => ({ ...one, index }));
@@ -68,7 +83,9 @@ test("tokens must differ and follow the order of the holders, not that of the re
   expect(judge([0, 5, 10, 2], [20, 25, 30, 2])).toBe(
     "invalid: client 0 and client 1 both got the fencing token 2 for the lock a",
   );
-  expect(judge([0, 5, 10, null], [20, 25, 30, null])).toMatch(/^valid: .*no fencing tokens checked/);
+  expect(judge([0, 5, 10, null], [20, 25, 30, null])).toMatch(
+    /^valid: .*no fencing tokens checked/,
+  );
 });
 
 test("a clock fault may end a lease, but excuses no token", () => {
@@ -78,8 +95,12 @@ test("a clock fault may end a lease, but excuses no token", () => {
 });
 
 test("a history without competition is no pass", () => {
-  expect(judge([0, 5, 10, 1], [20, 25, 30, 2], { hasRefusal: false })).toMatch(/^unknown: no lock was refused/);
-  expect(checkLock(pairEvents(eventsOf([[0, 5, 10, 1]]))).because).toBe("no lock had a second holder");
+  expect(judge([0, 5, 10, 1], [20, 25, 30, 2], { hasRefusal: false })).toMatch(
+    /^unknown: no lock was refused/,
+  );
+  expect(checkLock(pairEvents(eventsOf([[0, 5, 10, 1]]))).because).toBe(
+    "no lock had a second holder",
+  );
 });
 
 test("the workload is detected in a file", () => {
@@ -88,10 +109,16 @@ test("the workload is detected in a file", () => {
     [20, 25, 30, 1],
   ]);
   const { verdict } = checkHistory(events.map((event) => JSON.stringify(event)).join("\n"));
-  expect(verdict).toMatchObject({ status: "invalid", because: expect.stringContaining("the greater token 2") });
+  expect(verdict).toMatchObject({
+    status: "invalid",
+    because: expect.stringContaining("the greater token 2"),
+  });
 });
 
-/** Plays every order of the holders through: each gets the lock as early as it can, and gives it up as early as it may. */
+/**
+ * Plays every order of the holders through: each gets the lock as early as it can, and gives it up
+ * as early as it may.
+ */
 const isPossible = (holders: readonly Holder[], fencing: boolean): boolean =>
   permutations(holders).some((order) => {
     let [freeAt, highest] = [0, -1];
@@ -116,7 +143,12 @@ test("a history is invalid exactly if the holders cannot follow each other", () 
       const asked = 70 * i + 100 * random();
       const granted = asked + 0.01 + 150 * random() ** 2;
       const token = random() < 0.9 ? 2 * i : Math.floor(8 * random());
-      return [asked, granted, random() < 0.2 ? null : granted + 0.01 + 150 * random() ** 3, hasTokens ? token : null];
+      return [
+        asked,
+        granted,
+        random() < 0.2 ? null : granted + 0.01 + 150 * random() ** 3,
+        hasTokens ? token : null,
+      ];
     });
     const { status } = checkLock(pairEvents(eventsOf(holders, { fencing })));
     expect(status, `seed ${seed + round}`).toBe(isPossible(holders, fencing) ? "valid" : "invalid");

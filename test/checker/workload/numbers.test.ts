@@ -39,9 +39,14 @@ const counting = (seed: number, signs: boolean, maxErrorRate: number): History =
   });
 };
 
-/** The lowest and highest sum that this read may return, for all choices of the additions that may count. */
+/**
+ * The lowest and highest sum that this read may return, for all choices of the additions that may
+ * count.
+ */
 const bounds = ({ operations }: History, read: Operation): readonly [number, number] => {
-  const adds = operations.filter(({ f, type, invoked }) => f === "add" && type !== "fail" && invoked < endOf(read));
+  const adds = operations.filter(
+    ({ f, type, invoked }) => f === "add" && type !== "fail" && invoked < endOf(read),
+  );
   const sums = adds.reduce<readonly number[]>(
     (some, op) => {
       const definite = endOf(op) < read.invoked;
@@ -76,14 +81,18 @@ for (const [name, check, signs] of [
       };
       const wentDown = (read: Operation): boolean =>
         reads.some(
-          (one) => isPossible(one) && endOf(one) < read.invoked && (one.result as number) > (read.result as number),
+          (one) =>
+            isPossible(one) &&
+            endOf(one) < read.invoked &&
+            (one.result as number) > (read.result as number),
         );
       const wrong = reads.filter((read) => !isPossible(read) || (!signs && wentDown(read)));
       answers.add(verdict.status);
       const reported = verdict.details.errors.map(({ invoked }) => invoked).join();
       const isFalseAlarm = verdict.status === "invalid" && isLinearizable(history, 0, step);
-      if (reported !== wrong.map(({ invoked }) => invoked).join() || isFalseAlarm)
+      if (reported !== wrong.map(({ invoked }) => invoked).join() || isFalseAlarm) {
         wrongVerdicts.push({ seed, verdict });
+      }
     }
     expect(wrongVerdicts).toEqual([]);
     expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(2000));
@@ -91,7 +100,9 @@ for (const [name, check, signs] of [
 }
 
 test("a lost addition is proven by the read and the additions before it", () => {
-  const verdict = checkCounter(historyOf([...row(0, "add", 2, 2), ...row(0, "add", 3, 3), ...row(1, "read", null, 3)]));
+  const verdict = checkCounter(
+    historyOf([...row(0, "add", 2, 2), ...row(0, "add", 3, 3), ...row(1, "read", null, 3)]),
+  );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3, 4, 5] });
   expect(verdict.details.worst).toEqual({ invoked: 4, completed: 5, low: 5, value: 3, high: 5 });
 });
@@ -100,17 +111,25 @@ test("a counter that only grows must not go down while an addition is open", () 
   const open = [0, "invoke", "add", 2] as const;
   const history = historyOf([open, ...row(1, "read", null, 2), ...row(2, "read", null, 0)]);
   expect(checkCounter(history)).toMatchObject({ status: "invalid", witness: [1, 2, 3, 4] });
-  expect(checkCounter(history).because).toContain("the counter went down after client 1 had read 2 (#1)");
+  expect(checkCounter(history).because).toContain(
+    "the counter went down after client 1 had read 2 (#1)",
+  );
 });
 
 test("bank: decimal amounts add up as on paper, and a missing cent is found", () => {
   const check = (b: number) =>
-    checkBank(historyOf(row(0, "read", null, { a: 0.1, b })), { accounts: ["a", "b"], total: 0.3, negative: false });
+    checkBank(historyOf(row(0, "read", null, { a: 0.1, b })), {
+      accounts: ["a", "b"],
+      total: 0.3,
+      negative: false,
+    });
   expect([check(0.2).status, check(0.19).status]).toEqual(["valid", "invalid"]);
 });
 
 test("negative amounts are rejected, an untouched counter reads as null, and a counter without reads is unknown", () => {
-  expect(checkCounter(historyOf([...row(0, "add", -1, -1)])).because).toContain("a counter only grows");
+  expect(checkCounter(historyOf([...row(0, "add", -1, -1)])).because).toContain(
+    "a counter only grows",
+  );
   expect(checkPnCounter(historyOf([...row(0, "read", null, null)])).status).toBe("valid");
   expect(checkPnCounter(historyOf([...row(0, "add", -1, -1)])).status).toBe("unknown");
 });
@@ -137,9 +156,14 @@ test("bank: a read is valid exactly if transfers can lead to it", () => {
     else names = draws() < 0.1 ? ["a", "b"] : accounts;
 
     const balances = Object.fromEntries(names.map((name, at) => [name, read[at]!]));
-    const { status } = checkBank(historyOf([...row(0, "read", null, balances)]), { ...options, negative });
+    const { status } = checkBank(historyOf([...row(0, "read", null, balances)]), {
+      ...options,
+      negative,
+    });
     const possible = spreads(negative ? -10 : 0).some(
-      (spread) => !names.includes("d") && spread.every((balance, at) => balance === (balances[accounts[at]!] ?? 0)),
+      (spread) =>
+        !names.includes("d") &&
+        spread.every((balance, at) => balance === (balances[accounts[at]!] ?? 0)),
     );
     answers.add(status);
     if (status !== (possible ? "valid" : "invalid")) wrong.push({ balances, negative, status });
@@ -204,7 +228,11 @@ test("unique-ids: invalid exactly if two clients got the same id", () => {
 
 test("unique-ids: the witness contains all operations that returned the duplicated id", () => {
   const verdict = checkUniqueIds(
-    historyOf([...row(0, "generate", null, 7), ...row(1, "generate", null, 8), ...row(2, "generate", null, 7)]),
+    historyOf([
+      ...row(0, "generate", null, 7),
+      ...row(1, "generate", null, 8),
+      ...row(2, "generate", null, 7),
+    ]),
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 4, 5] });
   expect(verdict.because).toBe("1 duplicated id: 7. Client 0 (#0) and client 2 (#4) both got 7");

@@ -11,11 +11,15 @@ import { chooseSeed, rounds } from "../../rounds.js";
 
 type Mop = readonly [f: string, key: Json, value: Json];
 const mopsOf = (value: Json): readonly Mop[] => value as readonly Mop[];
-const isRead = (op: Operation): boolean => op.type === "ok" && mopsOf(op.value).every(([f]) => f === "r");
+const isRead = (op: Operation): boolean =>
+  op.type === "ok" && mopsOf(op.value).every(([f]) => f === "r");
 const seenIn = (op: Operation): readonly Json[] =>
   mopsOf(op.result).flatMap(([, key, value]) => (value === null ? [] : [key]));
 
-/** Four keys, each written once, and reads of all. Some reads mix older states, and some return phantom values. */
+/**
+ * Four keys, each written once, and reads of all. Some reads mix older states, and some return
+ * phantom values.
+ */
 const random = (seed: number, maxErrorRate: number): History => {
   const draws = drawsOf(seed);
   const errorRate = draws() < 0.4 ? 0 : maxErrorRate;
@@ -30,7 +34,9 @@ const random = (seed: number, maxErrorRate: number): History => {
     fail: 0.05,
     request: () => {
       const [key] = left;
-      if (key === undefined || draws() < 0.5) return { f: "txn", value: keys.map((each) => ["r", each, null]) };
+      if (key === undefined || draws() < 0.5) {
+        return { f: "txn", value: keys.map((each) => ["r", each, null]) };
+      }
       left = left.slice(1);
       return { f: "txn", value: [["w", key, 1]] };
     },
@@ -73,7 +79,9 @@ test("long fork: invalid exactly if no order of the writes explains all reads", 
     const { status } = checkLongFork(history);
     const right =
       !reads.some((read) => phantomIn(history, read)) &&
-      permutations(writesOf(history)).some((order) => reads.every((read) => isPrefix(order, seenIn(read))));
+      permutations(writesOf(history)).some((order) =>
+        reads.every((read) => isPrefix(order, seenIn(read))),
+      );
     answers.add(status);
     expect([seed, status === "invalid"]).toEqual([seed, !right]);
   }
@@ -138,12 +146,19 @@ test("a long fork names both reads and both writes", () => {
 
 test("a causal reversal names the read and both writes, and is not a long fork", () => {
   const history = historyOf([...wrote(0, "x"), ...wrote(1, "y"), ...read(2, null, 1)]);
-  expect(checkCausalReverse(history).because).toContain('client 2 saw the write of "y" (#2) but not that of "x" (#0)');
+  expect(checkCausalReverse(history).because).toContain(
+    'client 2 saw the write of "y" (#2) but not that of "x" (#0)',
+  );
   expect(checkLongFork(history).status).toBe("valid");
 });
 
 test("reads that saw none or all of their keys prove nothing", () => {
-  const history = historyOf([...read(2, null, null), ...wrote(0, "x"), ...wrote(1, "y"), ...read(2, 1, 1)]);
+  const history = historyOf([
+    ...read(2, null, null),
+    ...wrote(0, "x"),
+    ...wrote(1, "y"),
+    ...read(2, 1, 1),
+  ]);
   expect(checkLongFork(history)).toMatchObject({
     status: "unknown",
     because: "none of 2 reads saw only a part of its keys",
@@ -158,7 +173,9 @@ test("a key written twice, or read and written in one transaction, is not suppor
       ["w", "x", 1],
       ["r", "y", null],
     ];
-    expect(check(historyOf([...ok(0, mixed, mixed)])).because).toContain("writes only or reads only");
+    expect(check(historyOf([...ok(0, mixed, mixed)])).because).toContain(
+      "writes only or reads only",
+    );
   }
 });
 
@@ -175,7 +192,7 @@ const growing = (seed: number, maxErrorRate: number, same: number): History => {
     fail: 0.05,
     request: () => {
       const key = draws() < 0.5 ? "x" : "y";
-      if (draws() < 0.4)
+      if (draws() < 0.4) {
         return {
           f: "txn",
           value: [
@@ -183,6 +200,7 @@ const growing = (seed: number, maxErrorRate: number, same: number): History => {
             ["r", key, null],
           ],
         };
+      }
       return {
         f: "txn",
         value:
@@ -268,7 +286,9 @@ test("monotonic: a cycle is described step by step, and negative amounts are rej
     'client 1 read "y" = nil (#4) before client 2 read 1 (#6)',
     'client 2 read "x" = nil (#6) before client 1 read 1 (#4)',
   ]);
-  expect(checkMonotonic(historyOf([...ok(0, [["add", "x", -1]], [["add", "x", -1]])])).status).toBe("unknown");
+  expect(checkMonotonic(historyOf([...ok(0, [["add", "x", -1]], [["add", "x", -1]])])).status).toBe(
+    "unknown",
+  );
   const torn = checkMonotonic(
     historyOf([
       ...adds("x", 1),

@@ -13,7 +13,10 @@ interface Shape {
   readonly bag: boolean;
 }
 
-/** Eight operations on a queue that sometimes loses, repeats or reorders elements, or wrongly seems empty. */
+/**
+ * Eight operations on a queue that sometimes loses, repeats or reorders elements, or wrongly seems
+ * empty.
+ */
 const random = (seed: number, { maxErrorRate, info, bag }: Shape): History => {
   const draws = drawsOf(seed);
   let items: Json[] = [];
@@ -102,7 +105,9 @@ test("two elements dequeued in the wrong order are proven by both enqueues and b
   expect(verdict.status).toBe("invalid");
   expect(verdict.details.counterexamples[0]!.pattern).toBe("overtaken in the queue");
   expect(verdict.witness).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
-  expect(verdict.because).toContain('returned "b", but "a", enqueued before it, was dequeued later');
+  expect(verdict.because).toContain(
+    'returned "b", but "a", enqueued before it, was dequeued later',
+  );
   expect(checkTotalQueue(history).status).toBe("valid");
 });
 
@@ -119,7 +124,12 @@ test("an empty result is an error only if the queue cannot have been empty", () 
 });
 
 test("an element missing from an empty queue is lost, unless a dequeue of unknown outcome may have removed it", () => {
-  const gone = [...row(0, "enqueue", 1), ...row(0, "enqueue", 2), ...row(1, "dequeue", 2), ...row(1, "dequeue", null)];
+  const gone = [
+    ...row(0, "enqueue", 1),
+    ...row(0, "enqueue", 2),
+    ...row(1, "dequeue", 2),
+    ...row(1, "dequeue", null),
+  ];
   expect(checkTotalQueue(historyOf(gone)).details).toMatchObject({ lostCount: 1, lost: [1] });
   expect(checkFifoQueue(historyOf(gone)).status).toBe("invalid");
   const indefinite = [
@@ -127,7 +137,10 @@ test("an element missing from an empty queue is lost, unless a dequeue of unknow
     [7, "info", "dequeue", null],
   ] as const;
   const taken = historyOf([...gone.slice(0, 4), ...indefinite, ...gone.slice(4)]);
-  expect(checkTotalQueue(taken)).toMatchObject({ status: "valid", details: { lostCount: 0, unaccounted: 1 } });
+  expect(checkTotalQueue(taken)).toMatchObject({
+    status: "valid",
+    details: { lostCount: 0, unaccounted: 1 },
+  });
   expect(checkFifoQueue(taken).status).toBe("valid");
   const still = historyOf(gone.slice(0, 6));
   expect(checkTotalQueue(still)).toMatchObject({ status: "valid", details: { remaining: 1 } });
@@ -135,15 +148,25 @@ test("an element missing from an empty queue is lost, unless a dequeue of unknow
 
 test("a drain counts as its dequeues and an empty queue; with unknown outcome the verdict is unknown", () => {
   const enqueued = [...row(0, "enqueue", 1), ...row(0, "enqueue", 2)];
-  expect(checkTotalQueue(historyOf([...enqueued, ...row(1, "drain", [2, 1])])).status).toBe("valid");
-  expect(checkTotalQueue(historyOf([...enqueued, ...row(1, "drain", [2])])).details.lost).toEqual([1]);
+  expect(checkTotalQueue(historyOf([...enqueued, ...row(1, "drain", [2, 1])])).status).toBe(
+    "valid",
+  );
+  expect(checkTotalQueue(historyOf([...enqueued, ...row(1, "drain", [2])])).details.lost).toEqual([
+    1,
+  ]);
   expect(
-    checkTotalQueue(historyOf([...enqueued, [1, "invoke", "drain", null], [1, "info", "drain", null]])).status,
+    checkTotalQueue(
+      historyOf([...enqueued, [1, "invoke", "drain", null], [1, "info", "drain", null]]),
+    ).status,
   ).toBe("unknown");
 });
 
 test("an element dequeued twice is a duplicate, unless at-least-once delivery is allowed", () => {
-  const twice = historyOf([...row(0, "enqueue", 1), ...row(1, "dequeue", 1), ...row(2, "dequeue", 1)]);
+  const twice = historyOf([
+    ...row(0, "enqueue", 1),
+    ...row(1, "dequeue", 1),
+    ...row(2, "dequeue", 1),
+  ]);
   expect(checkTotalQueue(twice).details).toMatchObject({ duplicatedCount: 1, duplicated: [1] });
   expect(checkTotalQueue(twice, { delivery: "exactly-once" }).status).toBe("invalid");
   expect(checkTotalQueue(twice).status).toBe("valid");
@@ -154,7 +177,11 @@ test("an element dequeued twice is a duplicate, unless at-least-once delivery is
 test("an element that was never enqueued, or whose enqueue failed, is unexpected", () => {
   const phantom = historyOf([...row(0, "enqueue", 1), ...row(1, "dequeue", 9)]);
   expect(checkTotalQueue(phantom).details.unexpected).toEqual([9]);
-  const failed = historyOf([[0, "invoke", "enqueue", 1], [0, "fail", "enqueue", 1], ...row(1, "dequeue", 1)]);
+  const failed = historyOf([
+    [0, "invoke", "enqueue", 1],
+    [0, "fail", "enqueue", 1],
+    ...row(1, "dequeue", 1),
+  ]);
   expect(checkTotalQueue(failed).status).toBe("invalid");
   expect(checkFifoQueue(failed).details.counterexamples[0]!.pattern).toBe("value never added");
 });

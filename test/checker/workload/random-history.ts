@@ -1,4 +1,7 @@
-/** Random histories of correct and faulty objects, and a reference checker that tries all linearizations. */
+/**
+ * Random histories of correct and faulty objects, and a reference checker that tries all
+ * linearizations.
+ */
 
 import { pairEvents } from "../../../checker/history/pair.js";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
@@ -22,7 +25,15 @@ export interface HistoryOptions {
 }
 
 /** Random overlapping operations. Those of unknown outcome may take effect much later, or never. */
-export function generateHistory({ draws, operations, processes, request, apply, info, fail }: HistoryOptions): History {
+export function generateHistory({
+  draws,
+  operations,
+  processes,
+  request,
+  apply,
+  info,
+  fail,
+}: HistoryOptions): History {
   type Open = Request & { readonly process: number; result: Json; done: boolean };
   const events: OpEvent[] = [];
   const free = Array.from({ length: processes }, (_, i) => i);
@@ -30,7 +41,15 @@ export function generateHistory({ draws, operations, processes, request, apply, 
   const indefinite: Open[] = [];
   const push = (op: Open, type: OpEvent["type"], value: Json): void => {
     const { process, f } = op;
-    events.push({ index: events.length, time: events.length * 1e6, process, type, f, key: null, value });
+    events.push({
+      index: events.length,
+      time: events.length * 1e6,
+      process,
+      type,
+      f,
+      key: null,
+      value,
+    });
   };
   const effect = (op: Open): void => {
     if (!op.done) op.result = apply(op);
@@ -77,8 +96,9 @@ export function generateHistory({ draws, operations, processes, request, apply, 
 const remove = <T>(list: T[], item: T): void => void list.splice(list.indexOf(item), 1);
 
 /**
- * Whether some order that respects real time is allowed by `step`, which returns the possible states after an operation, or
- * none if it cannot come next. Failed operations are ignored; those of unknown outcome may be left out.
+ * Whether some order that respects real time is allowed by `step`, which returns the possible
+ * states after an operation, or none if it cannot come next. Failed operations are ignored; those
+ * of unknown outcome may be left out.
  */
 export function isLinearizable<State>(
   history: History,
@@ -114,7 +134,15 @@ export function historyOf(
   rows: readonly (readonly [process: number, type: OpEvent["type"], f: string, value: Json])[],
 ): History {
   return pairEvents(
-    rows.map(([process, type, f, value], index) => ({ index, time: index * 1e6, process, type, f, key: null, value })),
+    rows.map(([process, type, f, value], index) => ({
+      index,
+      time: index * 1e6,
+      process,
+      type,
+      f,
+      key: null,
+      value,
+    })),
   );
 }
 

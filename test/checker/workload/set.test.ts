@@ -42,7 +42,9 @@ const addOf = (history: History, value: Json): Operation | undefined =>
 
 /** Whether the operations are linearizable if only this element is considered. */
 const isElementLinearizable = (history: History, value: Json): boolean => {
-  const operations = history.operations.filter((op) => isRead(op) || (op.f === "add" && op.value === value));
+  const operations = history.operations.filter(
+    (op) => isRead(op) || (op.f === "add" && op.value === value),
+  );
   return isLinearizable({ ...history, operations }, false, (there, op) => {
     if (op.f === "add") return [true];
     const times = listOf(op).filter((other) => other === value).length;
@@ -85,7 +87,9 @@ const outcomesByDefinition = (history: History): readonly (readonly [Json, strin
       const present = Math.max(-1, ...reads.filter(has).map(({ invoked }) => invoked));
       const absent = Math.max(
         -1,
-        ...reads.filter((read) => !has(read) && read.invoked > add.invoked).map(({ invoked }) => invoked),
+        ...reads
+          .filter((read) => !has(read) && read.invoked > add.invoked)
+          .map(({ invoked }) => invoked),
       );
       if (present > absent) return [add.value, known < absent ? "stale" : "stable"] as const;
       return [add.value, known < absent ? "lost" : "never-read"] as const;
@@ -124,7 +128,9 @@ test("set: the verdict on the final read matches the definitions, and a correct 
     if (final === undefined) continue;
     const seen = listOf(final);
     const adds = history.operations.filter(({ f, type }) => f === "add" && type !== "fail");
-    const lost = adds.filter((op) => endOf(op) < final.invoked && !seen.includes(op.value)).map(({ value }) => value);
+    const lost = adds
+      .filter((op) => endOf(op) < final.invoked && !seen.includes(op.value))
+      .map(({ value }) => value);
     const wrong = [...new Set(seen)].filter((value) => {
       const add = addOf(history, value);
       return add === undefined || add.type === "fail" || add.invoked > endOf(final);
@@ -153,11 +159,18 @@ const row = (process: number, f: string, value: Json) =>
 test("an element twice in one read is a duplicate for set and set-full", () => {
   const history = historyOf([...row(0, "add", 1), ...row(1, "read", [1, 1])]);
   expect(checkSet(history)).toMatchObject({ status: "invalid", details: { duplicated: [1] } });
-  expect(checkSetFull(history)).toMatchObject({ status: "invalid", details: { duplicated: [1], phantomCount: 0 } });
+  expect(checkSetFull(history)).toMatchObject({
+    status: "invalid",
+    details: { duplicated: [1], phantomCount: 0 },
+  });
 });
 
 test("an element that was never added is a phantom, even if only an earlier read contains it", () => {
-  const history = historyOf([...row(0, "add", 1), ...row(1, "read", [1, 9]), ...row(1, "read", [1])]);
+  const history = historyOf([
+    ...row(0, "add", 1),
+    ...row(1, "read", [1, 9]),
+    ...row(1, "read", [1]),
+  ]);
   expect(checkSetFull(history)).toMatchObject({ status: "invalid", details: { phantoms: [9] } });
   expect(checkSetFull(history).because).toContain("Client 1 read 9 (#2), which had not been added");
   expect(checkSet(history).status).toBe("valid");
@@ -179,7 +192,10 @@ test("an element that was read can be lost even if its addition was not acknowle
     ...row(1, "read", [1]),
     ...row(1, "read", []),
   ]);
-  expect(checkSetFull(history, { linearizable: false })).toMatchObject({ status: "invalid", details: { lost: [1] } });
+  expect(checkSetFull(history, { linearizable: false })).toMatchObject({
+    status: "invalid",
+    details: { lost: [1] },
+  });
 });
 
 test("without reads, without additions or with malformed reads the verdict is unknown", () => {

@@ -10,7 +10,14 @@ import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
 
 /** An operation from one time to another, by a client of its own. */
-type Row = readonly [from: number, to: number, type: OpEvent["type"], f: string, value: Json, result: Json];
+type Row = readonly [
+  from: number,
+  to: number,
+  type: OpEvent["type"],
+  f: string,
+  value: Json,
+  result: Json,
+];
 
 const eventsOf = (rows: readonly Row[]): readonly OpEvent[] =>
   rows
@@ -27,7 +34,14 @@ const eventsOf = (rows: readonly Row[]): readonly OpEvent[] =>
 const write = (from: number, to: number, value: number, type: OpEvent["type"] = "ok"): Row =>
   [from, to, type, "write", value, value] as const;
 const watch = (at: number, subscriber: number, stream: string, ...values: readonly number[]): Row =>
-  [at, at + 0.001, "ok", "watch", { subscriber }, { stream, changes: values.map((value) => ["k", value]) }] as const;
+  [
+    at,
+    at + 0.001,
+    "ok",
+    "watch",
+    { subscriber },
+    { stream, changes: values.map((value) => ["k", value]) },
+  ] as const;
 
 function judge(...rows: readonly Row[]): string {
   const { status, because } = checkWatch(pairEvents(eventsOf(rows)));
@@ -58,9 +72,17 @@ test("each violation names the subscriber and the writes", () => {
 });
 
 test("all subscribers must agree on a write with an unknown outcome", () => {
-  const start = [write(1, 2, 1), write(3, 4, 2, "info"), write(5, 6, 3), watch(0, 0, "new"), watch(0.5, 1, "new")];
+  const start = [
+    write(1, 2, 1),
+    write(3, 4, 2, "info"),
+    write(5, 6, 3),
+    watch(0, 0, "new"),
+    watch(0.5, 1, "new"),
+  ];
   expect(judge(...start, watch(7, 0, "open", 1, 3), watch(8, 1, "open", 1, 3))).toMatch(/^valid/);
-  expect(judge(...start, watch(7, 0, "open", 1, 3, 2), watch(8, 1, "open", 1, 3, 2))).toMatch(/^valid/);
+  expect(judge(...start, watch(7, 0, "open", 1, 3, 2), watch(8, 1, "open", 1, 3, 2))).toMatch(
+    /^valid/,
+  );
   expect(judge(...start, watch(7, 0, "open", 1, 2, 3), watch(8, 1, "open", 1, 3))).toBe(
     "invalid: subscriber 0 received k = 1 and next k = 2, but subscriber 1 received k = 1 and next k = 3",
   );
@@ -77,7 +99,9 @@ test("a subscriber that received nothing, or stopped receiving, is no pass", () 
 
 test("a new subscription after a compaction owes only later writes, and must receive one", () => {
   const renewed = [...START, watch(2.5, 0, "open", 1), watch(4.5, 0, "new")];
-  expect(judge(...renewed, watch(7, 0, "resumed", 3))).toMatch(/^valid: .*apart from 1 gap due to compaction$/);
+  expect(judge(...renewed, watch(7, 0, "resumed", 3))).toMatch(
+    /^valid: .*apart from 1 gap due to compaction$/,
+  );
   expect(judge(...renewed, watch(7, 0, "open", 3))).toMatch(/^unknown: no stream was resumed/);
   expect(judge(...START, watch(2.5, 0, "open", 1), watch(7, 0, "new"))).toMatch(/^unknown/);
 });
@@ -85,7 +109,9 @@ test("a new subscription after a compaction owes only later writes, and must rec
 test("streams that have only the last changes are no pass", () => {
   const writes = [1, 2, 3, 4, 5].map((value) => write(2 * value, 2 * value + 1, value));
   const end = [watch(9.5, 0, "new"), watch(12, 0, "resumed", 5)];
-  expect(judge(...writes, ...end)).toMatch(/^unknown: .*only 20.0.% of the changes: they subscribed late/);
+  expect(judge(...writes, ...end)).toMatch(
+    /^unknown: .*only 20.0.% of the changes: they subscribed late/,
+  );
   expect(judge(...writes, watch(0, 0, "new"), watch(3.5, 0, "open", 1), ...end)).toMatch(
     /^unknown: .*only 40.0.% of the changes: compaction left 1 gap/,
   );
@@ -97,7 +123,9 @@ test("a history with repeated values or another format is not judged", () => {
 });
 
 test("the workload is detected in a file", () => {
-  const text = eventsOf([...START, watch(7, 0, "open", 1, 3)]).map((event) => JSON.stringify(event));
+  const text = eventsOf([...START, watch(7, 0, "open", 1, 3)]).map((event) =>
+    JSON.stringify(event),
+  );
   expect(checkHistory(text.join("\n")).verdict).toMatchObject({
     status: "invalid",
     because: expect.stringContaining("never received k = 2"),
@@ -108,11 +136,14 @@ test("the workload is detected in a file", () => {
 function isPossible({ operations }: History): boolean {
   const writes = operations.filter(({ f, type }) => f === "write" && type !== "fail");
   const polls = operations.filter(({ f }) => f === "watch");
-  const valuesOf = ({ result }: Operation) => (result as { changes: [string, Json][] }).changes.map(([, one]) => one);
+  const valuesOf = ({ result }: Operation) =>
+    (result as { changes: [string, Json][] }).changes.map(([, one]) => one);
   const explains = (order: readonly Operation[]): boolean =>
     order.every((a, i) => order.slice(i + 1).every((b) => endOf(b) > a.invoked)) &&
     [0, 1, 2].every((subscriber) => {
-      const own = polls.filter(({ value }) => (value as { subscriber: number }).subscriber === subscriber);
+      const own = polls.filter(
+        ({ value }) => (value as { subscriber: number }).subscriber === subscriber,
+      );
       const received = own.flatMap((poll) => valuesOf(poll).map((value) => ({ value, poll })));
       return [...order.keys(), order.length].some(
         (start) =>
@@ -124,19 +155,29 @@ function isPossible({ operations }: History): boolean {
           ),
       );
     });
-  return Array.from({ length: 2 ** writes.length }, (_, bits) => writes.filter((_op, i) => (bits >> i) % 2 === 1))
+  return Array.from({ length: 2 ** writes.length }, (_, bits) =>
+    writes.filter((_op, i) => (bits >> i) % 2 === 1),
+  )
     .filter((chosen) => writes.every((op) => op.type === "info" || chosen.includes(op)))
     .some((chosen) => permutations(chosen).some(explains));
 }
 
-/** Five writes, of which three subscribers receive a part. `slips`: how likely each is to get something wrong. */
+/**
+ * Five writes, of which three subscribers receive a part. `slips`: how likely each is to get
+ * something wrong.
+ */
 function drawRows(random: () => number, slips: number): readonly Row[] {
   const pick = (count: number): number => Math.floor(random() * count);
   const writes = Array.from({ length: 5 }, (_, value) => {
     const type = (["ok", "ok", "ok", "ok", "info", "fail"] as const)[pick(6)]!;
     const [from, length] = [10 * random(), 6 * random()];
     const hasEffect = type === "ok" || (type === "info" && random() < 0.7) || random() < slips / 4;
-    return { row: write(from, from + length, value, type), at: from + length * random(), value, hasEffect };
+    return {
+      row: write(from, from + length, value, type),
+      at: from + length * random(),
+      value,
+      hasEffect,
+    };
   });
   const log = writes.filter(({ hasEffect }) => hasEffect).sort((a, b) => a.at - b.at);
   const polls = [0, 1, 2].flatMap((subscriber) => {
@@ -145,7 +186,11 @@ function drawRows(random: () => number, slips: number): readonly Row[] {
     if (random() < slips && stream.length > 0) {
       const [i, other] = [pick(stream.length), log[pick(log.length)]!];
       const without = stream.toSpliced(i, 1);
-      stream = [without, without.toSpliced(pick(stream.length), 0, stream[i]!), stream.with(i, other)][pick(3)]!;
+      stream = [
+        without,
+        without.toSpliced(pick(stream.length), 0, stream[i]!),
+        stream.with(i, other),
+      ][pick(3)]!;
     }
     const middle = since + 0.01 + 8 * random();
     const early = stream.filter(({ at }) => at < middle).length;

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** g-counter and pn-counter: each node counts its own increments and decrements. Merging takes the higher counts. */
+/**
+ * g-counter and pn-counter: each node counts its own increments and decrements. Merging takes the
+ * higher counts.
+ */
 import { hasBug, node, run, send } from "./node.mjs";
 
 const ups = {};
@@ -9,8 +12,9 @@ const sum = (counts) => Object.values(counts).reduce((total, count) => total + c
 
 const merge = (own, others) => {
   // The bug: counts are added, so every message counts the same additions again.
-  for (const [id, count] of Object.entries(others))
+  for (const [id, count] of Object.entries(others)) {
     own[id] = hasBug && id !== node.id ? (own[id] ?? 0) + count : Math.max(own[id] ?? 0, count);
+  }
 };
 
 const gossip = () => {

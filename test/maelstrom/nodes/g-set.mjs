@@ -5,7 +5,9 @@ import { hasBug, node, run, send } from "./node.mjs";
 let elements = new Set();
 
 const gossip = () => {
-  for (const dest of node.ids) if (dest !== node.id) send(dest, { type: "merge", elements: [...elements] });
+  for (const dest of node.ids) {
+    if (dest !== node.id) send(dest, { type: "merge", elements: [...elements] });
+  }
 };
 
 run(

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** Each log is one value in lin-kv, and messages are appended with cas. Committed offsets are stored the same way. */
+/**
+ * Each log is one value in lin-kv, and messages are appended with cas. Committed offsets are stored
+ * the same way.
+ */
 import { setTimeout } from "node:timers/promises";
 import { ask, hasBug, run } from "./node.mjs";
 
@@ -12,7 +15,9 @@ const load = async (key, absent) => {
   }
 };
 
-/** Replaces the value with `change(value)`, and retries if another node has changed it meanwhile. */
+/**
+ * Replaces the value with `change(value)`, and retries if another node has changed it meanwhile.
+ */
 async function update(key, absent, change) {
   const from = await load(key, absent);
   const to = change(from);
@@ -42,8 +47,9 @@ run({
     return { type: "poll_ok", msgs: Object.fromEntries(await Promise.all(logs)) };
   },
   async commit_offsets({ offsets }) {
-    for (const [key, offset] of Object.entries(offsets))
+    for (const [key, offset] of Object.entries(offsets)) {
       await update(`committed ${key}`, 0, (committed) => Math.max(committed, offset));
+    }
     return { type: "commit_offsets_ok" };
   },
   async list_committed_offsets({ keys }) {

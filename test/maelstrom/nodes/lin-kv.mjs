@@ -13,7 +13,9 @@ const forward = async (request) => {
 run({
   // The bug: reads return cached values, which other nodes may have overwritten.
   read: (request) =>
-    hasBug && cache.has(request.key) ? { type: "read_ok", value: cache.get(request.key) } : forward(request),
+    hasBug && cache.has(request.key)
+      ? { type: "read_ok", value: cache.get(request.key) }
+      : forward(request),
   write: forward,
   cas: forward,
 });

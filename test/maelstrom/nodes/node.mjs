@@ -1,4 +1,6 @@
-/** Shared code of the examples: receives messages, sends replies, and sends requests to other nodes. */
+/**
+ * Shared code of the examples: receives messages, sends replies, and sends requests to other nodes.
+ */
 
 import { createInterface } from "node:readline";
 
@@ -10,11 +12,16 @@ export const node = { id: "", ids: [] };
 const waiting = new Map();
 let lastId = 0;
 
-export const send = (dest, body) => process.stdout.write(`${JSON.stringify({ src: node.id, dest, body })}\n`);
+export const send = (dest, body) =>
+  process.stdout.write(`${JSON.stringify({ src: node.id, dest, body })}\n`);
 
-export const reply = (request, body) => send(request.src, { ...body, in_reply_to: request.body.msg_id });
+export const reply = (request, body) =>
+  send(request.src, { ...body, in_reply_to: request.body.msg_id });
 
-/** Resolves with the body of the reply. Rejects with the body of an error, and after a second without a reply. */
+/**
+ * Resolves with the body of the reply. Rejects with the body of an error, and after a second
+ * without a reply.
+ */
 export const ask = (dest, body) =>
   new Promise((resolve, reject) => {
     const id = ++lastId;
@@ -31,7 +38,10 @@ function settle(id, body) {
   else resolve(body);
 }
 
-/** `handlers` maps types of requests to functions that return the reply. `start` is called after init. */
+/**
+ * `handlers` maps types of requests to functions that return the reply. `start` is called after
+ * init.
+ */
 export function run(handlers, start = () => undefined) {
   createInterface({ input: process.stdin }).on("line", async (line) => {
     const message = JSON.parse(line);
@@ -43,11 +53,13 @@ export function run(handlers, start = () => undefined) {
       reply(message, { type: "init_ok" });
       start();
     } else {
-      const answer = await Promise.resolve(handlers[body.type](body, message.src)).catch((error) => ({
-        type: "error",
-        code: error.code ?? 13,
-        text: error.text ?? String(error),
-      }));
+      const answer = await Promise.resolve(handlers[body.type](body, message.src)).catch(
+        (error) => ({
+          type: "error",
+          code: error.code ?? 13,
+          text: error.text ?? String(error),
+        }),
+      );
       if (answer !== undefined) reply(message, answer);
     }
   });

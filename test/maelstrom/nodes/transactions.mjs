@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-/** txn-list-append and txn-rw-register: the whole database is one value in lin-kv, replaced by cas. */
+/**
+ * txn-list-append and txn-rw-register: the whole database is one value in lin-kv, replaced by cas.
+ */
 import { ask, hasBug, run } from "./node.mjs";
 
 const ROOT = "database";
@@ -30,7 +32,15 @@ async function transact({ txn }) {
   try {
     // The bug: a write without cas overwrites transactions that were committed since the read.
     if (hasBug) await ask("lin-kv", { type: "write", key: ROOT, value: after });
-    else await ask("lin-kv", { type: "cas", key: ROOT, from: database, to: after, create_if_not_exists: true });
+    else {
+      await ask("lin-kv", {
+        type: "cas",
+        key: ROOT,
+        from: database,
+        to: after,
+        create_if_not_exists: true,
+      });
+    }
     return { type: "txn_ok", txn: done };
   } catch (error) {
     if (error.code === 22) return transact({ txn });

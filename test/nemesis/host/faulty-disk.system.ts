@@ -27,7 +27,9 @@ function createNode() {
   const start = (): ChildProcess =>
     spawn("sh", { cwd: data, stdio: ["pipe", "pipe", openSync(join(data, "stderr"), "a")] });
   let shell = start();
-  const disk = createFaultyDisk(data, async () => [await readProcessId(shell.pid!)].filter((one) => one !== null));
+  const disk = createFaultyDisk(data, async () =>
+    [await readProcessId(shell.pid!)].filter((one) => one !== null),
+  );
   cleanUps.push(async () => {
     shell.kill("SIGKILL");
     await disk.setDisk(null);
@@ -50,19 +52,26 @@ function createNode() {
   return node;
 }
 
-test.runIf(canRun)("only writes to data files are held, and they happen when the fault ends", async () => {
-  const node = createNode();
-  await node.disk.setDisk(FOREVER);
-  await node.run("echo a >../elsewhere; echo b >&2; sync wal");
-  expect([node.read("../elsewhere"), node.read("stderr"), await node.disk.diskHits("slow")]).toEqual(["a\n", "b\n", 0]);
-  const written = node.run("echo c >>wal");
-  await node.awaitHits(1);
-  expect(node.read("wal")).toBe("");
-  await node.disk.setDisk(null);
-  await written;
-  await node.run("echo d >>wal");
-  expect([node.read("wal"), await node.disk.diskHits("slow")]).toEqual(["c\nd\n", 1]);
-});
+test.runIf(canRun)(
+  "only writes to data files are held, and they happen when the fault ends",
+  async () => {
+    const node = createNode();
+    await node.disk.setDisk(FOREVER);
+    await node.run("echo a >../elsewhere; echo b >&2; sync wal");
+    expect([
+      node.read("../elsewhere"),
+      node.read("stderr"),
+      await node.disk.diskHits("slow"),
+    ]).toEqual(["a\n", "b\n", 0]);
+    const written = node.run("echo c >>wal");
+    await node.awaitHits(1);
+    expect(node.read("wal")).toBe("");
+    await node.disk.setDisk(null);
+    await written;
+    await node.run("echo d >>wal");
+    expect([node.read("wal"), await node.disk.diskHits("slow")]).toEqual(["c\nd\n", 1]);
+  },
+);
 
 test.runIf(canRun)("syncs are held apart from writes, also in a child process", async () => {
   const node = createNode();
@@ -72,14 +81,18 @@ test.runIf(canRun)("syncs are held apart from writes, also in a child process", 
   await node.awaitHits(1);
 });
 
-const CALL_NUMBERS = process.arch === "x64" ? { msync: 26, io_submit: 209 } : { msync: 227, io_submit: 2 };
+const CALL_NUMBERS =
+  process.arch === "x64" ? { msync: 26, io_submit: 209 } : { msync: 227, io_submit: 2 };
 
-test.runIf(canRun).each(Object.entries(CALL_NUMBERS))("%s is held like a sync", async (_, number) => {
-  const node = createNode();
-  await node.disk.setDisk({ ...FOREVER, on: "fsync" });
-  node.send(`perl -e 'syscall(${number}, 1, 0, 0)'`);
-  await node.awaitHits(1);
-});
+test.runIf(canRun).each(Object.entries(CALL_NUMBERS))(
+  "%s is held like a sync",
+  async (_, number) => {
+    const node = createNode();
+    await node.disk.setDisk({ ...FOREVER, on: "fsync" });
+    node.send(`perl -e 'syscall(${number}, 1, 0, 0)'`);
+    await node.awaitHits(1);
+  },
+);
 
 test.runIf(canRun)("the first sync of a new file is held", async () => {
   const node = createNode();
@@ -88,29 +101,38 @@ test.runIf(canRun)("the first sync of a new file is held", async () => {
   await node.awaitHits(1);
 });
 
-test.runIf(canRun)("a new file is found although a write to another one is being held", async () => {
-  const node = createNode();
-  await node.disk.setDisk(FOREVER);
-  node.send("echo a >>wal &");
-  await node.awaitHits(1);
-  node.send("while sleep 0.02; do echo a >>snapshot; done");
-  await node.awaitHits(2);
-});
+test.runIf(canRun)(
+  "a new file is found although a write to another one is being held",
+  async () => {
+    const node = createNode();
+    await node.disk.setDisk(FOREVER);
+    node.send("echo a >>wal &");
+    await node.awaitHits(1);
+    node.send("while sleep 0.02; do echo a >>snapshot; done");
+    await node.awaitHits(2);
+  },
+);
 
-test.runIf(canRun)("a kill loses the write that is held, and the next process is slow too", async () => {
-  const node = createNode();
-  await node.disk.setDisk(FOREVER);
-  node.send("echo a >>wal");
-  await node.awaitHits(1);
-  await node.restart();
-  expect(node.read("wal")).toBe("");
-  node.send("while sleep 0.02; do echo b >>wal; done");
-  await node.awaitHits(2);
-});
+test.runIf(canRun)(
+  "a kill loses the write that is held, and the next process is slow too",
+  async () => {
+    const node = createNode();
+    await node.disk.setDisk(FOREVER);
+    node.send("echo a >>wal");
+    await node.awaitHits(1);
+    await node.restart();
+    expect(node.read("wal")).toBe("");
+    node.send("while sleep 0.02; do echo b >>wal; done");
+    await node.awaitHits(2);
+  },
+);
 
 test.runIf(canRun).each([
   ["in a new folder", "mkdir new; while sleep 0.02; do echo a >>new/file; done"],
-  ["that is renamed at once", "while sleep 0.02; do echo a >temporary; mv temporary ../renamed; done"],
+  [
+    "that is renamed at once",
+    "while sleep 0.02; do echo a >temporary; mv temporary ../renamed; done",
+  ],
 ])("a later file %s is found", async (_, command) => {
   const node = createNode();
   await node.disk.setDisk(FOREVER);
@@ -118,9 +140,13 @@ test.runIf(canRun).each([
   await expect.poll(() => node.disk.diskHits("slow")).toBeGreaterThan(0);
 });
 
-/** Each is a command that makes one kind of call on the file `wal`. It prints "ok", or the name of the error. */
+/**
+ * Each is a command that makes one kind of call on the file `wal`. It prints "ok", or the name of
+ * the error.
+ */
 const CALLS = ["syswrite($f, 1)", "sysread($f, $_, 1)", "$f->sync"].map(
-  (call) => `perl -MIO::Handle -e 'open($f, "+<wal"); print defined(${call}) ? "ok" : grep { $!{$_} } keys %!'`,
+  (call) =>
+    `perl -MIO::Handle -e 'open($f, "+<wal"); print defined(${call}) ? "ok" : grep { $!{$_} } keys %!'`,
 );
 
 test.runIf(canRun).each<[DiskFailure, string]>([
@@ -129,23 +155,31 @@ test.runIf(canRun).each<[DiskFailure, string]>([
   [{ kind: "errors", on: "write" }, "EIO ok ok"],
   [{ kind: "errors", on: "read" }, "ok EIO ok"],
   [{ kind: "errors", on: "fsync" }, "ok ok EIO"],
-])("with %j a write, a read and a sync give %s, and the failed call is counted", async (failure, results) => {
-  const node = createNode();
-  const tryCalls = async (): Promise<string> => {
-    await node.run(`echo ${CALLS.map((call) => `$(${call})`).join(" ")} >../results`);
-    return node.read("../results").trim();
-  };
-  await node.disk.setDisk(failure);
-  expect(await tryCalls()).toBe(results);
-  await node.disk.setDisk(null);
-  expect(await tryCalls()).toBe("ok ok ok");
-  expect([await node.disk.diskHits(failure.kind), await node.disk.diskHits("slow")]).toEqual([1, 0]);
-});
+])(
+  "with %j a write, a read and a sync give %s, and the failed call is counted",
+  async (failure, results) => {
+    const node = createNode();
+    const tryCalls = async (): Promise<string> => {
+      await node.run(`echo ${CALLS.map((call) => `$(${call})`).join(" ")} >../results`);
+      return node.read("../results").trim();
+    };
+    await node.disk.setDisk(failure);
+    expect(await tryCalls()).toBe(results);
+    await node.disk.setDisk(null);
+    expect(await tryCalls()).toBe("ok ok ok");
+    expect([await node.disk.diskHits(failure.kind), await node.disk.diskHits("slow")]).toEqual([
+      1, 0,
+    ]);
+  },
+);
 
-test.runIf(canRun)("with a probability of one third, every third write fails and has no effect", async () => {
-  const node = createNode();
-  await node.disk.setDisk({ kind: "errors", on: "write", probability: 0.33 });
-  await node.run(`perl -e 'open($f, ">>wal"); syswrite($f, $_) for 1..9'`);
-  await node.disk.setDisk(null);
-  expect([node.read("wal"), await node.disk.diskHits("errors")]).toEqual(["124578", 3]);
-});
+test.runIf(canRun)(
+  "with a probability of one third, every third write fails and has no effect",
+  async () => {
+    const node = createNode();
+    await node.disk.setDisk({ kind: "errors", on: "write", probability: 0.33 });
+    await node.run(`perl -e 'open($f, ">>wal"); syswrite($f, $_) for 1..9'`);
+    await node.disk.setDisk(null);
+    expect([node.read("wal"), await node.disk.diskHits("errors")]).toEqual(["124578", 3]);
+  },
+);

@@ -21,7 +21,11 @@ function damage(content: Buffer, how: Damage): readonly [string | null, Buffer] 
   const dir = mkdtempSync(join(tmpdir(), "kvtest-test-"));
   const file = join(dir, "log");
   writeFileSync(file, content);
-  const { description } = damageFiles(how, { files: () => [file], copies: join(dir, "copies"), draw: () => 0.99 });
+  const { description } = damageFiles(how, {
+    files: () => [file],
+    copies: join(dir, "copies"),
+    draw: () => 0.99,
+  });
   return [description === null ? null : description.slice(file.length + 2), readFileSync(file)];
 }
 
@@ -42,11 +46,15 @@ test("a flipped bit and a torn write hit the used part of a preallocated file", 
 });
 
 test("a file without data cannot be damaged", () => {
-  for (const how of [{ kind: "truncate", bytes: 7 }, { kind: "flip" }, { kind: "torn" }] as const)
+  for (const how of [{ kind: "truncate", bytes: 7 }, { kind: "flip" }, { kind: "torn" }] as const) {
     expect(damage(Buffer.alloc(100_000), how)[0]).toBe(null);
+  }
 });
 
-/** The file and the byte of 200 flips in a folder with an old file, a log of events and a file of 1 MB with two records. */
+/**
+ * The file and the byte of 200 flips in a folder with an old file, a log of events and a file of 1
+ * MB with two records.
+ */
 function flipMany(marker: string): readonly { readonly file: string; readonly at: number }[] {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-test-"));
   const data = Buffer.alloc(2 ** 20 + 1000, "x");
@@ -60,7 +68,13 @@ function flipMany(marker: string): readonly { readonly file: string; readonly at
     utimesSync(join(dir, "old"), 1, 1);
     const [pick, copies] = [createDraw(seed, 0, "test"), join(dir, "copies")];
     let draws = 0;
-    const options = { files: () => files, copies, marker, sinceMs: 5_000, draw: () => pick(String(draws++)) };
+    const options = {
+      files: () => files,
+      copies,
+      marker,
+      sinceMs: 5_000,
+      draw: () => pick(String(draws++)),
+    };
     const [, file = "", at] = /(\w+): flipped 1 bit at byte (\d+)/.exec(
       damageFiles({ kind: "flip" }, options).description!,
     )!;
@@ -91,9 +105,15 @@ test("files behind a link are not the node's own: they are neither listed nor wi
   writeFileSync(at("data/wal/log"), "own");
   for (const link of ["data/wal/conf", "linked-data"]) symlinkSync(at("project"), at(link));
   symlinkSync(at("project/settings"), at("data/settings"));
-  expect([listOwnFiles(at("data")), listOwnFiles(at("linked-data"))]).toEqual([[at("data/wal/log")], []]);
+  expect([listOwnFiles(at("data")), listOwnFiles(at("linked-data"))]).toEqual([
+    [at("data/wal/log")],
+    [],
+  ]);
   expect([wipeFolder(at("data")), wipeFolder(at("linked-data"))]).toEqual([3, 0]);
-  expect([readdirSync(at("data")), readFileSync(at("project/settings"), "utf8")]).toEqual([[], "precious"]);
+  expect([readdirSync(at("data")), readFileSync(at("project/settings"), "utf8")]).toEqual([
+    [],
+    "precious",
+  ]);
 });
 
 test("a file with a second name is not damaged, and nothing is restored through a link", async () => {
@@ -103,7 +123,10 @@ test("a file with a second name is not damaged, and nothing is restored through 
   writeFileSync(at("project/log"), "precious");
   linkSync(at("project/log"), at("data/linked"));
   const flip = () =>
-    damageFiles({ kind: "flip" }, { files: () => listOwnFiles(at("data")), copies: at("copies"), draw: () => 0 });
+    damageFiles(
+      { kind: "flip" },
+      { files: () => listOwnFiles(at("data")), copies: at("copies"), draw: () => 0 },
+    );
   expect(flip().description).toBe(null);
   writeFileSync(at("data/log"), "own");
   const { restore } = flip();

@@ -16,7 +16,9 @@ afterEach(async () => {
 });
 
 /** Starts a shell script as a node. It must print one line when it is ready. */
-async function startNode(script: string): Promise<{ readonly node: NodeProcesses; readonly line: string }> {
+async function startNode(
+  script: string,
+): Promise<{ readonly node: NodeProcesses; readonly line: string }> {
   const marker = `test-${process.pid}-${nodes.length}-${Date.now()}`;
   const child = spawn("sh", ["-c", script], {
     detached: true,
@@ -30,35 +32,44 @@ async function startNode(script: string): Promise<{ readonly node: NodeProcesses
   return { node, line };
 }
 
-test.runIf(existsSync("/proc"))("a daemon in its own session is paused and killed with its node", async () => {
-  const { node } = await startNode("setsid sh -c 'sleep 60 & echo ready; wait' & wait");
-  await waitUntil("sleep has been started", async () =>
-    isDeepStrictEqual((await node.list()).map(({ name }) => name).sort(), ["sh", "sh", "sleep"]),
-  );
-  const target = createProcessTarget("n1", () => node.list());
-  await target.pause();
-  await waitUntil("all are stopped", async () => (await target.state()) === "stopped");
-  await target.resume();
-  await waitUntil("they run", async () => (await target.state()) === "running");
-  await target.kill();
-  await waitUntil("all are gone", async () => (await target.state()) === "gone");
-});
+test.runIf(existsSync("/proc"))(
+  "a daemon in its own session is paused and killed with its node",
+  async () => {
+    const { node } = await startNode("setsid sh -c 'sleep 60 & echo ready; wait' & wait");
+    await waitUntil("sleep has been started", async () =>
+      isDeepStrictEqual((await node.list()).map(({ name }) => name).sort(), ["sh", "sh", "sleep"]),
+    );
+    const target = createProcessTarget("n1", () => node.list());
+    await target.pause();
+    await waitUntil("all are stopped", async () => (await target.state()) === "stopped");
+    await target.resume();
+    await waitUntil("they run", async () => (await target.state()) === "running");
+    await target.kill();
+    await waitUntil("all are gone", async () => (await target.state()) === "gone");
+  },
+);
 
-test.runIf(existsSync("/proc"))("a daemon whose parent has ended is recognised by its marker", async () => {
-  const { node } = await startNode("setsid sleep 60 >&- & echo started");
-  await waitUntil("only the daemon is left", async () => {
-    const names = (await node.list()).map(({ name }) => name);
-    return names.length === 1 && names[0] === "sleep";
-  });
-});
+test.runIf(existsSync("/proc"))(
+  "a daemon whose parent has ended is recognised by its marker",
+  async () => {
+    const { node } = await startNode("setsid sleep 60 >&- & echo started");
+    await waitUntil("only the daemon is left", async () => {
+      const names = (await node.list()).map(({ name }) => name);
+      return names.length === 1 && names[0] === "sleep";
+    });
+  },
+);
 
-test.runIf(existsSync("/proc"))("a member that has lost its parent and its marker stays a member", async () => {
-  const { node } = await startNode("env -i setsid sleep 60 & echo ready; wait");
-  const listNames = async () => (await node.list()).map(({ name }) => name).sort();
-  await expect.poll(listNames).toEqual(["sh", "sleep"]);
-  process.kill(node.identity.first.pid, "SIGKILL");
-  await expect.poll(listNames).toEqual(["sleep"]);
-});
+test.runIf(existsSync("/proc"))(
+  "a member that has lost its parent and its marker stays a member",
+  async () => {
+    const { node } = await startNode("env -i setsid sleep 60 & echo ready; wait");
+    const listNames = async () => (await node.list()).map(({ name }) => name).sort();
+    await expect.poll(listNames).toEqual(["sh", "sleep"]);
+    process.kill(node.identity.first.pid, "SIGKILL");
+    await expect.poll(listNames).toEqual(["sleep"]);
+  },
+);
 
 test("the processes of a node that was started later are no members", async () => {
   const { node } = await startNode("echo ready; exec sleep 60");

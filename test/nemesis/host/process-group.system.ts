@@ -51,7 +51,9 @@ test("a kill records the processes that it stops first, so that a crash in betwe
   const journal = await openUndoJournal(file);
   await createProcessGroupTarget("n1", child.pid, { journal }).kill();
   journal.close();
-  expect(readFileSync(file, "utf8")).toContain(`{"undo":"continue","processes":[{"pid":${child.pid},`);
+  expect(readFileSync(file, "utf8")).toContain(
+    `{"undo":"continue","processes":[{"pid":${child.pid},`,
+  );
   expect(readUndoJournal(file).open).toEqual([]);
 });
 
@@ -86,7 +88,9 @@ test("children that left the group, such as PostgreSQL's backends, are paused an
   const target = createProcessGroupTarget("n1", child.pid);
   await waitUntil("its child has left the group", () => {
     const [pid] = childrenOf(child.pid);
-    return pid !== undefined && readFileSync(`/proc/${pid}/stat`, "utf8").split(" ")[4] === String(pid);
+    return (
+      pid !== undefined && readFileSync(`/proc/${pid}/stat`, "utf8").split(" ")[4] === String(pid)
+    );
   });
   const [daemon] = childrenOf(child.pid);
   await target.pause();
@@ -124,8 +128,11 @@ test("killing or resuming a group that is gone succeeds, pausing it fails", asyn
 });
 
 test("process group ids that would affect other groups or kvtest itself are rejected", async () => {
-  for (const pgid of [0, 1, -1, 1.5, Number.NaN])
-    await expect(createProcessGroupTarget("n1", pgid).kill()).rejects.toThrow("invalid process group");
+  for (const pgid of [0, 1, -1, 1.5, Number.NaN]) {
+    await expect(createProcessGroupTarget("n1", pgid).kill()).rejects.toThrow(
+      "invalid process group",
+    );
+  }
   const ours = Number(readFileSync("/proc/self/stat", "utf8").split(" ")[4]);
   await expect(createProcessGroupTarget("n1", ours).pause()).rejects.toThrow("is kvtest's own");
 });

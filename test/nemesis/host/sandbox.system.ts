@@ -12,7 +12,13 @@ afterEach(() => {
 });
 
 function start(words: readonly string[], env = {}): StartedProgram {
-  const program = startProgram({ words, env, stdout: "pipe", stderr: "pipe", sandbox: { hostName: "n7" } });
+  const program = startProgram({
+    words,
+    env,
+    stdout: "pipe",
+    stderr: "pipe",
+    sandbox: { hostName: "n7" },
+  });
   started.push(program);
   return program;
 }
@@ -26,11 +32,18 @@ test.runIf(HAS_NAMESPACES).each([
   expect(await start(["sh", "-c", script]).exited).toEqual(status);
 });
 
-test.runIf(HAS_NAMESPACES)("a program has its host name, its variables and the number that kvtest knows", async () => {
-  const script = 'console.log(require("os").hostname(), process.env["cluster.name"], process.env.PATH, process.pid)';
-  const { child } = start([process.execPath, "-e", script], { "cluster.name": "a b", PATH: "/nowhere" });
-  expect(await text(child.stdout!)).toBe(`n7 a b /nowhere ${child.pid}\n`);
-});
+test.runIf(HAS_NAMESPACES)(
+  "a program has its host name, its variables and the number that kvtest knows",
+  async () => {
+    const script =
+      'console.log(require("os").hostname(), process.env["cluster.name"], process.env.PATH, process.pid)';
+    const { child } = start([process.execPath, "-e", script], {
+      "cluster.name": "a b",
+      PATH: "/nowhere",
+    });
+    expect(await text(child.stdout!)).toBe(`n7 a b /nowhere ${child.pid}\n`);
+  },
+);
 
 test.runIf(HAS_NAMESPACES)(
   "a daemon without parent, group and environment is paused, and ends with its sandbox",
@@ -43,7 +56,9 @@ test.runIf(HAS_NAMESPACES)(
       once(program.child.stdout!, "data"),
       program.exited,
     ]);
-    await expect.poll(async () => (await members!.list()).map(({ name }) => name)).toEqual(["sleep"]);
+    await expect
+      .poll(async () => (await members!.list()).map(({ name }) => name))
+      .toEqual(["sleep"]);
     const [daemon] = await members!.list();
     const target = createProcessTarget("n7", () => members!.list());
     await target.pause();

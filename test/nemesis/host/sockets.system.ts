@@ -16,7 +16,10 @@ test.each(hasLsof ? [listSockets, listSocketsWithLsof] : [listSockets])(
     const { port } = server.address() as AddressInfo;
     const client = connect(port, "127.0.0.1");
     await Promise.all([once(server, "connection"), once(client, "connect")]);
-    const [served, dialling] = [port, client.localPort].map((one) => ({ host: "127.0.0.1", port: one }));
+    const [served, dialling] = [port, client.localPort].map((one) => ({
+      host: "127.0.0.1",
+      port: one,
+    }));
     try {
       expect(await list([[], [process.pid]])).toMatchObject([
         [],
@@ -25,7 +28,11 @@ test.each(hasLsof ? [listSockets, listSocketsWithLsof] : [listSockets])(
             { protocol: "TCP", local: { host: "*", port }, remote: null },
             { protocol: "TCP", local: served, remote: dialling },
             { protocol: "TCP", local: dialling, remote: served },
-            { protocol: "UDP", local: { host: "127.0.0.1", port: udp.address().port }, remote: null },
+            {
+              protocol: "UDP",
+              local: { host: "127.0.0.1", port: udp.address().port },
+              remote: null,
+            },
           ].map((socket) => expect.objectContaining(socket) as unknown),
         ),
       ]);

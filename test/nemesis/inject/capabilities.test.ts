@@ -1,5 +1,9 @@
 import { expect, test } from "vitest";
-import { describeSupport, listSupportedFaults, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
+import {
+  describeSupport,
+  listSupportedFaults,
+  explainUnsupported,
+} from "../../../nemesis/inject/capabilities.js";
 import { FAULT_KINDS, type Fault } from "../../../nemesis/fault.js";
 import type { System, Target } from "../../../nemesis/system.js";
 
@@ -8,19 +12,35 @@ const target = (name: string, capabilities: readonly (keyof Target)[]): Target =
   name,
   ...Object.fromEntries(capabilities.map((capability) => [capability, never])),
 });
-const why = (system: System, fault: Fault): string | null => explainUnsupported(describeSupport(system), { fault });
+const why = (system: System, fault: Fault): string | null =>
+  explainUnsupported(describeSupport(system), { fault });
 
 test("a kind is supported if every node can apply and undo it", () => {
   const pausable = ["pause", "resume", "state"] as const;
-  expect(listSupportedFaults({ targets: [target("a", pausable), target("b", pausable)] })).toEqual(["pause"]);
+  expect(listSupportedFaults({ targets: [target("a", pausable), target("b", pausable)] })).toEqual([
+    "pause",
+  ]);
   expect(listSupportedFaults({ targets: [target("a", ["kill", "pause"])] })).toEqual([]);
-  expect(listSupportedFaults({ targets: [target("a", ["kill", "start"]), target("b", pausable)] })).toEqual([]);
-  expect(listSupportedFaults({ targets: [], network: { cut: never, heal: never, counters: never } })).toContain(
-    "partition",
-  );
+  expect(
+    listSupportedFaults({ targets: [target("a", ["kill", "start"]), target("b", pausable)] }),
+  ).toEqual([]);
+  expect(
+    listSupportedFaults({ targets: [], network: { cut: never, heal: never, counters: never } }),
+  ).toContain("partition");
   const everything = {
     targets: [
-      target("a", ["kill", "start", "pause", "resume", "starve", "setClock", "setDisk", "damage", "wipe", "terminate"]),
+      target("a", [
+        "kill",
+        "start",
+        "pause",
+        "resume",
+        "starve",
+        "setClock",
+        "setDisk",
+        "damage",
+        "wipe",
+        "terminate",
+      ]),
     ],
     network: {
       cut: never,
@@ -48,7 +68,9 @@ test("the missing capability is reported", () => {
   const grudge = { a: ["b"] };
   expect(why(system, { f: "kill", who: ["a"] })).toBeNull();
   expect(why(system, { f: "kill", who: "leader" })).toBe("the system does not report its leader");
-  expect(why(system, { f: "kill", who: ["a"], signal: "SIGTERM" })).toBe("no way to terminate a node with SIGTERM");
+  expect(why(system, { f: "kill", who: ["a"], signal: "SIGTERM" })).toBe(
+    "no way to terminate a node with SIGTERM",
+  );
   expect(why(system, { f: "pause", who: ["a"] })).toBe("no way to pause a node");
   expect(why(system, { f: "clock", who: ["a"], skew: { kind: "rate", rate: 2 } })).toBe(
     "no way to set the clock of a node",
@@ -61,7 +83,9 @@ test("the missing capability is reported", () => {
   expect(why(system, { f: "partition", shape: "leader", grudge: "isolate-leader" })).toBe(
     "the system does not report its leader",
   );
-  expect(why(system, { f: "bandwidth", links: [], bytesPerSecond: 1 })).toBe("the network does not support this fault");
+  expect(why(system, { f: "bandwidth", links: [], bytesPerSecond: 1 })).toBe(
+    "the network does not support this fault",
+  );
   expect(why(system, { f: "promote", who: ["a"] })).toBe("the system cannot change its leader");
   expect(why({ targets: [] }, { f: "bandwidth", links: [], bytesPerSecond: 1 })).toBe(
     "the system has no network to inject faults into",
@@ -91,9 +115,13 @@ test("an unsupported option is reported with the supported ones", () => {
   } as const;
   const whole = target("b", ["kill", "start", "setDisk", "damage"]);
   const slow: Fault = { f: "disk", who: ["a"], failure: { kind: "slow", on: "fsync", delayMs: 5 } };
-  expect(why({ targets: [whole, part] }, { f: "disk", who: ["a"], failure: { kind: "full" } })).toBeNull();
+  expect(
+    why({ targets: [whole, part] }, { f: "disk", who: ["a"], failure: { kind: "full" } }),
+  ).toBeNull();
   expect(why({ targets: [whole] }, slow)).toBeNull();
-  expect(why({ targets: [whole, part] }, slow)).toBe("unsupported disk failure: slow (supported: full)");
+  expect(why({ targets: [whole, part] }, slow)).toBe(
+    "unsupported disk failure: slow (supported: full)",
+  );
   const damage = (kind: "torn" | "lose-unsynced") =>
     why({ targets: [part] }, { f: "damage", who: ["a"], damage: { kind } });
   expect(damage("torn")).toBeNull();

@@ -36,7 +36,12 @@ test("the latest value is in effect, and the previous one again when it is relea
 
 test("concurrent requests result in the last one", async () => {
   const { fault, applied } = createRecorded();
-  await Promise.all([fault.acquire(a, "x"), fault.release(a), fault.acquire(b, "y"), fault.release(b)]);
+  await Promise.all([
+    fault.acquire(a, "x"),
+    fault.release(a),
+    fault.acquire(b, "y"),
+    fault.release(b),
+  ]);
   expect(fault.isInactive).toBe(true);
   expect(applied).toEqual([]);
 });

@@ -1,6 +1,12 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { CUT_MODES, type CutMode } from "../../../nemesis/system.js";
-import { closeAll, readCounters, type RelayFixture, openRelayFixture, sleep } from "./relay-fixture.js";
+import {
+  closeAll,
+  readCounters,
+  type RelayFixture,
+  openRelayFixture,
+  sleep,
+} from "./relay-fixture.js";
 import { type Peer, waitUntil, TRANSPORTS } from "./peers.js";
 
 afterEach(closeAll);
@@ -58,8 +64,9 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
       const late = tryDial();
       await relay.close();
       const far = server.peers[0]!;
-      for (const peer of [near, late, far])
+      for (const peer of [near, late, far]) {
         await waitUntil(`nothing is open after ${mode}`, () => peer.hasEnded || peer.isClosed);
+      }
     }
   });
 });

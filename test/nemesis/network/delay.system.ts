@@ -22,7 +22,11 @@ async function ping(near: Peer): Promise<number> {
 }
 
 /** Alternates round trips over a link and over one without faults. Sorted, ms. */
-async function pings(near: Peer, beside: Peer, count: number): Promise<{ tookMs: number[]; besideMs: number[] }> {
+async function pings(
+  near: Peer,
+  beside: Peer,
+  count: number,
+): Promise<{ tookMs: number[]; besideMs: number[] }> {
   const tookMs: number[] = [];
   const besideMs: number[] = [];
   for (let i = 0; i < count; i++) {
@@ -34,7 +38,8 @@ async function pings(near: Peer, beside: Peer, count: number): Promise<{ tookMs:
 }
 
 describe.each(TRANSPORTS)("over $over", (transport) => {
-  const openFixture = (options: RelayFixtureOptions = {}) => openRelayFixture({ ...options, transport });
+  const openFixture = (options: RelayFixtureOptions = {}) =>
+    openRelayFixture({ ...options, transport });
 
   test("a delay is never shorter than requested, and within 20 % of it at p50", async () => {
     const { relay, dialNode } = await openFixture({ echo: true });
@@ -80,7 +85,10 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     const far = await server.peer(0);
     await relay.delay("n1", "n2", { latencyMs: 60_000, jitterMs: 0 });
     near.send("slow");
-    await waitForCounters(relay, { delayedBytes: 4 }, () => ({ near: near.error, peers: server.peers.length }));
+    await waitForCounters(relay, { delayedBytes: 4 }, () => ({
+      near: near.error,
+      peers: server.peers.length,
+    }));
     expect(far.received.length).toBe(0);
     await relay.delay("n1", "n2", null);
     await far.waitFor("slow");

@@ -8,12 +8,20 @@ import { dial, HOST, type Peer, type Server, startServer, waitUntil } from "./pe
 afterEach(closeAll);
 
 /** Connects n1 to n2. */
-async function connectNodes(
-  framing?: Framing,
-): Promise<{ relay: Relay; server: Server; near: Peer; far: Peer; counters: () => Promise<LinkCounters> }> {
+async function connectNodes(framing?: Framing): Promise<{
+  relay: Relay;
+  server: Server;
+  near: Peer;
+  far: Peer;
+  counters: () => Promise<LinkCounters>;
+}> {
   const server = await startServer({ echo: false });
   resources.push(server);
-  const relay = await openRelay({ host: HOST, nodes: ["n1", "n2"], ...(framing === undefined ? {} : { framing }) });
+  const relay = await openRelay({
+    host: HOST,
+    nodes: ["n1", "n2"],
+    ...(framing === undefined ? {} : { framing }),
+  });
   resources.push(relay);
   await relay.setUpstream("n2", server);
   const near = await dial(relay.address("n1", "n2"));
@@ -25,7 +33,8 @@ async function connectNodes(
 
 const sleep = (ms = 150): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 const LINES = { by: "lines" } as const;
-const numbers = (count: number, from = 0): string[] => Array.from({ length: count }, (_, i) => `${from + i}`);
+const numbers = (count: number, from = 0): string[] =>
+  Array.from({ length: count }, (_, i) => `${from + i}`);
 const lines = (list: readonly string[]): string => list.map((line) => `${line}\n`).join("");
 const readLines = (peer: Peer): string[] => peer.received.toString().split("\n").slice(0, -1);
 
@@ -97,7 +106,9 @@ test("messages are duplicated, and swapped with the next one", async () => {
   const heard = readLines(far).slice(4);
   expect(heard).not.toEqual(sent);
   expect(heard.toSorted((a, b) => Number(a) - Number(b))).toEqual(sent);
-  for (const [i, line] of heard.entries()) expect(Math.abs(Number(line) - i)).toBeLessThanOrEqual(1_000);
+  for (const [i, line] of heard.entries()) {
+    expect(Math.abs(Number(line) - i)).toBeLessThanOrEqual(1_000);
+  }
   const swapped = (await counters()).reorderedMessages ?? 0;
   expect(swapped).toBeGreaterThan(150);
   expect((await counters()).duplicatedMessages).toBe(2);

@@ -63,7 +63,10 @@ test.each(TRANSPORTS)(
       const far = accepted[0]!;
       const [atFar, atNear] = [readSlowly(far), readSlowly(near)];
       await Promise.all([writeChunks(near, there), writeChunks(far, back)]);
-      await waitUntil("all bytes have arrived", () => atFar.bytes() === BYTES && atNear.bytes() === BYTES);
+      await waitUntil(
+        "all bytes have arrived",
+        () => atFar.bytes() === BYTES && atNear.bytes() === BYTES,
+      );
       expect([atFar.digest(), atNear.digest()]).toEqual([digestOf(there), digestOf(back)]);
       expect(Math.min(atFar.pauses(), atNear.pauses())).toBeGreaterThan(3);
       near.destroy();

@@ -11,12 +11,13 @@ const COUNT = 50_000;
 function samples(distribution: Distribution, latencyMs: number, jitterMs: number): number[] {
   let index = 0;
   const next = (): number => draw(seed, index++, distribution);
-  return Array.from({ length: COUNT }, () => sampleDelayMs({ latencyMs, jitterMs, distribution }, next)).sort(
-    (a, b) => a - b,
-  );
+  return Array.from({ length: COUNT }, () =>
+    sampleDelayMs({ latencyMs, jitterMs, distribution }, next),
+  ).sort((a, b) => a - b);
 }
 
-const mean = (list: readonly number[]): number => list.reduce((sum, one) => sum + one, 0) / list.length;
+const mean = (list: readonly number[]): number =>
+  list.reduce((sum, one) => sum + one, 0) / list.length;
 const deviation = (list: readonly number[]): number => {
   const middle = mean(list);
   return Math.sqrt(mean(list.map((one) => (one - middle) ** 2)));
@@ -68,13 +69,16 @@ test("exponential and pareto start at the latency, and add a tail whose mean is 
 });
 
 test("the distributions differ by more than the bound of the distance test", () => {
-  for (const distribution of DISTRIBUTIONS.filter((name) => name !== "uniform"))
+  for (const distribution of DISTRIBUTIONS.filter((name) => name !== "uniform")) {
     expect(
       distance(samples(distribution, 100, 40), (ms) => (ms - 60) / 80),
       distribution,
     ).toBeGreaterThan(10 * BOUND);
+  }
 });
 
 test("with a jitter of 0 every distribution gives the latency", () => {
-  for (const distribution of DISTRIBUTIONS) expect(new Set(samples(distribution, 25, 0))).toEqual(new Set([25]));
+  for (const distribution of DISTRIBUTIONS) {
+    expect(new Set(samples(distribution, 25, 0))).toEqual(new Set([25]));
+  }
 });

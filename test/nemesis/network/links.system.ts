@@ -26,7 +26,8 @@ test("links in a worker cut, hold, heal, delay and count like the relay itself",
   await links.cut(CLIENTS, "n2");
   near.send("2");
   const held = async (): Promise<number> =>
-    (await links.counters()).find(({ from, to }) => from === CLIENTS && to === "n2")?.heldBytes ?? -1;
+    (await links.counters()).find(({ from, to }) => from === CLIENTS && to === "n2")?.heldBytes ??
+    -1;
   await waitUntil("the byte is held", async () => (await held()) === 1);
   expect(near.received.toString()).toBe("1");
   await links.heal(CLIENTS, "n2");

@@ -1,13 +1,22 @@
 import { afterEach, expect, test } from "vitest";
 import { openLinks } from "../../../nemesis/network/links.js";
 import { openRelay, type Relay } from "../../../nemesis/network/relay.js";
-import { type LinkMessage, MessageRecorder, MessageLog } from "../../../nemesis/network/message-log.js";
+import {
+  type LinkMessage,
+  MessageRecorder,
+  MessageLog,
+} from "../../../nemesis/network/message-log.js";
 import { closeAll, resources } from "./relay-fixture.js";
 import { dial, HOST, type Peer, startServer, waitUntil } from "./peers.js";
 
 afterEach(closeAll);
 
-const FRAMED = { host: HOST, nodes: ["n1", "n2"], framing: { by: "lines" }, messageLog: {} } as const;
+const FRAMED = {
+  host: HOST,
+  nodes: ["n1", "n2"],
+  framing: { by: "lines" },
+  messageLog: {},
+} as const;
 
 /** Connects n1 to n2. */
 async function connectNodes(): Promise<{ relay: Relay; near: Peer; far: Peer }> {
@@ -21,7 +30,8 @@ async function connectNodes(): Promise<{ relay: Relay; near: Peer; far: Peer }> 
   return { relay, near, far: await server.peer(0) };
 }
 
-const textsOf = (messages: readonly LinkMessage[]): readonly string[] => messages.map(({ text }) => text);
+const textsOf = (messages: readonly LinkMessage[]): readonly string[] =>
+  messages.map(({ text }) => text);
 const now = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 test("messages of both directions are logged line by line, even if their bytes arrive in pieces", async () => {
@@ -65,7 +75,10 @@ test("a message held by a cut arrives after the heal", async () => {
   expect(held?.arrivedMs).toBeGreaterThanOrEqual(healed);
   near.send("after\n");
   await far.waitFor("before\nheld\nafter\n");
-  expect((await relay.messages()).at(-1)).toMatchObject({ text: "after", arrivedMs: expect.any(Number) as number });
+  expect((await relay.messages()).at(-1)).toMatchObject({
+    text: "after",
+    arrivedMs: expect.any(Number) as number,
+  });
 });
 
 test("a lost message never arrives, a duplicated one is logged once, and swapped ones keep their own times", async () => {

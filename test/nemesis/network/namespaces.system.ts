@@ -8,7 +8,11 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Fault } from "../../../nemesis/fault.js";
 import { describeSupport, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
 import { createInjector } from "../../../nemesis/inject/injector.js";
-import { type Namespaces, openNamespaces, explainNoNamespaces } from "../../../nemesis/network/namespaces.js";
+import {
+  type Namespaces,
+  openNamespaces,
+  explainNoNamespaces,
+} from "../../../nemesis/network/namespaces.js";
 import { CLIENTS, type InjectionResult, type LinkCounters } from "../../../nemesis/system.js";
 import { waitUntil } from "./peers.js";
 
@@ -19,7 +23,9 @@ const can = unavailable === null || process.env["CI"] === "true";
 
 const PORT = 7000;
 const nodes = ["n1", "n2", "n3"];
-/** An echo server. Pings every address read from standard input and prints the round trip time, ms. */
+/**
+ * An echo server. Pings every address read from standard input and prints the round trip time, ms.
+ */
 const PROGRAM = `
   const net = require("node:net");
   const [host] = process.argv.slice(1);
@@ -54,7 +60,10 @@ async function ping(from: string, to: string): Promise<number> {
   };
   child.stdout.on("data", collect);
   child.stdin.write(`${network.hostOf(to)}\n`);
-  await waitUntil(`${to} replies to ${from}`, () => output.includes(`${network.hostOf(to)} `) && output.endsWith("\n"));
+  await waitUntil(
+    `${to} replies to ${from}`,
+    () => output.includes(`${network.hostOf(to)} `) && output.endsWith("\n"),
+  );
   child.stdout.off("data", collect);
   const line = output.split("\n").find((one) => one.startsWith(`${network.hostOf(to)} `))!;
   return Number(line.split(" ")[1]);
@@ -88,13 +97,18 @@ const left = (pid = process.pid): readonly string[] =>
   Object.keys(networkInterfaces()).filter((name) => new RegExp(`^kvt${pid}\\D`).test(name));
 
 async function inject(fault: Fault): Promise<Extract<InjectionResult, { kind: "done" }>> {
-  const injector = createInjector({ targets: nodes.map((name) => ({ name })), network: network.faults });
+  const injector = createInjector({
+    targets: nodes.map((name) => ({ name })),
+    network: network.faults,
+  });
   const done = await injector.inject(fault);
   if (done.kind !== "done") throw new Error(`${done.kind}: ${done.why}`);
   return done;
 }
 
-async function undoAndExpectEffective(done: Extract<InjectionResult, { kind: "done" }>): Promise<string> {
+async function undoAndExpectEffective(
+  done: Extract<InjectionResult, { kind: "done" }>,
+): Promise<string> {
   await done.undo();
   const { effective, evidence } = await done.evidence();
   expect(effective, evidence).toBe(true);
@@ -102,7 +116,9 @@ async function undoAndExpectEffective(done: Extract<InjectionResult, { kind: "do
 }
 
 test.runIf(can)("nodes and clients reach each other, each node under one address", async () => {
-  for (const from of nodes) for (const to of nodes) if (from !== to) expect(await ping(from, to)).toBeLessThan(5_000);
+  for (const from of nodes) {
+    for (const to of nodes) if (from !== to) expect(await ping(from, to)).toBeLessThan(5_000);
+  }
   for (const node of nodes) (await dial(node)).destroy();
   expect((await countersOf("n1", "n2")).passedBytes).toBeGreaterThan(100);
   expect((await countersOf(CLIENTS, "n3")).passedBytes).toBeGreaterThan(100);
@@ -132,7 +148,12 @@ test.runIf(can)("a one-way cut drops packets in one direction only, and heals", 
 
 test.runIf(can)("a cut by reset closes open connections", async () => {
   const socket = await dial("n1");
-  const reset = await inject({ f: "partition", shape: "clients", grudge: { n1: [CLIENTS] }, mode: "reset" });
+  const reset = await inject({
+    f: "partition",
+    shape: "clients",
+    grudge: { n1: [CLIENTS] },
+    mode: "reset",
+  });
   const closed = new Promise((resolve) => socket.once("close", resolve));
   socket.write("x");
   await closed;
@@ -146,7 +167,11 @@ test.runIf(can)("a bandwidth limit is within 20 % of the requested rate", async 
   socket.on("data", (bytes) => {
     receivedBytes += bytes.length;
   });
-  const done = await inject({ f: "bandwidth", links: [{ from: CLIENTS, to: "n2" }], bytesPerSecond: 40_000 });
+  const done = await inject({
+    f: "bandwidth",
+    links: [{ from: CLIENTS, to: "n2" }],
+    bytesPerSecond: 40_000,
+  });
   const startMs = performance.now();
   socket.write(Buffer.alloc(80_000));
   await waitUntil("all bytes are echoed", () => receivedBytes === 80_000);
@@ -159,12 +184,17 @@ test.runIf(can)("a bandwidth limit is within 20 % of the requested rate", async 
 
 test.runIf(can)("loss drops about as many packets as requested, and counts them", async () => {
   const socket = await dial("n3");
-  const done = await inject({ f: "packet", links: [{ from: "n3", to: CLIENTS }], effects: { loss: 0.3 } });
+  const done = await inject({
+    f: "packet",
+    links: [{ from: "n3", to: CLIENTS }],
+    effects: { loss: 0.3 },
+  });
   const before = await countersOf("n3", CLIENTS);
   socket.on("data", () => undefined);
   const countLost = async (): Promise<number> =>
     ((await countersOf("n3", CLIENTS)).lostMessages ?? 0) - (before.lostMessages ?? 0);
-  // After each loss TCP waits longer, and joins the writes meanwhile. So no fixed time gives a certain number of packets.
+  // After each loss TCP waits longer, and joins the writes meanwhile. So no fixed time gives a
+  // certain number of packets.
   while ((await countLost()) <= 3) {
     socket.write("x");
     await sleep(25);
@@ -176,11 +206,18 @@ test.runIf(can)("loss drops about as many packets as requested, and counts them"
 test.runIf(can)(
   "a delay is correct at p50 if the kernel has netem, and reported as unsupported otherwise",
   async () => {
-    const fault: Fault = { f: "delay", links: [{ from: "n1", to: "n2" }], latencyMs: 100, jitterMs: 0 };
+    const fault: Fault = {
+      f: "delay",
+      links: [{ from: "n1", to: "n2" }],
+      latencyMs: 100,
+      jitterMs: 0,
+    };
     const system = { targets: nodes.map((name) => ({ name })), network: network.faults };
     if (network.faults.delay === undefined) {
       console.log("skipped: this kernel has no netem");
-      expect(explainUnsupported(describeSupport(system), { fault })).toBe("the network does not support this fault");
+      expect(explainUnsupported(describeSupport(system), { fault })).toBe(
+        "the network does not support this fault",
+      );
       return;
     }
     await ping("n1", "n2");
@@ -206,7 +243,11 @@ test.runIf(can)("what TCP repairs is unsupported: duplicated and reordered packe
 });
 
 test.runIf(can)("a fault on links without traffic is not effective", async () => {
-  const done = await inject({ f: "bandwidth", links: [{ from: "n1", to: "n3" }], bytesPerSecond: 1e9 });
+  const done = await inject({
+    f: "bandwidth",
+    links: [{ from: "n1", to: "n3" }],
+    bytesPerSecond: 1e9,
+  });
   await done.undo();
   expect(await done.evidence()).toMatchObject({ effective: false });
 });
@@ -221,12 +262,16 @@ test.runIf(can)("after SIGKILL, the namespaces end with their devices", async ()
   await waitUntil("the devices are gone", () => left(owner.pid).length === 0);
 });
 
-test.runIf(can && process.getuid?.() === 0)("another user of this machine cannot connect to a node", () => {
-  const code = `require("node:net").connect(${PORT}, "${network.hostOf("n1")}", () => process.exit(0))`;
-  const tryAs = (uid: number) => spawnSync(process.execPath, ["-e", code], { uid, cwd: "/", encoding: "utf8" });
-  expect(tryAs(0).status).toBe(0);
-  expect(tryAs(65_534).stderr).toContain("ECONNREFUSED");
-});
+test.runIf(can && process.getuid?.() === 0)(
+  "another user of this machine cannot connect to a node",
+  () => {
+    const code = `require("node:net").connect(${PORT}, "${network.hostOf("n1")}", () => process.exit(0))`;
+    const tryAs = (uid: number) =>
+      spawnSync(process.execPath, ["-e", code], { uid, cwd: "/", encoding: "utf8" });
+    expect(tryAs(0).status).toBe(0);
+    expect(tryAs(65_534).stderr).toContain("ECONNREFUSED");
+  },
+);
 
 test.runIf(can)("closing leaves no namespaces or links", async () => {
   const some = await openNamespaces({ nodes: ["x", "y"] });
@@ -241,10 +286,22 @@ test.runIf(can)("namespaces work without root in a user namespace, if permitted"
   const code = `const { explainNoNamespaces } = await import(${JSON.stringify(entryPoint)}); console.log(await explainNoNamespaces());`;
   const inside = `exec "$0" --input-type=module -e '${code}'`;
   const nobody = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
-  const args = ["--user", "--map-root-user", "--net", "--mount", "sh", "-c", inside, process.execPath];
+  const args = [
+    "--user",
+    "--map-root-user",
+    "--net",
+    "--mount",
+    "sh",
+    "-c",
+    inside,
+    process.execPath,
+  ];
   const { status, stdout, stderr } = spawnSync("unshare", args, { encoding: "utf8", ...nobody });
   // A kernel or container may forbid it; then root is required.
-  if (status !== 0 && /unshare failed|Operation not permitted|EACCES|Permission denied/.test(stderr)) {
+  if (
+    status !== 0 &&
+    /unshare failed|Operation not permitted|EACCES|Permission denied/.test(stderr)
+  ) {
     console.log(`skipped: no user namespaces: ${stderr.trim().split("\n")[0]}`);
     return;
   }

@@ -43,7 +43,11 @@ test.runIf(process.platform === "linux")(
     await usual.peer(0);
     const own = await dial(here);
     await here.peer(0);
-    expect([here.host === usual.host, here.peers.length, usual.peers.length]).toEqual([false, 1, 1]);
+    expect([here.host === usual.host, here.peers.length, usual.peers.length]).toEqual([
+      false,
+      1,
+      1,
+    ]);
     for (const peer of [near, own]) peer.socket.destroy();
     await Promise.all([usual.close(), here.close()]);
   },

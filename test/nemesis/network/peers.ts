@@ -1,4 +1,7 @@
-/** Both ends of a link in these tests: a server that keeps what it receives, and a client that can wait for bytes. */
+/**
+ * Both ends of a link in these tests: a server that keeps what it receives, and a client that can
+ * wait for bytes.
+ */
 
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
@@ -8,8 +11,8 @@ import type { Address } from "../../../nemesis/index.js";
 import type { Relay } from "../../../nemesis/network/relay.js";
 
 /**
- * Listening address of these tests. On Linux every process uses its own loopback address, so that a late connection
- * from another test process cannot arrive at a reused port.
+ * Listening address of these tests. On Linux every process uses its own loopback address, so that a
+ * late connection from another test process cannot arrive at a reused port.
  */
 export const HOST = process.platform === "linux" ? loopbackOf(process.pid) : "127.0.0.1";
 
@@ -22,7 +25,12 @@ function loopbackOf(pid: number): string {
 export interface Transport {
   readonly over: "TCP" | "Unix sockets";
   readonly unixSockets: boolean;
-  readonly dial: (relay: Relay, from: string, to: string, options: { readonly allowHalfOpen: boolean }) => Duplex;
+  readonly dial: (
+    relay: Relay,
+    from: string,
+    to: string,
+    options: { readonly allowHalfOpen: boolean },
+  ) => Duplex;
   /** Whether this end noticed the reset. */
   readonly wasReset: (peer: Peer) => boolean;
 }
@@ -52,10 +60,15 @@ export const TRANSPORTS: readonly Transport[] = [
     : []),
 ];
 
-/** Additional checks after the timeout, because a suspended process first has to handle pending events. */
+/**
+ * Additional checks after the timeout, because a suspended process first has to handle pending
+ * events.
+ */
 const FINAL_CHECKS = 10;
 
-/** Polls until the state meets the condition. After a timeout, throws an error with the last state. */
+/**
+ * Polls until the state meets the condition. After a timeout, throws an error with the last state.
+ */
 export async function waitUntil<T>(
   condition: string,
   read: () => T | Promise<T>,
@@ -68,10 +81,11 @@ export async function waitUntil<T>(
     const state = await read();
     if (isMet(state)) return;
     if (performance.now() - startMs > timeoutMs) late += 1;
-    if (late > FINAL_CHECKS)
+    if (late > FINAL_CHECKS) {
       throw new Error(
         `not within ${timeoutMs} ms and ${checks} checks: ${condition}; last state: ${JSON.stringify(state)}`,
       );
+    }
     await new Promise((resolve) => setTimeout(resolve, 2));
   }
 }

@@ -3,7 +3,15 @@
 import { once } from "node:events";
 import type { LinkCounters } from "../../../nemesis/system.js";
 import { openRelay, type Relay } from "../../../nemesis/network/relay.js";
-import { HOST, Peer, type Server, startServer, waitUntil, type Transport, TRANSPORTS } from "./peers.js";
+import {
+  HOST,
+  Peer,
+  type Server,
+  startServer,
+  waitUntil,
+  type Transport,
+  TRANSPORTS,
+} from "./peers.js";
 
 /** Closed after each test. */
 export const resources: { close(): Promise<void> | void }[] = [];
@@ -18,7 +26,10 @@ export interface RelayFixture {
   readonly server: Server;
   /** Opens a connection to n2. */
   readonly dialNode: (from?: string) => Promise<Peer>;
-  /** Dials without waiting for success, because the reset may arrive before the connection is established. */
+  /**
+   * Dials without waiting for success, because the reset may arrive before the connection is
+   * established.
+   */
   readonly tryDial: () => Peer;
 }
 
@@ -72,7 +83,10 @@ export const waitForCounters = (
   waitUntil(
     `n1 > n2 has ${JSON.stringify(wanted)}`,
     async () => ({ ...(await readCounters(relay, "n1", "n2")), ...more() }),
-    (counters) => Object.entries(wanted).every(([name, value]) => counters[name as keyof LinkCounters] === value),
+    (counters) =>
+      Object.entries(wanted).every(
+        ([name, value]) => counters[name as keyof LinkCounters] === value,
+      ),
   );
 
 /** Waits until a counter has started and stopped growing, and returns it. */

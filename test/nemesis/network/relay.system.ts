@@ -21,7 +21,8 @@ afterEach(closeAll);
 
 describe.each(TRANSPORTS)("over $over", (transport) => {
   const { wasReset } = transport;
-  const openFixture = (options: RelayFixtureOptions = {}) => openRelayFixture({ ...options, transport });
+  const openFixture = (options: RelayFixtureOptions = {}) =>
+    openRelayFixture({ ...options, transport });
 
   test("an open link passes and counts bytes in both directions, and passes a half-close", async () => {
     const { relay, server, dialNode } = await openFixture();
@@ -35,7 +36,11 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     await near.waitFor("still here");
     far.socket.end();
     await waitUntil("both are closed", () => near.isClosed && far.isClosed);
-    expect(await readCounters(relay, "n1", "n2")).toMatchObject({ passedBytes: 5, heldBytes: 0, delayedBytes: 0 });
+    expect(await readCounters(relay, "n1", "n2")).toMatchObject({
+      passedBytes: 5,
+      heldBytes: 0,
+      delayedBytes: 0,
+    });
     expect(await readCounters(relay, "n2", "n1")).toMatchObject({ passedBytes: 10 });
   });
 
@@ -96,7 +101,9 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
       "both have arrived",
       () => server.peers.length === 2 && server.peers.every((peer) => peer.received.length === 1),
     );
-    const [ended, reset] = ["e", "r"].map((word) => server.peers.find((peer) => peer.received.toString() === word)!);
+    const [ended, reset] = ["e", "r"].map(
+      (word) => server.peers.find((peer) => peer.received.toString() === word)!,
+    );
     await relay.cut("n1", "n2");
     ends.socket.end();
     resets.reset();
@@ -112,7 +119,8 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     const first = await dialNode();
     first.send("x");
     const far = await server.peer(0);
-    // Wait until the relay is connected to the node: a connection that is being opened cannot be reset.
+    // Wait until the relay is connected to the node: a connection that is being opened cannot be
+    // reset.
     await far.waitFor("x");
     first.reset();
     await waitUntil("the node is notified", () => wasReset(far));
@@ -184,7 +192,9 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     const block = Buffer.alloc(1024 * 1024, "f");
     for (let sent = 0; sent < total; sent += block.length) near.send(block);
     near.socket.end("!");
-    const heldBytes = await waitUntilStable(async () => (await readCounters(relay, "n1", "n2")).heldBytes);
+    const heldBytes = await waitUntilStable(
+      async () => (await readCounters(relay, "n1", "n2")).heldBytes,
+    );
     expect(heldBytes).toBeGreaterThan(bufferBytesMax / 2);
     expect(heldBytes).toBeLessThanOrEqual(bufferBytesMax + 64 * 1024);
     expect(far.received.length).toBe(0);
@@ -205,7 +215,9 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     far.socket.pause();
     const block = Buffer.alloc(1024 * 1024, "s");
     for (let i = 0; i < 64; i++) near.send(block);
-    const passedBytes = await waitUntilStable(async () => (await readCounters(relay, "n1", "n2")).passedBytes);
+    const passedBytes = await waitUntilStable(
+      async () => (await readCounters(relay, "n1", "n2")).passedBytes,
+    );
     expect(passedBytes).toBeLessThan(32 * 1024 * 1024);
     let receivedBytes = 0;
     far.socket.removeAllListeners("data");
@@ -227,8 +239,9 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
       const what = pick("what");
       if (what < 0.3) await relay.cut(from, to).then(() => (cuts += 1));
       else if (what < 0.6) await relay.heal(from, to);
-      else if (what < 0.8) await relay.delay(from, to, { latencyMs: 20 * pick("ms"), jitterMs: 10 * pick("jitter") });
-      else await relay.delay(from, to, null);
+      else if (what < 0.8) {
+        await relay.delay(from, to, { latencyMs: 20 * pick("ms"), jitterMs: 10 * pick("jitter") });
+      } else await relay.delay(from, to, null);
       for (const [i, peer] of peers.entries()) {
         if (pick(`says ${i}`) < 0.5) continue;
         const word = `${step}.${i};`.repeat(1 + Math.floor(200 * pick(`words ${i}`)));
@@ -247,7 +260,9 @@ describe.each(TRANSPORTS)("over $over", (transport) => {
     }
     for (const peer of peers) peer.socket.end();
     await waitUntil("all echoes are back", () => peers.every((peer) => peer.isClosed));
-    for (const [i, peer] of peers.entries()) expect(peer.received.toString() === sent[i], `connection ${i}`).toBe(true);
+    for (const [i, peer] of peers.entries()) {
+      expect(peer.received.toString() === sent[i], `connection ${i}`).toBe(true);
+    }
   });
 
   test("unknown and repeated names are rejected", async () => {

@@ -34,28 +34,35 @@ test.each(transports)(
   },
 );
 
-const sockets = (): number => process.getActiveResourcesInfo().filter((name) => name === "TCPSocketWrap").length;
+const sockets = (): number =>
+  process.getActiveResourcesInfo().filter((name) => name === "TCPSocketWrap").length;
 
-test.each(transports)("over $over, a node that disappears behind a cut leaves no socket", async (transport) => {
-  const before = sockets();
-  const { relay, server, tryDial } = await openRelayFixture({ transport });
-  // The node closes its side when it reads the end, as most programs do, so an end and a reset meet in the relay.
-  const near = tryDial();
-  near.send("x");
-  const far = await server.peer(0);
-  await far.waitFor("x");
-  await relay.cut("n1", "n2");
-  await relay.cut("n2", "n1");
-  far.socket.destroy();
-  for (const bytes of [1, 2]) {
-    near.send("y");
-    await waitUntil("it is held", async () =>
-      (await relay.counters()).some(({ from, to, heldBytes }) => from === "n1" && to === "n2" && heldBytes === bytes),
-    );
-  }
-  await relay.heal("n1", "n2");
-  await relay.heal("n2", "n1");
-  await waitUntil("the dialler is notified", () => near.isClosed);
-  await relay.close();
-  await waitUntil("every socket is gone", () => sockets() <= before);
-});
+test.each(transports)(
+  "over $over, a node that disappears behind a cut leaves no socket",
+  async (transport) => {
+    const before = sockets();
+    const { relay, server, tryDial } = await openRelayFixture({ transport });
+    // The node closes its side when it reads the end, as most programs do, so an end and a reset
+    // meet in the relay.
+    const near = tryDial();
+    near.send("x");
+    const far = await server.peer(0);
+    await far.waitFor("x");
+    await relay.cut("n1", "n2");
+    await relay.cut("n2", "n1");
+    far.socket.destroy();
+    for (const bytes of [1, 2]) {
+      near.send("y");
+      await waitUntil("it is held", async () =>
+        (await relay.counters()).some(
+          ({ from, to, heldBytes }) => from === "n1" && to === "n2" && heldBytes === bytes,
+        ),
+      );
+    }
+    await relay.heal("n1", "n2");
+    await relay.heal("n2", "n1");
+    await waitUntil("the dialler is notified", () => near.isClosed);
+    await relay.close();
+    await waitUntil("every socket is gone", () => sockets() <= before);
+  },
+);

@@ -15,7 +15,8 @@ function inNetwork(script: string): Promise<string> {
   });
 }
 
-const can = (await inNetwork("tc -V > /dev/null && ip link set lo up && echo yes")).trim() === "yes";
+const can =
+  (await inNetwork("tc -V > /dev/null && ip link set lo up && echo yes")).trim() === "yes";
 if (!can) console.log("skipped: tc does not work in a network namespace");
 
 test.runIf(can || process.env["CI"] === "true")(
@@ -31,11 +32,16 @@ test.runIf(can || process.env["CI"] === "true")(
     const outputs = (await inNetwork(`ip link set lo up; ${[...scripts, wrong].join("; ")}; true`))
       .split("== ")
       .slice(1);
-    expect(outputs.map((part) => part.split("\n")[0])).toEqual([...Object.keys(SHAPES), "nonsense"]);
+    expect(outputs.map((part) => part.split("\n")[0])).toEqual([
+      ...Object.keys(SHAPES),
+      "nonsense",
+    ]);
     for (const part of outputs.slice(0, -1)) {
       // Without netem in the kernel, the qdisc below it has no parent.
       expect(part).not.toContain("code 1");
-      if (part.startsWith("narrow") || part.startsWith("very narrow")) expect(part).not.toContain("code");
+      if (part.startsWith("narrow") || part.startsWith("very narrow")) {
+        expect(part).not.toContain("code");
+      }
     }
     expect(outputs.at(-1)).toContain("code 1");
   },

@@ -45,9 +45,24 @@ test("on a shared device, a class has the packets of the link", () => {
 });
 
 test("tc counters are parsed: bytes that passed netem, and bytes that passed an effective limit", () => {
-  const netem = { kind: "netem", handle: "1:", root: true, options: { limit: 10_000 }, bytes: 900, overlimits: 0 };
-  const tbf = { kind: "tbf", handle: "2:", parent: "1:1", options: { rate: 20_000 }, bytes: 588, overlimits: 0 };
-  const parse = (...disciplines: readonly object[]) => parseShapeCounters(JSON.stringify(disciplines), WHOLE_DEVICE);
+  const netem = {
+    kind: "netem",
+    handle: "1:",
+    root: true,
+    options: { limit: 10_000 },
+    bytes: 900,
+    overlimits: 0,
+  };
+  const tbf = {
+    kind: "tbf",
+    handle: "2:",
+    parent: "1:1",
+    options: { rate: 20_000 },
+    bytes: 588,
+    overlimits: 0,
+  };
+  const parse = (...disciplines: readonly object[]) =>
+    parseShapeCounters(JSON.stringify(disciplines), WHOLE_DEVICE);
   expect(parse(netem, tbf)).toEqual({ delayedBytes: 900, throttledBytes: 0 });
   expect(parse({ ...tbf, overlimits: 2 })).toEqual({ delayedBytes: 0, throttledBytes: 588 });
   const ofAnotherClass = { ...netem, handle: "3:", parent: "6b76:1", root: undefined };

@@ -27,7 +27,10 @@ test("a fault of every kind can be saved to a file and read again", () => {
     fc.property(fc.integer(), fc.boolean(), (seed, hasLeader) => {
       const faults = drawSchedule(DRAWN_KINDS, 2, { seed, hasLeader });
       expect(faults.map(({ fault }) => fault.f)).toEqual([...DRAWN_KINDS, ...DRAWN_KINDS]);
-      expect(validateSchedule(JSON.parse(JSON.stringify({ faults })), FIVE_NODES)).toEqual({ ok: true, faults });
+      expect(validateSchedule(JSON.parse(JSON.stringify({ faults })), FIVE_NODES)).toEqual({
+        ok: true,
+        faults,
+      });
     }),
     laws,
   );
@@ -42,9 +45,15 @@ test("a pause avoids the nodes that a kill takes down at the same time", () => {
 
 test("with a hub, every partition cuts one of its links", () => {
   const shapes = ["bridge", "one", "one-way", "halves", "majorities-ring"] as const;
-  for (const seed of SEEDS)
-    for (const { fault } of drawSchedule(["partition"], shapes.length, { seed, shapes, hub: "n1" }))
+  for (const seed of SEEDS) {
+    for (const { fault } of drawSchedule(["partition"], shapes.length, {
+      seed,
+      shapes,
+      hub: "n1",
+    })) {
       expect(listCut(fault).flat(), JSON.stringify(fault)).toContain("n1");
+    }
+  }
 });
 
 test("kills and pauses hit one node, a minority or the leader, and only pauses hit a majority", () => {
@@ -60,7 +69,9 @@ test("kills and pauses hit one node, a minority or the leader, and only pauses h
 
 test("without a known leader, no fault hits it", () => {
   const shapes = PARTITION_SHAPES.filter((shape) => shape !== "leader");
-  expect(JSON.stringify(drawSchedule(DRAWN_KINDS, 30, { hasLeader: false, shapes }))).not.toContain("leader");
+  expect(JSON.stringify(drawSchedule(DRAWN_KINDS, 30, { hasLeader: false, shapes }))).not.toContain(
+    "leader",
+  );
 });
 
 test("a run uses each shape once before any repeats", () => {
@@ -112,8 +123,12 @@ test("parameters are drawn from the requested ranges", () => {
       expect(fault.flap?.offMs).toBeLessThanOrEqual(40);
     }
     if (fault.f === "kill") expect(fault.signal).toBe("SIGTERM");
-    if (fault.f === "delay")
-      expect([fault.distribution, fault.latencyMs >= 30 && fault.latencyMs <= 31]).toEqual(["pareto", true]);
+    if (fault.f === "delay") {
+      expect([fault.distribution, fault.latencyMs >= 30 && fault.latencyMs <= 31]).toEqual([
+        "pareto",
+        true,
+      ]);
+    }
     if (fault.f === "bandwidth") expect(fault.bytesPerSecond).toBe(4_000);
   }
   expect(modes).toEqual(new Set(CUT_MODES));

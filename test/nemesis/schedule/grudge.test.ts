@@ -28,9 +28,14 @@ const laws = { seed, numRuns: rounds(1000) };
 const names = (n: number): string[] => Array.from({ length: n }, (_, i) => `n${i + 1}`);
 const listHeardNodes = (grudge: Grudge, nodes: readonly string[], node: string): string[] =>
   nodes.filter((other) => !(grudge[node] ?? []).includes(other));
-const isMutual = (grudge: Grudge): boolean => listCutLinks(grudge).every(({ from, to }) => grudge[from]?.includes(to));
+const isMutual = (grudge: Grudge): boolean =>
+  listCutLinks(grudge).every(({ from, to }) => grudge[from]?.includes(to));
 /** Draws a grudge and expects it to be resolved. */
-function drawResolved(shape: (typeof PARTITION_SHAPES)[number], nodes: readonly string[], at: number): Grudge {
+function drawResolved(
+  shape: (typeof PARTITION_SHAPES)[number],
+  nodes: readonly string[],
+  at: number,
+): Grudge {
   const grudge = drawGrudge(shape, nodes, createDraw(at, 0, "test"));
   if (grudge === "isolate-leader") throw new Error("unresolved");
   return grudge;
@@ -39,7 +44,9 @@ function drawResolved(shape: (typeof PARTITION_SHAPES)[number], nodes: readonly 
 test("a draw depends on its seed, index and label alone, and is uniform over [0, 1)", () => {
   expect(draw(7, 3, "key")).toBe(draw(7, 3, "key"));
   const buckets = Array.from({ length: 10 }, () => 0);
-  for (let i = 0; i < 20_000; i++) buckets[Math.floor(draw(i % 100, Math.floor(i / 100), "x") * 10)]! += 1;
+  for (let i = 0; i < 20_000; i++) {
+    buckets[Math.floor(draw(i % 100, Math.floor(i / 100), "x") * 10)]! += 1;
+  }
   for (const count of buckets) expect(Math.abs(count - 2_000)).toBeLessThan(250);
   const near = new Set([
     draw(1, 0, "a"),
@@ -62,17 +69,26 @@ test("shuffling keeps every item and favours no order", () => {
 });
 
 test("nodes hear only their own component", () => {
-  expect(completeGrudge([["n1", "n2"], ["n3"]])).toEqual({ n1: ["n3"], n2: ["n3"], n3: ["n1", "n2"] });
+  expect(completeGrudge([["n1", "n2"], ["n3"]])).toEqual({
+    n1: ["n3"],
+    n2: ["n3"],
+    n3: ["n1", "n2"],
+  });
   expect(isolate("n2", names(3))).toEqual({ n2: ["n1", "n3"], n1: ["n2"], n3: ["n2"] });
   expect(completeGrudge([names(3)])).toEqual({});
 });
 
 test("inverting converts the nodes that each node hears into a grudge", () => {
-  expect(invertGrudge(names(3), { n1: ["n2"], n2: ["n1", "n3"] })).toEqual({ n1: ["n3"], n3: ["n1", "n2"] });
+  expect(invertGrudge(names(3), { n1: ["n2"], n2: ["n1", "n3"] })).toEqual({
+    n1: ["n3"],
+    n3: ["n1", "n2"],
+  });
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 9 }), fc.integer(), (n, at) => {
       const nodes = names(n);
-      const may = Object.fromEntries(nodes.map((r) => [r, nodes.filter((s) => draw(at, 0, `${r}${s}`) < 0.5)]));
+      const may = Object.fromEntries(
+        nodes.map((r) => [r, nodes.filter((s) => draw(at, 0, `${r}${s}`) < 0.5)]),
+      );
       const grudge = invertGrudge(nodes, may);
       const heard = nodes.map((node) => listHeardNodes(grudge, nodes, node));
       expect(heard).toEqual(nodes.map((r) => nodes.filter((s) => r === s || may[r]!.includes(s))));
@@ -89,7 +105,10 @@ test("every shape cuts links between the given nodes, and never a node from itse
       fc.integer(),
       (shape, more, at) => {
         const nodes = names(NODES_MIN[shape] + more);
-        const grudge = drawGrudge(shape, nodes, createDraw(at, 0, "test"), [nodes.slice(0, 1), nodes.slice(1)]);
+        const grudge = drawGrudge(shape, nodes, createDraw(at, 0, "test"), [
+          nodes.slice(0, 1),
+          nodes.slice(1),
+        ]);
         if (shape === "leader") {
           expect(grudge).toBe("isolate-leader");
           return;
@@ -97,7 +116,9 @@ test("every shape cuts links between the given nodes, and never a node from itse
         const links = listCutLinks(grudge as Grudge);
         expect(links.length).toBeGreaterThan(0);
         const ends = shape === "clients" ? [...nodes, CLIENTS] : nodes;
-        expect(links.filter(({ from, to }) => !ends.includes(from) || !ends.includes(to) || from === to)).toEqual([]);
+        expect(
+          links.filter(({ from, to }) => !ends.includes(from) || !ends.includes(to) || from === to),
+        ).toEqual([]);
       },
     ),
     laws,
@@ -136,7 +157,9 @@ test("in a ring of majorities every node hears exactly a majority, and no two no
     for (let at = 0; at < 5; at++) {
       const grudge = drawResolved("majorities-ring", nodes, at);
       const views = nodes.map((node) => listHeardNodes(grudge, nodes, node));
-      expect(views.filter((view, i) => view.length !== majorityOf(n) || !view.includes(nodes[i]!))).toEqual([]);
+      expect(
+        views.filter((view, i) => view.length !== majorityOf(n) || !view.includes(nodes[i]!)),
+      ).toEqual([]);
       expect(new Set(views.map((view) => view.join())).size).toBe(n);
       if (majorityOf(n) % 2 === 1) expect(isMutual(grudge)).toBe(true);
     }
@@ -152,7 +175,9 @@ test("a bridge has one node that hears all others, and two sides that hear only 
     expect(middle).toHaveLength(1);
     expect(isMutual(grudge)).toBe(true);
     const sides = new Set(
-      nodes.filter((node) => !middle.includes(node)).map((node) => listHeardNodes(grudge, nodes, node).join()),
+      nodes
+        .filter((node) => !middle.includes(node))
+        .map((node) => listHeardNodes(grudge, nodes, node).join()),
     );
     expect(sides.size).toBe(2);
   }
@@ -172,7 +197,10 @@ test("one-way cuts one direction of one node, either incoming or outgoing", () =
       const links = listCutLinks(grudge);
       expect(links).toHaveLength(n - 1);
       // One end is the same for all links, so none of them is the opposite direction of another.
-      const [senders, receivers] = [new Set(links.map((l) => l.from)), new Set(links.map((l) => l.to))];
+      const [senders, receivers] = [
+        new Set(links.map((l) => l.from)),
+        new Set(links.map((l) => l.to)),
+      ];
       expect([senders.size, receivers.size].toSorted((a, b) => a - b)).toEqual([1, n - 1]);
       directions[receivers.size === 1 ? "incoming" : "outgoing"] += 1;
     }),
@@ -185,9 +213,9 @@ test("a minority third is always less than a third", () => {
   expect([3, 4, 6, 7, 9, 10].map(minorityThirdOf)).toEqual([0, 1, 1, 2, 2, 3]);
   for (let n = 4; n <= 12; n++) {
     const third = drawResolved("minority-third", names(n), n);
-    const sizes = [...new Set(names(n).map((node) => listHeardNodes(third, names(n), node).length))].sort(
-      (a, b) => a - b,
-    );
+    const sizes = [
+      ...new Set(names(n).map((node) => listHeardNodes(third, names(n), node).length)),
+    ].sort((a, b) => a - b);
     expect(sizes[0]).toBe(Math.ceil(n / 3) - 1);
     expect(3 * sizes[0]!).toBeLessThan(n);
   }
@@ -203,9 +231,12 @@ test("a cut of clients loses requests, answers or both, and does not affect link
       links.filter(({ to }) => to === CLIENTS),
     ];
     expect(requests.length + answers.length).toBe(links.length);
-    if (requests.length > 0 && answers.length > 0)
+    if (requests.length > 0 && answers.length > 0) {
       expect(requests.map(({ to }) => to).sort()).toEqual(answers.map(({ from }) => from).sort());
-    seen.add(`${Math.sign(requests.length)}${Math.sign(answers.length)} ${Math.max(requests.length, answers.length)}`);
+    }
+    seen.add(
+      `${Math.sign(requests.length)}${Math.sign(answers.length)} ${Math.max(requests.length, answers.length)}`,
+    );
   }
   expect(seen.size, [...seen].join()).toBe(6);
 });

@@ -33,7 +33,9 @@ test("text, YAML statements, YAML fields and saved JSON give the same schedule",
   const text = faultsOf(
     read("# two faults\nat 2s partition n1 | n2,n3 for 3s\n\nat 6s kill leader for 500ms # bang\n"),
   );
-  expect(faultsOf(read("- at 2s partition n1 | n2,n3 for 3s\n- at 6s kill leader for 500ms\n"))).toEqual(text);
+  expect(
+    faultsOf(read("- at 2s partition n1 | n2,n3 for 3s\n- at 6s kill leader for 500ms\n")),
+  ).toEqual(text);
   const fields = `
 faults:
   # a comment
@@ -45,7 +47,11 @@ faults:
   expect(faultsOf(read(fields))).toEqual(text);
   expect(faultsOf(read(JSON.stringify({ format: 1, faults: text }, null, 2)))).toEqual(text);
   expect(
-    faultsOf(read("- { at: 2, partition: n1 | n2 n3 }\n- { at: 5, heal: partition }\n- at 6s kill leader for 0.5s")),
+    faultsOf(
+      read(
+        "- { at: 2, partition: n1 | n2 n3 }\n- { at: 5, heal: partition }\n- at 6s kill leader for 0.5s",
+      ),
+    ),
   ).toEqual(text);
 });
 
@@ -66,9 +72,9 @@ test("start and resume end faults on the named nodes, heal ends a kind or everyt
     ["pause", 4_000],
     ["delay", 2_000],
   ]);
-  expect(faultsOf(read("at 1s kill n1; at 2s pause n2; at 3s heal n2")).map(({ forMs }) => forMs)).toEqual([
-    19_000, 1_000,
-  ]);
+  expect(
+    faultsOf(read("at 1s kill n1; at 2s pause n2; at 3s heal n2")).map(({ forMs }) => forMs),
+  ).toEqual([19_000, 1_000]);
 });
 
 test("every kind of fault can be written as a statement", () => {
@@ -150,7 +156,9 @@ test("a fault can wait for an election", () => {
   expect(read("at 1s after lunch kill n1 for 2s")).toMatchObject({
     problems: [{ text: 'unknown event "lunch" (expected after election or after write)' }],
   });
-  expect(faultsOf(read("- { at: 1s, after: election, kill: leader, for: 2s }"))).toMatchObject([{ after: "election" }]);
+  expect(faultsOf(read("- { at: 1s, after: election, kill: leader, for: 2s }"))).toMatchObject([
+    { after: "election" },
+  ]);
 });
 
 test("every problem is reported with its line", () => {
@@ -168,7 +176,9 @@ at 1s starve n1 share=3 for 1s`),
   ).toEqual([
     "1: n9: expected some of n1, n2, n3",
     '2: invalid time "soon" (expected a duration such as 2s, 500ms or 1m)',
-    expect.stringMatching(/^4: unknown fault "explode" \(expected one of partition, .*kill, .*heal\)$/),
+    expect.stringMatching(
+      /^4: unknown fault "explode" \(expected one of partition, .*kill, .*heal\)$/,
+    ),
     "4: latency=fast: expected a time such as 50ms or 2s",
     '5: unknown parameter "colour" (expected signal)',
     '5: "heal" has no effect: no such fault is active then',
@@ -212,13 +222,17 @@ test("problems in YAML and in saved faults have the line of the field", () => {
 
 test("drawn and saved schedules are read unchanged", () => {
   fc.assert(
-    fc.property(fc.integer(), fc.subarray([...DRAWN_KINDS], { minLength: 1, maxLength: 4 }), (seed, kinds) => {
-      const faults = drawSchedule(kinds, 3, { nodes, shapes: ["one", "clients"], seed });
-      expect(read(JSON.stringify({ format: 1, faults }))).toEqual({
-        ok: true,
-        faults,
-      });
-    }),
+    fc.property(
+      fc.integer(),
+      fc.subarray([...DRAWN_KINDS], { minLength: 1, maxLength: 4 }),
+      (seed, kinds) => {
+        const faults = drawSchedule(kinds, 3, { nodes, shapes: ["one", "clients"], seed });
+        expect(read(JSON.stringify({ format: 1, faults }))).toEqual({
+          ok: true,
+          faults,
+        });
+      },
+    ),
     { seed, numRuns: rounds(500) },
   );
 });

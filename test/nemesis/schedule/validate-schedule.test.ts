@@ -23,7 +23,11 @@ test("every problem of a file is reported with its location", () => {
       { id: "a", atMs: 0, forMs: 1, fault: { f: "kill", who: [] } },
       { id: "a", atMs: 0, forMs: 1, fault: { f: "pause", who: ["n9"] } },
       { atMs: 0, forMs: 1, fault: { f: "partition", shape: "star", grudge: { n1: ["n1"] } } },
-      { atMs: 0, forMs: 1, fault: { f: "delay", links: [{ from: "n1", to: "n1" }], latencyMs: 1, jitterMs: 0 } },
+      {
+        atMs: 0,
+        forMs: 1,
+        fault: { f: "delay", links: [{ from: "n1", to: "n1" }], latencyMs: 1, jitterMs: 0 },
+      },
     ],
     nodes,
   );
@@ -40,7 +44,10 @@ test("every problem of a file is reported with its location", () => {
   ]);
   expect(validateSchedule("faults").ok).toBe(false);
   const twice = { id: "a", atMs: 0, forMs: 1, fault: { f: "kill", who: ["n1"] } };
-  expect(validateSchedule([twice, twice])).toEqual({ ok: false, problems: ['id: duplicate id "a"'] });
+  expect(validateSchedule([twice, twice])).toEqual({
+    ok: false,
+    problems: ['id: duplicate id "a"'],
+  });
 });
 
 test("each kind of problem is reported with its location, unknown fields included", () => {
@@ -52,7 +59,13 @@ test("each kind of problem is reported with its location, unknown fields include
     { f: "damage", who: ["n1"], damage: { kind: "burn" } },
     { f: "starve", who: ["n1"], cpuShare: 1 },
     { f: "kill", who: ["n1"], for: 3 },
-    { f: "partition", shape: "one", grudge: { n1: ["n2"] }, mode: "bend", flap: { onMs: 0, offMs: 1 } },
+    {
+      f: "partition",
+      shape: "one",
+      grudge: { n1: ["n2"] },
+      mode: "bend",
+      flap: { onMs: 0, offMs: 1 },
+    },
   ];
   const read = validateSchedule(
     bad.map((fault) => ({ atMs: 0, forMs: 1, fault })),

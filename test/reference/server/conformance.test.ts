@@ -15,11 +15,15 @@ describe("under crashes, pauses, partitions, lost and duplicated messages", () =
     test(`${mode}: ${Object.keys(properties).join(", ")}`, async () => {
       const failures: string[] = [];
       const { counts } = await seedsWhere(SEEDS, simulated, (run) => {
-        for (const [name, holds] of Object.entries(properties)) if (!holds(run)) failures.push(name);
+        for (const [name, holds] of Object.entries(properties)) {
+          if (!holds(run)) failures.push(name);
+        }
         return true;
       });
       expect(failures).toEqual([]);
-      for (const what of ["read ok", "write ok"]) expect(counts[what], what).toBeGreaterThan(2 * SEEDS);
+      for (const what of ["read ok", "write ok"]) {
+        expect(counts[what], what).toBeGreaterThan(2 * SEEDS);
+      }
     });
   }
 
@@ -40,7 +44,12 @@ test.each([...PROTOCOLS])(
   async (_, simulated) => {
     const traceOf = async (seed: number): Promise<string> => {
       const lines: string[] = [];
-      await simulateCluster({ ...simulated, seed, durationMs: 500, network: { trace: (line) => lines.push(line) } });
+      await simulateCluster({
+        ...simulated,
+        seed,
+        durationMs: 500,
+        network: { trace: (line) => lines.push(line) },
+      });
       expect(lines.length).toBeGreaterThan(100);
       return lines.join("\n");
     };

@@ -19,7 +19,8 @@ afterEach(async () => {
 });
 
 const TIMEOUT_MS = 60_000;
-const protocolOf = (failover: "manual" | "fenced" | "naive") => leaderConfig({ failover, quorumTimeoutMs: 2000 });
+const protocolOf = (failover: "manual" | "fenced" | "naive") =>
+  leaderConfig({ failover, quorumTimeoutMs: 2000 });
 
 function createRouter(nodes: readonly RealNode[]): LeaderRouter {
   const byName = new Map(nodes.map((node) => [node.config.name, node]));
@@ -48,7 +49,10 @@ test("fenced: after the leader is killed, another node takes over with all ackno
   await oldLeader.kill();
   const newLeader = await write(router, "after", 1);
   expect(newLeader).not.toBe(leader);
-  expect((await router.request({ op: "read", key: "k3" }, TIMEOUT_MS)).answer).toMatchObject({ ok: true, value: 19 });
+  expect((await router.request({ op: "read", key: "k3" }, TIMEOUT_MS)).answer).toMatchObject({
+    ok: true,
+    value: 19,
+  });
   await oldLeader.start();
   const dump = { k0: [16], k1: [17], k2: [18], k3: [19], after: [1] };
   await expect.poll(() => cluster.client(oldLeader).dump()).toEqual(dump);
@@ -62,13 +66,19 @@ test("manual: a node that is promoted becomes the leader", async () => {
   // A node without the latest write cannot become the leader.
   await expect.poll(() => cluster.client(n2).dump()).toEqual({ x: [1] });
   await n1.kill();
-  expect(await n2.http("POST", "/promote", "{}")).toMatchObject({ status: 200, json: { value: { leader: "n2" } } });
+  expect(await n2.http("POST", "/promote", "{}")).toMatchObject({
+    status: 200,
+    json: { value: { leader: "n2" } },
+  });
   expect(await write(router, "x", 2)).toBe("n2");
 });
 
 test("without failover, a promotion is rejected as unsupported", async () => {
   const [, n2] = await cluster.start(leaderConfig());
-  expect(await n2!.http("POST", "/promote", "{}")).toMatchObject({ status: 501, json: { error: "unsupported" } });
+  expect(await n2!.http("POST", "/promote", "{}")).toMatchObject({
+    status: 501,
+    json: { error: "unsupported" },
+  });
 });
 
 test("the delay request delays replies until it is set back to 0", async () => {

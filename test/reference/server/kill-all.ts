@@ -30,11 +30,18 @@ export async function killAll(nodes: readonly RealNode[], rounds: number): Promi
   let unknown = 0;
   for (let round = 0; round < rounds; round++) {
     const writing = { isOver: false };
-    const routers = names.map((home) => new LeaderRouter({ home, nodes: names, dial, time: REAL_TIME }));
+    const routers = names.map(
+      (home) => new LeaderRouter({ home, nodes: names, dial, time: REAL_TIME }),
+    );
     const writers = routers.map(async (router, i) => {
       for (let seq = 0; !writing.isOver; seq++) {
         const client = `client ${i} of round ${round}`;
-        const write = { op: "write", key: `${client}: ${seq}`, value: seq, session: { client, seq } } as const;
+        const write = {
+          op: "write",
+          key: `${client}: ${seq}`,
+          value: seq,
+          session: { client, seq },
+        } as const;
         const { answer } = await router.request(write, WRITE_TIMEOUT_MS);
         if (answer.ok === true) acknowledged.set(write.key, seq);
         else unknown++;
@@ -42,7 +49,9 @@ export async function killAll(nodes: readonly RealNode[], rounds: number): Promi
     });
     const [before, endMs] = [acknowledged.size, performance.now() + WRITE_MAX_MS];
     await sleep(WRITE_MIN_MS);
-    while (acknowledged.size < before + ACKNOWLEDGED_MIN && performance.now() < endMs) await sleep(50);
+    while (acknowledged.size < before + ACKNOWLEDGED_MIN && performance.now() < endMs) {
+      await sleep(50);
+    }
     writing.isOver = true;
     for (const node of nodes) node.signal("SIGKILL");
     await Promise.all(nodes.map((node) => node.exit()));
@@ -51,7 +60,9 @@ export async function killAll(nodes: readonly RealNode[], rounds: number): Promi
     const reader = new LeaderRouter({ home: names[0]!, nodes: names, dial, time: REAL_TIME });
     for (const [key, value] of acknowledged) {
       const { answer } = await reader.request({ op: "read", key }, READ_TIMEOUT_MS);
-      if (answer.ok !== true || answer.value !== value) lost.push(`${key}: ${JSON.stringify(answer)}`);
+      if (answer.ok !== true || answer.value !== value) {
+        lost.push(`${key}: ${JSON.stringify(answer)}`);
+      }
     }
     for (const router of [...routers, reader]) router.close();
   }

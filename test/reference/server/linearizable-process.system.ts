@@ -36,10 +36,14 @@ test("leader, majority, reads at the leader: linearizable under SIGKILL and SIGS
   const { operations, faults } = run;
   console.log(`seed ${seed}: ${operations.length} operations, ${faults.join(", ")}`);
   expect(isLinearizable(operations), `seed ${seed}`).toBe(true);
-  for (const [f, type, min] of OPERATIONS_MIN) expect(run.count(f, type), `${f} ${type}`).toBeGreaterThan(min);
+  for (const [f, type, min] of OPERATIONS_MIN) {
+    expect(run.count(f, type), `${f} ${type}`).toBeGreaterThan(min);
+  }
   // The check detects a wrong read in the same history.
   const at = operations.findLastIndex((op) => op.f === "read" && op.value !== null);
-  expect(isLinearizable(operations.map((op, i) => (i === at ? { ...op, value: -1 } : op)))).toBe(false);
+  expect(isLinearizable(operations.map((op, i) => (i === at ? { ...op, value: -1 } : op)))).toBe(
+    false,
+  );
 });
 
 class Run {
@@ -63,10 +67,15 @@ class Run {
   #isOver(): boolean {
     const ms = this.#elapsedMs();
     if (ms < DURATION_MS) return false;
-    return ms >= DURATION_MAX_MS || OPERATIONS_MIN.every(([f, type, min]) => this.count(f, type) > min);
+    return (
+      ms >= DURATION_MAX_MS || OPERATIONS_MIN.every(([f, type, min]) => this.count(f, type) > min)
+    );
   }
 
-  /** Sends operations to the leader one after the other, and reconnects after a timeout or a broken connection. */
+  /**
+   * Sends operations to the leader one after the other, and reconnects after a timeout or a broken
+   * connection.
+   */
   async client(name: number): Promise<void> {
     const leader = this.#nodes[0]!;
     let connection: Client | null = null;
@@ -114,13 +123,23 @@ class Run {
     return reply === null;
   }
 
-  /** Pauses the leader for longer than the timeout of clients, kills it, and then injects random faults. */
+  /**
+   * Pauses the leader for longer than the timeout of clients, kills it, and then injects random
+   * faults.
+   */
   async nemesis(): Promise<void> {
     await this.#fault("pause", 0, CLIENT_TIMEOUT_MS + 200);
     await this.#fault("kill", 0, 200);
     while (!this.#isOver()) {
-      const victim = this.#draw("leader") < 0.5 ? 0 : 1 + Math.floor((this.#nodes.length - 1) * this.#draw("victim"));
-      await this.#fault(this.#draw("fault") < 0.5 ? "kill" : "pause", victim, 50 + 500 * this.#draw("for"));
+      const victim =
+        this.#draw("leader") < 0.5
+          ? 0
+          : 1 + Math.floor((this.#nodes.length - 1) * this.#draw("victim"));
+      await this.#fault(
+        this.#draw("fault") < 0.5 ? "kill" : "pause",
+        victim,
+        50 + 500 * this.#draw("for"),
+      );
     }
   }
 
@@ -146,7 +165,9 @@ class Run {
 
 async function connect(node: RealNode): Promise<Client | null> {
   const client = new Client(node);
-  const connected = new Promise<Client>((resolve) => client.socket.once("connect", () => resolve(client)));
+  const connected = new Promise<Client>((resolve) =>
+    client.socket.once("connect", () => resolve(client)),
+  );
   return Promise.race([connected, client.broken]);
 }
 

@@ -44,7 +44,9 @@ describe("the ready line", () => {
 describe("TCP", () => {
   test("replies to every pipelined request with its id", async () => {
     const c = connectClient();
-    const written = await Promise.all(Array.from({ length: 500 }, (_, i) => c.write(`pipe${i}`, i)));
+    const written = await Promise.all(
+      Array.from({ length: 500 }, (_, i) => c.write(`pipe${i}`, i)),
+    );
     expect(written).toEqual(Array(500).fill(OK));
     const read = await Promise.all(Array.from({ length: 500 }, (_, i) => c.read(`pipe${i}`)));
     expect(read).toEqual(Array.from({ length: 500 }, (_, i) => ({ ok: true, value: i })));
@@ -75,21 +77,26 @@ describe("TCP", () => {
     "7": "id is missing or not a number",
     '{"op":"read","key":"k"}': "id is missing or not a number",
     '{"id":"x","op":"read","key":"k"}': "id is missing or not a number",
-    '{"id":1}': "op is missing, expected read, write, delete, cas, txn, voters, promote, delay, dump or health",
+    '{"id":1}':
+      "op is missing, expected read, write, delete, cas, txn, voters, promote, delay, dump or health",
     '{"id":1,"op":"forget","key":"k"}':
       'op is "forget", expected read, write, delete, cas, txn, voters, promote, delay, dump or health',
     '{"id":1,"op":"read"}': "key is missing, expected a string",
     '{"id":1,"op":"read","key":7}': "key is 7, expected a string",
     '{"id":1,"op":"write","key":"k"}': "value is missing",
-    '{"id":1,"op":"cas","key":"k","to":1}': "from is missing (use null for a key that was never written)",
+    '{"id":1,"op":"cas","key":"k","to":1}':
+      "from is missing (use null for a key that was never written)",
     '{"id":1,"op":"cas","key":"k","from":1}': "to is missing",
     '{"id":1,"op":"txn"}': "ops is missing, expected a list",
     '{"id":1,"op":"txn","ops":[["r","x",null],7]}': "ops[1] is 7, expected a list",
     '{"id":1,"op":"txn","ops":[["r","x"]]}': 'ops[0] is ["r","x"], expected ["r", key, null]',
     '{"id":1,"op":"txn","ops":[["w","x"]]}': 'ops[0] is ["w","x"], expected ["w", key, value]',
-    '{"id":1,"op":"txn","ops":[["append","x",1,2]]}': 'ops[0] is ["append","x",1,2], expected ["append", key, element]',
-    '{"id":1,"op":"txn","ops":[["add","x","1"]]}': 'ops[0] is ["add","x","1"], expected ["add", key, delta, min?]',
-    '{"id":1,"op":"txn","ops":[["pop","x",null]]}': 'ops[0] is ["pop","x",null], expected ["pop", key]',
+    '{"id":1,"op":"txn","ops":[["append","x",1,2]]}':
+      'ops[0] is ["append","x",1,2], expected ["append", key, element]',
+    '{"id":1,"op":"txn","ops":[["add","x","1"]]}':
+      'ops[0] is ["add","x","1"], expected ["add", key, delta, min?]',
+    '{"id":1,"op":"txn","ops":[["pop","x",null]]}':
+      'ops[0] is ["pop","x",null], expected ["pop", key]',
     '{"id":1,"op":"txn","ops":[["r",1,null]]}': "ops[0] has a key that is 1, expected a string",
     '{"id":1,"op":"txn","ops":[["toString","x"]]}':
       'ops[0] is ["toString","x"], expected one of ["r", key, null] ["w", key, value] ["append", key, element] ["include", key, element] ["add", key, delta, min?] ["pop", key] ["delete", key] ["scan", from, to]',
@@ -139,14 +146,21 @@ describe("TCP", () => {
     const c = connectClient();
     c.socket.write("x".repeat(2 * 1024 * 1024));
     await once(c.socket, "end");
-    expect(c.stray).toEqual([{ id: -1, ok: false, error: "bad-request", message: "the line is too long" }]);
+    expect(c.stray).toEqual([
+      { id: -1, ok: false, error: "bad-request", message: "the line is too long" },
+    ]);
   });
 
   test("an unknown node cannot connect as a peer", async () => {
     const c = connectClient();
-    c.socket.write('{"peer":"n9"}\n{"kind":"replicate","entries":[{"key":"forged","version":99,"value":1}]}\n');
+    c.socket.write(
+      '{"peer":"n9"}\n{"kind":"replicate","entries":[{"key":"forged","version":99,"value":1}]}\n',
+    );
     await once(c.socket, "end");
-    expect(c.stray[0]).toMatchObject({ error: "bad-request", message: '"n9" is not a peer of this node' });
+    expect(c.stray[0]).toMatchObject({
+      error: "bad-request",
+      message: '"n9" is not a peer of this node',
+    });
     expect(await connectClient().read("forged")).toEqual({ ok: true, value: null });
   });
 
@@ -170,22 +184,35 @@ describe("TCP", () => {
     const answers = Array.from({ length: 300 }, () => c.read("big"));
     await expect.poll(() => connectClient().ask({ op: "health" })).toMatchObject({ ok: true });
     c.socket.resume();
-    expect(await Promise.all(answers)).toEqual(Array.from(answers, () => ({ ok: true, value: big })));
+    expect(await Promise.all(answers)).toEqual(
+      Array.from(answers, () => ({ ok: true, value: big })),
+    );
   });
 });
 
 describe("HTTP", () => {
   test("supports write, cas, read, dump and health", async () => {
-    expect(await node.http("POST", "/write", '{"key":"h","value":{"a":[1,null]}}')).toEqual({ status: 200, json: OK });
-    expect(await node.http("GET", "/read?key=h")).toEqual({ status: 200, json: { ok: true, value: { a: [1, null] } } });
-    expect(await node.http("POST", "/cas", '{"key":"h","from":{"a":[1,null]},"to":2}')).toMatchObject({ status: 200 });
+    expect(await node.http("POST", "/write", '{"key":"h","value":{"a":[1,null]}}')).toEqual({
+      status: 200,
+      json: OK,
+    });
+    expect(await node.http("GET", "/read?key=h")).toEqual({
+      status: 200,
+      json: { ok: true, value: { a: [1, null] } },
+    });
+    expect(
+      await node.http("POST", "/cas", '{"key":"h","from":{"a":[1,null]},"to":2}'),
+    ).toMatchObject({ status: 200 });
     expect(await node.http("GET", "/read?key=never%20written")).toEqual({
       status: 200,
       json: { ok: true, value: null },
     });
     const { json } = await node.http("GET", "/dump");
     expect(json).toMatchObject({ ok: true, value: { h: [2] } });
-    expect(await node.http("GET", "/health")).toMatchObject({ status: 200, json: { value: { role: "leader" } } });
+    expect(await node.http("GET", "/health")).toMatchObject({
+      status: 200,
+      json: { value: { role: "leader" } },
+    });
   });
 
   test("a cas that finds another value returns 409 with that value", async () => {
@@ -210,10 +237,19 @@ describe("HTTP", () => {
       status: 409,
       json: { ok: false, error: "mismatch", message: "n would become -1, less than 0" },
     });
-    expect(await node.http("GET", "/read?key=t")).toEqual({ status: 200, json: { ok: true, value: ["a"] } });
+    expect(await node.http("GET", "/read?key=t")).toEqual({
+      status: 200,
+      json: { ok: true, value: ["a"] },
+    });
   });
 
-  const invalidRequests: readonly (readonly ["GET" | "POST", string, string | undefined, number, string])[] = [
+  const invalidRequests: readonly (readonly [
+    "GET" | "POST",
+    string,
+    string | undefined,
+    number,
+    string,
+  ])[] = [
     ["GET", "/read", undefined, 400, "key is missing"],
     ["POST", "/write", "{", 400, "the body is not JSON"],
     ["POST", "/write", "[1]", 400, "not a JSON object"],
@@ -226,7 +262,13 @@ describe("HTTP", () => {
     ["GET", "/constructor", undefined, 404, "unknown"],
     ["GET", "/write", undefined, 405, "answers POST only"],
     ["POST", "/dump", "{}", 405, "answers GET only"],
-    ["POST", "/write", JSON.stringify({ key: "k", value: "v".repeat(1024 * 1024) }), 413, "longer than 1048576 bytes"],
+    [
+      "POST",
+      "/write",
+      JSON.stringify({ key: "k", value: "v".repeat(1024 * 1024) }),
+      413,
+      "longer than 1048576 bytes",
+    ],
   ];
   for (const [method, url, body, status, message] of invalidRequests) {
     test(`${method} ${url} ${(body ?? "").slice(0, 30)} is ${status}`, async () => {

@@ -58,7 +58,9 @@ test("with fsync, sync reports when the entries are on disk", async () => {
   const log = new Log(file, { ...options, fsync: true });
   log.append("x");
   log.write();
-  await new Promise<void>((resolve, reject) => log.sync((error) => (error === null ? resolve() : reject(error))));
+  await new Promise<void>((resolve, reject) =>
+    log.sync((error) => (error === null ? resolve() : reject(error))),
+  );
   log.close();
   expect(open().entries).toEqual(["x"]);
 });
@@ -138,13 +140,17 @@ test("a compacted log without some records of its snapshot is an error, and an i
   expect(open()).toEqual({ entries: ["a", "b", "c"], cutBytes: later - 1 });
   for (let missing = 1; missing <= encodeRecord("c").length + encodeRecord("b").length; missing++) {
     fs.truncateSync(file, completeSize - later - missing);
-    expect(() => open()).toThrow(/found [12] valid records, expected at least the 3 of the latest compaction/);
+    expect(() => open()).toThrow(
+      /found [12] valid records, expected at least the 3 of the latest compaction/,
+    );
   }
 });
 
 test("a log with another format cannot be opened", () => {
   write(1);
-  expect(() => openLog({ ...options, format: "other" })).toThrow(/the format of this log is "test", expected "other"/);
+  expect(() => openLog({ ...options, format: "other" })).toThrow(
+    /the format of this log is "test", expected "other"/,
+  );
   fs.writeFileSync(file, encodeRecord({ some: "thing" }));
   expect(() => open()).toThrow(/not a kvtest replica log/);
 });
@@ -160,7 +166,9 @@ test("a truncated file contains a prefix of the entries", () => {
       fs.truncateSync(file, size - (seed % size));
       const found = open();
       if (found.cutBytes > 0) cut++;
-      expect(found.entries).toEqual(JSON.parse(JSON.stringify(written.slice(0, found.entries.length))));
+      expect(found.entries).toEqual(
+        JSON.parse(JSON.stringify(written.slice(0, found.entries.length))),
+      );
     }),
     { numRuns: 200 },
   );

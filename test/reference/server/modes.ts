@@ -1,6 +1,7 @@
 /**
- * Properties that each protocol mode has under faults, and properties that it lacks. All modes run the same simulated
- * clients and faults. The claims from `src/config` come first, and then settings that need a separate simulation.
+ * Properties that each protocol mode has under faults, and properties that it lacks. All modes run
+ * the same simulated clients and faults. The claims from `src/config` come first, and then settings
+ * that need a separate simulation.
  */
 
 import type { MatrixRowSpec } from "../../../src/reference/modes/claims.js";
@@ -43,18 +44,34 @@ const ring = (settings: Partial<QuorumConfig> = {}): QuorumConfig =>
 const fiveNodesWithFaults = { ...FIVE_NODES, faults: {} };
 
 const elections = { faults: { kinds: FAILOVER_FAULTS }, durationMs: 2000 };
-const promotions = { faults: { kinds: [...FAILOVER_FAULTS, "promote", "promote"] as const }, durationMs: 2000 };
+const promotions = {
+  faults: { kinds: [...FAILOVER_FAULTS, "promote", "promote"] as const },
+  durationMs: 2000,
+};
 
-const strong = { "is linearizable": linearizable, "replicas agree": agree, "clients make progress": progresses };
+const strong = {
+  "is linearizable": linearizable,
+  "replicas agree": agree,
+  "clients make progress": progresses,
+};
 const agreement = { "replicas agree": agree };
 
-/** The claims of a mode's record. Without linearizability, there is no cas: it would not be atomic. */
+/**
+ * The claims of a mode's record. Without linearizability, there is no cas: it would not be atomic.
+ */
 function toClaim(row: MatrixRowSpec): Claim {
   const { linearizable: isStrong = [], converges: isEventual = [] } = row.claims;
   const problems: string[] = [];
-  const { protocol } = configureStore({ ...row.settings, quorumTimeout: 120 }, { nodes: ["n1", "n2", "n3"] }, problems);
+  const { protocol } = configureStore(
+    { ...row.settings, quorumTimeout: 120 },
+    { nodes: ["n1", "n2", "n3"] },
+    problems,
+  );
   if (problems.length > 0) throw new Error(problems.join("; "));
-  const load = { protocol, durationMs: modeOf(protocol).leadership(protocol) === "elected" ? 3000 : 1500 };
+  const load = {
+    protocol,
+    durationMs: modeOf(protocol).leadership(protocol) === "elected" ? 3000 : 1500,
+  };
   if (isStrong.length > 0) return { mode: row.name, simulated: load, properties: strong };
   return {
     mode: row.name,
@@ -75,7 +92,11 @@ const replicasOf = (protocol: ProtocolConfig): number | undefined =>
 
 export const PROMISES: readonly Claim[] = [
   ...MATRIX_ROWS.filter(({ claims }) => Object.keys(claims).length > 0).map(toClaim),
-  { mode: "leader, 5 nodes", simulated: { protocol: { ...majority, writeQuorum: 2 }, nodes: 5 }, properties: strong },
+  {
+    mode: "leader, 5 nodes",
+    simulated: { protocol: { ...majority, writeQuorum: 2 }, nodes: 5 },
+    properties: strong,
+  },
   {
     mode: "leader, delayed replication",
     simulated: { protocol: { ...majority, replicationDelayMs: [0.1, 80] } },
@@ -97,14 +118,22 @@ export const PROMISES: readonly Claim[] = [
     properties: strong,
   },
   // Half of an even number of nodes is no majority.
-  { mode: "raft, 4 nodes", simulated: { protocol: raft, nodes: 4, durationMs: 2000 }, properties: strong },
+  {
+    mode: "raft, 4 nodes",
+    simulated: { protocol: raft, nodes: 4, durationMs: 2000 },
+    properties: strong,
+  },
   { mode: "abd, 4 nodes", simulated: { protocol: abdConfig(quick), nodes: 4 }, properties: strong },
   {
     mode: "leader, fenced failover, 4 nodes",
     simulated: { protocol: { ...fenced, writeQuorum: 2 }, nodes: 4, ...elections },
     properties: strong,
   },
-  { mode: "raft, 5 nodes", simulated: { protocol: raft, nodes: 5, durationMs: 2000 }, properties: strong },
+  {
+    mode: "raft, 5 nodes",
+    simulated: { protocol: raft, nodes: 5, durationMs: 2000 },
+    properties: strong,
+  },
   {
     mode: "raft, membership changes",
     simulated: { protocol: raft, nodes: 5, changeEveryMs: 150, durationMs: 2000 },
@@ -161,7 +190,10 @@ export const NO_PROMISES: readonly Claim[] = [
   },
   {
     mode: "leader, naive failover",
-    simulated: { protocol: leaderConfig({ failover: "naive", quorumTimeoutMs: 200 }), ...elections },
+    simulated: {
+      protocol: leaderConfig({ failover: "naive", quorumTimeoutMs: 200 }),
+      ...elections,
+    },
     properties: notLinearizable,
   },
   {
@@ -172,7 +204,9 @@ export const NO_PROMISES: readonly Claim[] = [
   ...(["lww", "vector-clock"] as const).flatMap((versioning): readonly Claim[] => [
     {
       mode: `quorum, ${versioning}, R = W = 1`,
-      simulated: { protocol: quorumConfig({ versioning, readQuorum: 1, writeQuorum: 1, ...quick }) },
+      simulated: {
+        protocol: quorumConfig({ versioning, readQuorum: 1, writeQuorum: 1, ...quick }),
+      },
       properties: notLinearizable,
     },
     {

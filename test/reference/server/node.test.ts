@@ -10,7 +10,9 @@ import type { Json } from "../../../src/reference/server/protocol/wire.js";
 /** Persists every write, then notifies a peer and the client. Replies to reads immediately. */
 class PlainCore implements Core {
   step(input: Input): readonly Effect[] {
-    if (input.kind === "timer") return [{ kind: "send", to: "peer", message: `timer ${input.name}` }];
+    if (input.kind === "timer") {
+      return [{ kind: "send", to: "peer", message: `timer ${input.name}` }];
+    }
     if (input.kind !== "request") return [];
     const { id, request } = input;
     const reply: Effect = { kind: "reply", id, reply: { ok: true, value: id } };
@@ -69,13 +71,17 @@ for (const fsync of [true, false]) {
       });
     const early = read();
     expect(events).toEqual([{ event: "read", durable: 0 }]);
-    // In the same tick, so there is one write and one sync. The read waits for the writes that it may have seen.
+    // In the same tick, so there is one write and one sync. The read waits for the writes that it
+    // may have seen.
     const all = [early, write("a"), write("b"), read(), write("c")];
     expect(linesOf(file)).toBe(0);
     expect(events).toHaveLength(1);
     await Promise.all(all);
     expect(events.slice(1)).toEqual(
-      ["a", "answer a", "b", "answer b", "read", "c", "answer c"].map((event) => ({ event, durable: 3 })),
+      ["a", "answer a", "b", "answer b", "read", "c", "answer c"].map((event) => ({
+        event,
+        durable: 3,
+      })),
     );
   });
 }
@@ -89,7 +95,9 @@ test("entries that arrive during a sync, and the effects after them, wait for th
     // The first entry has been written, and the sync is in progress.
     setImmediate(() => {
       expect(linesOf(file)).toBe(1);
-      node.request({ op: "read", key: "k" }, () => events.push({ event: "read", durable: linesOf(file) }));
+      node.request({ op: "read", key: "k" }, () =>
+        events.push({ event: "read", durable: linesOf(file) }),
+      );
       node.request({ op: "write", key: "k", value: "second" }, () => resolve());
       expect(events).toEqual([]);
     });

@@ -99,7 +99,9 @@ test("a broken connection is replaced, and the new one also starts with the name
   for (let connection = 1; connection <= 3; connection++) {
     await expect.poll(() => listener.connections.length).toBe(connection);
     sender.send("n2", connection);
-    await expect.poll(() => listener.connections[connection - 1]).toEqual([{ peer: "n1" }, connection]);
+    await expect
+      .poll(() => listener.connections[connection - 1])
+      .toEqual([{ peer: "n1" }, connection]);
     listener.sockets[connection - 1]?.resetAndDestroy();
   }
   await expect.poll(() => connected.length).toBe(4);

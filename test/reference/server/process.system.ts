@@ -106,7 +106,11 @@ describe("a node refuses to start", () => {
 
 describe("SIGKILL", () => {
   test("loses no acknowledged write, and no value that was read", async () => {
-    const node = cluster.node({ name: "n1", peers: [], protocol: leaderConfig({ writeQuorum: 0, readQuorum: 1 }) });
+    const node = cluster.node({
+      name: "n1",
+      peers: [],
+      protocol: leaderConfig({ writeQuorum: 0, readQuorum: 1 }),
+    });
     const acknowledged = new Map<string, number>();
     const seen = new Map<string, number>();
     let value = 0;
@@ -117,7 +121,9 @@ describe("SIGKILL", () => {
       for (const key of ["a", "b", "c"]) {
         const reply = await clients[0]!.read(key);
         const found = reply.ok ? Number(reply.value) : -1;
-        expect(found, `round ${round}, key ${key}`).toBeGreaterThanOrEqual(acknowledged.get(key) ?? 0);
+        expect(found, `round ${round}, key ${key}`).toBeGreaterThanOrEqual(
+          acknowledged.get(key) ?? 0,
+        );
         expect(found, `round ${round}, key ${key}`).toBeGreaterThanOrEqual(seen.get(key) ?? 0);
       }
       let pending = 0;
@@ -151,7 +157,9 @@ describe("SIGKILL", () => {
   });
 
   test("of followers and the leader leaves all replicas with the same data in the end", async () => {
-    const nodes = await cluster.start(leaderConfig({ writeQuorum: 1, readFrom: "any", quorumTimeoutMs: 20_000 }));
+    const nodes = await cluster.start(
+      leaderConfig({ writeQuorum: 1, readFrom: "any", quorumTimeoutMs: 20_000 }),
+    );
     const [n1, n2, n3] = nodes as [RealNode, RealNode, RealNode];
     let leader = cluster.client(n1);
     expect(await leader.write("k", 1)).toEqual(OK);
@@ -166,7 +174,9 @@ describe("SIGKILL", () => {
     const dumps = async (): Promise<number> => {
       const all = await Promise.all(nodes.map((node) => cluster.client(node).dump()));
       return new Set(
-        all.map((dump) => JSON.stringify(Object.entries(dump as object).sort(([a], [b]) => (a < b ? -1 : 1)))),
+        all.map((dump) =>
+          JSON.stringify(Object.entries(dump as object).sort(([a], [b]) => (a < b ? -1 : 1))),
+        ),
       ).size;
     };
     await expect.poll(dumps).toBe(1);
@@ -176,11 +186,16 @@ describe("SIGKILL", () => {
 
 describe("three nodes", () => {
   test("leader: a follower rejects writes with the name of the leader (HTTP 421), and a missing quorum is partial (504)", async () => {
-    const nodes = await cluster.start(leaderConfig({ writeQuorum: 2, readQuorum: 3, quorumTimeoutMs: 2000 }));
+    const nodes = await cluster.start(
+      leaderConfig({ writeQuorum: 2, readQuorum: 3, quorumTimeoutMs: 2000 }),
+    );
     const [n1, n2, n3] = nodes as [RealNode, RealNode, RealNode];
     expect(await cluster.client(n1).write("k", 1)).toEqual(OK);
     const refusal = { ok: false, error: "not-leader", message: "n2 follows n1", leader: "n1" };
-    expect(await n2.http("POST", "/write", '{"key":"k","value":2}')).toEqual({ status: 421, json: refusal });
+    expect(await n2.http("POST", "/write", '{"key":"k","value":2}')).toEqual({
+      status: 421,
+      json: refusal,
+    });
     expect(await cluster.client(n2).read("k")).toEqual(refusal);
     n3.signal("SIGSTOP");
     expect(await n1.http("POST", "/write", '{"key":"k","value":3}')).toMatchObject({
@@ -194,7 +209,9 @@ describe("three nodes", () => {
 
   test("leader, asynchronous: a follower returns old values until the delayed replication arrives", async () => {
     const delay = [2000, 2000] as const;
-    const nodes = await cluster.start(leaderConfig({ writeQuorum: 0, readFrom: "any", replicationDelayMs: delay }));
+    const nodes = await cluster.start(
+      leaderConfig({ writeQuorum: 0, readFrom: "any", replicationDelayMs: delay }),
+    );
     const [n1, , n3] = nodes as [RealNode, RealNode, RealNode];
     const [leader, follower] = [cluster.client(n1), cluster.client(n3)];
     expect(await follower.read("k")).toEqual({ ok: true, value: null });
@@ -212,7 +229,10 @@ describe("three nodes", () => {
     expect(await cluster.client(n2).write("k", 2)).toEqual(OK);
     expect(await cluster.client(n1).read("k")).toEqual({ ok: true, value: 2 });
     await n2.kill();
-    expect(await n1.http("GET", "/read?key=k")).toMatchObject({ status: 503, json: { error: "no-quorum" } });
+    expect(await n1.http("GET", "/read?key=k")).toMatchObject({
+      status: 503,
+      json: { error: "no-quorum" },
+    });
     expect(await cluster.client(n1).write("k", 3)).toMatchObject({ error: "partial" });
     await Promise.all([n2.start(), n3.start()]);
     // Read repair: a read at n1 updates the other replicas.
@@ -237,10 +257,17 @@ describe("three nodes", () => {
     // Both are connected before either writes.
     await Promise.all(clients.map((client) => client.read("k")));
     await Promise.all([clients[0].write("k", "mine"), clients[1].write("k", "yours")]);
-    const both = { ok: true, value: "yours", siblings: ["yours", "mine"], context: { n1: 1, n2: 1 } };
+    const both = {
+      ok: true,
+      value: "yours",
+      siblings: ["yours", "mine"],
+      context: { n1: 1, n2: 1 },
+    };
     for (const node of nodes) await expect.poll(() => cluster.client(node).read("k")).toEqual(both);
     const body = JSON.stringify({ key: "k", value: "ours", context: both.context });
     expect((await n3.http("POST", "/write", body)).status).toBe(200);
-    for (const node of nodes) await expect.poll(() => cluster.client(node).dump()).toEqual({ k: ["ours"] });
+    for (const node of nodes) {
+      await expect.poll(() => cluster.client(node).dump()).toEqual({ k: ["ours"] });
+    }
   });
 });

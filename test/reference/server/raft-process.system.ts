@@ -19,7 +19,11 @@ afterEach(async () => {
   cluster = new RealCluster();
 });
 
-const PROTOCOL = raftConfig({ electionTimeoutMs: [200, 400], heartbeatMs: 40, quorumTimeoutMs: 1000 });
+const PROTOCOL = raftConfig({
+  electionTimeoutMs: [200, 400],
+  heartbeatMs: 40,
+  quorumTimeoutMs: 1000,
+});
 const TIMEOUT_MS = 60_000;
 
 function createRouter(nodes: readonly RealNode[]): LeaderRouter {
@@ -28,7 +32,8 @@ function createRouter(nodes: readonly RealNode[]): LeaderRouter {
     return { host: node.config.host, port: node.config.port };
   };
   const names = nodes.map(({ config }) => config.name);
-  const dial = (name: string, timeoutMs: number) => ReplicaConnection.open(addressOf(name), timeoutMs);
+  const dial = (name: string, timeoutMs: number) =>
+    ReplicaConnection.open(addressOf(name), timeoutMs);
   const router = new LeaderRouter({ home: names[0]!, nodes: names, dial, time: REAL_TIME });
   routers.push(router);
   return router;
@@ -37,7 +42,10 @@ function createRouter(nodes: readonly RealNode[]): LeaderRouter {
 test("a client finds the leader, and the next one after the leader is killed", async () => {
   const nodes = await cluster.start(PROTOCOL);
   const router = createRouter(nodes);
-  const first = await router.request({ op: "write", key: "x", value: 1, session: { client: "c", seq: 0 } }, TIMEOUT_MS);
+  const first = await router.request(
+    { op: "write", key: "x", value: 1, session: { client: "c", seq: 0 } },
+    TIMEOUT_MS,
+  );
   expect(first.answer).toMatchObject({ ok: true });
   const leader = nodes.find(({ config }) => config.name === first.node)!;
   await leader.kill();
@@ -52,8 +60,13 @@ test("a request that is repeated at the next leader is executed once", async () 
   const add = { op: "txn", ops: [["add", "n", 1]], session: { client: "c", seq: 0 } } as const;
   const first = await router.request(add, TIMEOUT_MS);
   await nodes.find(({ config }) => config.name === first.node)!.kill();
-  expect((await router.request(add, TIMEOUT_MS)).answer).toMatchObject({ ok: true, value: [["add", "n", 1]] });
-  expect((await router.request({ op: "read", key: "n" }, TIMEOUT_MS)).answer).toMatchObject({ value: 1 });
+  expect((await router.request(add, TIMEOUT_MS)).answer).toMatchObject({
+    ok: true,
+    value: [["add", "n", 1]],
+  });
+  expect((await router.request({ op: "read", key: "n" }, TIMEOUT_MS)).answer).toMatchObject({
+    value: 1,
+  });
 });
 
 test("acknowledged writes survive SIGKILL of all nodes at once, and the log is compacted", async () => {
@@ -61,7 +74,10 @@ test("acknowledged writes survive SIGKILL of all nodes at once, and the log is c
   const router = createRouter(nodes);
   for (let i = 0; i < 200; i++) {
     const session = { client: "c", seq: i };
-    const { answer } = await router.request({ op: "write", key: `k${i % 7}`, value: i, session }, TIMEOUT_MS);
+    const { answer } = await router.request(
+      { op: "write", key: `k${i % 7}`, value: i, session },
+      TIMEOUT_MS,
+    );
     expect(answer).toMatchObject({ ok: true });
   }
   await Promise.all(nodes.map((node) => node.kill()));
@@ -72,10 +88,12 @@ test("acknowledged writes survive SIGKILL of all nodes at once, and the log is c
   await Promise.all(nodes.map((node) => node.start()));
   for (let key = 0; key < 7; key++) {
     const value = Math.max(...Array.from({ length: 200 }, (_, i) => (i % 7 === key ? i : 0)));
-    expect((await router.request({ op: "read", key: `k${key}` }, TIMEOUT_MS)).answer).toMatchObject({
-      ok: true,
-      value,
-    });
+    expect((await router.request({ op: "read", key: `k${key}` }, TIMEOUT_MS)).answer).toMatchObject(
+      {
+        ok: true,
+        value,
+      },
+    );
   }
 });
 
@@ -102,14 +120,19 @@ test("a node can be removed from the voters and added again over HTTP, and alway
     }
   };
   expect(await change("remove")).toMatchObject({ status: 200 });
-  await router.request({ op: "write", key: "x", value: 5, session: { client: "c", seq: 0 } }, TIMEOUT_MS);
+  await router.request(
+    { op: "write", key: "x", value: 5, session: { client: "c", seq: 0 } },
+    TIMEOUT_MS,
+  );
   for (let waits = 0; ; waits++) {
     const { json } = await other.http("GET", "/dump");
     if (JSON.stringify(json).includes("[5]")) break;
     expect(waits).toBeLessThan(1000);
     await sleep(20);
   }
-  expect(await other.http("GET", "/health")).toMatchObject({ json: { value: { role: "learner" } } });
+  expect(await other.http("GET", "/health")).toMatchObject({
+    json: { value: { role: "learner" } },
+  });
   expect(await change("add")).toMatchObject({ status: 200, json: { value: ["n1", "n2", "n3"] } });
   const unsupported = { status: 501, json: { message: "this mode cannot change its leader" } };
   expect(await nodes[0]!.http("POST", "/promote", "{}")).toMatchObject(unsupported);
@@ -119,8 +142,13 @@ test("without a majority, a write has an unknown outcome and a read fails", asyn
   const nodes = await cluster.start(PROTOCOL);
   const router = createRouter(nodes);
   const { node } = await router.request({ op: "read", key: "x" }, TIMEOUT_MS);
-  await Promise.all(nodes.filter(({ config }) => config.name !== node).map((other) => other.kill()));
-  const write = await router.request({ op: "write", key: "x", value: 1, session: { client: "c", seq: 0 } }, 1500);
+  await Promise.all(
+    nodes.filter(({ config }) => config.name !== node).map((other) => other.kill()),
+  );
+  const write = await router.request(
+    { op: "write", key: "x", value: 1, session: { client: "c", seq: 0 } },
+    1500,
+  );
   expect(write.answer).toMatchObject({ error: expect.stringMatching(/timeout|partial|reset/) });
   const read = await router.request({ op: "read", key: "x" }, 1500);
   expect(read.answer.ok).not.toBe(true);

@@ -18,7 +18,9 @@ import type {
   Request,
 } from "../../../src/reference/server/protocol/wire.js";
 
-export const PROGRAM = fileURLToPath(new URL("../../../dist/src/reference/server/main.js", import.meta.url));
+export const PROGRAM = fileURLToPath(
+  new URL("../../../dist/src/reference/server/main.js", import.meta.url),
+);
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable>;
 
@@ -75,19 +77,26 @@ export class RealNode {
     await this.#exit;
   }
 
-  http(method: "GET" | "POST", url: string, body?: string): Promise<{ status: number; json: Json; allow?: string }> {
+  http(
+    method: "GET" | "POST",
+    url: string,
+    body?: string,
+  ): Promise<{ status: number; json: Json; allow?: string }> {
     return new Promise((resolve, reject) => {
       const { host } = this.config;
-      const request = http.request({ host, port: this.ready.httpPort, method, path: url, agent: false }, (response) => {
-        let text = "";
-        response.setEncoding("utf8");
-        response.on("data", (chunk) => (text += chunk));
-        response.on("end", () => {
-          const { allow } = response.headers;
-          const answer = { status: response.statusCode ?? 0, json: JSON.parse(text) as Json };
-          resolve(allow === undefined ? answer : { ...answer, allow });
-        });
-      });
+      const request = http.request(
+        { host, port: this.ready.httpPort, method, path: url, agent: false },
+        (response) => {
+          let text = "";
+          response.setEncoding("utf8");
+          response.on("data", (chunk) => (text += chunk));
+          response.on("end", () => {
+            const { allow } = response.headers;
+            const answer = { status: response.statusCode ?? 0, json: JSON.parse(text) as Json };
+            resolve(allow === undefined ? answer : { ...answer, allow });
+          });
+        },
+      );
       request.on("error", reject);
       request.end(body);
     });
@@ -157,7 +166,10 @@ export class RealCluster {
   readonly #clients: Client[] = [];
 
   /** Starts the nodes, and waits until they are ready. */
-  async start(protocol: ProtocolConfig, names: readonly string[] = ["n1", "n2", "n3"]): Promise<RealNode[]> {
+  async start(
+    protocol: ProtocolConfig,
+    names: readonly string[] = ["n1", "n2", "n3"],
+  ): Promise<RealNode[]> {
     const ports = await freePorts(names.length);
     const all = names.map((name, i) => ({ name, host: "127.0.0.1", port: ports[i] ?? 0 }));
     for (const self of all) {
@@ -171,7 +183,15 @@ export class RealCluster {
   /** Creates a node without starting it. */
   node(config: Pick<NodeConfig, "name" | "peers" | "protocol"> & Partial<NodeConfig>): RealNode {
     const dataDir = path.join(this.folder, config.name);
-    const node = new RealNode({ host: "127.0.0.1", port: 0, httpPort: 0, fsync: true, seed: 1, dataDir, ...config });
+    const node = new RealNode({
+      host: "127.0.0.1",
+      port: 0,
+      httpPort: 0,
+      fsync: true,
+      seed: 1,
+      dataDir,
+      ...config,
+    });
     this.#created.push(node);
     return node;
   }
@@ -209,14 +229,17 @@ function exitOf(child: Child): Promise<Exit> {
   });
 }
 
-/** Ports per test worker. Each has its own range, so that no other takes a free port before a node listens on it. */
+/**
+ * Ports per test worker. Each has its own range, so that no other takes a free port before a node
+ * listens on it.
+ */
 const PORTS = 2_500;
 const FIRST_PORT = 20_000 + PORTS * (Number(process.env["VITEST_POOL_ID"] ?? 0) % 4);
 let nextPort = Math.floor(Math.random() * PORTS);
 
 /**
- * Finds free ports below the range of outgoing connections. They are not reused soon, because a killed node restarts on
- * the same port.
+ * Finds free ports below the range of outgoing connections. They are not reused soon, because a
+ * killed node restarts on the same port.
  */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = [];

@@ -1,4 +1,7 @@
-/** Transactions with real processes: serializable under SIGKILL and SIGSTOP, and an example of each weaker level. */
+/**
+ * Transactions with real processes: serializable under SIGKILL and SIGSTOP, and an example of each
+ * weaker level.
+ */
 
 import fs from "node:fs";
 import path from "node:path";
@@ -6,7 +9,12 @@ import { afterEach, describe, expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import { fromEvents, type TxnEvent } from "../../checker/isolation/txns.js";
 import { draw } from "../../../checker/base/random.js";
-import type { Isolation, Json, MicroOp, Reply } from "../../../src/reference/server/protocol/wire.js";
+import type {
+  Isolation,
+  Json,
+  MicroOp,
+  Reply,
+} from "../../../src/reference/server/protocol/wire.js";
 import { leaderConfig } from "./protocol/single-node.js";
 import { type Dump, isWhole } from "./protocol/simulated.js";
 import { Client, RealCluster, type RealNode } from "./real-node.js";
@@ -27,13 +35,23 @@ afterEach(async () => {
 
 test("serializable: transactions are strictly serializable, and no node has a part of a transaction", async () => {
   const seed = Date.now() % 1_000_000;
-  const protocol = leaderConfig({ quorumTimeoutMs: 200, readFrom: "any", isolation: "serializable" });
+  const protocol = leaderConfig({
+    quorumTimeoutMs: 200,
+    readFrom: "any",
+    isolation: "serializable",
+  });
   const run = new Run(seed, await cluster.start(protocol));
-  await Promise.all([run.nemesis(), run.recordDumps(), ...Array.from({ length: 6 }, () => run.client())]);
+  await Promise.all([
+    run.nemesis(),
+    run.recordDumps(),
+    ...Array.from({ length: 6 }, () => run.client()),
+  ]);
   const { events, faults, dumps } = run;
   const ended = ["ok", "fail", "info"].map((type) => `${run.count(type)} ${type}`).join(", ");
   console.log(`seed ${seed}: ${ended}, ${dumps.length} dumps, ${faults.join(", ")}`);
-  const { status, details } = checkIsolation(fromEvents(events, "list-append"), { workload: "list-append" });
+  const { status, details } = checkIsolation(fromEvents(events, "list-append"), {
+    workload: "list-append",
+  });
   expect({ status, problems: details.problems, not: details.not }, `seed ${seed}`).toEqual({
     status: "valid",
     problems: [],
@@ -47,7 +65,9 @@ test("serializable: transactions are strictly serializable, and no node has a pa
   const modified = events.map((event) =>
     event.type === "ok" ? { ...event, value: withoutSecond(event.value) } : event,
   );
-  expect(checkIsolation(fromEvents(modified, "list-append"), { workload: "list-append" }).status).toBe("invalid");
+  expect(
+    checkIsolation(fromEvents(modified, "list-append"), { workload: "list-append" }).status,
+  ).toBe("invalid");
 });
 
 /** Removes the second element from lists of even length. */
@@ -62,8 +82,16 @@ function withoutSecond(value: Json | undefined): Json {
 const ok = (...value: readonly Json[]): Reply => ({ ok: true, value });
 
 /** Runs two transactions concurrently. Each micro-operation takes 20 ms. */
-async function runConcurrently(isolation: Isolation, ...[a, b]: [MicroOp[], MicroOp[]]): Promise<Reply[]> {
-  const protocol = leaderConfig({ writeQuorum: 0, readQuorum: 1, isolation, txnStepDelayMs: [20, 20] });
+async function runConcurrently(
+  isolation: Isolation,
+  ...[a, b]: [MicroOp[], MicroOp[]]
+): Promise<Reply[]> {
+  const protocol = leaderConfig({
+    writeQuorum: 0,
+    readQuorum: 1,
+    isolation,
+    txnStepDelayMs: [20, 20],
+  });
   const node = cluster.node({ name: "n1", peers: [], protocol });
   await node.start();
   const client = cluster.client(node);
@@ -128,16 +156,28 @@ const writeBoth = (value: number): MicroOp[] => [
 ];
 
 test("a transaction that is incomplete in the log has no effect", async () => {
-  const node = cluster.node({ name: "n1", peers: [], protocol: leaderConfig({ writeQuorum: 0, readQuorum: 1 }) });
+  const node = cluster.node({
+    name: "n1",
+    peers: [],
+    protocol: leaderConfig({ writeQuorum: 0, readQuorum: 1 }),
+  });
   await node.start();
   const first = cluster.client(node);
-  for (const value of [1, 2]) expect(await first.ask({ op: "txn", ops: writeBoth(value) })).toMatchObject({ ok: true });
+  for (const value of [1, 2]) {
+    expect(await first.ask({ op: "txn", ops: writeBoth(value) })).toMatchObject({ ok: true });
+  }
   await node.kill();
   const file = path.join(node.config.dataDir, "log");
   const log = fs.readFileSync(file);
   const lastAt = log.lastIndexOf("\n", log.length - 2) + 1;
   const dumps: Json[] = [];
-  for (const cut of [lastAt, lastAt + 9, Math.floor((lastAt + log.length) / 2), log.length - 1, log.length]) {
+  for (const cut of [
+    lastAt,
+    lastAt + 9,
+    Math.floor((lastAt + log.length) / 2),
+    log.length - 1,
+    log.length,
+  ]) {
     fs.writeFileSync(file, log.subarray(0, cut));
     await node.start();
     dumps.push(await cluster.client(node).dump());
@@ -171,7 +211,10 @@ class Run {
     const ms = this.#elapsedMs();
     if (ms < DURATION_MS) return false;
     const [ok, fail, dumps] = [this.count("ok"), this.count("fail"), this.dumps.length];
-    return ms >= DURATION_MAX_MS || (ok > COUNTS_MIN.ok && fail > COUNTS_MIN.fail && dumps > COUNTS_MIN.dumps);
+    return (
+      ms >= DURATION_MAX_MS ||
+      (ok > COUNTS_MIN.ok && fail > COUNTS_MIN.fail && dumps > COUNTS_MIN.dumps)
+    );
   }
 
   /** One to four reads and appends. */
@@ -182,7 +225,10 @@ class Run {
     });
   }
 
-  /** Sends transactions to the leader one after the other. An unknown outcome ends the process and its connection. */
+  /**
+   * Sends transactions to the leader one after the other. An unknown outcome ends the process and
+   * its connection.
+   */
   async client(): Promise<void> {
     let process = this.#processes++;
     let connection: Client | null = null;
@@ -195,7 +241,11 @@ class Run {
       const ops = this.#transaction();
       this.#event(process, "invoke", ops);
       const pending = connection.ask({ op: "txn", ops });
-      const reply: Reply | null = await Promise.race([pending, connection.broken, sleep(CLIENT_TIMEOUT_MS)]);
+      const reply: Reply | null = await Promise.race([
+        pending,
+        connection.broken,
+        sleep(CLIENT_TIMEOUT_MS),
+      ]);
       let type: "ok" | "fail" | "info" = "fail";
       if (reply === null || (!reply.ok && reply.error === "partial")) type = "info";
       else if (reply.ok) type = "ok";
@@ -215,7 +265,11 @@ class Run {
       const node = this.#nodes[Math.floor(this.#nodes.length * this.#draw("looked at"))]!;
       const connection = await connect(node);
       const pending = connection?.ask({ op: "dump" }) ?? null;
-      const reply: Reply | null = await Promise.race([pending, connection?.broken ?? null, sleep(100)]);
+      const reply: Reply | null = await Promise.race([
+        pending,
+        connection?.broken ?? null,
+        sleep(100),
+      ]);
       if (reply?.ok) this.dumps.push(reply.value as Dump);
       connection?.close();
       await sleep(5);
@@ -228,7 +282,11 @@ class Run {
     await this.#fault("pause", 0, CLIENT_TIMEOUT_MS + 200);
     while (!this.#isOver()) {
       const victim = Math.floor(this.#nodes.length * this.#draw("victim"));
-      await this.#fault(this.#draw("fault") < 0.5 ? "kill" : "pause", victim, 50 + 400 * this.#draw("for"));
+      await this.#fault(
+        this.#draw("fault") < 0.5 ? "kill" : "pause",
+        victim,
+        50 + 400 * this.#draw("for"),
+      );
     }
   }
 
@@ -244,7 +302,14 @@ class Run {
   }
 
   #event(process: number, type: string, value: Json): void {
-    this.events.push({ index: this.events.length, time: this.#elapsedMs() * 1e6, process, type, f: "txn", value });
+    this.events.push({
+      index: this.events.length,
+      time: this.#elapsedMs() * 1e6,
+      process,
+      type,
+      f: "txn",
+      value,
+    });
   }
 
   #elapsedMs(): number {
@@ -258,7 +323,9 @@ class Run {
 
 async function connect(node: RealNode): Promise<Client | null> {
   const client = new Client(node);
-  const connected = new Promise<Client>((resolve) => client.socket.once("connect", () => resolve(client)));
+  const connected = new Promise<Client>((resolve) =>
+    client.socket.once("connect", () => resolve(client)),
+  );
   return Promise.race([connected, client.broken]);
 }
 

@@ -13,13 +13,24 @@ test("values are parsed as JSON if possible, and are plain text otherwise", () =
   expect(commandOf("put x 1")).toEqual({ kind: "put", key: "x", value: 1 });
   expect(commandOf('put x {"a": [1, 2]}')).toEqual({ kind: "put", key: "x", value: { a: [1, 2] } });
   expect(commandOf("put x hello there")).toEqual({ kind: "put", key: "x", value: "hello there" });
-  expect(commandOf('cas x {"a": 1} "two words"')).toEqual({ kind: "cas", key: "x", from: { a: 1 }, to: "two words" });
+  expect(commandOf('cas x {"a": 1} "two words"')).toEqual({
+    kind: "cas",
+    key: "x",
+    from: { a: 1 },
+    to: "two words",
+  });
 });
 
 test("nodes that a partition does not name form a separate group", () => {
-  expect(commandOf("partition n1,n2 | n3")).toEqual({ kind: "partition", groups: [["n1", "n2"], ["n3"]] });
+  expect(commandOf("partition n1,n2 | n3")).toEqual({
+    kind: "partition",
+    groups: [["n1", "n2"], ["n3"]],
+  });
   expect(commandOf("partition n1")).toEqual({ kind: "partition", groups: [["n1"], ["n2", "n3"]] });
-  expect(commandOf("partition n1 | n2")).toEqual({ kind: "partition", groups: [["n1"], ["n2"], ["n3"]] });
+  expect(commandOf("partition n1 | n2")).toEqual({
+    kind: "partition",
+    groups: [["n1"], ["n2"], ["n3"]],
+  });
 });
 
 test("empty lines and comments are ignored", () => {

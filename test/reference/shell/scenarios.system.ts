@@ -46,7 +46,9 @@ test("a scenario with an unexpected result reports the differences", async () =>
     ["expected reply: 2"],
     ['expected state of the replicas: {"x":["1","down"]}'],
   ]);
-  expect(formatScenarioStep(result.parts[0]!.steps[1]!, 2)).toContain("!! Unexpected result: expected reply: 2");
+  expect(formatScenarioStep(result.parts[0]!.steps[1]!, 2)).toContain(
+    "!! Unexpected result: expected reply: 2",
+  );
   expect(formatConclusion(result)).toContain("did not have the expected result");
 });
 
@@ -63,5 +65,7 @@ test("the JSON output has every command, every reply and the state of every repl
     deviations: [],
   });
   const [part] = result.parts;
-  expect(formatScenarioTitle(result) + formatScenarioPart(part!)).toContain("kvtest shell --mode quorum");
+  expect(formatScenarioTitle(result) + formatScenarioPart(part!)).toContain(
+    "kvtest shell --mode quorum",
+  );
 });

@@ -11,9 +11,9 @@ test("text is escaped in elements and attributes", () => {
 });
 
 test("markup is not escaped, lists are joined, and null is omitted", () => {
-  expect(html`<ul>${[1, 2].map((n) => html`<li>${n}</li>`)}${null}${trusted("<hr>")}</ul>`.markup).toBe(
-    "<ul><li>1</li><li>2</li><hr></ul>",
-  );
+  expect(
+    html`<ul>${[1, 2].map((n) => html`<li>${n}</li>`)}${null}${trusted("<hr>")}</ul>`.markup,
+  ).toBe("<ul><li>1</li><li>2</li><hr></ul>");
 });
 
 test("no text can open a tag, close a quote or begin an entity", () => {
@@ -28,15 +28,21 @@ test("no text can open a tag, close a quote or begin an entity", () => {
 
 test("invisible characters are escaped", () => {
   expect(escapeInvisible("user\u202egnp.exe\u0000\u200b")).toBe("user\\u202egnp.exe\\u0000\\u200b");
-  expect(escapeInvisible("torn \ud800 pair, whole 🙂, line\nbreak")).toBe("torn \\ud800 pair, whole 🙂, line\nbreak");
+  expect(escapeInvisible("torn \ud800 pair, whole 🙂, line\nbreak")).toBe(
+    "torn \\ud800 pair, whole 🙂, line\nbreak",
+  );
 });
 
 test("JSON in a script element can neither close it nor open a comment, and is parsed to the same value", () => {
   fc.assert(
-    fc.property(fc.jsonValue(), fc.constantFrom(HOSTILE, "<!--<script>", "\u2028"), (value, evil) => {
-      const { markup } = jsonInScript({ value, [evil]: evil });
-      expect(markup).not.toContain("<");
-      expect(JSON.parse(markup)).toEqual(JSON.parse(JSON.stringify({ value, [evil]: evil })));
-    }),
+    fc.property(
+      fc.jsonValue(),
+      fc.constantFrom(HOSTILE, "<!--<script>", "\u2028"),
+      (value, evil) => {
+        const { markup } = jsonInScript({ value, [evil]: evil });
+        expect(markup).not.toContain("<");
+        expect(JSON.parse(markup)).toEqual(JSON.parse(JSON.stringify({ value, [evil]: evil })));
+      },
+    ),
   );
 });

@@ -1,5 +1,5 @@
-// A lease service: node lease-server.mjs HOST PORT DIRECTORY NAME PRIMARY
-// n1 knows the holder, and writes a log. The others pass requests on to n1. LEASE_BUG=keep-first plants a bug.
+// A lease service: node lease-server.mjs HOST PORT DIRECTORY NAME PRIMARY n1 knows the holder, and
+// writes a log. The others pass requests on to n1. LEASE_BUG=keep-first plants a bug.
 
 import { appendFileSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";

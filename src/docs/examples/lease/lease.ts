@@ -1,7 +1,11 @@
 import { type CustomFault, defineTest, gen, type Json } from "kvtest";
 import { defineModel, INCONSISTENT, linearizable } from "kvtest/checker";
 
-async function call(at: { host: string; port: number }, path: string, signal?: AbortSignal): Promise<Json> {
+async function call(
+  at: { host: string; port: number },
+  path: string,
+  signal?: AbortSignal,
+): Promise<Json> {
   const response = await fetch(`http://${at.host}:${at.port}/${path}`, { signal });
   if (!response.ok) throw new Error(`HTTP ${response.status}`);
   return (await response.json()) as Json;

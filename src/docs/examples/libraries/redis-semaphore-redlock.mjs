@@ -10,7 +10,11 @@ export default defineDatabase({
     return {
       async withLock(name, work, { leaseMs }) {
         const lost = new AbortController();
-        const options = { lockTimeout: leaseMs, acquireAttemptsLimit: 1, onLockLost: () => lost.abort() };
+        const options = {
+          lockTimeout: leaseMs,
+          acquireAttemptsLimit: 1,
+          onLockLost: () => lost.abort(),
+        };
         const mutex = new RedlockMutex(servers, name, options);
         if (await mutex.tryAcquire()) await work(lost.signal).finally(() => mutex.release());
       },

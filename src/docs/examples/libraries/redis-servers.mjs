@@ -2,7 +2,10 @@
 
 import { Redis } from "ioredis";
 
-/** Redis servers that know nothing of each other, as Redlock needs them. They keep their locks through a crash. */
+/**
+ * Redis servers that know nothing of each other, as Redlock needs them. They keep their locks
+ * through a crash.
+ */
 export const independentServers = {
   start: {
     command: "redis-server",

@@ -1,6 +1,7 @@
 /**
- * Reproduces the findings without kvtest: node two-holders.mjs. It needs redis-server, and a test fails if two clients hold one lock.
- * Both clients reach three Redis servers through proxies, which can hold back all bytes as a lost route or a stalled server does.
+ * Reproduces the findings without kvtest: node two-holders.mjs. It needs redis-server, and a test
+ * fails if two clients hold one lock. Both clients reach three Redis servers through proxies, which
+ * can hold back all bytes as a lost route or a stalled server does.
  */
 
 import assert from "node:assert/strict";
@@ -20,19 +21,31 @@ import { connect, disconnect } from "./redis-servers.mjs";
 
 const LEASE_MS = Number(process.env.LEASE_MS ?? 2000);
 
-/** Each takes the lock once, and passes `work` a function that says whether the library still claims to have it. */
+/**
+ * Each takes the lock once, and passes `work` a function that says whether the library still claims
+ * to have it.
+ */
 const libraries = {
-  "redis-semaphore RedlockMutex": (servers, key, work) => withMutex(new RedlockMutex(servers, key, mutexOptions), work),
-  "redis-semaphore Mutex": (servers, key, work) => withMutex(new Mutex(servers[0], key, mutexOptions), work),
-  redlock: (servers, key, work) => new Redlock(servers, { retryCount: 0 }).using([key], LEASE_MS, untilAborted(work)),
+  "redis-semaphore RedlockMutex": (servers, key, work) =>
+    withMutex(new RedlockMutex(servers, key, mutexOptions), work),
+  "redis-semaphore Mutex": (servers, key, work) =>
+    withMutex(new Mutex(servers[0], key, mutexOptions), work),
+  redlock: (servers, key, work) =>
+    new Redlock(servers, { retryCount: 0 }).using([key], LEASE_MS, untilAborted(work)),
   "@sesamecare-oss/redlock": (servers, key, work) =>
     new SesamecareRedlock(servers, { retryCount: 0 }).using([key], LEASE_MS, untilAborted(work)),
   "redlock-universal": (servers, key, work) => {
     const adapters = servers.map((server) => new IoredisAdapter(server));
-    return createRedlock({ adapters, key, ttl: LEASE_MS, retryAttempts: 0 }).using(untilAborted(work));
+    return createRedlock({ adapters, key, ttl: LEASE_MS, retryAttempts: 0 }).using(
+      untilAborted(work),
+    );
   },
 };
-const mutexOptions = { lockTimeout: LEASE_MS, acquireAttemptsLimit: 1, onLockLost: () => undefined };
+const mutexOptions = {
+  lockTimeout: LEASE_MS,
+  acquireAttemptsLimit: 1,
+  onLockLost: () => undefined,
+};
 const withMutex = async (mutex, work) =>
   (await mutex.tryAcquire()) && work(() => mutex.isAcquired).finally(() => mutex.release());
 const untilAborted = (work) => (signal) => work(() => !signal.aborted);
@@ -98,7 +111,10 @@ describe("one lock has at most one holder", { concurrency: true }, () => {
         }
         assert(held > 0, "nobody got the lock, so this shows nothing");
         // As kvtest does, this allows a signal to come a tenth of a lease late.
-        assert(shared <= 3, `both held the lock for about ${(shared * LEASE_MS) / 20} ms, and neither was notified`);
+        assert(
+          shared <= 3,
+          `both held the lock for about ${(shared * LEASE_MS) / 20} ms, and neither was notified`,
+        );
       });
     }
   }
@@ -119,7 +135,9 @@ async function take(client) {
 
 async function openClient(withLock, key) {
   const links = await Promise.all(sockets.map(openLink));
-  const servers = links.map(({ port }) => connect({ host: "127.0.0.1", port }, { enableReadyCheck: false }));
+  const servers = links.map(({ port }) =>
+    connect({ host: "127.0.0.1", port }, { enableReadyCheck: false }),
+  );
   await Promise.all(servers.map((server) => server.connect()));
   let holds = () => false;
   let finish;

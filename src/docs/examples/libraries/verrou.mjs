@@ -18,7 +18,9 @@ export default defineDatabase({
     const lockOf = (key, { owner, leaseMs }) => factory.restoreLock({ key, owner, ttl: leaseMs });
     return {
       async acquireLock(name, options) {
-        if (!(await lockOf(name, options).acquireImmediately())) throw new DefiniteError("mismatch", "it is held");
+        if (!(await lockOf(name, options).acquireImmediately())) {
+          throw new DefiniteError("mismatch", "it is held");
+        }
         return null;
       },
       renewLock: (name, options) => lockOf(name, options).extend().catch(refuse),

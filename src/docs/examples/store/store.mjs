@@ -43,8 +43,9 @@ async function follow() {
   }
 }
 
-for (const line of readFileSync(file, { encoding: "utf8", flag: "a+" }).split("\n").slice(0, -1))
+for (const line of readFileSync(file, { encoding: "utf8", flag: "a+" }).split("\n").slice(0, -1)) {
   apply(JSON.parse(line));
+}
 if (!isPrimary) void follow();
 
 createServer((request, response) => {

@@ -1,15 +1,17 @@
 /**
- * The atomic register of Attiya, Bar-Noy and Dolev, extended to many writers: leaderless and linearizable.
+ * The atomic register of Attiya, Bar-Noy and Dolev, extended to many writers: leaderless and
+ * linearizable.
  *
- * Every operation has two phases, each with a majority. The query phase collects the versions of a majority; the
- * greatest one is at least that of every operation that has completed. A write then assigns its value the next version,
- * a read takes the value it found. The second phase stores that version on a majority before the client gets a reply
- * (Attiya, Bar-Noy, Dolev 1995, "Sharing Memory Robustly in Message-Passing Systems"; Lynch and Shvartsman 1997 for
- * many writers). Without the second phase of reads, a concurrent write could be seen by one read and missed by the
- * next. A read whose majority agrees skips the second phase.
+ * Every operation has two phases, each with a majority. The query phase collects the versions of a
+ * majority; the greatest one is at least that of every operation that has completed. A write then
+ * assigns its value the next version, a read takes the value it found. The second phase stores that
+ * version on a majority before the client gets a reply (Attiya, Bar-Noy, Dolev 1995, "Sharing
+ * Memory Robustly in Message-Passing Systems"; Lynch and Shvartsman 1997 for many writers). Without
+ * the second phase of reads, a concurrent write could be seen by one read and missed by the next. A
+ * read whose majority agrees skips the second phase.
  *
- * There is no compare-and-set: it needs consensus, which a register cannot provide (Herlihy 1991, "Wait-Free
- * Synchronization").
+ * There is no compare-and-set: it needs consensus, which a register cannot provide (Herlihy 1991,
+ * "Wait-Free Synchronization").
  */
 
 import type { AbdConfig, Json, NodeName, Reply, Request } from "./wire.js";
@@ -27,7 +29,12 @@ type Message =
   | { readonly kind: "fetch"; readonly op: number; readonly key: string }
   | { readonly kind: "fetched"; readonly op: number; readonly held: Held | null }
   /** `op` null: no reply is expected. */
-  | { readonly kind: "store"; readonly op: number | null; readonly key: string; readonly held: Held }
+  | {
+      readonly kind: "store";
+      readonly op: number | null;
+      readonly key: string;
+      readonly held: Held;
+    }
   | { readonly kind: "stored"; readonly op: number };
 
 interface QueryPhase {
@@ -121,10 +128,16 @@ export class AbdCore implements Core {
         });
         break;
       case "dump":
-        answer({ ok: true, value: Object.fromEntries([...this.#state].map(([key, { value }]) => [key, [value]])) });
+        answer({
+          ok: true,
+          value: Object.fromEntries([...this.#state].map(([key, { value }]) => [key, [value]])),
+        });
         break;
       case "health":
-        answer({ ok: true, value: { name: this.#members.self, mode: "abd", role: "replica", keys: this.#state.size } });
+        answer({
+          ok: true,
+          value: { name: this.#members.self, mode: "abd", role: "replica", keys: this.#state.size },
+        });
         break;
     }
   }
@@ -157,7 +170,11 @@ export class AbdCore implements Core {
       }
       this.#assertOnMajority(query.key, best);
       query.answered = true;
-      effects.push({ kind: "reply", id: query.id, reply: { ok: true, value: best?.value ?? null } });
+      effects.push({
+        kind: "reply",
+        id: query.id,
+        reply: { ok: true, value: best?.value ?? null },
+      });
     }
     if (writesBack) this.#repair(query, effects);
     if (query.held.size > this.#members.peers.length) this.#open.delete(op);
@@ -166,13 +183,19 @@ export class AbdCore implements Core {
   /** Starts the second phase, with the same operation number and deadline. */
   #store(op: number, query: QueryPhase, now: Now, effects: Effect[]): void {
     const { id, key, write } = query;
-    // The local state may be newer than the answers, because of another write that this node coordinates.
+    // The local state may be newer than the answers, because of another write that this node
+    // coordinates.
     const best = greatest([...query.held.values(), this.#state.get(key) ?? null]);
     const held: Held | null =
-      write === null ? best : { version: [(best?.version[0] ?? 0) + 1, this.#members.self], value: write.value };
+      write === null
+        ? best
+        : { version: [(best?.version[0] ?? 0) + 1, this.#members.self], value: write.value };
     if (held === null) return;
     const { invariants, peers } = this.#members;
-    invariants?.assert(2 * query.held.size > peers.length + 1, "the second phase follows the answers of a majority");
+    invariants?.assert(
+      2 * query.held.size > peers.length + 1,
+      "the second phase follows the answers of a majority",
+    );
     invariants?.assert(
       [...query.held.values(), this.#state.get(key) ?? null].every(
         (seen) => isGreater(held, seen) || (write === null && same(held, seen)),
@@ -208,7 +231,10 @@ export class AbdCore implements Core {
     if (invariants === undefined || held === null) return;
     const nodes = [this, ...invariants.listPeers(AbdCore)];
     const lacking = nodes.filter((node) => isGreater(held, node.#state.get(key) ?? null));
-    invariants.assert(2 * lacking.length < peers.length + 1, "a majority has the version of a reply, or a later one");
+    invariants.assert(
+      2 * lacking.length < peers.length + 1,
+      "a majority has the version of a reply, or a later one",
+    );
   }
 
   /** Read repair. Not needed for linearizability, but makes the replicas converge. */
@@ -227,7 +253,11 @@ export class AbdCore implements Core {
   #message(from: NodeName, message: Message, now: Now, effects: Effect[]): void {
     switch (message.kind) {
       case "fetch":
-        this.#send(from, { kind: "fetched", op: message.op, held: this.#state.get(message.key) ?? null }, effects);
+        this.#send(
+          from,
+          { kind: "fetched", op: message.op, held: this.#state.get(message.key) ?? null },
+          effects,
+        );
         break;
       case "store":
         this.#keep(message.key, message.held, effects);
@@ -268,7 +298,10 @@ export class AbdCore implements Core {
   #keep(key: string, held: Held, effects: Effect[]): void {
     const mine = this.#state.get(key) ?? null;
     if (!isGreater(held, mine)) return;
-    this.#members.invariants?.assert(held.version[0] >= (mine?.version[0] ?? 0), "a version never decreases (P5)");
+    this.#members.invariants?.assert(
+      held.version[0] >= (mine?.version[0] ?? 0),
+      "a version never decreases (P5)",
+    );
     this.#state.set(key, held);
     effects.push({ kind: "persist", entry: { key, held } });
   }
@@ -294,14 +327,21 @@ function same(a: Held | null, b: Held | null): boolean {
 function isHeld(json: Json | undefined): json is Held {
   if (!isObject(json) || json["value"] === undefined) return false;
   const version = json["version"];
-  return isArray(version) && version.length === 2 && isCount(version[0]) && typeof version[1] === "string";
+  return (
+    isArray(version) &&
+    version.length === 2 &&
+    isCount(version[0]) &&
+    typeof version[1] === "string"
+  );
 }
 
 function decode(json: Json): Message | null {
   if (!isObject(json)) return null;
   const { kind, op, key, held } = json as { readonly [field: string]: Json | undefined };
   if (kind === "fetch" && isCount(op) && typeof key === "string") return { kind, op, key };
-  if (kind === "fetched" && isCount(op) && (held === null || isHeld(held))) return { kind, op, held };
+  if (kind === "fetched" && isCount(op) && (held === null || isHeld(held))) {
+    return { kind, op, held };
+  }
   if (kind === "store" && (op === null || isCount(op)) && typeof key === "string" && isHeld(held)) {
     return { kind, op, key, held };
   }

@@ -1,10 +1,11 @@
 /**
- * The atomic groups of one follower: keys that must be sent to it in one message, because it has not acknowledged a
- * transaction that wrote them.
+ * The atomic groups of one follower: keys that must be sent to it in one message, because it has
+ * not acknowledged a transaction that wrote them.
  *
- * A follower only gets latest versions, so groups of different transactions can be connected. If one transaction wrote
- * x and y, and a later one y and z, then the latest y must come with z, and also with x, because y replaced the version
- * that was written with x. So all keys that are connected by unacknowledged transactions form one group.
+ * A follower only gets latest versions, so groups of different transactions can be connected. If
+ * one transaction wrote x and y, and a later one y and z, then the latest y must come with z, and
+ * also with x, because y replaced the version that was written with x. So all keys that are
+ * connected by unacknowledged transactions form one group.
  */
 
 import type { VersionedValue } from "./version-store.js";
@@ -12,7 +13,10 @@ import type { VersionedValue } from "./version-store.js";
 /** Key -> its unacknowledged version. */
 type AtomicGroup = Map<string, number>;
 
-/** Connected groups are merged after so many additions, so that there are never many more groups than keys. */
+/**
+ * Connected groups are merged after so many additions, so that there are never many more groups
+ * than keys.
+ */
 const MERGE_AFTER = 256;
 
 export class AtomicGroups {
@@ -63,7 +67,9 @@ function mergeConnected(groups: readonly AtomicGroup[]): AtomicGroup[] {
       for (const [key, version] of other) own.set(key, Math.max(version, own.get(key) ?? 0));
     };
     join(group);
-    for (const other of new Set([...group.keys()].map((key) => of.get(key)))) if (other !== undefined) join(other);
+    for (const other of new Set([...group.keys()].map((key) => of.get(key)))) {
+      if (other !== undefined) join(other);
+    }
     for (const key of own.keys()) of.set(key, own);
   }
   return [...new Set(of.values())];

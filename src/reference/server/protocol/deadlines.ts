@@ -3,8 +3,8 @@
 import type { Effect } from "./protocol.js";
 
 /**
- * All operations have the same timeout, so the oldest one always expires first. Therefore a single timer is enough, and
- * it is not changed when an operation completes in time.
+ * All operations have the same timeout, so the oldest one always expires first. Therefore a single
+ * timer is enough, and it is not changed when an operation completes in time.
  */
 export class Deadlines<T> {
   /** The name of its timer. */

@@ -22,7 +22,9 @@ export class ReplicationDelay {
   send(to: NodeName, message: Json): Effect {
     if (this.#bounds === null) return { kind: "send", to, message };
     const [lowMs, highMs] = this.#bounds;
-    const delayMs = lowMs + (highMs - lowMs) * draw(this.#members.seed, this.#draws++, `delay ${this.#members.self}`);
+    const delayMs =
+      lowMs +
+      (highMs - lowMs) * draw(this.#members.seed, this.#draws++, `delay ${this.#members.self}`);
     return { kind: "send", to, message, delayMs };
   }
 }

@@ -1,12 +1,15 @@
 /**
- * Every node accepts writes, stores them and sends them to the others. Reads are answered from the asked node's state.
+ * Every node accepts writes, stores them and sends them to the others. Reads are answered from the
+ * asked node's state.
  *
- * With `propagation: strong` a write succeeds when all replicas have it, with `eventual` immediately. A write is sent
- * once: a replica that misses it gets the key with its next write or, with anti-entropy, when it compares its keys with
- * a peer. Even `strong` is not linearizable: while a write spreads, one replica returns it and another does not yet. A
- * write that could not reach all replicas stays on those that have it.
+ * With `propagation: strong` a write succeeds when all replicas have it, with `eventual`
+ * immediately. A write is sent once: a replica that misses it gets the key with its next write or,
+ * with anti-entropy, when it compares its keys with a peer. Even `strong` is not linearizable:
+ * while a write spreads, one replica returns it and another does not yet. A write that could not
+ * reach all replicas stays on those that have it.
  *
- * A cas compares and writes on the asked replica alone, so two of them on two replicas can succeed from the same value.
+ * A cas compares and writes on the asked replica alone, so two of them on two replicas can succeed
+ * from the same value.
  */
 
 import type { GossipConfig, Json, NodeName, Reply, Request } from "./wire.js";
@@ -21,7 +24,12 @@ import { listVersions, type Versioning } from "./versioning.js";
 
 type Message<State extends Json> =
   /** `op` null: no reply is expected. */
-  | { readonly kind: "update"; readonly op: number | null; readonly key: string; readonly state: State }
+  | {
+      readonly kind: "update";
+      readonly op: number | null;
+      readonly key: string;
+      readonly state: State;
+    }
   | { readonly kind: "updated"; readonly op: number }
   /** Anti-entropy: all keys of the sender with the digests of their states. */
   | { readonly kind: "digests"; readonly digests: { readonly [key: string]: string } }
@@ -86,9 +94,16 @@ export class GossipCore<State extends Json> implements Core {
   #start(entries: readonly Json[], effects: Effect[]): void {
     for (const entry of entries) {
       if (isBootEntry(entry)) this.#incarnation.recover(entry);
-      else if (isObject(entry) && typeof entry["key"] === "string" && this.#versioning.isState(entry["state"])) {
+      else if (
+        isObject(entry) &&
+        typeof entry["key"] === "string" &&
+        this.#versioning.isState(entry["state"])
+      ) {
         this.#state.set(entry["key"], entry["state"]);
-        this.#sequence = Math.max(this.#sequence, this.#versioning.sequence(entry["state"], this.#name));
+        this.#sequence = Math.max(
+          this.#sequence,
+          this.#versioning.sequence(entry["state"], this.#name),
+        );
       }
     }
     this.#incarnation.start(effects);
@@ -118,21 +133,32 @@ export class GossipCore<State extends Json> implements Core {
         }
         break;
       case "txn":
-        answer({ ok: false, error: "unsupported", message: "transactions need a leader; the mode is gossip" });
+        answer({
+          ok: false,
+          error: "unsupported",
+          message: "transactions need a leader; the mode is gossip",
+        });
         break;
       case "voters":
         answer({ ok: false, error: "unsupported", message: "gossip mode has no voters" });
         break;
       case "dump": {
-        const values = [...this.#state].map(([key, state]) => [key, this.#versioning.values(state)] as const);
-        const versions = request.versions && { versions: listVersions(this.#versioning, this.#state) };
+        const values = [...this.#state].map(
+          ([key, state]) => [key, this.#versioning.values(state)] as const,
+        );
+        const versions = request.versions && {
+          versions: listVersions(this.#versioning, this.#state),
+        };
         answer({ ok: true, value: Object.fromEntries(values), ...versions });
         break;
       }
       case "health": {
         const { mode, versioning } = this.#config;
         const keys = this.#state.size;
-        answer({ ok: true, value: { name: this.#members.self, mode, role: "replica", versioning, keys } });
+        answer({
+          ok: true,
+          value: { name: this.#members.self, mode, role: "replica", versioning, keys },
+        });
         break;
       }
     }
@@ -146,7 +172,12 @@ export class GossipCore<State extends Json> implements Core {
       return;
     }
     const { context } = found;
-    this.#write(id, { key: cas.key, value: cas.to, ...(context === undefined ? {} : { context }) }, now, effects);
+    this.#write(
+      id,
+      { key: cas.key, value: cas.to, ...(context === undefined ? {} : { context }) },
+      now,
+      effects,
+    );
   }
 
   #write(id: number, write: Assignment, now: Now, effects: Effect[]): void {
@@ -175,7 +206,9 @@ export class GossipCore<State extends Json> implements Core {
         if (write.heldBy.size < this.#members.peers.length) break;
         const { invariants } = this.#members;
         invariants?.assert(
-          invariants.listPeers(GossipCore<State>).every((peer) => peer.#includes(write.key, write.state)),
+          invariants
+            .listPeers(GossipCore<State>)
+            .every((peer) => peer.#includes(write.key, write.state)),
           "all replicas have a strong write that is acknowledged",
         );
         this.#open.delete(message.op);
@@ -191,10 +224,19 @@ export class GossipCore<State extends Json> implements Core {
     }
   }
 
-  /** Requests the states that differ or are missing here, and sends those that differ or are missing there. */
-  #answerDigests(from: NodeName, digests: { readonly [key: string]: string }, effects: Effect[]): void {
+  /**
+   * Requests the states that differ or are missing here, and sends those that differ or are missing
+   * there.
+   */
+  #answerDigests(
+    from: NodeName,
+    digests: { readonly [key: string]: string },
+    effects: Effect[],
+  ): void {
     const theirs = new Map(Object.entries(digests));
-    const keys = [...theirs].filter(([key, digest]) => digest !== this.#digest(key)).map(([key]) => key);
+    const keys = [...theirs]
+      .filter(([key, digest]) => digest !== this.#digest(key))
+      .map(([key]) => key);
     if (keys.length > 0) this.#send(from, { kind: "want", keys }, effects);
     for (const key of this.#state.keys()) {
       if (theirs.get(key) !== this.#digest(key)) this.#show(from, key, effects);
@@ -203,7 +245,9 @@ export class GossipCore<State extends Json> implements Core {
 
   #show(to: NodeName, key: string, effects: Effect[]): void {
     const state = this.#state.get(key);
-    if (state !== undefined) effects.push(this.#delay.send(to, { kind: "update", op: null, key, state }));
+    if (state !== undefined) {
+      effects.push(this.#delay.send(to, { kind: "update", op: null, key, state }));
+    }
   }
 
   #digest(key: string): string | null {
@@ -214,9 +258,12 @@ export class GossipCore<State extends Json> implements Core {
   /** Starts a round of anti-entropy: sends the digests of all keys to a random peer. */
   #compare(effects: Effect[]): void {
     const { peers, seed, self } = this.#members;
-    const peer = peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
+    const peer =
+      peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
     if (peer !== undefined) {
-      const digests = Object.fromEntries([...this.#state].map(([key, state]) => [key, hashJson(state)]));
+      const digests = Object.fromEntries(
+        [...this.#state].map(([key, state]) => [key, hashJson(state)]),
+      );
       this.#send(peer, { kind: "digests", digests }, effects);
     }
     this.#nextRound(effects);
@@ -224,7 +271,9 @@ export class GossipCore<State extends Json> implements Core {
 
   #nextRound(effects: Effect[]): void {
     const { antiEntropyMs } = this.#config;
-    if (antiEntropyMs !== null) effects.push({ kind: "timer", name: ANTI_ENTROPY, afterMs: antiEntropyMs });
+    if (antiEntropyMs !== null) {
+      effects.push({ kind: "timer", name: ANTI_ENTROPY, afterMs: antiEntropyMs });
+    }
   }
 
   #send(to: NodeName, message: Message<State>, effects: Effect[]): void {
@@ -242,8 +291,13 @@ export class GossipCore<State extends Json> implements Core {
     const held = this.#state.get(key) ?? null;
     const takesIt = held === null || this.#members.bug === "gossip-last-arrival-wins";
     const merged = takesIt ? state : this.#versioning.merge(held, state);
-    if (merged !== held && (held === null || !sameJson(merged, held))) this.#set(key, merged, effects);
-    this.#members.invariants?.assert(this.#includes(key, state), "a replica has what it received (P6)");
+    if (merged !== held && (held === null || !sameJson(merged, held))) {
+      this.#set(key, merged, effects);
+    }
+    this.#members.invariants?.assert(
+      this.#includes(key, state),
+      "a replica has what it received (P6)",
+    );
   }
 
   /** Whether this replica already includes the state. Undecidable without versions. */
@@ -262,17 +316,23 @@ export class GossipCore<State extends Json> implements Core {
 
   #decode(json: Json): Message<State> | null {
     if (!isObject(json)) return null;
-    const { kind, op, key, state, digests, keys } = json as { readonly [field: string]: Json | undefined };
+    const { kind, op, key, state, digests, keys } = json as {
+      readonly [field: string]: Json | undefined;
+    };
     const isState = this.#versioning.isState(state);
     if (kind === "update" && (op === null || isCount(op)) && typeof key === "string" && isState) {
       return { kind, op, key, state };
     }
     if (kind === "updated" && isCount(op)) return { kind, op };
     if (kind === "digests" && isObject(digests)) {
-      const known = Object.entries(digests).filter((entry): entry is [string, string] => typeof entry[1] === "string");
+      const known = Object.entries(digests).filter(
+        (entry): entry is [string, string] => typeof entry[1] === "string",
+      );
       return { kind, digests: Object.fromEntries(known) };
     }
-    if (kind === "want" && isArray(keys)) return { kind, keys: keys.filter((name) => typeof name === "string") };
+    if (kind === "want" && isArray(keys)) {
+      return { kind, keys: keys.filter((name) => typeof name === "string") };
+    }
     return null;
   }
 }

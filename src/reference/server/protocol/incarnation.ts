@@ -4,23 +4,28 @@ import type { Json, NodeName } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
 import type { Effect } from "./protocol.js";
 
-/** Log entry at the beginning of each incarnation. `disk`: the first incarnation on this disk; absent: 1. */
+/**
+ * Log entry at the beginning of each incarnation. `disk`: the first incarnation on this disk;
+ * absent: 1.
+ */
 export type BootEntry = { readonly boot: number; readonly disk?: number };
 
 export function isBootEntry(json: Json): json is BootEntry {
-  return isObject(json) && isCount(json["boot"]) && (json["disk"] === undefined || isCount(json["disk"]));
+  return (
+    isObject(json) && isCount(json["boot"]) && (json["disk"] === undefined || isCount(json["disk"]))
+  );
 }
 
 /** incarnations * operations per incarnation stays below 2^53. */
 const OPS_PER_LIFE = 2 ** 32;
 
 /**
- * Counts the starts of a node. P4 own-answers-only: replies to requests from before a restart must be ignored, although
- * they may still arrive. If operation numbers were reused, such a reply would be taken for a new one. So the
- * incarnation is logged and is part of every operation number.
+ * Counts the starts of a node. P4 own-answers-only: replies to requests from before a restart must
+ * be ignored, although they may still arrive. If operation numbers were reused, such a reply would
+ * be taken for a new one. So the incarnation is logged and is part of every operation number.
  *
- * An emptied disk has lost that count. Whoever starts the node passes the number of previous starts. If that is not
- * zero and the disk is empty, the disk is a new one.
+ * An emptied disk has lost that count. Whoever starts the node passes the number of previous
+ * starts. If that is not zero and the disk is empty, the disk is a new one.
  */
 export class Incarnation {
   readonly #before: number;
@@ -50,8 +55,9 @@ export class Incarnation {
   }
 
   /**
-   * The name under which this node numbers its writes. It changes with every new disk, because the numbers are on the
-   * disk: other replicas would take a write with a reused number for one that was replaced long ago.
+   * The name under which this node numbers its writes. It changes with every new disk, because the
+   * numbers are on the disk: other replicas would take a write with a reused number for one that
+   * was replaced long ago.
    */
   writerName(self: NodeName): NodeName {
     return this.#disk === 1 ? self : `${self}+${this.#disk}`;

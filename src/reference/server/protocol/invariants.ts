@@ -1,13 +1,18 @@
 /**
- * Lets a core assert its invariants, also those that involve other nodes: `members.invariants?.assert(...)`.
+ * Lets a core assert its invariants, also those that involve other nodes:
+ * `members.invariants?.assert(...)`.
  *
- * Only simulations provide this, so a real replica does not even evaluate the conditions. The invariants assume correct nodes
- * whose disks keep their data. A planted bug or a wiped disk must show in the history instead, so they turn the assertions off.
+ * Only simulations provide this, so a real replica does not even evaluate the conditions. The
+ * invariants assume correct nodes whose disks keep their data. A planted bug or a wiped disk must
+ * show in the history instead, so they turn the assertions off.
  */
 
 export interface Invariants {
   /** @throws unless it holds */
   assert(holds: boolean, invariant: string): void;
-  /** The cores of this class on the other nodes that run. What they have in memory may not be durable yet. */
+  /**
+   * The cores of this class on the other nodes that run. What they have in memory may not be
+   * durable yet.
+   */
   listPeers<T>(type: abstract new (...args: never[]) => T): readonly T[];
 }

@@ -1,8 +1,9 @@
 /**
- * Last write wins: the value with the greatest timestamp replaces all others. Ties are broken by node name.
+ * Last write wins: the value with the greatest timestamp replaces all others. Ties are broken by
+ * node name.
  *
- * The timestamp is the coordinator's wall clock. So a write can lose against an earlier one that was stamped by a clock
- * that runs ahead, although both were acknowledged.
+ * The timestamp is the coordinator's wall clock. So a write can lose against an earlier one that
+ * was stamped by a clock that runs ahead, although both were acknowledged.
  */
 
 import type { Json } from "./wire.js";
@@ -30,7 +31,13 @@ export const lastWriteWins: Versioning<State> = {
     );
   },
   write(state, { value, delete: deleted }, { clockMs, node, sequence }) {
-    const written: State = { clockMs, node, sequence, value, ...(deleted === true ? { deleted } : {}) };
+    const written: State = {
+      clockMs,
+      node,
+      sequence,
+      value,
+      ...(deleted === true ? { deleted } : {}),
+    };
     return state === null ? written : lastWriteWins.merge(state, written);
   },
   isContext: () => true,

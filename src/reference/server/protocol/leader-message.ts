@@ -2,7 +2,12 @@
 
 import type { Json } from "./wire.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
-import { type OrderedVersion, isOrderedVersion, isVersionedValue, type VersionedValue } from "./version-store.js";
+import {
+  type OrderedVersion,
+  isOrderedVersion,
+  isVersionedValue,
+  type VersionedValue,
+} from "./version-store.js";
 
 export type LeaderMessage =
   /** Independent versions of keys. */
@@ -13,7 +18,9 @@ export type LeaderMessage =
   | { readonly kind: "ack"; readonly acks: readonly Ack[] }
   /** From the leader: the follower has acknowledged everything up to this version. */
   | { readonly kind: "set-synced"; readonly upTo: number }
-  /** From a restarted leader, which asks for the version of the last `set-synced`, and the reply. */
+  /**
+   * From a restarted leader, which asks for the version of the last `set-synced`, and the reply.
+   */
   | { readonly kind: "get-synced" }
   | { readonly kind: "synced"; readonly upTo: number }
   /** Heartbeat with naive failover: the sender is the leader. */
@@ -31,7 +38,9 @@ export type Ack = readonly [key: string, version: number];
 
 export function isLeaderMessage(json: Json): json is LeaderMessage {
   if (!isObject(json)) return false;
-  const { kind, upTo, op, key, value, version, entries, acks } = json as { readonly [field: string]: Json | undefined };
+  const { kind, upTo, op, key, value, version, entries, acks } = json as {
+    readonly [field: string]: Json | undefined;
+  };
   if (kind === "lead" || kind === "get-synced") return true;
   if (kind === "synced" || kind === "set-synced") return isCount(upTo);
   if (kind === "replicate") return isArray(entries) && entries.every(isVersionedValue);

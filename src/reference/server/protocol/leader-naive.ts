@@ -1,7 +1,8 @@
 /**
- * A naive failover: the leader sends heartbeats, and a node that has heard none for a while declares itself the leader.
- * There are no votes and no terms, so two nodes can lead at the same time. Known to be unsafe: a leader that is only
- * slow or partitioned continues to serve the clients on its side.
+ * A naive failover: the leader sends heartbeats, and a node that has heard none for a while
+ * declares itself the leader. There are no votes and no terms, so two nodes can lead at the same
+ * time. Known to be unsafe: a leader that is only slow or partitioned continues to serve the
+ * clients on its side.
  */
 
 import type { NodeName } from "./wire.js";
@@ -54,7 +55,8 @@ export class NaiveFailover {
   }
 
   /**
-   * Handles a heartbeat. Of two leaders the first by name continues. Returns whether this node has just stepped down.
+   * Handles a heartbeat. Of two leaders the first by name continues. Returns whether this node has
+   * just stepped down.
    */
   receiveHeartbeat(from: NodeName, nowMs: number): boolean {
     const { self } = this.#members;
@@ -66,6 +68,8 @@ export class NaiveFailover {
   }
 
   #sendHeartbeats(effects: Effect[]): void {
-    for (const to of this.#members.peers) effects.push({ kind: "send", to, message: { kind: "lead" } });
+    for (const to of this.#members.peers) {
+      effects.push({ kind: "send", to, message: { kind: "lead" } });
+    }
   }
 }

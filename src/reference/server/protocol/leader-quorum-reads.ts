@@ -1,4 +1,7 @@
-/** Quorum reads in leader mode: ask all replicas and return the newest of the first `readQuorum` answers. */
+/**
+ * Quorum reads in leader mode: ask all replicas and return the newest of the first `readQuorum`
+ * answers.
+ */
 
 import type { Json, LeaderConfig, NodeName } from "./wire.js";
 import { Deadlines } from "./deadlines.js";
@@ -42,7 +45,12 @@ export class QuorumReads {
       effects.push({ kind: "reply", id, reply: { ok: true, value: own.value } });
       return;
     }
-    this.#reads.add(op, { id, answeredBy: new Set([this.#members.self]), best: own }, nowMs, effects);
+    this.#reads.add(
+      op,
+      { id, answeredBy: new Set([this.#members.self]), best: own },
+      nowMs,
+      effects,
+    );
     const message: LeaderMessage = { kind: "read", op, key };
     for (const to of this.#members.peers) effects.push({ kind: "send", to, message });
   }

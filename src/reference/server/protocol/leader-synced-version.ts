@@ -1,6 +1,6 @@
 /**
- * The version up to which a follower of a fixed leader is in sync, so that a restarted leader need not resend
- * everything.
+ * The version up to which a follower of a fixed leader is in sync, so that a restarted leader need
+ * not resend everything.
  */
 
 import type { Json } from "./wire.js";

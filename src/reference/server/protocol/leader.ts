@@ -1,18 +1,19 @@
 /**
- * Leader mode with a fixed leader, or with the unsafe `failover: naive`. `../raft/elected-leader.ts` implements safe
- * failover.
+ * Leader mode with a fixed leader, or with the unsafe `failover: naive`.
+ * `../raft/elected-leader.ts` implements safe failover.
  *
- * The leader orders all writes by a Lamport counter. It stores a write, sends it to all followers at once, and replies
- * when `writeQuorum` followers have stored it too. A follower keeps the greater version of a key and acknowledges
- * either way, so messages may be reordered, duplicated or lost. Unacknowledged versions are sent again.
+ * The leader orders all writes by a Lamport counter. It stores a write, sends it to all followers
+ * at once, and replies when `writeQuorum` followers have stored it too. A follower keeps the
+ * greater version of a key and acknowledges either way, so messages may be reordered, duplicated or
+ * lost. Unacknowledged versions are sent again.
  *
- * Why reads at the leader are linearizable with any write quorum: a write takes effect when it is durable at the
- * leader, every reply leaves after everything it could have seen is durable (P1), and a restarted leader still has all
- * of it. A write that misses its quorum has taken effect nevertheless, so it is `partial` and clients must not treat it
- * as failed.
+ * Why reads at the leader are linearizable with any write quorum: a write takes effect when it is
+ * durable at the leader, every reply leaves after everything it could have seen is durable (P1),
+ * and a restarted leader still has all of it. A write that misses its quorum has taken effect
+ * nevertheless, so it is `partial` and clients must not treat it as failed.
  *
- * A transaction (`transactions.ts`) takes effect when it commits. All its writes share one version, one log entry and
- * one message (P7 whole-transactions).
+ * A transaction (`transactions.ts`) takes effect when it commits. All its writes share one version,
+ * one log entry and one message (P7 whole-transactions).
  */
 
 import { isReadOnlyTxn, runMicroOps } from "../../../../checker/base/micro-op.js";
@@ -103,7 +104,8 @@ export class LeaderCore implements Core {
   #compactIfLong(effects: Effect[]): void {
     const { compactAfter = COMPACT_AFTER } = this.#config;
     if (this.#entries <= compactAfter + COMPACT_FACTOR * this.#versions.size) return;
-    // Atomic groups that some follower still lacks must stay together, because acknowledgements are not in the log.
+    // Atomic groups that some follower still lacks must stay together, because acknowledgements are
+    // not in the log.
     const held = this.#versions.entries(this.#progress.unacknowledgedGroups());
     const entries = [this.#incarnation.entry(), this.#syncedVersion.entry(), ...held];
     this.#entries = entries.length;
@@ -121,7 +123,9 @@ export class LeaderCore implements Core {
         this.#request(input.id, input.request, input.nowMs, effects);
         break;
       case "message":
-        if (isLeaderMessage(input.message)) this.#message(input.from, input.message, input.nowMs, effects);
+        if (isLeaderMessage(input.message)) {
+          this.#message(input.from, input.message, input.nowMs, effects);
+        }
         break;
       case "timer":
         this.#timer(input.name, input.nowMs, effects);
@@ -136,14 +140,16 @@ export class LeaderCore implements Core {
   promote(id: number, _now: Now): readonly Effect[] {
     const effects: Effect[] = [];
     let reply: Reply = { ok: true, value: { leader: this.#members.self } };
-    if (this.#naive === null)
+    if (this.#naive === null) {
       reply = { ok: false, error: "unsupported", message: `${this.#config.leader} leads for ever` };
-    else if (this.#naive.takeOver(effects)) this.#resendAll(effects);
+    } else if (this.#naive.takeOver(effects)) this.#resendAll(effects);
     effects.push({ kind: "reply", id, reply });
     return effects;
   }
 
-  /** Naive takeover: sends everything that this node has; the others keep their greater versions. */
+  /**
+   * Naive takeover: sends everything that this node has; the others keep their greater versions.
+   */
   #resendAll(effects: Effect[]): void {
     this.#isLeader = true;
     this.#progress.markAllUnacknowledged(this.#versions.keys(), null, effects);
@@ -160,10 +166,15 @@ export class LeaderCore implements Core {
       else this.#syncedVersion.recover(entry);
     }
     this.#incarnation.start(effects);
-    // Acknowledgements are not in the log. After a restart the leader asks its followers, and resends what they may
-    // lack.
-    if (this.#isLeader)
-      this.#progress.markAllUnacknowledged(this.#versions.keys(), this.#naive === null ? nowMs : null, effects);
+    // Acknowledgements are not in the log. After a restart the leader asks its followers, and
+    // resends what they may lack.
+    if (this.#isLeader) {
+      this.#progress.markAllUnacknowledged(
+        this.#versions.keys(),
+        this.#naive === null ? nowMs : null,
+        effects,
+      );
+    }
   }
 
   #request(id: number, request: Request, nowMs: number, effects: Effect[]): void {
@@ -173,7 +184,11 @@ export class LeaderCore implements Core {
         if (this.#config.readFrom === "leader" && !this.#isLeader) answer(this.#notLeader());
         else if (this.#config.readFrom === "quorum") {
           const own = this.#versions.get(request.key) ?? NOTHING;
-          this.#reads.start({ id, op: this.#incarnation.nextOp(), key: request.key, own }, nowMs, effects);
+          this.#reads.start(
+            { id, op: this.#incarnation.nextOp(), key: request.key, own },
+            nowMs,
+            effects,
+          );
         } else answer({ ok: true, value: this.#versions.valueOf(request.key) });
         break;
       case "write":
@@ -183,17 +198,22 @@ export class LeaderCore implements Core {
       case "cas":
         // Compared and written in one step of the leader, which orders all writes.
         if (!this.#isLeader) answer(this.#notLeader());
-        else if (!sameJson(this.#versions.valueOf(request.key), request.from))
+        else if (!sameJson(this.#versions.valueOf(request.key), request.from)) {
           answer(mismatch(this.#versions.valueOf(request.key)));
-        else this.#write(id, request.key, request.to, nowMs, effects);
+        } else this.#write(id, request.key, request.to, nowMs, effects);
         break;
       case "txn":
         if (this.#isLeader) this.#transactions.start(id, request.ops, nowMs, effects);
-        else if (this.#config.readFrom === "any" && isReadOnlyTxn(request.ops)) answer(this.#readLocally(request.ops));
-        else answer(this.#notLeader());
+        else if (this.#config.readFrom === "any" && isReadOnlyTxn(request.ops)) {
+          answer(this.#readLocally(request.ops));
+        } else answer(this.#notLeader());
         break;
       case "voters":
-        answer({ ok: false, error: "unsupported", message: "leader mode without elections has no voters" });
+        answer({
+          ok: false,
+          error: "unsupported",
+          message: "leader mode without elections has no voters",
+        });
         break;
       case "dump":
         answer({
@@ -208,10 +228,14 @@ export class LeaderCore implements Core {
     }
   }
 
-  /** Reads a consistent state of this follower: only whole transactions (P7), but possibly stale. */
+  /**
+   * Reads a consistent state of this follower: only whole transactions (P7), but possibly stale.
+   */
   #readLocally(ops: readonly MicroOp[]): Reply {
     const ran = runMicroOps(ops, this.#versions);
-    return typeof ran === "string" ? { ok: false, error: "mismatch", message: ran } : { ok: true, value: ran.results };
+    return typeof ran === "string"
+      ? { ok: false, error: "mismatch", message: ran }
+      : { ok: true, value: ran.results };
   }
 
   #write(id: number, key: string, value: Json, nowMs: number, effects: Effect[]): void {
@@ -245,7 +269,14 @@ export class LeaderCore implements Core {
       effects.push({ kind: "reply", id, reply });
       return;
     }
-    const write: WaitingWrite = { kind: "write", id, reply, key: first.key, version, ackedBy: new Set() };
+    const write: WaitingWrite = {
+      kind: "write",
+      id,
+      reply,
+      key: first.key,
+      version,
+      ackedBy: new Set(),
+    };
     this.#writes.add(version, write, nowMs, effects);
     addTo(this.#writesByKey, first.key, write);
   }
@@ -254,10 +285,12 @@ export class LeaderCore implements Core {
     switch (message.kind) {
       case "replicate": {
         const acks: Ack[] = message.entries.map((entry) => {
-          // P5 never-older: an old version is dropped but still acknowledged, because the newer one replaces it.
+          // P5 never-older: an old version is dropped but still acknowledged, because the newer one
+          // replaces it.
           const before = this.#versions.versionOf(entry.key);
-          if (this.#versions.store(entry, this.#members.bug === "leader-no-version-check"))
+          if (this.#versions.store(entry, this.#members.bug === "leader-no-version-check")) {
             effects.push({ kind: "persist", entry });
+          }
           this.#members.invariants?.assert(
             this.#versions.versionOf(entry.key) === Math.max(before, entry.version),
             "a follower keeps the greater version (P5)",
@@ -286,7 +319,11 @@ export class LeaderCore implements Core {
         this.#reads.receiveReply(from, message, effects);
         break;
       case "get-synced":
-        effects.push({ kind: "send", to: from, message: { kind: "synced", upTo: this.#syncedVersion.upTo } });
+        effects.push({
+          kind: "send",
+          to: from,
+          message: { kind: "synced", upTo: this.#syncedVersion.upTo },
+        });
         break;
       case "synced":
         this.#progress.receiveSyncedVersion(from, message.upTo, nowMs, effects);
@@ -302,19 +339,27 @@ export class LeaderCore implements Core {
 
   #storeGroup(from: NodeName, entries: readonly OrderedVersion[], effects: Effect[]): void {
     const kept = this.#versions.storeGroup(entries);
-    // Versions that arrive too early are not acknowledged. So they are sent again if the missing ones never arrive.
+    // Versions that arrive too early are not acknowledged. So they are sent again if the missing
+    // ones never arrive.
     if (kept === null) return;
     this.#members.invariants?.assert(
       entries.every(({ key, version }) => this.#versions.versionOf(key) >= version),
       "a follower has all keys of a transaction (P7)",
     );
     persistVersions(kept, effects);
-    const answer: LeaderMessage = { kind: "ack", acks: entries.map(({ key, version }) => [key, version]) };
+    const answer: LeaderMessage = {
+      kind: "ack",
+      acks: entries.map(({ key, version }) => [key, version]),
+    };
     effects.push({ kind: "send", to: from, message: answer });
   }
 
   #storeReadyGroups(from: NodeName, effects: Effect[]): void {
-    for (let late = this.#versions.takeReadyGroup(); late !== null; late = this.#versions.takeReadyGroup()) {
+    for (
+      let late = this.#versions.takeReadyGroup();
+      late !== null;
+      late = this.#versions.takeReadyGroup()
+    ) {
       this.#storeGroup(from, late, effects);
     }
   }
@@ -323,14 +368,17 @@ export class LeaderCore implements Core {
     this.#progress.acknowledge(from, key, version);
     const writes = this.#writesByKey.get(key);
     if (writes === undefined) return;
-    // A follower with a later version of the key needs no earlier one, so it also counts for those writes.
+    // A follower with a later version of the key needs no earlier one, so it also counts for those
+    // writes.
     for (const write of writes) {
       if (write.version > version) continue;
       write.ackedBy.add(from);
       if (write.ackedBy.size < this.#config.writeQuorum) continue;
       const { invariants, peers } = this.#members;
       invariants?.assert(
-        invariants.listPeers(LeaderCore).filter((peer) => peer.#versions.versionOf(key) < write.version).length <=
+        invariants
+          .listPeers(LeaderCore)
+          .filter((peer) => peer.#versions.versionOf(key) < write.version).length <=
           peers.length - this.#config.writeQuorum,
         "a write quorum has an acknowledged write, or a later one",
       );
@@ -341,7 +389,9 @@ export class LeaderCore implements Core {
 
   #stepDown(effects: Effect[]): void {
     this.#isLeader = false;
-    this.#transactions.abortAll((id) => effects.push({ kind: "reply", id, reply: this.#notLeader() }));
+    this.#transactions.abortAll((id) =>
+      effects.push({ kind: "reply", id, reply: this.#notLeader() }),
+    );
   }
 
   #timer(name: string, nowMs: number, effects: Effect[]): void {
@@ -349,7 +399,11 @@ export class LeaderCore implements Core {
       for (const write of this.#writes.expire(nowMs, effects)) {
         this.#forget(write);
         const message = `stored at the leader and at ${write.ackedBy.size} of ${this.#config.writeQuorum} followers in time`;
-        effects.push({ kind: "reply", id: write.id, reply: { ok: false, error: "partial", message } });
+        effects.push({
+          kind: "reply",
+          id: write.id,
+          reply: { ok: false, error: "partial", message },
+        });
       }
     } else if (name === this.#reads.timer) {
       this.#reads.expire(nowMs, effects);
@@ -370,7 +424,12 @@ export class LeaderCore implements Core {
 
   #notLeader(): Reply {
     const leader = this.#naive?.leader ?? this.#config.leader;
-    return { ok: false, error: "not-leader", message: `${this.#members.self} follows ${leader}`, leader };
+    return {
+      ok: false,
+      error: "not-leader",
+      message: `${this.#members.self} follows ${leader}`,
+      leader,
+    };
   }
 
   #health(): Json {

@@ -1,10 +1,12 @@
 /**
- * Shared and exclusive locks on keys, held until their owner ends, with wound-wait against deadlock.
+ * Shared and exclusive locks on keys, held until their owner ends, with wound-wait against
+ * deadlock.
  *
- * An owner only waits for older ones. A younger owner that blocks an older one is wounded: it loses all its locks and
- * must be aborted. So every wait leads to an older owner, and there are no cycles (Rosenkrantz, Stearns and Lewis 1978,
- * "System Level Concurrency Control for Distributed Database Systems", section 5.2). Nothing depends on time: the same
- * requests in the same order wound the same owners.
+ * An owner only waits for older ones. A younger owner that blocks an older one is wounded: it loses
+ * all its locks and must be aborted. So every wait leads to an older owner, and there are no cycles
+ * (Rosenkrantz, Stearns and Lewis 1978, "System Level Concurrency Control for Distributed Database
+ * Systems", section 5.2). Nothing depends on time: the same requests in the same order wound the
+ * same owners.
  */
 
 export interface LockOwner {
@@ -36,20 +38,33 @@ export class Locks<T extends LockOwner> {
   readonly #keys = new Map<T, Set<string>>();
 
   /**
-   * An owner that does not get the lock at once waits, and is among the `woken` of a later change. A repeated request
-   * must not ask for more than the first: there is no upgrade from shared to exclusive.
+   * An owner that does not get the lock at once waits, and is among the `woken` of a later change.
+   * A repeated request must not ask for more than the first: there is no upgrade from shared to
+   * exclusive.
    */
-  request(owner: T, key: string, exclusive: boolean): LocksChanged<T> & { readonly granted: boolean } {
+  request(
+    owner: T,
+    key: string,
+    exclusive: boolean,
+  ): LocksChanged<T> & { readonly granted: boolean } {
     const queue = this.#queueOf(key);
-    if (queue.holders.some((claim) => claim.owner === owner)) return { granted: true, wounded: [], woken: [] };
+    if (queue.holders.some((claim) => claim.owner === owner)) {
+      return { granted: true, wounded: [], woken: [] };
+    }
     const claim = { owner, exclusive };
     const place = queue.waiting.findIndex((other) => other.owner.age > owner.age);
     queue.waiting.splice(place === -1 ? queue.waiting.length : place, 0, claim);
     this.#keysOf(owner).add(key);
-    const inTheWay = queue.holders.filter((other) => conflict(claim, other) && other.owner.age > owner.age);
+    const inTheWay = queue.holders.filter(
+      (other) => conflict(claim, other) && other.owner.age > owner.age,
+    );
     const changed = this.#wound(inTheWay, key);
     const granted = changed.woken.includes(owner);
-    return { granted, wounded: changed.wounded, woken: changed.woken.filter((woken) => woken !== owner) };
+    return {
+      granted,
+      wounded: changed.wounded,
+      woken: changed.woken.filter((woken) => woken !== owner),
+    };
   }
 
   /** Takes the key from all holders, for an operation that needs it only for a moment. */

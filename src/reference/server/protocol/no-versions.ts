@@ -1,4 +1,7 @@
-/** Two incorrect ways to order versions. Their `merge` is not a join, so P6 does not hold and replicas can diverge. */
+/**
+ * Two incorrect ways to order versions. Their `merge` is not a join, so P6 does not hold and
+ * replicas can diverge.
+ */
 
 import type { Json } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
@@ -7,7 +10,8 @@ import type { Versioning } from "./versioning.js";
 type Plain = { readonly value: Json };
 
 /**
- * No versions: the value that arrives last wins. Replicas that receive two writes in different orders stay different.
+ * No versions: the value that arrives last wins. Replicas that receive two writes in different
+ * orders stay different.
  */
 export const noVersions: Versioning<Plain> = {
   isState: (json): json is Plain => isObject(json) && json["value"] !== undefined,
@@ -24,11 +28,13 @@ export const noVersions: Versioning<Plain> = {
 type Counted = { readonly version: number; readonly value: Json };
 
 /**
- * One counter per key: a write increments it, and a replica accepts a value with a greater counter. Two concurrent
- * writes on two replicas get the same number, so each replica keeps its own value and ignores the other's.
+ * One counter per key: a write increments it, and a replica accepts a value with a greater counter.
+ * Two concurrent writes on two replicas get the same number, so each replica keeps its own value
+ * and ignores the other's.
  */
 export const counterVersions: Versioning<Counted> = {
-  isState: (json): json is Counted => isObject(json) && isCount(json["version"]) && json["value"] !== undefined,
+  isState: (json): json is Counted =>
+    isObject(json) && isCount(json["version"]) && json["value"] !== undefined,
   write: (state, { value }) => ({ version: (state?.version ?? 0) + 1, value }),
   isContext: () => true,
   merge: (a, b) => (b.version > a.version ? b : a),

@@ -1,4 +1,7 @@
-/** The total order of writes in sequencer mode, as far as a replica has applied it, and the resulting values. */
+/**
+ * The total order of writes in sequencer mode, as far as a replica has applied it, and the
+ * resulting values.
+ */
 
 import type { Json, NodeName, Reply } from "./wire.js";
 import { isObject, sameJson } from "../../../../checker/base/json.js";
@@ -8,9 +11,16 @@ export type OrderedWrite =
   | { readonly f: "cas"; readonly key: string; readonly from: Json; readonly value: Json };
 
 /** A write, the node that received it from a client, and that node's operation number. */
-export type OrderedEntry = { readonly origin: NodeName; readonly op: number; readonly change: OrderedWrite };
+export type OrderedEntry = {
+  readonly origin: NodeName;
+  readonly op: number;
+  readonly change: OrderedWrite;
+};
 
-/** Never compacted, because the sequencer must be able to send all entries to a replica that was down. */
+/**
+ * Never compacted, because the sequencer must be able to send all entries to a replica that was
+ * down.
+ */
 export class OrderedLog {
   readonly #entries: OrderedEntry[] = [];
   readonly #known = new Set<string>();
@@ -26,7 +36,9 @@ export class OrderedLog {
     return this.#known.has(`${op} ${origin}`);
   }
 
-  /** Applies the next entry and returns the reply to its client, which is the same on every replica. */
+  /**
+   * Applies the next entry and returns the reply to its client, which is the same on every replica.
+   */
   append(entry: OrderedEntry): Reply {
     this.#entries.push(entry);
     this.#known.add(`${entry.op} ${entry.origin}`);
@@ -58,6 +70,8 @@ export class OrderedLog {
 }
 
 export function isOrderedWrite(json: Json | undefined): json is OrderedWrite {
-  if (!isObject(json) || typeof json["key"] !== "string" || json["value"] === undefined) return false;
+  if (!isObject(json) || typeof json["key"] !== "string" || json["value"] === undefined) {
+    return false;
+  }
   return json["f"] === "write" || (json["f"] === "cas" && json["from"] !== undefined);
 }

@@ -1,8 +1,10 @@
 /**
- * Planted bugs: classic mistakes in the replication protocols, with which users can see the checkers find a violation.
+ * Planted bugs: classic mistakes in the replication protocols, with which users can see the
+ * checkers find a violation.
  *
- * Each breaks one rule of one protocol, where its core compares `members.bug` with the name. Real processes reveal each of
- * them within a few runs. Bugs that only measure the checkers are patches, in `test/reference/server/hunt/patched-bugs.ts`.
+ * Each breaks one rule of one protocol, where its core compares `members.bug` with the name. Real
+ * processes reveal each of them within a few runs. Bugs that only measure the checkers are patches,
+ * in `test/reference/server/hunt/patched-bugs.ts`.
  */
 
 export interface PlantedBug {
@@ -50,7 +52,8 @@ export const PLANTED_BUGS = [
     name: "raft-conflict-not-truncated",
     mode: "raft",
     breaks: "converges",
-    description: "a follower keeps its own entry where the leader has a different one, and acknowledges the leader's",
+    description:
+      "a follower keeps its own entry where the leader has a different one, and acknowledges the leader's",
     workload: "register",
     nemesis: "partition,kill",
   },
@@ -66,7 +69,8 @@ export const PLANTED_BUGS = [
     name: "quorum-read-ignores-replies",
     mode: "quorum",
     breaks: "regular",
-    description: "a read waits for its quorum but returns the value that its coordinator held before",
+    description:
+      "a read waits for its quorum but returns the value that its coordinator held before",
     workload: "unique-register",
     nemesis: "none",
     flags: "--replication-delay 0..60",
@@ -93,7 +97,8 @@ export const PLANTED_BUGS = [
     name: "sequencer-read-without-waiting",
     mode: "sequencer",
     breaks: "linearizable",
-    description: "a read asks for the latest position but does not wait until its replica has reached it",
+    description:
+      "a read asks for the latest position but does not wait until its replica has reached it",
     workload: "register",
     nemesis: "none",
     flags: "--replication-delay 0..60",
@@ -111,7 +116,8 @@ export const PLANTED_BUGS = [
     name: "abd-no-query",
     mode: "abd",
     breaks: "linearizable",
-    description: "a write takes the next version after its coordinator's own, without asking a majority",
+    description:
+      "a write takes the next version after its coordinator's own, without asking a majority",
     workload: "register",
     nemesis: "partition",
   },

@@ -1,8 +1,9 @@
 /**
  * The interface of a replication protocol: a core receives inputs and returns effects.
  *
- * A core only owns its state: it has no sockets, files, clocks or random source. The replica program (`../node.ts`) and
- * the deterministic simulation (`simulate.ts`) run the same cores, so the simulated code is the code that runs.
+ * A core only owns its state: it has no sockets, files, clocks or random source. The replica
+ * program (`../node.ts`) and the deterministic simulation (`simulate.ts`) run the same cores, so
+ * the simulated code is the code that runs.
  */
 
 import type { Json, NodeName, Reply, Request } from "./wire.js";
@@ -13,7 +14,10 @@ import type { BugName } from "./planted-bugs.js";
 export interface Now {
   /** Milliseconds since an arbitrary moment, monotonic. For timeouts. */
   readonly nowMs: number;
-  /** The wall clock, ms since 1970, with fractions. It may jump and differs between nodes. For timestamps only. */
+  /**
+   * The wall clock, ms since 1970, with fractions. It may jump and differs between nodes. For
+   * timestamps only.
+   */
   readonly clockMs: number;
 }
 
@@ -25,7 +29,10 @@ export type Input = Now &
         readonly entries: readonly Json[];
       }
     | { readonly kind: "request"; readonly id: number; readonly request: Request }
-    /** From a peer. May be reordered, duplicated, lost, or sent before the latest restart of the sender (P3). */
+    /**
+     * From a peer. May be reordered, duplicated, lost, or sent before the latest restart of the
+     * sender (P3).
+     */
     | { readonly kind: "message"; readonly from: NodeName; readonly message: Json }
     | { readonly kind: "timer"; readonly name: string }
     /** A connection to this peer was established. Only a hint, which may never come. */
@@ -33,15 +40,21 @@ export type Input = Now &
   );
 
 /**
- * The effects of all steps of a node form one sequence. P1 durable-first: no effect that follows a `persist` leaves the
- * node before that entry is durable. So a core can rely on an entry as soon as it has requested it.
+ * The effects of all steps of a node form one sequence. P1 durable-first: no effect that follows a
+ * `persist` leaves the node before that entry is durable. So a core can rely on an entry as soon as
+ * it has requested it.
  */
 export type Effect =
   | { readonly kind: "persist"; readonly entry: Json }
   /** Replaces the whole log by these entries. */
   | { readonly kind: "compact"; readonly entries: readonly Json[] }
   /** May be lost. `delayMs` holds back this one message (the injected delay). */
-  | { readonly kind: "send"; readonly to: NodeName; readonly message: Json; readonly delayMs?: number }
+  | {
+      readonly kind: "send";
+      readonly to: NodeName;
+      readonly message: Json;
+      readonly delayMs?: number;
+    }
   | { readonly kind: "reply"; readonly id: number; readonly reply: Reply }
   /** Requests one `timer` input of this name. Requesting a timer again moves it. */
   | { readonly kind: "timer"; readonly name: string; readonly afterMs: number };

@@ -32,7 +32,8 @@ interface Follower {
   readonly atomicGroups: AtomicGroups;
   backoff: number;
   /**
-   * Whether it has reported its synced version since the leader's restart. Until then all keys count as unacknowledged.
+   * Whether it has reported its synced version since the leader's restart. Until then all keys
+   * count as unacknowledged.
    */
   hasReported: boolean;
   /** The synced version that was last sent to the follower, or received from it. */
@@ -40,9 +41,10 @@ interface Follower {
 }
 
 /**
- * Tracks, per follower, the keys whose latest version is unacknowledged. A follower that gets the latest version needs
- * no earlier one, so this is bounded by the number of keys, however long a follower is down. Unacknowledged keys that
- * were written together are sent together (P7 whole-transactions).
+ * Tracks, per follower, the keys whose latest version is unacknowledged. A follower that gets the
+ * latest version needs no earlier one, so this is bounded by the number of keys, however long a
+ * follower is down. Unacknowledged keys that were written together are sent together (P7
+ * whole-transactions).
  */
 export class ReplicationProgress {
   readonly timer = "resend";
@@ -52,21 +54,34 @@ export class ReplicationProgress {
   readonly #followers: ReadonlyMap<NodeName, Follower>;
   #armed = false;
 
-  constructor(followers: readonly NodeName[], delay: ReplicationDelay, versions: Pick<VersionStore, "get" | "last">) {
+  constructor(
+    followers: readonly NodeName[],
+    delay: ReplicationDelay,
+    versions: Pick<VersionStore, "get" | "last">,
+  ) {
     this.#delay = delay;
     this.#versions = versions;
     this.#resendAfterMs = RESEND_AFTER_MS + 2 * delay.maxMs;
     this.#followers = new Map(
       followers.map((name) => [
         name,
-        { name, unacked: new Map(), atomicGroups: new AtomicGroups(), backoff: 1, hasReported: true, syncedVersion: 0 },
+        {
+          name,
+          unacked: new Map(),
+          atomicGroups: new AtomicGroups(),
+          backoff: 1,
+          hasReported: true,
+          syncedVersion: 0,
+        },
       ]),
     );
   }
 
   /** Sends the versions of one write or transaction to all followers. */
   replicate(entries: readonly OrderedVersion[], nowMs: number, effects: Effect[]): void {
-    const single = createReplicateMessage(entries.map(({ key, version, value }) => ({ key, version, value })));
+    const single = createReplicateMessage(
+      entries.map(({ key, version, value }) => ({ key, version, value })),
+    );
     const group: Json = { kind: "together", entries };
     for (const { name, unacked, atomicGroups } of this.#followers.values()) {
       const isGroup = entries.length > 1 || entries.some(({ key }) => atomicGroups.has(key));
@@ -77,7 +92,10 @@ export class ReplicationProgress {
     this.#arm(effects);
   }
 
-  /** Restores an atomic group from the log. Any follower may lack it, because acknowledgements are not in the log. */
+  /**
+   * Restores an atomic group from the log. Any follower may lack it, because acknowledgements are
+   * not in the log.
+   */
   restoreGroup(entries: readonly VersionedValue[]): void {
     for (const { atomicGroups } of this.#followers.values()) atomicGroups.add(entries);
   }
@@ -86,15 +104,17 @@ export class ReplicationProgress {
   unacknowledgedGroups(): readonly ReadonlySet<string>[] {
     const all = new AtomicGroups();
     for (const { atomicGroups } of this.#followers.values()) {
-      for (const keys of atomicGroups.groupByKey().values())
+      for (const keys of atomicGroups.groupByKey().values()) {
         all.add([...keys].map((key) => ({ key, version: 0, value: null })));
+      }
     }
     return [...new Set(all.groupByKey().values())];
   }
 
   /**
-   * Marks all keys as unacknowledged by every follower. `askedMs`: when the followers are asked for their synced
-   * version before anything is sent again; null: they are not asked, and everything is sent at once.
+   * Marks all keys as unacknowledged by every follower. `askedMs`: when the followers are asked for
+   * their synced version before anything is sent again; null: they are not asked, and everything is
+   * sent at once.
    */
   markAllUnacknowledged(keys: Iterable<string>, askedMs: number | null, effects: Effect[]): void {
     for (const key of keys) {
@@ -104,7 +124,9 @@ export class ReplicationProgress {
     }
     for (const follower of this.#followers.values()) {
       follower.hasReported = askedMs === null || follower.unacked.size === 0;
-      if (!follower.hasReported) effects.push({ kind: "send", to: follower.name, message: { kind: "get-synced" } });
+      if (!follower.hasReported) {
+        effects.push({ kind: "send", to: follower.name, message: { kind: "get-synced" } });
+      }
     }
     this.#arm(effects);
   }
@@ -116,7 +138,9 @@ export class ReplicationProgress {
     follower.hasReported = true;
     follower.backoff = 1;
     follower.syncedVersion = upTo;
-    for (const [key, { version }] of follower.unacked) if (version <= upTo) this.acknowledge(from, key, version);
+    for (const [key, { version }] of follower.unacked) {
+      if (version <= upTo) this.acknowledge(from, key, version);
+    }
     this.#resendAll(follower, nowMs, effects);
   }
 
@@ -129,7 +153,10 @@ export class ReplicationProgress {
     if (unacked !== undefined && unacked.version <= version) follower.unacked.delete(key);
   }
 
-  /** Messages sent on the previous connection may be lost, so everything unacknowledged is sent again now. */
+  /**
+   * Messages sent on the previous connection may be lost, so everything unacknowledged is sent
+   * again now.
+   */
   connected(peer: NodeName, nowMs: number, effects: Effect[]): void {
     const follower = this.#followers.get(peer);
     if (follower === undefined) return;
@@ -162,7 +189,9 @@ export class ReplicationProgress {
 
   /** Number of unacknowledged keys per follower. */
   unacknowledged(): { readonly [follower: NodeName]: number } {
-    return Object.fromEntries([...this.#followers.values()].map(({ name, unacked }) => [name, unacked.size]));
+    return Object.fromEntries(
+      [...this.#followers.values()].map(({ name, unacked }) => [name, unacked.size]),
+    );
   }
 
   #resendAll(follower: Follower, nowMs: number, effects: Effect[]): void {
@@ -174,11 +203,16 @@ export class ReplicationProgress {
     const due = this.#due(follower, nowMs);
     if (due.length === 0) return;
     follower.backoff = Math.min(2 * follower.backoff, BACKOFF_MAX);
-    for (const { key, version } of due.flat()) markSent(follower.unacked, key, { version, sentMs: nowMs });
+    for (const { key, version } of due.flat()) {
+      markSent(follower.unacked, key, { version, sentMs: nowMs });
+    }
     const single = due.filter(({ length }) => length === 1).flat();
     for (let at = 0; at < single.length; at += ENTRIES_PER_MESSAGE_MAX) {
       effects.push(
-        this.#delay.send(follower.name, createReplicateMessage(single.slice(at, at + ENTRIES_PER_MESSAGE_MAX))),
+        this.#delay.send(
+          follower.name,
+          createReplicateMessage(single.slice(at, at + ENTRIES_PER_MESSAGE_MAX)),
+        ),
       );
     }
     for (const entries of due.filter(({ length }) => length > 1)) {
@@ -192,7 +226,9 @@ export class ReplicationProgress {
     const taken = new Set<string>();
     let groupByKey: ReturnType<AtomicGroups["groupByKey"]> | null = null;
     for (const [key, { sentMs }] of unacked) {
-      if (taken.size >= ENTRIES_PER_RESEND_MAX || sentMs + this.#resendAfterMs * backoff > nowMs) break;
+      if (taken.size >= ENTRIES_PER_RESEND_MAX || sentMs + this.#resendAfterMs * backoff > nowMs) {
+        break;
+      }
       if (taken.has(key)) continue;
       groupByKey ??= atomicGroups.groupByKey();
       // Keys whose latest version is acknowledged need not be sent again.
@@ -204,7 +240,9 @@ export class ReplicationProgress {
   }
 
   #arm(effects: Effect[]): void {
-    if (this.#armed || [...this.#followers.values()].every(({ unacked }) => unacked.size === 0)) return;
+    if (this.#armed || [...this.#followers.values()].every(({ unacked }) => unacked.size === 0)) {
+      return;
+    }
     this.#armed = true;
     effects.push({ kind: "timer", name: this.timer, afterMs: RESEND_INTERVAL_MS });
   }

@@ -1,15 +1,16 @@
 /**
- * One node, the sequencer, assigns every write and cas a position in a total order. Every replica applies that order at
- * its own pace. A client may ask any node. The node forwards the write to the sequencer, and replies when it has
- * applied the write itself and `writeQuorum` replicas have it.
+ * One node, the sequencer, assigns every write and cas a position in a total order. Every replica
+ * applies that order at its own pace. A client may ask any node. The node forwards the write to the
+ * sequencer, and replies when it has applied the write itself and `writeQuorum` replicas have it.
  *
- * A read returns the newest value of `readQuorum` replicas. A `linearizable` one also asks the sequencer for the latest
- * position and waits until this replica has reached it, so it sees all writes that were acknowledged before it began. An
- * `eventual` read does not wait. With a quorum of one that is this replica's own value, which may be old: a client that
- * always asks the same node never reads backwards, but one that changes nodes may.
+ * A read returns the newest value of `readQuorum` replicas. A `linearizable` one also asks the
+ * sequencer for the latest position and waits until this replica has reached it, so it sees all
+ * writes that were acknowledged before it began. An `eventual` read does not wait. With a quorum of
+ * one that is this replica's own value, which may be old: a client that always asks the same node
+ * never reads backwards, but one that changes nodes may.
  *
- * The sequencer is fixed. While it is down no writes are ordered, but none are lost, because it persists each one
- * before it sends it to others (P1).
+ * The sequencer is fixed. While it is down no writes are ordered, but none are lost, because it
+ * persists each one before it sends it to others (P1).
  */
 
 import type { Json, NodeName, Reply, SequencerConfig } from "./wire.js";
@@ -30,7 +31,12 @@ type Message =
   | { readonly kind: "how-far"; readonly op: number }
   | { readonly kind: "so-far"; readonly op: number; readonly position: number }
   | { readonly kind: "fetch"; readonly op: number; readonly key: string }
-  | { readonly kind: "fetched"; readonly op: number; readonly position: number; readonly value: Json };
+  | {
+      readonly kind: "fetched";
+      readonly op: number;
+      readonly position: number;
+      readonly value: Json;
+    };
 
 interface PendingWrite {
   readonly kind: "writing";
@@ -84,7 +90,9 @@ export class SequencerCore implements Core {
           else if (isOrdered(entry)) this.#log.append(entry);
         }
         this.#incarnation.start(effects);
-        if (!this.#isSequencer) effects.push({ kind: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
+        if (!this.#isSequencer) {
+          effects.push({ kind: "timer", name: CATCH_UP, afterMs: CATCH_UP_MS });
+        }
         break;
       case "request":
         this.#request(input, effects);
@@ -123,10 +131,19 @@ export class SequencerCore implements Core {
         this.#change(id, { f: "write", key: request.key, value: request.value }, input, effects);
         break;
       case "cas":
-        this.#change(id, { f: "cas", key: request.key, from: request.from, value: request.to }, input, effects);
+        this.#change(
+          id,
+          { f: "cas", key: request.key, from: request.from, value: request.to },
+          input,
+          effects,
+        );
         break;
       case "txn":
-        answer({ ok: false, error: "unsupported", message: "transactions need a leader; the mode is sequencer" });
+        answer({
+          ok: false,
+          error: "unsupported",
+          message: "transactions need a leader; the mode is sequencer",
+        });
         break;
       case "voters":
         answer({ ok: false, error: "unsupported", message: "sequencer mode has no voters" });
@@ -146,9 +163,20 @@ export class SequencerCore implements Core {
 
   #change(id: number, change: OrderedWrite, now: Now, effects: Effect[]): void {
     const op = this.#incarnation.nextOp();
-    this.#open.add(op, { kind: "writing", id, change, storedBy: new Set(), result: null }, now.nowMs, effects);
+    this.#open.add(
+      op,
+      { kind: "writing", id, change, storedBy: new Set(), result: null },
+      now.nowMs,
+      effects,
+    );
     if (this.#isSequencer) this.#order(this.#members.self, op, change, effects);
-    else effects.push({ kind: "send", to: this.#config.sequencer, message: { kind: "order", op, change } });
+    else {
+      effects.push({
+        kind: "send",
+        to: this.#config.sequencer,
+        message: { kind: "order", op, change },
+      });
+    }
   }
 
   /** On the sequencer: assigns the next position. Ignores duplicates. */
@@ -168,7 +196,9 @@ export class SequencerCore implements Core {
     invariants?.assert(
       invariants.listPeers(SequencerCore).every((peer) => {
         const [theirs] = peer.#log.entriesAfter(this.#log.applied, 1);
-        return theirs === undefined ? !peer.#isSequencer : theirs.origin === entry.origin && theirs.op === entry.op;
+        return theirs === undefined
+          ? !peer.#isSequencer
+          : theirs.origin === entry.origin && theirs.op === entry.op;
       }),
       "all replicas apply the sequencer's order",
     );
@@ -213,13 +243,23 @@ export class SequencerCore implements Core {
     }
     const op = this.#incarnation.nextOp();
     const own = { answeredBy: new Set([self]), position: this.#log.positionOf(key), value };
-    this.#open.add(op, { kind: "reading", id, key, awaited: waits ? null : 0, ...own }, now.nowMs, effects);
+    this.#open.add(
+      op,
+      { kind: "reading", id, key, awaited: waits ? null : 0, ...own },
+      now.nowMs,
+      effects,
+    );
     if (waits) effects.push({ kind: "send", to: sequencer, message: { kind: "how-far", op } });
-    if (readQuorum > 1) for (const to of peers) effects.push({ kind: "send", to, message: { kind: "fetch", op, key } });
+    if (readQuorum > 1) {
+      for (const to of peers) {
+        effects.push({ kind: "send", to, message: { kind: "fetch", op, key } });
+      }
+    }
   }
 
   #message(from: NodeName, message: Message, effects: Effect[]): void {
-    const tell = (answer: Message): void => void effects.push({ kind: "send", to: from, message: answer });
+    const tell = (answer: Message): void =>
+      void effects.push({ kind: "send", to: from, message: answer });
     switch (message.kind) {
       case "order":
         if (this.#isSequencer) this.#order(from, message.op, message.change, effects);
@@ -232,23 +272,32 @@ export class SequencerCore implements Core {
         break;
       case "have": {
         const entries = this.#log.entriesAfter(message.applied, BATCH_MAX);
-        if (entries.length > 0)
+        if (entries.length > 0) {
           effects.push(this.#delay.send(from, { kind: "ordered", from: message.applied, entries }));
+        }
         break;
       }
       case "how-far":
-        if (this.#isSequencer) tell({ kind: "so-far", op: message.op, position: this.#log.applied });
+        if (this.#isSequencer) {
+          tell({ kind: "so-far", op: message.op, position: this.#log.applied });
+        }
         break;
       case "so-far": {
         const waiting = this.#open.get(message.op);
         if (from !== this.#config.sequencer || waiting?.kind !== "reading") break;
-        waiting.awaited = this.#members.bug === "sequencer-read-without-waiting" ? 0 : message.position;
+        waiting.awaited =
+          this.#members.bug === "sequencer-read-without-waiting" ? 0 : message.position;
         this.#answerReads(effects);
         break;
       }
       case "fetch": {
         const { op, key } = message;
-        tell({ kind: "fetched", op, position: this.#log.positionOf(key), value: this.#log.valueOf(key) });
+        tell({
+          kind: "fetched",
+          op,
+          position: this.#log.positionOf(key),
+          value: this.#log.valueOf(key),
+        });
         break;
       }
       case "fetched":
@@ -272,20 +321,31 @@ export class SequencerCore implements Core {
   #requestMissing(effects: Effect[]): void {
     const { sequencer } = this.#config;
     if (this.#isSequencer) return;
-    effects.push({ kind: "send", to: sequencer, message: { kind: "have", applied: this.#log.applied } });
+    effects.push({
+      kind: "send",
+      to: sequencer,
+      message: { kind: "have", applied: this.#log.applied },
+    });
   }
 
   #answerReads(effects: Effect[]): void {
     for (const [op, open] of this.#open.entries()) {
-      if (open.kind !== "reading" || open.awaited === null || open.awaited > this.#log.applied) continue;
+      if (open.kind !== "reading" || open.awaited === null || open.awaited > this.#log.applied) {
+        continue;
+      }
       if (open.answeredBy.size < this.#config.readQuorum) continue;
       this.#open.delete(op);
-      const value = this.#log.positionOf(open.key) > open.position ? this.#log.valueOf(open.key) : open.value;
+      const value =
+        this.#log.positionOf(open.key) > open.position ? this.#log.valueOf(open.key) : open.value;
       effects.push({ kind: "reply", id: open.id, reply: { ok: true, value } });
     }
   }
 
-  #fetched(from: NodeName, message: Message & { readonly kind: "fetched" }, effects: Effect[]): void {
+  #fetched(
+    from: NodeName,
+    message: Message & { readonly kind: "fetched" },
+    effects: Effect[],
+  ): void {
     const read = this.#open.get(message.op);
     if (read?.kind !== "reading") return;
     read.answeredBy.add(from);
@@ -301,20 +361,33 @@ export class SequencerCore implements Core {
     for (const open of this.#open.expire(nowMs, effects)) {
       if (open.kind === "writing") {
         const message = `stored at ${open.storedBy.size} of ${writeQuorum} replicas in time, as far as this one knows`;
-        effects.push({ kind: "reply", id: open.id, reply: { ok: false, error: "partial", message } });
+        effects.push({
+          kind: "reply",
+          id: open.id,
+          reply: { ok: false, error: "partial", message },
+        });
         continue;
       }
       const message =
         open.answeredBy.size < readQuorum
           ? `${open.answeredBy.size} of ${readQuorum} replicas answered in time; nothing was done`
           : "the sequencer did not report its position in time, or this replica did not reach it; nothing was done";
-      effects.push({ kind: "reply", id: open.id, reply: { ok: false, error: "no-quorum", message } });
+      effects.push({
+        kind: "reply",
+        id: open.id,
+        reply: { ok: false, error: "no-quorum", message },
+      });
     }
   }
 }
 
 function isOrdered(json: Json): json is OrderedEntry {
-  return isObject(json) && typeof json["origin"] === "string" && isCount(json["op"]) && isOrderedWrite(json["change"]);
+  return (
+    isObject(json) &&
+    typeof json["origin"] === "string" &&
+    isCount(json["op"]) &&
+    isOrderedWrite(json["change"])
+  );
 }
 
 function decode(json: Json): Message | null {
@@ -323,14 +396,16 @@ function decode(json: Json): Message | null {
     readonly [field: string]: Json | undefined;
   };
   if (kind === "order" && isCount(op) && isOrderedWrite(change)) return { kind, op, change };
-  if (kind === "ordered" && isCount(from) && isArray(entries) && entries.every(isOrdered))
+  if (kind === "ordered" && isCount(from) && isArray(entries) && entries.every(isOrdered)) {
     return { kind, from, entries };
+  }
   if (kind === "stored" && isCount(op)) return { kind, op };
   if (kind === "have" && isCount(applied)) return { kind, applied };
   if (kind === "how-far" && isCount(op)) return { kind, op };
   if (kind === "so-far" && isCount(op) && isCount(position)) return { kind, op, position };
   if (kind === "fetch" && isCount(op) && typeof key === "string") return { kind, op, key };
-  if (kind === "fetched" && isCount(op) && isCount(position) && value !== undefined)
+  if (kind === "fetched" && isCount(op) && isCount(position) && value !== undefined) {
     return { kind, op, position, value };
+  }
   return null;
 }

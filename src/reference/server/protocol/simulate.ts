@@ -1,10 +1,11 @@
 /**
- * The deterministic simulation: a cluster of protocol cores on one thread, in virtual time, driven by a seed.
+ * The deterministic simulation: a cluster of protocol cores on one thread, in virtual time, driven
+ * by a seed.
  *
- * It produces more faults than a real cluster. Messages are delayed, lost, duplicated and reordered. Links are cut, and
- * messages on them are held back or lost. Nodes are paused, or killed between any two effects of a step. When a node is
- * killed during a disk write, that entry may or may not survive. The same seed and the same calls give the same trace
- * (S1).
+ * It produces more faults than a real cluster. Messages are delayed, lost, duplicated and
+ * reordered. Links are cut, and messages on them are held back or lost. Nodes are paused, or killed
+ * between any two effects of a step. When a node is killed during a disk write, that entry may or
+ * may not survive. The same seed and the same calls give the same trace (S1).
  */
 
 import type { Json, NodeName, Reply, Request } from "./wire.js";
@@ -42,7 +43,10 @@ export interface SimulationOptions {
 const CLIENTS = "clients";
 
 const EPOCH_MS = 1_700_000_000_000;
-/** Probability that a message on a cut link is held until the link heals, as TCP does, rather than lost. */
+/**
+ * Probability that a message on a cut link is held until the link heals, as TCP does, rather than
+ * lost.
+ */
 const HELD_RATE = 0.5;
 /** Probability that an entry survives when the node crashes while writing it. */
 const KEPT_RATE = 0.5;
@@ -139,10 +143,16 @@ export class Simulation {
   }
 
   /**
-   * If the node crashes, there may never be a reply. `from`: the node from whose data centre the client asks. Its
-   * messages then share the links of that node. Default: a client next to the asked node.
+   * If the node crashes, there may never be a reply. `from`: the node from whose data centre the
+   * client asks. Its messages then share the links of that node. Default: a client next to the
+   * asked node.
    */
-  request(to: NodeName, request: Request, answer: (reply: Reply) => void, from: NodeName = CLIENTS): void {
+  request(
+    to: NodeName,
+    request: Request,
+    answer: (reply: Reply) => void,
+    from: NodeName = CLIENTS,
+  ): void {
     const node = this.#node(to);
     const { incarnation } = node;
     const id = this.#ids++;
@@ -169,19 +179,28 @@ export class Simulation {
     const others = this.#options.nodes.filter((other) => other !== name);
     const { createCore, seed } = this.#options;
     const invariants = this.#createInvariants(name, others);
-    node.core = createCore({ self: name, peers: others, seed, previousStarts: node.incarnation++, invariants });
+    node.core = createCore({
+      self: name,
+      peers: others,
+      seed,
+      previousStarts: node.incarnation++,
+      invariants,
+    });
     this.#step(node, { kind: "start", entries: node.durable.map(parse), ...this.#now(node) });
     const { incarnation } = node;
     for (const peer of others) {
       const other = this.#node(peer);
       const soon = (): number => this.#drawMs("connect", this.#options.latencyMs);
       this.after(soon(), () => this.#deliver(node, incarnation, { kind: "connected", peer }));
-      this.after(soon(), () => this.#deliver(other, other.incarnation, { kind: "connected", peer: name }));
+      this.after(soon(), () =>
+        this.#deliver(other, other.incarnation, { kind: "connected", peer: name }),
+      );
     }
   }
 
   /**
-   * SIGKILL. Entries that are not durable are lost; the one being written survives with a probability of `KEPT_RATE`.
+   * SIGKILL. Entries that are not durable are lost; the one being written survives with a
+   * probability of `KEPT_RATE`.
    */
   crash(name: NodeName): void {
     const node = this.#node(name);
@@ -252,7 +271,10 @@ export class Simulation {
     return bytes;
   }
 
-  /** The node's reply to a health request, without a message through the network; null if it is down. */
+  /**
+   * The node's reply to a health request, without a message through the network; null if it is
+   * down.
+   */
   health(name: NodeName): Json {
     const node = this.#node(name);
     const id = this.#ids++;
@@ -268,8 +290,11 @@ export class Simulation {
 
   /** Heals one link, or all of them. */
   heal(from?: NodeName, to?: NodeName): void {
-    const held = from === undefined || to === undefined ? this.links.healAll() : this.links.heal(from, to);
-    for (const deliver of held) this.after(this.#drawMs("healed", this.#options.latencyMs), deliver);
+    const held =
+      from === undefined || to === undefined ? this.links.healAll() : this.links.heal(from, to);
+    for (const deliver of held) {
+      this.after(this.#drawMs("healed", this.#options.latencyMs), deliver);
+    }
   }
 
   /** Disables random message loss from now on. */
@@ -292,7 +317,9 @@ export class Simulation {
 
   #node(name: NodeName): SimulatedNode {
     const node = this.#nodes.get(name);
-    if (node === undefined) throw new Error(`unknown node ${name}, expected one of ${this.#options.nodes.join(", ")}`);
+    if (node === undefined) {
+      throw new Error(`unknown node ${name}, expected one of ${this.#options.nodes.join(", ")}`);
+    }
     return node;
   }
 
@@ -301,7 +328,10 @@ export class Simulation {
     return { nowMs, clockMs: EPOCH_MS + nowMs + node.skewMs };
   }
 
-  /** Passes an input to a node unless it was restarted since. If the node is paused, the input waits. */
+  /**
+   * Passes an input to a node unless it was restarted since. If the node is paused, the input
+   * waits.
+   */
   #deliver(node: SimulatedNode, incarnation: number, input: SimulatedInput): void {
     if (node.core === null || node.incarnation !== incarnation) return;
     if (node.paused) {
@@ -373,13 +403,20 @@ export class Simulation {
       const transmit = (): void => this.#transmit(node.name, to, message, this.#bytesOf(message));
       if (effect.delayMs === undefined) transmit();
       // A delayed message waits inside its sender, and is lost if the sender crashes.
-      else this.after(effect.delayMs, () => node.incarnation === incarnation && node.core !== null && transmit());
+      else {
+        this.after(
+          effect.delayMs,
+          () => node.incarnation === incarnation && node.core !== null && transmit(),
+        );
+      }
     }
   }
 
   /** The length of the message as JSON text. A message to all peers is measured once. */
   #bytesOf(message: Json): number {
-    if (message !== this.#measured.message) this.#measured = { message, bytes: JSON.stringify(message).length };
+    if (message !== this.#measured.message) {
+      this.#measured = { message, bytes: JSON.stringify(message).length };
+    }
     return this.#measured.bytes;
   }
 
@@ -387,10 +424,12 @@ export class Simulation {
     const copies = this.#draw("duplicate") < this.#options.duplicateRate ? 2 : 1;
     for (let copy = 0; copy < copies; copy++) {
       if (this.#draw("loss") < this.#options.lossRate && this.#losesMessages) continue;
-      for (const lateMs of this.links.drawDelays(from, to, bytes, (label) => this.#draw(label)))
-        this.after(this.#drawMs("latency", this.#options.latencyMs) + this.#distanceMs(from, to) + lateMs, () =>
-          this.#arrive(from, to, message, bytes),
+      for (const lateMs of this.links.drawDelays(from, to, bytes, (label) => this.#draw(label))) {
+        this.after(
+          this.#drawMs("latency", this.#options.latencyMs) + this.#distanceMs(from, to) + lateMs,
+          () => this.#arrive(from, to, message, bytes),
         );
+      }
     }
   }
 
@@ -401,12 +440,26 @@ export class Simulation {
       this.#deliver(node, node.incarnation, { kind: "message", from, message });
     } else {
       const isHeld = this.#draw("held") < HELD_RATE;
-      this.links.hold(from, to, bytes, isHeld ? () => this.#arrive(from, to, message, bytes) : null);
+      this.links.hold(
+        from,
+        to,
+        bytes,
+        isHeld ? () => this.#arrive(from, to, message, bytes) : null,
+      );
     }
   }
 
-  /** Between a client and a node: delayed, and held while the link is cut, but never lost or duplicated. */
-  #sendOnConnection(from: NodeName, to: NodeName, label: string, bytes: number, deliver: () => void): void {
+  /**
+   * Between a client and a node: delayed, and held while the link is cut, but never lost or
+   * duplicated.
+   */
+  #sendOnConnection(
+    from: NodeName,
+    to: NodeName,
+    label: string,
+    bytes: number,
+    deliver: () => void,
+  ): void {
     const [lateMs = 0] = this.links.drawDelays(from, to, bytes, (what) => this.#draw(what));
     const arrive = (): void => {
       if (this.links.isCut(from, to)) this.links.hold(from, to, bytes, arrive);
@@ -415,7 +468,10 @@ export class Simulation {
         deliver();
       }
     };
-    this.after(this.#drawMs(label, this.#options.latencyMs) + this.#distanceMs(from, to) + lateMs, arrive);
+    this.after(
+      this.#drawMs(label, this.#options.latencyMs) + this.#distanceMs(from, to) + lateMs,
+      arrive,
+    );
   }
 
   #distanceMs(from: NodeName, to: NodeName): number {
@@ -427,8 +483,9 @@ export class Simulation {
     const token = this.#ids++;
     node.timers.set(name, token);
     this.after(afterMs / node.rate, () => {
-      if (node.incarnation === incarnation && node.timers.get(name) === token)
+      if (node.incarnation === incarnation && node.timers.get(name) === token) {
         this.#deliver(node, incarnation, { kind: "timer", name });
+      }
     });
   }
 
@@ -465,7 +522,9 @@ function newNode(name: NodeName, skewMs: number, rate: number): SimulatedNode {
 /** Applies a persist or compact effect to the disk. */
 function keep(node: SimulatedNode, effect: Effect): void {
   if (effect.kind === "persist") node.durable.push(JSON.stringify(effect.entry));
-  else if (effect.kind === "compact") node.durable = effect.entries.map((entry) => JSON.stringify(entry));
+  else if (effect.kind === "compact") {
+    node.durable = effect.entries.map((entry) => JSON.stringify(entry));
+  }
 }
 
 /** The text always comes from `JSON.stringify` of a Json value. */

@@ -1,4 +1,7 @@
-/** The directed links of a simulated cluster, including those of clients: their faults and their counters. */
+/**
+ * The directed links of a simulated cluster, including those of clients: their faults and their
+ * counters.
+ */
 
 import type { NodeName } from "./wire.js";
 
@@ -75,9 +78,15 @@ export class SimulatedLinks {
   }
 
   /**
-   * The additional delay of each copy of a message, ms. Empty if the message is lost. `draw` returns numbers in [0, 1).
+   * The additional delay of each copy of a message, ms. Empty if the message is lost. `draw`
+   * returns numbers in [0, 1).
    */
-  drawDelays(from: NodeName, to: NodeName, bytes: number, draw: (label: string) => number): readonly number[] {
+  drawDelays(
+    from: NodeName,
+    to: NodeName,
+    bytes: number,
+    draw: (label: string) => number,
+  ): readonly number[] {
     const { faults, counts } = this.#link(from, to);
     if (faults.size === 0) return ON_TIME;
     let copies = 1;
@@ -107,7 +116,10 @@ export class SimulatedLinks {
     this.#link(from, to).counts.passedBytes += bytes;
   }
 
-  /** Registers a message on a cut link. `deliver` is called after the link heals; null: the message is lost. */
+  /**
+   * Registers a message on a cut link. `deliver` is called after the link heals; null: the message
+   * is lost.
+   */
   hold(from: NodeName, to: NodeName, bytes: number, deliver: (() => void) | null): void {
     const { counts, held } = this.#link(from, to);
     counts.heldBytes += bytes;
@@ -118,7 +130,12 @@ export class SimulatedLinks {
   #link(from: NodeName, to: NodeName): Link {
     const known = this.#links.get(from)?.get(to);
     if (known !== undefined) return known;
-    const made: Link = { cut: false, held: [], faults: new Map(), counts: { from, to, ...NOTHING } };
+    const made: Link = {
+      cut: false,
+      held: [],
+      faults: new Map(),
+      counts: { from, to, ...NOTHING },
+    };
     const receivers = this.#links.get(from) ?? new Map<NodeName, Link>();
     this.#links.set(from, receivers.set(to, made));
     return made;

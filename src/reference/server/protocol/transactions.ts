@@ -1,42 +1,55 @@
 /**
- * Transactions at the leader. Each executes its micro-operations one by one, with pauses in which other transactions
- * run, and commits in a single step of the core.
+ * Transactions at the leader. Each executes its micro-operations one by one, with pauses in which
+ * other transactions run, and commits in a single step of the core.
  *
- * The writes of a transaction are buffered until it commits. A commit applies all of them at once, an abort drops them.
- * The isolation levels differ in what a transaction sees of others and what it locks: see `LEVELS`. The order of
- * commits is the leader's order of writes, and the version order of every key.
+ * The writes of a transaction are buffered until it commits. A commit applies all of them at once,
+ * an abort drops them. The isolation levels differ in what a transaction sees of others and what it
+ * locks: see `LEVELS`. The order of commits is the leader's order of writes, and the version order
+ * of every key.
  */
 
 import type { DoneMicroOp, Isolation, Json, MicroOp, Reply } from "./wire.js";
 import { sameJson } from "../../../../checker/base/json.js";
 import { draw } from "../../../../checker/base/random.js";
 import { Locks, type LocksChanged } from "./locks.js";
-import { isInRange, isReadThenWrite, isWrite, runMicroOp, scanRows } from "../../../../checker/base/micro-op.js";
+import {
+  isInRange,
+  isReadThenWrite,
+  isWrite,
+  runMicroOp,
+  scanRows,
+} from "../../../../checker/base/micro-op.js";
 import type { Effect, Members } from "./protocol.js";
 
 interface Level {
   /** What a read sees, unless its own transaction wrote the key. */
   readonly sees: "committed" | "committed at the start" | "uncommitted";
   readonly locks: "reads and writes" | "writes" | "nothing";
-  /** What a scan protects: its transaction is aborted when another one commits a write there. Default: nothing. */
+  /**
+   * What a scan protects: its transaction is aborted when another one commits a write there.
+   * Default: nothing.
+   */
   readonly scans?: "range" | "rows";
 }
 
 /**
- * serializable: strict two-phase locking (Eswaran, Gray, Lorie and Traiger 1976, "The Notions of Consistency and
- * Predicate Locks in a Database System"). Nobody writes what a transaction has read or written until it ends, so the
- * transactions are equivalent to a serial execution in the order of their commits. Scans take no locks. Instead, a commit
- * aborts those who have scanned one of its keys (forward validation: Härder 1984, "Observations on Optimistic Concurrency
- * Control Schemes").
+ * serializable: strict two-phase locking (Eswaran, Gray, Lorie and Traiger 1976, "The Notions of
+ * Consistency and Predicate Locks in a Database System"). Nobody writes what a transaction has read
+ * or written until it ends, so the transactions are equivalent to a serial execution in the order
+ * of their commits. Scans take no locks. Instead, a commit aborts those who have scanned one of its
+ * keys (forward validation: Härder 1984, "Observations on Optimistic Concurrency Control Schemes").
  *
- * repeatable-read: the same, but only for the rows that a scan returned, so there are phantoms (Berenson et al. 1995, table 2).
+ * repeatable-read: the same, but only for the rows that a scan returned, so there are phantoms
+ * (Berenson et al. 1995, table 2).
  *
- * snapshot-isolation: first committer wins (Berenson et al. 1995, "A Critique of ANSI SQL Isolation Levels", section 4.2). A
- * transaction is aborted if it wants to commit a key that was written since it started.
+ * snapshot-isolation: first committer wins (Berenson et al. 1995, "A Critique of ANSI SQL Isolation
+ * Levels", section 4.2). A transaction is aborted if it wants to commit a key that was written
+ * since it started.
  *
- * read-committed and read-uncommitted: degrees 2 and 1 of Gray, Lorie, Putzolu and Traiger 1976, "Granularity of Locks
- * and Degrees of Consistency in a Shared Data Base". Uncommitted writes cannot be overwritten. Reads take no locks, so
- * a value may have changed by the time the same transaction writes the key.
+ * read-committed and read-uncommitted: degrees 2 and 1 of Gray, Lorie, Putzolu and Traiger 1976,
+ * "Granularity of Locks and Degrees of Consistency in a Shared Data Base". Uncommitted writes
+ * cannot be overwritten. Reads take no locks, so a value may have changed by the time the same
+ * transaction writes the key.
  */
 const LEVELS: { readonly [isolation in Isolation]: Level } = {
   serializable: { sees: "committed", locks: "reads and writes", scans: "range" },
@@ -52,7 +65,10 @@ interface Transaction {
   readonly id: number;
   readonly age: number;
   readonly ops: readonly MicroOp[];
-  /** Keys that it writes in any of its operations. They are locked exclusively from the first access on. */
+  /**
+   * Keys that it writes in any of its operations. They are locked exclusively from the first access
+   * on.
+   */
   readonly writes: ReadonlySet<string>;
   readonly done: DoneMicroOp[];
   readonly written: Map<string, Json>;
@@ -62,14 +78,18 @@ interface Transaction {
   found: { readonly value: Json } | null;
   /** Original values of keys that others have replaced since it started. */
   readonly replaced: Map<string, Json>;
-  /** Only for the assertions: the committed values that it must see, from its snapshot or its first reads. */
+  /**
+   * Only for the assertions: the committed values that it must see, from its snapshot or its first
+   * reads.
+   */
   readonly expected: Map<string, Json>;
   /** When its next step is due. Undefined while it waits for a lock. */
   dueMs: number;
 }
 
 /**
- * The writes of a transaction. `reply` is sent to request `id` once they are as durable as the configuration requires.
+ * The writes of a transaction. `reply` is sent to request `id` once they are as durable as the
+ * configuration requires.
  */
 export interface TransactionCommit {
   readonly id: number;
@@ -87,7 +107,10 @@ export interface TransactionsOptions {
   readonly isolation: Isolation;
   readonly stepDelayMs: readonly [number, number] | undefined;
   readonly members: Members;
-  /** Whether the writes of a second leader can replace committed values, regardless of locks and snapshots. */
+  /**
+   * Whether the writes of a second leader can replace committed values, regardless of locks and
+   * snapshots.
+   */
   readonly hasRivalLeaders?: boolean;
   /** Returns the committed value. */
   readonly read: (key: string) => Json;
@@ -128,7 +151,9 @@ export class Transactions {
       expected: new Map(),
       dueMs: nowMs,
     };
-    if (this.#options.isolation === "snapshot-isolation") for (const [, key] of ops) this.#expect(txn, key);
+    if (this.#options.isolation === "snapshot-isolation") {
+      for (const [, key] of ops) this.#expect(txn, key);
+    }
     this.#active.add(txn);
     this.#step(txn, { nowMs, effects });
     this.#arm({ nowMs, effects });
@@ -148,7 +173,10 @@ export class Transactions {
 
   /** Called before a single write. It does not wait: transactions that hold the key are aborted. */
   seize(key: string, nowMs: number, effects: Effect[]): void {
-    this.#applyLockChanges(this.#locks.seize(key), `a single write needed ${key}`, { nowMs, effects });
+    this.#applyLockChanges(this.#locks.seize(key), `a single write needed ${key}`, {
+      nowMs,
+      effects,
+    });
     this.#abortScanners(key, { nowMs, effects });
     this.#arm({ nowMs, effects });
   }
@@ -170,7 +198,10 @@ export class Transactions {
   }
 
   #step(txn: Transaction, step: Step): void {
-    this.#options.members.invariants?.assert(this.#active.has(txn), "a transaction takes no step after its end");
+    this.#options.members.invariants?.assert(
+      this.#active.has(txn),
+      "a transaction takes no step after its end",
+    );
     const op = txn.ops[txn.done.length];
     if (op === undefined) {
       this.#commit(txn, step);
@@ -182,8 +213,8 @@ export class Transactions {
       return;
     }
     const [, key] = op;
-    // An operation that reads and then writes takes two steps at every level. Others may run in between unless locks
-    // prevent it.
+    // An operation that reads and then writes takes two steps at every level. Others may run in
+    // between unless locks prevent it.
     const writes = isWrite(op) && (txn.found !== null || !isReadThenWrite(op));
     if (!this.#lock(txn, key, writes, step)) return;
     if (this.#level.locks === "reads and writes") this.#expect(txn, key);
@@ -210,20 +241,26 @@ export class Transactions {
 
   #scan(txn: Transaction, op: MicroOp & readonly ["scan", string, string]): void {
     const uncommitted = [...this.#active].map(({ written }) => written.keys());
-    const rows = scanRows(op, [...this.#options.keys(), ...uncommitted], (key) => this.#read(txn, key));
+    const rows = scanRows(op, [...this.#options.keys(), ...uncommitted], (key) =>
+      this.#read(txn, key),
+    );
     txn.done.push(["scan", op[1], rows]);
     if (this.#level.scans === "range") txn.scanned.push((key) => isInRange(op, key));
     if (this.#level.scans === "rows") txn.scanned.push((key) => Object.hasOwn(rows, key));
   }
 
   #abortScanners(key: string, step: Step): void {
-    const wounded = [...this.#active].filter(({ scanned }) => scanned.some((protects) => protects(key)));
+    const wounded = [...this.#active].filter(({ scanned }) =>
+      scanned.some((protects) => protects(key)),
+    );
     this.#applyLockChanges({ wounded, woken: [] }, `${key} was written after a scan`, step);
   }
 
   #expect({ expected }: Transaction, key: string): void {
     const { members, hasRivalLeaders = false, read } = this.#options;
-    if (members.invariants !== undefined && !hasRivalLeaders && !expected.has(key)) expected.set(key, read(key));
+    if (members.invariants !== undefined && !hasRivalLeaders && !expected.has(key)) {
+      expected.set(key, read(key));
+    }
   }
 
   /** Returns false if the transaction must wait. It repeats this step when it has the lock. */
@@ -241,7 +278,8 @@ export class Transactions {
     if (own !== undefined) return own;
     const before = txn.replaced.get(key);
     if (before !== undefined) return before;
-    const uncommitted = sees === "uncommitted" ? this.#locks.exclusiveHolder(key)?.written.get(key) : undefined;
+    const uncommitted =
+      sees === "uncommitted" ? this.#locks.exclusiveHolder(key)?.written.get(key) : undefined;
     return uncommitted === undefined ? this.#options.read(key) : uncommitted;
   }
 
@@ -255,7 +293,9 @@ export class Transactions {
     const { members, isolation, read } = this.#options;
     members.invariants?.assert(
       [...txn.expected].every(
-        ([key, value]) => (isolation === "snapshot-isolation" && !txn.written.has(key)) || sameJson(read(key), value),
+        ([key, value]) =>
+          (isolation === "snapshot-isolation" && !txn.written.has(key)) ||
+          sameJson(read(key), value),
       ),
       "what a transaction writes, and if it is serializable what it read, has not changed when it commits",
     );

@@ -1,14 +1,16 @@
 /**
- * Vector clocks with siblings: a write replaces the values that its client had seen and becomes a sibling of all
- * others.
+ * Vector clocks with siblings: a write replaces the values that its client had seen and becomes a
+ * sibling of all others.
  *
- * Each sibling has its own event, a dot (node, counter), separate from the vector of what it replaces: dotted version
- * vectors (Preguiça, Baquero, Almeida, Fonte, Gonçalves 2010, "Dotted Version Vectors: Logical Clocks for Optimistic
- * Replication", section 5). With a plain vector the coordinator's counter would include all earlier events, so a write
- * with an old context would silently replace a sibling of the same coordinator that its client never saw.
+ * Each sibling has its own event, a dot (node, counter), separate from the vector of what it
+ * replaces: dotted version vectors (Preguiça, Baquero, Almeida, Fonte, Gonçalves 2010, "Dotted
+ * Version Vectors: Logical Clocks for Optimistic Replication", section 5). With a plain vector the
+ * coordinator's counter would include all earlier events, so a write with an old context would
+ * silently replace a sibling of the same coordinator that its client never saw.
  *
- * A replica that holds a dot of node n has seen every earlier dot of n for that key, because n stores first and
- * replicas send whole states. So the join of the vectors and dots of all siblings is a valid context.
+ * A replica that holds a dot of node n has seen every earlier dot of n for that key, because n
+ * stores first and replicas send whole states. So the join of the vectors and dots of all siblings
+ * is a valid context.
  */
 
 import type { Json, NodeName } from "./wire.js";
@@ -25,24 +27,32 @@ type Sibling = {
   readonly value: Json;
   /** Only for tombstones, whose value is null: the coordinator's clock, ms since 1970. */
   readonly deletedMs?: number;
-  /** The coordinator's clock at the time of the write. Only present if siblings or vectors depend on it. */
+  /**
+   * The coordinator's clock at the time of the write. Only present if siblings or vectors depend on
+   * it.
+   */
   readonly writtenMs?: number;
   /** When each node in `seen` wrote last. Only present if vectors are pruned. */
   readonly seenMs?: Vector;
 };
 
-/** Never empty. Ordered by counter, then by node name, descending, so that all replicas agree on the first one. */
+/**
+ * Never empty. Ordered by counter, then by node name, descending, so that all replicas agree on the
+ * first one.
+ */
 type State = readonly Sibling[];
 
 export interface VectorClockOptions {
   /**
-   * What a read returns if there are several siblings. client: all of them. lww: the latest one. merge: a value merged
-   * from all of them, where possible. The siblings stay until a write replaces them.
+   * What a read returns if there are several siblings. client: all of them. lww: the latest one.
+   * merge: a value merged from all of them, where possible. The siblings stay until a write
+   * replaces them.
    */
   readonly siblings: "client" | "lww" | "merge";
   /**
-   * Maximum entries of a vector. The entries of the nodes that wrote longest ago are dropped (DeCandia et al. 2007,
-   * "Dynamo", section 4.4), so values that they cover may come back. null: no limit.
+   * Maximum entries of a vector. The entries of the nodes that wrote longest ago are dropped
+   * (DeCandia et al. 2007, "Dynamo", section 4.4), so values that they cover may come back. null:
+   * no limit.
    */
   readonly entriesMax: number | null;
 }
@@ -58,7 +68,8 @@ export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Vers
     write(state, { value, context, delete: deleted }, { node, clockMs, sequence }) {
       const known = contextOf(state ?? []);
       const given = context !== undefined && isVector(context) ? context : known;
-      // A pruned vector may lack this node's own count, and a reused dot would be taken for a replaced one.
+      // A pruned vector may lack this node's own count, and a reused dot would be taken for a
+      // replaced one.
       const counted = entriesMax === null ? 0 : sequence - 1;
       const counter = Math.max(countOf(known, node), countOf(given, node), counted) + 1;
       const seen = entriesMax === null ? given : newest(given, agesOf(state ?? []), entriesMax);
@@ -84,8 +95,10 @@ export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Vers
       if (siblings === "lww") return { ok: true, value: live.reduce(latest).value, context };
       return { ok: true, value, siblings: values, context };
     },
-    values: (state) => state.flatMap(({ value, deletedMs }) => (deletedMs === undefined ? [value] : [])),
-    describeVersions: (state) => state.filter(({ deletedMs }) => deletedMs === undefined).map(formatClock),
+    values: (state) =>
+      state.flatMap(({ value, deletedMs }) => (deletedMs === undefined ? [value] : [])),
+    describeVersions: (state) =>
+      state.filter(({ deletedMs }) => deletedMs === undefined).map(formatClock),
     deletedMs: (state) =>
       state.some(({ deletedMs }) => deletedMs === undefined)
         ? null
@@ -94,11 +107,16 @@ export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Vers
   };
 }
 
-export const vectorClock: Versioning<State> = vectorClocks({ siblings: "client", entriesMax: null });
+export const vectorClock: Versioning<State> = vectorClocks({
+  siblings: "client",
+  entriesMax: null,
+});
 
 function merge(a: State, b: State): State {
   const kept = a.filter((sibling) => !isReplaced(sibling, b));
-  const added = b.filter((sibling) => !isReplaced(sibling, a) && !a.some((other) => isSameDot(other, sibling)));
+  const added = b.filter(
+    (sibling) => !isReplaced(sibling, a) && !a.some((other) => isSameDot(other, sibling)),
+  );
   if (added.length === 0 && kept.length === a.length) return a;
   return [...kept, ...added].sort((x, y) => y.counter - x.counter || (x.node < y.node ? 1 : -1));
 }
@@ -115,8 +133,9 @@ function contextOf(state: State): Vector {
 }
 
 /**
- * `n1:2 n2:1`: how many writes of each node the value includes. A write may have missed earlier ones of its own coordinator.
- * Those are named, because it would otherwise seem to replace them: `n1:3 without n1:2`.
+ * `n1:2 n2:1`: how many writes of each node the value includes. A write may have missed earlier
+ * ones of its own coordinator. Those are named, because it would otherwise seem to replace them:
+ * `n1:3 without n1:2`.
  */
 function formatClock(sibling: Sibling): string {
   const { node, counter, seen } = sibling;
@@ -130,7 +149,8 @@ function formatClock(sibling: Sibling): string {
 /** When each node wrote last, according to these siblings. */
 function agesOf(state: State): ReadonlyMap<NodeName, number> {
   const ages = new Map<NodeName, number>();
-  const saw = (node: NodeName, ms: number): void => void ages.set(node, Math.max(ms, ages.get(node) ?? 0));
+  const saw = (node: NodeName, ms: number): void =>
+    void ages.set(node, Math.max(ms, ages.get(node) ?? 0));
   for (const { node, writtenMs, seenMs } of state) {
     saw(node, writtenMs ?? 0);
     for (const [name, ms] of Object.entries(seenMs ?? {})) saw(name, ms);
@@ -139,7 +159,9 @@ function agesOf(state: State): ReadonlyMap<NodeName, number> {
 }
 
 function newest(vector: Vector, ages: ReadonlyMap<NodeName, number>, entriesMax: number): Vector {
-  const byAge = Object.entries(vector).sort(([a], [b]) => (ages.get(b) ?? 0) - (ages.get(a) ?? 0) || (a < b ? -1 : 1));
+  const byAge = Object.entries(vector).sort(
+    ([a], [b]) => (ages.get(b) ?? 0) - (ages.get(a) ?? 0) || (a < b ? -1 : 1),
+  );
   return Object.fromEntries(byAge.slice(0, entriesMax));
 }
 
@@ -186,14 +208,16 @@ function isSibling(json: Json): json is Sibling {
     json["value"] !== undefined &&
     isTime(json["deletedMs"]) &&
     isTime(json["writtenMs"]) &&
-    (json["seenMs"] === undefined || (isObject(json["seenMs"]) && Object.values(json["seenMs"]).every(isTime)))
+    (json["seenMs"] === undefined ||
+      (isObject(json["seenMs"]) && Object.values(json["seenMs"]).every(isTime)))
   );
 }
 
 /**
- * Lists become their union in order of first appearance, numbers their maximum, and objects are merged field by field.
- * For other types the first value wins; all replicas have the same order. An element that was removed from one sibling
- * can come back from another, as in the shopping cart of the Dynamo paper (section 4.4).
+ * Lists become their union in order of first appearance, numbers their maximum, and objects are
+ * merged field by field. For other types the first value wins; all replicas have the same order. An
+ * element that was removed from one sibling can come back from another, as in the shopping cart of
+ * the Dynamo paper (section 4.4).
  */
 function mergeValues(values: readonly Json[]): Json {
   const [first = null, ...others] = values;
@@ -201,7 +225,9 @@ function mergeValues(values: readonly Json[]): Json {
 }
 
 function both(a: Json, b: Json): Json {
-  if (isArray(a) && isArray(b)) return [...a, ...b.filter((item) => !a.some((other) => sameJson(item, other)))];
+  if (isArray(a) && isArray(b)) {
+    return [...a, ...b.filter((item) => !a.some((other) => sameJson(item, other)))];
+  }
   if (typeof a === "number" && typeof b === "number") return Math.max(a, b);
   if (!isObject(a) || !isObject(b)) return a;
   const names = [...new Set([...Object.keys(a), ...Object.keys(b)])];

@@ -1,11 +1,18 @@
-/** The state of a replica in leader mode: the greatest version of every key, with transactions applied atomically. */
+/**
+ * The state of a replica in leader mode: the greatest version of every key, with transactions
+ * applied atomically.
+ */
 
 import type { Json } from "./wire.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import type { Effect } from "./protocol.js";
 
 /** A version of a key, as in messages and logs. */
-export type VersionedValue = { readonly key: string; readonly version: number; readonly value: Json };
+export type VersionedValue = {
+  readonly key: string;
+  readonly version: number;
+  readonly value: Json;
+};
 
 /** The log entry for several versions that are applied atomically. */
 export type AtomicGroupEntry = { readonly together: readonly VersionedValue[] };
@@ -14,17 +21,19 @@ export type AtomicGroupEntry = { readonly together: readonly VersionedValue[] };
 export type OrderedVersion = VersionedValue & { readonly after?: number };
 
 /**
- * Limit of groups that arrived before the versions they replace. Beyond it the oldest is dropped; it will be sent
- * again.
+ * Limit of groups that arrived before the versions they replace. Beyond it the oldest is dropped;
+ * it will be sent again.
  */
 const EARLY_MAX = 256;
 
 /**
- * P7 whole-transactions: for every transaction a replica holds all keys in that version or a greater one, or none.
+ * P7 whole-transactions: for every transaction a replica holds all keys in that version or a
+ * greater one, or none.
  *
- * Messages may be reordered, so two rules are needed. All writes of a transaction come in one message and are applied
- * atomically. And a version of such a key is not applied before the one that it replaces: otherwise a later write of x
- * could be visible on a replica that lacks the other keys written with the previous version of x. Early versions wait.
+ * Messages may be reordered, so two rules are needed. All writes of a transaction come in one
+ * message and are applied atomically. And a version of such a key is not applied before the one
+ * that it replaces: otherwise a later write of x could be visible on a replica that lacks the other
+ * keys written with the previous version of x. Early versions wait.
  */
 export class VersionStore {
   readonly #state = new Map<string, VersionedValue>();
@@ -63,7 +72,9 @@ export class VersionStore {
 
   /** The version of each key, as text for people. */
   describe(): { readonly [key: string]: readonly string[] } {
-    return Object.fromEntries([...this.#state].map(([key, { version }]) => [key, [`version ${version}`]]));
+    return Object.fromEntries(
+      [...this.#state].map(([key, { version }]) => [key, [`version ${version}`]]),
+    );
   }
 
   /** The entries for a compacted log. Each of the `groups` becomes a single entry. */
@@ -81,8 +92,8 @@ export class VersionStore {
   }
 
   /**
-   * Stores a version if it is greater than the current one (P5 never-older), and returns whether it was. Only a planted
-   * bug sets `ignoresVersions`.
+   * Stores a version if it is greater than the current one (P5 never-older), and returns whether it
+   * was. Only a planted bug sets `ignoresVersions`.
    */
   store(entry: VersionedValue, ignoresVersions = false): boolean {
     this.#last = Math.max(this.#last, entry.version);
@@ -92,8 +103,8 @@ export class VersionStore {
   }
 
   /**
-   * Stores all versions that are greater than the current ones and returns them. null: the group is early and must
-   * wait.
+   * Stores all versions that are greater than the current ones and returns them. null: the group is
+   * early and must wait.
    */
   storeGroup(entries: readonly OrderedVersion[]): readonly VersionedValue[] | null {
     if (this.#isEarly(entries)) {
@@ -106,7 +117,10 @@ export class VersionStore {
     return kept;
   }
 
-  /** Removes and returns a waiting group that can be applied now; null if there is none. Call it after every change. */
+  /**
+   * Removes and returns a waiting group that can be applied now; null if there is none. Call it
+   * after every change.
+   */
   takeReadyGroup(): readonly OrderedVersion[] | null {
     for (const [version, entries] of this.#early) {
       if (this.#isEarly(entries)) continue;
@@ -139,7 +153,12 @@ export function persistVersions(entries: readonly VersionedValue[], effects: Eff
 }
 
 export function isVersionedValue(json: Json | undefined): json is VersionedValue {
-  return isObject(json) && typeof json["key"] === "string" && isCount(json["version"]) && json["value"] !== undefined;
+  return (
+    isObject(json) &&
+    typeof json["key"] === "string" &&
+    isCount(json["version"]) &&
+    json["value"] !== undefined
+  );
 }
 
 export function isAtomicGroupEntry(json: Json): json is AtomicGroupEntry {

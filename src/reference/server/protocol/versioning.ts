@@ -1,4 +1,7 @@
-/** The interface of versioning schemes for leaderless replicas: the state of a key, and how two states are merged. */
+/**
+ * The interface of versioning schemes for leaderless replicas: the state of a key, and how two
+ * states are merged.
+ */
 
 import type { Json, NodeName, Reply } from "./wire.js";
 
@@ -20,13 +23,16 @@ interface ClientWrite {
 }
 
 /**
- * `merge` is commutative, associative and idempotent (P6 merge-is-a-join). So replicas that have seen the same states
- * agree, in whatever order and however often they saw them.
+ * `merge` is commutative, associative and idempotent (P6 merge-is-a-join). So replicas that have
+ * seen the same states agree, in whatever order and however often they saw them.
  */
 export interface Versioning<State extends Json> {
   /** Validates a state from a log or a peer. */
   isState(json: Json | undefined): json is State;
-  /** Applies a client's write to the coordinator's state. `context` is the one that a read returned to the client. */
+  /**
+   * Applies a client's write to the coordinator's state. `context` is the one that a read returned
+   * to the client.
+   */
   write(state: State | null, write: ClientWrite, stamp: WriteStamp): State;
   isContext(json: Json): boolean;
   /** The join of both states. Returns `a` itself if `b` adds nothing. */

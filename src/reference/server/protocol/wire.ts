@@ -14,8 +14,8 @@ export type NodeName = string;
 export type Request =
   | ({ readonly op: "read"; readonly key: string } & Quorums)
   /**
-   * `context`: the context that a read of this key returned; null for a blind write. `delete`: the value is null, and
-   * later reads find the key as if it had never been written.
+   * `context`: the context that a read of this key returned; null for a blind write. `delete`: the
+   * value is null, and later reads find the key as if it had never been written.
    */
   | ({
       readonly op: "write";
@@ -25,20 +25,31 @@ export type Request =
       readonly delete?: true;
     } & Quorums &
       Retried)
-  | ({ readonly op: "cas"; readonly key: string; readonly from: Json; readonly to: Json } & Quorums & Retried)
+  | ({
+      readonly op: "cas";
+      readonly key: string;
+      readonly from: Json;
+      readonly to: Json;
+    } & Quorums &
+      Retried)
   /** Atomic, executed by the leader. `LeaderConfig.isolation` sets the isolation level. */
   | ({ readonly op: "txn"; readonly ops: readonly MicroOp[] } & Retried)
   /** Adds or removes one node. raft: as a voter. quorum: on the ring, if there is one. */
   | { readonly op: "voters"; readonly change: "add" | "remove"; readonly node: NodeName }
-  /** The state of this replica alone. `versions`: also the version of each value (gossip, quorum and leader mode). */
+  /**
+   * The state of this replica alone. `versions`: also the version of each value (gossip, quorum and
+   * leader mode).
+   */
   | { readonly op: "dump"; readonly versions?: true }
   | { readonly op: "health" };
 
 /**
  * Requests to the node itself, in every mode. promote: become the leader, if leaders can change
- * (`LeaderConfig.failover`). delay: delay every reply and message by so much from now on; 0 turns it off.
+ * (`LeaderConfig.failover`). delay: delay every reply and message by so much from now on; 0 turns
+ * it off.
  */
-export type NodeRequest = { readonly op: "promote" } | { readonly op: "delay"; readonly ms: number };
+export type NodeRequest =
+  { readonly op: "promote" } | { readonly op: "delay"; readonly ms: number };
 
 /** Identifies a request, so that a retry is not executed twice (raft; ignored by other modes). */
 type Retried = { readonly session?: Session };
@@ -46,7 +57,10 @@ type Retried = { readonly session?: Session };
 /** `client`: a unique name. `seq`: grows with every request of the client; a retry repeats it. */
 export type Session = { readonly client: string; readonly seq: number };
 
-/** Quorum sizes for a single request in quorum mode (ignored by other modes); absent: those of the configuration. */
+/**
+ * Quorum sizes for a single request in quorum mode (ignored by other modes); absent: those of the
+ * configuration.
+ */
 export type Quorums = {
   /** Replicas of the key, of which `r` must answer a read, and `w` must store a write. */
   readonly n?: number;
@@ -59,8 +73,8 @@ export type Reply =
   | {
       readonly ok: true;
       /**
-       * read: the value (of several siblings, the winner). txn: DoneMicroOp[]. dump: key -> sibling values. health:
-       * anything.
+       * read: the value (of several siblings, the winner). txn: DoneMicroOp[]. dump: key -> sibling
+       * values. health: anything.
        */
       readonly value: Json;
       /** read: all siblings, when more than one. */
@@ -69,13 +83,18 @@ export type Reply =
       /** dump, if it asked for them: key -> the version of each sibling, as text for people. */
       readonly versions?: { readonly [key: string]: readonly string[] };
     }
-  | { readonly ok: false; readonly error: ReplicaError; readonly message: string; readonly leader?: NodeName };
+  | {
+      readonly ok: false;
+      readonly error: ReplicaError;
+      readonly message: string;
+      readonly leader?: NodeName;
+    };
 
 /**
- * not-leader: no effect. mismatch: a cas or txn found another value than expected; no effect. conflict: a txn was
- * aborted because of a concurrent one; no effect. partial: stored on some replicas but not on a quorum, so the outcome
- * is unknown. no-quorum: a read, or the read of a cas, got too few answers; no effect. bad-request, unsupported: no
- * effect.
+ * not-leader: no effect. mismatch: a cas or txn found another value than expected; no effect.
+ * conflict: a txn was aborted because of a concurrent one; no effect. partial: stored on some
+ * replicas but not on a quorum, so the outcome is unknown. no-quorum: a read, or the read of a cas,
+ * got too few answers; no effect. bad-request, unsupported: no effect.
  */
 export type ReplicaError =
   "not-leader" | "mismatch" | "conflict" | "partial" | "no-quorum" | "bad-request" | "unsupported";
@@ -94,8 +113,8 @@ interface Peer {
 }
 
 /**
- * The only argument of the replica program, as JSON. Port 0 means any free port; the ready line contains the actual
- * one.
+ * The only argument of the replica program, as JSON. Port 0 means any free port; the ready line
+ * contains the actual one.
  */
 export interface NodeConfig {
   readonly name: NodeName;
@@ -108,7 +127,10 @@ export interface NodeConfig {
   readonly fsync: boolean;
   readonly seed: number;
   readonly protocol: ProtocolConfig;
-  /** How often this node was started before, so that it can detect an emptied disk. Absent: not counted. */
+  /**
+   * How often this node was started before, so that it can detect an emptied disk. Absent: not
+   * counted.
+   */
   readonly previousStarts?: number;
   /** Name of a planted bug, see `planted-bugs.ts`; absent: none. */
   readonly bug?: BugName;
@@ -118,7 +140,8 @@ export interface NodeConfig {
   readonly unixSocket?: boolean;
 }
 
-export type ProtocolConfig = LeaderConfig | QuorumConfig | GossipConfig | SequencerConfig | AbdConfig | RaftConfig;
+export type ProtocolConfig =
+  LeaderConfig | QuorumConfig | GossipConfig | SequencerConfig | AbdConfig | RaftConfig;
 
 export interface LeaderConfig {
   readonly mode: "leader";
@@ -127,7 +150,10 @@ export interface LeaderConfig {
   readonly writeQuorum: number;
   /** any: every node answers reads and read-only transactions from its own state. */
   readonly readFrom: "leader" | "any" | "quorum";
-  /** Replicas, including the asked one, that must answer a read if `readFrom` is "quorum". All are asked. */
+  /**
+   * Replicas, including the asked one, that must answer a read if `readFrom` is "quorum". All are
+   * asked.
+   */
   readonly readQuorum: number;
   /** Bounds of the injected replication delay, uniform, ms; null for none. */
   readonly replicationDelayMs: readonly [number, number] | null;
@@ -136,9 +162,9 @@ export interface LeaderConfig {
   /** Absent: serializable. */
   readonly isolation?: Isolation;
   /**
-   * What happens when the leader fails. Absent: nothing, the leader is fixed. manual: `promote` makes a node the leader
-   * if a majority votes for it. fenced: like manual, and automatic. naive: a node that hears no leader takes over
-   * without a vote; known to be unsafe.
+   * What happens when the leader fails. Absent: nothing, the leader is fixed. manual: `promote`
+   * makes a node the leader if a majority votes for it. fenced: like manual, and automatic. naive:
+   * a node that hears no leader takes over without a vote; known to be unsafe.
    */
   readonly failover?: Failover;
   /** Log entries, in addition to a few per key, before the log is compacted; absent: 4096. */
@@ -159,8 +185,8 @@ export interface QuorumConfig {
   /** The nodes of each data centre, for the scopes below. */
   readonly datacenters?: { readonly [name: string]: readonly NodeName[] };
   /**
-   * Replaces both quorums: local needs a majority of the replicas in the coordinator's data centre, each a majority in
-   * every data centre.
+   * Replaces both quorums: local needs a majority of the replicas in the coordinator's data centre,
+   * each a majority in every data centre.
    */
   readonly quorumScope?: "local" | "each";
   /** last-write-wins by (timestamp, node), or vector clocks with siblings. */
@@ -168,17 +194,24 @@ export interface QuorumConfig {
   readonly readRepair: boolean;
   readonly replicationDelayMs: readonly [number, number] | null;
   readonly quorumTimeoutMs: number;
-  /** N, the replicas of each key, placed by consistent hashing; absent: every node holds every key. */
+  /**
+   * N, the replicas of each key, placed by consistent hashing; absent: every node holds every key.
+   */
   readonly replicas?: number;
   /** Positions of each node on the ring; absent: 16. */
   readonly virtualNodes?: number;
-  /** How siblings are resolved: by the client that reads them (absent), by the latest clock, or by merging. */
+  /**
+   * How siblings are resolved: by the client that reads them (absent), by the latest clock, or by
+   * merging.
+   */
   readonly siblings?: "lww" | "merge";
   /** The next nodes on the ring stand in for replicas that are down, and count for the quorum. */
   readonly sloppyQuorum?: true;
   /** Interval of hint deliveries to replicas that were down, ms; absent: no hinted handoff. */
   readonly hintedHandoffMs?: number;
-  /** Interval at which a replica compares its keys with a peer's by Merkle trees, ms; absent: never. */
+  /**
+   * Interval at which a replica compares its keys with a peer's by Merkle trees, ms; absent: never.
+   */
   readonly antiEntropyMs?: number;
   /** Interval of gossip about which nodes are up, ms; absent: no gossip. */
   readonly membershipMs?: number;
@@ -186,7 +219,10 @@ export interface QuorumConfig {
   readonly tombstones?: false;
   /** Minimum age at which a tombstone is collected, ms; absent: never. */
   readonly tombstoneGcMs?: number;
-  /** false: collect tombstones at that age without asking whether another node still holds a deleted value. */
+  /**
+   * false: collect tombstones at that age without asking whether another node still holds a deleted
+   * value.
+   */
   readonly tombstoneConfirm?: false;
   /** Maximum entries of a version vector; the oldest are dropped. Absent: unlimited. */
   readonly versionsMax?: number;
@@ -197,7 +233,10 @@ export interface GossipConfig {
   readonly mode: "gossip";
   /** strong: a write succeeds when all replicas have it. eventual: immediately. */
   readonly propagation: "strong" | "eventual";
-  /** none: the update that arrives last wins. counter: per key and replica. timestamp: last write wins. */
+  /**
+   * none: the update that arrives last wins. counter: per key and replica. timestamp: last write
+   * wins.
+   */
   readonly versioning: "none" | "counter" | "timestamp" | "vector-clock";
   /** Interval at which a replica compares all of its keys with a peer's, ms; null: never. */
   readonly antiEntropyMs: number | null;
@@ -205,18 +244,23 @@ export interface GossipConfig {
   readonly quorumTimeoutMs: number;
 }
 
-/** One node, the sequencer, assigns every write a position in a total order that all replicas apply. */
+/**
+ * One node, the sequencer, assigns every write a position in a total order that all replicas apply.
+ */
 export interface SequencerConfig {
   readonly mode: "sequencer";
   readonly sequencer: NodeName;
   /**
-   * linearizable: a read asks the sequencer for the latest position and waits for it. eventual: it asks `readQuorum`
-   * replicas.
+   * linearizable: a read asks the sequencer for the latest position and waits for it. eventual: it
+   * asks `readQuorum` replicas.
    */
   readonly consistency: "linearizable" | "eventual";
   /** Replicas, including the sequencer, that must store a write before it succeeds. */
   readonly writeQuorum: number;
-  /** eventual: replicas, including the asked one, that must answer a read. The newest value is returned. */
+  /**
+   * eventual: replicas, including the asked one, that must answer a read. The newest value is
+   * returned.
+   */
   readonly readQuorum: number;
   readonly replicationDelayMs: readonly [number, number] | null;
   readonly quorumTimeoutMs: number;
@@ -235,9 +279,15 @@ export interface RaftConfig {
   readonly heartbeatMs: number;
   /** A candidate first asks whether it could win. Nodes that hear a leader refuse. */
   readonly preVote: boolean;
-  /** index: every read is confirmed by a majority. lease: reads are local while the leader's lease lasts. */
+  /**
+   * index: every read is confirmed by a majority. lease: reads are local while the leader's lease
+   * lasts.
+   */
   readonly read: "index" | "lease";
-  /** Maximum relative error of a clock's rate (0.1: 10 %); null: leases use the wall clock without a safety margin. */
+  /**
+   * Maximum relative error of a clock's rate (0.1: 10 %); null: leases use the wall clock without a
+   * safety margin.
+   */
   readonly leaseClockBound: number | null;
   /** Committed entries between two snapshots. */
   readonly snapshotEvery: number;
@@ -247,7 +297,10 @@ export interface RaftConfig {
   readonly quorumTimeoutMs: number;
 }
 
-/** The only line that a replica prints on stdout, once it accepts requests. Its log goes to stderr as JSON (pino). */
+/**
+ * The only line that a replica prints on stdout, once it accepts requests. Its log goes to stderr
+ * as JSON (pino).
+ */
 export interface ReadyLine {
   readonly ready: true;
   readonly name: NodeName;

@@ -1,6 +1,7 @@
 /**
- * Anti-entropy: a replica periodically compares its keys with those of a random peer, from the root of a Merkle tree
- * down to the keys that differ, and both sides merge the differing states. This works without reads or hints.
+ * Anti-entropy: a replica periodically compares its keys with those of a random peer, from the root
+ * of a Merkle tree down to the keys that differ, and both sides merge the differing states. This
+ * works without reads or hints.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -11,7 +12,10 @@ import { type ReplicaContext, sendMessage } from "./context.js";
 import { MERKLE_DEPTH, differingPrefixes, MerkleTree } from "./merkle.js";
 import type { QuorumMessage } from "./message.js";
 
-type Heard<State extends Json> = Extract<QuorumMessage<State>, { readonly kind: "tree" | "leaf" | "want" }>;
+type Heard<State extends Json> = Extract<
+  QuorumMessage<State>,
+  { readonly kind: "tree" | "leaf" | "want" }
+>;
 
 export class AntiEntropy<State extends Json> {
   readonly timer = "anti-entropy";
@@ -27,7 +31,9 @@ export class AntiEntropy<State extends Json> {
 
   start(effects: Effect[]): void {
     const { antiEntropyMs } = this.#context.config;
-    if (antiEntropyMs !== undefined) effects.push({ kind: "timer", name: this.timer, afterMs: antiEntropyMs });
+    if (antiEntropyMs !== undefined) {
+      effects.push({ kind: "timer", name: this.timer, afterMs: antiEntropyMs });
+    }
   }
 
   /** Must be called when the replicas of keys have changed. */
@@ -38,7 +44,10 @@ export class AntiEntropy<State extends Json> {
     for (const [key, state] of store.entries()) this.update(key, state);
   }
 
-  /** The state of a key has changed. null: the key was dropped, or its tombstone is too old to be propagated. */
+  /**
+   * The state of a key has changed. null: the key was dropped, or its tombstone is too old to be
+   * propagated.
+   */
   update(key: string, state: State | null): void {
     const { members, placement } = this.#context;
     if (this.#trees.size === 0) return;
@@ -52,9 +61,15 @@ export class AntiEntropy<State extends Json> {
   /** Starts a comparison with a random peer. */
   round(effects: Effect[]): void {
     const { peers, seed, self } = this.#context.members;
-    const peer = peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
-    if (peer !== undefined)
-      sendMessage(peer, { kind: "tree", prefix: "", hashes: this.#treeOf(peer).hashesBelow("") }, effects);
+    const peer =
+      peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
+    if (peer !== undefined) {
+      sendMessage(
+        peer,
+        { kind: "tree", prefix: "", hashes: this.#treeOf(peer).hashesBelow("") },
+        effects,
+      );
+    }
     this.start(effects);
   }
 
@@ -69,7 +84,12 @@ export class AntiEntropy<State extends Json> {
         break;
       }
       case "leaf":
-        this.#compare(from, tree.digestsOf(message.prefix), new Map(Object.entries(message.digests)), effects);
+        this.#compare(
+          from,
+          tree.digestsOf(message.prefix),
+          new Map(Object.entries(message.digests)),
+          effects,
+        );
         break;
       case "want":
         for (const key of message.keys) this.#sendState(from, key, effects);
@@ -78,21 +98,35 @@ export class AntiEntropy<State extends Json> {
   }
 
   #descend(to: NodeName, tree: MerkleTree, prefix: string, effects: Effect[]): void {
-    if (prefix.length < MERKLE_DEPTH)
+    if (prefix.length < MERKLE_DEPTH) {
       sendMessage(to, { kind: "tree", prefix, hashes: tree.hashesBelow(prefix) }, effects);
-    else sendMessage(to, { kind: "leaf", prefix, digests: Object.fromEntries(tree.digestsOf(prefix)) }, effects);
+    } else {
+      sendMessage(
+        to,
+        { kind: "leaf", prefix, digests: Object.fromEntries(tree.digestsOf(prefix)) },
+        effects,
+      );
+    }
   }
 
-  /** Requests the states that differ or are missing here, and sends those that differ or are missing there. */
+  /**
+   * Requests the states that differ or are missing here, and sends those that differ or are missing
+   * there.
+   */
   #compare(
     from: NodeName,
     mine: ReadonlyMap<string, string>,
     theirs: ReadonlyMap<string, string>,
     effects: Effect[],
   ): void {
-    const keys = [...theirs].filter(([key, digest]) => mine.get(key) !== digest).map(([key]) => key);
+    const keys = [...theirs]
+      .filter(([key, digest]) => mine.get(key) !== digest)
+      .map(([key]) => key);
     if (keys.length > 0) sendMessage(from, { kind: "want", keys }, effects);
-    const shown = new Set([...keys, ...[...mine.keys()].filter((key) => theirs.get(key) !== mine.get(key))]);
+    const shown = new Set([
+      ...keys,
+      ...[...mine.keys()].filter((key) => theirs.get(key) !== mine.get(key)),
+    ]);
     for (const key of shown) this.#sendState(from, key, effects);
   }
 

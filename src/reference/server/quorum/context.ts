@@ -19,6 +19,10 @@ export interface ReplicaContext<State extends Json> {
   readonly placement: KeyPlacement;
 }
 
-export function sendMessage<State extends Json>(to: NodeName, message: QuorumMessage<State>, effects: Effect[]): void {
+export function sendMessage<State extends Json>(
+  to: NodeName,
+  message: QuorumMessage<State>,
+  effects: Effect[],
+): void {
   effects.push({ kind: "send", to, message });
 }

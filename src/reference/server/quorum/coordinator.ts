@@ -1,4 +1,7 @@
-/** Coordinates requests: sends them to the replicas of the key and replies when a quorum has answered. */
+/**
+ * Coordinates requests: sends them to the replicas of the key and replies when a quorum has
+ * answered.
+ */
 
 import type { Json, NodeName } from "../protocol/wire.js";
 import { Deadlines } from "../protocol/deadlines.js";
@@ -21,7 +24,9 @@ import {
 } from "./operation.js";
 import { uniteGroups } from "./key-placement.js";
 
-/** Fraction of the timeout after which a stand-in takes over for a replica that has not answered. */
+/**
+ * Fraction of the timeout after which a stand-in takes over for a replica that has not answered.
+ */
 const STAND_IN_AFTER = 1 / 4;
 
 type Assignment = {
@@ -49,15 +54,22 @@ export class Coordinator<State extends Json> {
     this.#tracksMissing = sloppyQuorum === true || hintedHandoffMs !== undefined;
   }
 
-  /** Called for each state in the log, including replaced ones, so that no sequence number is reused. */
+  /**
+   * Called for each state in the log, including replaced ones, so that no sequence number is
+   * reused.
+   */
   restoreSequence(state: State | null): void {
     const { versioning, store } = this.#context;
-    if (state !== null) this.#sequence = Math.max(this.#sequence, versioning.sequence(state, store.writerName));
+    if (state !== null) {
+      this.#sequence = Math.max(this.#sequence, versioning.sequence(state, store.writerName));
+    }
   }
 
   /** Whether a read or write is pending that began before this ring view. */
   hasPendingBefore(kind: "read" | "write", version: number): boolean {
-    for (const [, open] of this.#pending.entries()) if (open.kind === kind && open.version < version) return true;
+    for (const [, open] of this.#pending.entries()) {
+      if (open.kind === kind && open.version < version) return true;
+    }
     return false;
   }
 
@@ -71,15 +83,16 @@ export class Coordinator<State extends Json> {
     if (request.op === "read") return this.#read(request, null, requester, now, effects);
     const replicas = placement.replicasOf(request.key, request.n);
     if (!replicas.includes(members.self)) {
-      // Only a replica may number a write, because only replicas keep the latest number. During a ring change the node
-      // that forwarded this request may have had another view.
+      // Only a replica may number a write, because only replicas keep the latest number. During a
+      // ring change the node that forwarded this request may have had another view.
       const to = replicas.find((node) => !placement.isSuspected(node));
       if (to !== undefined || config.sloppyQuorum !== true) {
         return this.#forward(request, requester, to ?? replicas[0]!, now, effects);
       }
     }
-    if (request.op === "cas" || this.#mustReadFirst(request)) this.#read(request, request, requester, now, effects);
-    else this.#write(this.#context.incarnation.nextOp(), request, requester, now, effects);
+    if (request.op === "cas" || this.#mustReadFirst(request)) {
+      this.#read(request, request, requester, now, effects);
+    } else this.#write(this.#context.incarnation.nextOp(), request, requester, now, effects);
   }
 
   /** Returns what is wrong with the request, or null. */
@@ -96,17 +109,30 @@ export class Coordinator<State extends Json> {
     const w = request.w ?? config.writeQuorum;
     const reads = request.op !== "write" || this.#mustReadFirst(request);
     if (reads && r > replicas) return `r is ${r}, and a key has ${replicas} replicas`;
-    if (request.op !== "read" && w > replicas) return `w is ${w}, and a key has ${replicas} replicas`;
+    if (request.op !== "read" && w > replicas) {
+      return `w is ${w}, and a key has ${replicas} replicas`;
+    }
     return null;
   }
 
   /** A delete without context applies to the current value, which needs a quorum read to find. */
   #mustReadFirst({ delete: deletes, context }: Assignment): boolean {
     const { versioning, tombstones } = this.#context.config;
-    return deletes === true && context === undefined && versioning === "vector-clock" && tombstones !== false;
+    return (
+      deletes === true &&
+      context === undefined &&
+      versioning === "vector-clock" &&
+      tombstones !== false
+    );
   }
 
-  #forward(request: CoordinatedRequest, requester: Requester, to: NodeName, now: Now, effects: Effect[]): void {
+  #forward(
+    request: CoordinatedRequest,
+    requester: Requester,
+    to: NodeName,
+    now: Now,
+    effects: Effect[],
+  ): void {
     const op = this.#context.incarnation.nextOp();
     this.#pending.add(op, { kind: "forward", requester, to }, now.nowMs, effects);
     this.#standInDeadlines.add(op, op, now.nowMs, effects);
@@ -119,11 +145,13 @@ export class Coordinator<State extends Json> {
     const groups = placement.writersOf(key, write.n);
     const replicas = uniteGroups(groups);
     const standIn = replicas.includes(members.self) ? null : replicas[0]!;
-    const state = config.tombstones === false && write.delete === true ? null : this.#next(write, now, effects);
+    const state =
+      config.tombstones === false && write.delete === true ? null : this.#next(write, now, effects);
     const before = this.#context.store.getWithHints(key);
     this.#keep(key, state, standIn, effects);
     members.invariants?.assert(
-      state === null || [before, state].every((one) => this.#includes(this.#context.store.getWithHints(key), one)),
+      state === null ||
+        [before, state].every((one) => this.#includes(this.#context.store.getWithHints(key), one)),
       "a coordinator keeps its write and loses nothing by it (P5)",
     );
     const open: PendingWrite<State> = {
@@ -147,10 +175,16 @@ export class Coordinator<State extends Json> {
   }
 
   /** `asked`: the quorum that the request names. */
-  #quorumsOf(replicas: readonly NodeName[], asked: number | undefined, configured: number): readonly Quorum[] {
+  #quorumsOf(
+    replicas: readonly NodeName[],
+    asked: number | undefined,
+    configured: number,
+  ): readonly Quorum[] {
     const { config, members } = this.#context;
     const { quorumScope, datacenters = {} } = config;
-    if (asked !== undefined || quorumScope === undefined) return [{ nodes: replicas, needed: asked ?? configured }];
+    if (asked !== undefined || quorumScope === undefined) {
+      return [{ nodes: replicas, needed: asked ?? configured }];
+    }
     return Object.values(datacenters)
       .filter((nodes) => quorumScope === "each" || nodes.includes(members.self))
       .map((nodes) => nodes.filter((node) => replicas.includes(node)))
@@ -160,7 +194,8 @@ export class Coordinator<State extends Json> {
 
   #next({ key, ...write }: Assignment, now: Now, effects: Effect[]): State {
     const { config, members, store, versioning } = this.#context;
-    const node = config.versioning === "vector-clock" ? store.currentWriterName(effects) : members.self;
+    const node =
+      config.versioning === "vector-clock" ? store.currentWriterName(effects) : members.self;
     const stamp = { node, clockMs: now.clockMs, sequence: ++this.#sequence };
     const state = versioning.write(store.getWithHints(key), write, stamp);
     this.#sequence = Math.max(this.#sequence, versioning.sequence(state, node));
@@ -170,8 +205,9 @@ export class Coordinator<State extends Json> {
   #keep(key: string, state: State | null, standIn: NodeName | null, effects: Effect[]): void {
     const { store, config } = this.#context;
     if (state === null) store.drop(key, effects);
-    else if (standIn !== null && config.sloppyQuorum === true) store.storeHint(standIn, key, state, effects);
-    else store.merge(key, state, effects);
+    else if (standIn !== null && config.sloppyQuorum === true) {
+      store.storeHint(standIn, key, state, effects);
+    } else store.merge(key, state, effects);
   }
 
   #stored(op: number, write: PendingWrite<State>, effects: Effect[]): void {
@@ -179,7 +215,9 @@ export class Coordinator<State extends Json> {
     this.#assertQuorums(write, write.storedFor);
     if (!write.answered) sendReply(write.requester, OK_REPLY, effects);
     write.answered = true;
-    if (!this.#tracksMissing || write.storedFor.size === write.replicas.length) this.#pending.delete(op);
+    if (!this.#tracksMissing || write.storedFor.size === write.replicas.length) {
+      this.#pending.delete(op);
+    }
   }
 
   #read(
@@ -211,13 +249,18 @@ export class Coordinator<State extends Json> {
     const op = this.#context.incarnation.nextOp();
     if (!isReached(read.quorums, read.answeredFor) || config.readRepair) {
       this.#pending.add(op, read, now.nowMs, effects);
-      for (const to of replicas) if (to !== members.self) sendMessage(to, { kind: "fetch", op, key }, effects);
+      for (const to of replicas) {
+        if (to !== members.self) sendMessage(to, { kind: "fetch", op, key }, effects);
+      }
       this.#replaceFailed(op, read, now, effects);
     }
     this.#progress(op, read, now, effects);
   }
 
-  /** Replies once a read quorum has answered. With read repair it then waits for and repairs the other replicas. */
+  /**
+   * Replies once a read quorum has answered. With read repair it then waits for and repairs the
+   * other replicas.
+   */
   #progress(op: number, read: PendingRead<State>, now: Now, effects: Effect[]): void {
     const { versioning, config } = this.#context;
     if (!isReached(read.quorums, read.answeredFor)) return;
@@ -233,23 +276,31 @@ export class Coordinator<State extends Json> {
       if (next !== null && (next.op === "write" || sameJson(found.value, next.from))) {
         const { context } = found;
         const seen = context === undefined ? {} : { context };
-        const write = next.op === "write" ? { ...next, ...seen } : { ...next, value: next.to, ...seen };
+        const write =
+          next.op === "write" ? { ...next, ...seen } : { ...next, value: next.to, ...seen };
         return this.#write(op, write, read.requester, now, effects);
       }
       sendReply(read.requester, next === null ? found : mismatchReply(found.value), effects);
     }
     if (config.readRepair) this.#repair(read, effects);
-    if (!config.readRepair || read.replicas.every((node) => read.states.has(node))) this.#pending.delete(op);
+    if (!config.readRepair || read.replicas.every((node) => read.states.has(node))) {
+      this.#pending.delete(op);
+    }
   }
 
-  #assertQuorums({ quorums, replicas }: PendingRead<State> | PendingWrite<State>, done: ReadonlySet<NodeName>): void {
+  #assertQuorums(
+    { quorums, replicas }: PendingRead<State> | PendingWrite<State>,
+    done: ReadonlySet<NodeName>,
+  ): void {
     const { invariants } = this.#context.members;
     invariants?.assert(
       [...done].every((node) => replicas.includes(node)),
       "only replicas of the key count for a quorum",
     );
     invariants?.assert(
-      quorums.every(({ nodes, needed }) => [...done].filter((node) => nodes.includes(node)).length >= needed),
+      quorums.every(
+        ({ nodes, needed }) => [...done].filter((node) => nodes.includes(node)).length >= needed,
+      ),
       "a reply follows the answers of every quorum",
     );
   }
@@ -294,7 +345,9 @@ export class Coordinator<State extends Json> {
       if (replica === undefined || open.states.has(from)) return;
       open.states.set(from, message.state);
       open.answeredFor.add(replica);
-      if (members.bug !== "quorum-read-ignores-replies") open.merged = store.join(open.merged, message.state);
+      if (members.bug !== "quorum-read-ignores-replies") {
+        open.merged = store.join(open.merged, message.state);
+      }
       this.#progress(message.op, open, now, effects);
     } else if (message.kind === "forwarded" && open.kind === "forward") {
       this.#pending.delete(message.op);
@@ -303,19 +356,34 @@ export class Coordinator<State extends Json> {
   }
 
   /** The replica for which a node answers: itself, or the one that it stands in for. */
-  #replicaFor(open: PendingRead<State> | PendingWrite<State>, node: NodeName): NodeName | undefined {
+  #replicaFor(
+    open: PendingRead<State> | PendingWrite<State>,
+    node: NodeName,
+  ): NodeName | undefined {
     return open.replicas.includes(node) ? node : open.standIns.get(node);
   }
 
-  #replaceFailed(op: number, open: PendingRead<State> | PendingWrite<State>, now: Now, effects: Effect[]): void {
+  #replaceFailed(
+    op: number,
+    open: PendingRead<State> | PendingWrite<State>,
+    now: Now,
+    effects: Effect[],
+  ): void {
     const { config, placement } = this.#context;
     if (config.sloppyQuorum !== true) return;
     this.#standInDeadlines.add(op, op, now.nowMs, effects);
-    for (const node of open.replicas) if (placement.isSuspected(node)) this.#assignStandIn(op, open, node, effects);
+    for (const node of open.replicas) {
+      if (placement.isSuspected(node)) this.#assignStandIn(op, open, node, effects);
+    }
   }
 
   /** Assigns the next node on the ring to stand in for this replica. */
-  #assignStandIn(op: number, open: PendingRead<State> | PendingWrite<State>, down: NodeName, effects: Effect[]): void {
+  #assignStandIn(
+    op: number,
+    open: PendingRead<State> | PendingWrite<State>,
+    down: NodeName,
+    effects: Effect[],
+  ): void {
     const { members, placement, store, delay } = this.#context;
     const { key, replicas, standIns } = open;
     const done = open.kind === "write" ? open.storedFor : open.answeredFor;
@@ -329,7 +397,13 @@ export class Coordinator<State extends Json> {
       open.merged = store.join(open.merged, store.getWithHints(key));
     } else if (open.kind === "read") sendMessage(to, { kind: "fetch", op, key }, effects);
     else if (open.state !== null) {
-      const message: QuorumMessage<State> = { kind: "store", op, key, state: open.state, for: down };
+      const message: QuorumMessage<State> = {
+        kind: "store",
+        op,
+        key,
+        state: open.state,
+        for: down,
+      };
       effects.push(delay.send(to, message));
     }
   }
@@ -337,7 +411,9 @@ export class Coordinator<State extends Json> {
   timer(name: string, now: Now, effects: Effect[]): void {
     if (name === this.#pending.timer) this.#expire(now.nowMs, effects);
     if (name === this.#standInDeadlines.timer) {
-      for (const op of this.#standInDeadlines.expire(now.nowMs, effects)) this.#replaceSlow(op, now, effects);
+      for (const op of this.#standInDeadlines.expire(now.nowMs, effects)) {
+        this.#replaceSlow(op, now, effects);
+      }
     }
   }
 
@@ -357,7 +433,9 @@ export class Coordinator<State extends Json> {
 
   #expire(nowMs: number, effects: Effect[]): void {
     for (const open of this.#pending.expire(nowMs, effects)) {
-      if (open.kind === "forward" || !open.answered) sendReply(open.requester, timeoutReply(open), effects);
+      if (open.kind === "forward" || !open.answered) {
+        sendReply(open.requester, timeoutReply(open), effects);
+      }
       if (open.kind === "write") this.#keepHints(open, effects);
     }
   }
@@ -366,6 +444,8 @@ export class Coordinator<State extends Json> {
   #keepHints({ key, state, replicas, storedFor }: PendingWrite<State>, effects: Effect[]): void {
     const { config, store } = this.#context;
     if (config.hintedHandoffMs === undefined || state === null) return;
-    for (const node of replicas) if (!storedFor.has(node)) store.storeHint(node, key, state, effects);
+    for (const node of replicas) {
+      if (!storedFor.has(node)) store.storeHint(node, key, state, effects);
+    }
   }
 }

@@ -1,15 +1,17 @@
 /**
- * Leaderless replication: any node coordinates a request and forwards it to the replicas of the key.
+ * Leaderless replication: any node coordinates a request and forwards it to the replicas of the
+ * key.
  *
- * A write goes to the N replicas of its key and succeeds when W of them have stored it. A read asks all N and returns
- * the merge of the first R states, including the coordinator's own if it is a replica. A replica that missed a write
- * gets it only with the next write of the key, unless one of these options is enabled (DeCandia et al. 2007, "Dynamo:
- * Amazon's Highly Available Key-value Store"): read repair, sloppy quorums, hinted handoff, anti-entropy, gossip
- * membership. This file handles the messages of a replica and dispatches to the other files of this folder.
+ * A write goes to the N replicas of its key and succeeds when W of them have stored it. A read asks
+ * all N and returns the merge of the first R states, including the coordinator's own if it is a
+ * replica. A replica that missed a write gets it only with the next write of the key, unless one of
+ * these options is enabled (DeCandia et al. 2007, "Dynamo: Amazon's Highly Available Key-value
+ * Store"): read repair, sloppy quorums, hinted handoff, anti-entropy, gossip membership. This file
+ * handles the messages of a replica and dispatches to the other files of this folder.
  *
- * R + W > N does not make this linearizable: a concurrent write can be seen by one read and missed by the next, and
- * last-write-wins orders writes by clocks. A cas is a quorum read, a comparison and a quorum write. It is not atomic:
- * two of them can both succeed from the same value.
+ * R + W > N does not make this linearizable: a concurrent write can be seen by one read and missed
+ * by the next, and last-write-wins orders writes by clocks. A cas is a quorum read, a comparison
+ * and a quorum write. It is not atomic: two of them can both succeed from the same value.
  */
 
 import type { Json, NodeName, QuorumConfig } from "../protocol/wire.js";
@@ -75,7 +77,9 @@ export class QuorumCore<State extends Json> implements Core {
         break;
       case "message": {
         const { versioning, placement } = this.#context;
-        const message = decodeMessage(input.message, (json): json is State => versioning.isState(json));
+        const message = decodeMessage(input.message, (json): json is State =>
+          versioning.isState(json),
+        );
         placement.clearSuspicion(input.from);
         if (message !== null) this.#message(input.from, message, input, effects);
         break;
@@ -118,7 +122,9 @@ export class QuorumCore<State extends Json> implements Core {
     else if (name === this.#tombstoneGc.timer) this.#tombstoneGc.round(now, effects);
     else if (name === this.#gossipMembership.timer) this.#gossipMembership.round(now, effects);
     else if (name === this.#ringCoordinator.timer) this.#ringCoordinator.round(now, effects);
-    else if (!this.#ringCoordinator.expire(name, now, effects)) this.#coordinator.timer(name, now, effects);
+    else if (!this.#ringCoordinator.expire(name, now, effects)) {
+      this.#coordinator.timer(name, now, effects);
+    }
   }
 
   #request(input: Input & { readonly kind: "request" }, effects: Effect[]): void {
@@ -135,15 +141,19 @@ export class QuorumCore<State extends Json> implements Core {
         break;
       }
       case "voters":
-        if (!this.#context.placement.isFull) this.#ringCoordinator.request(id, request, input, effects);
-        else {
-          const message = "every node holds every key, so there is no ring; it takes replicas fewer than nodes";
+        if (!this.#context.placement.isFull) {
+          this.#ringCoordinator.request(id, request, input, effects);
+        } else {
+          const message =
+            "every node holds every key, so there is no ring; it takes replicas fewer than nodes";
           effects.push({ kind: "reply", id, reply: { ok: false, error: "unsupported", message } });
         }
         break;
       case "dump": {
         const { store, versioning } = this.#context;
-        const versions = request.versions && { versions: listVersions(versioning, store.entries()) };
+        const versions = request.versions && {
+          versions: listVersions(versioning, store.entries()),
+        };
         effects.push({ kind: "reply", id, reply: { ok: true, value: this.#dump(), ...versions } });
         break;
       }
@@ -156,7 +166,9 @@ export class QuorumCore<State extends Json> implements Core {
   /** Omits deleted keys. */
   #dump(): Json {
     const { store, versioning } = this.#context;
-    const values = [...store.entries()].map(([key, state]) => [key, versioning.values(state)] as const);
+    const values = [...store.entries()].map(
+      ([key, state]) => [key, versioning.values(state)] as const,
+    );
     return Object.fromEntries(values.filter(([, siblings]) => siblings.length > 0));
   }
 
@@ -168,7 +180,9 @@ export class QuorumCore<State extends Json> implements Core {
     return {
       ...health,
       ...(placement.isFull ? {} : { replicas: placement.replicaCount, ring: placement.view.nodes }),
-      ...(placement.view.next === null ? {} : { nextRing: placement.view.next, step: placement.view.step }),
+      ...(placement.view.next === null
+        ? {}
+        : { nextRing: placement.view.next, step: placement.view.step }),
       ...(config.sloppyQuorum === true || config.hintedHandoffMs !== undefined ? { hints } : {}),
       ...(placement.suspects.length === 0 ? {} : { away: placement.suspects }),
       ...(store.tombstones.size === 0 ? {} : { tombstones: store.tombstones.size }),
@@ -186,7 +200,11 @@ export class QuorumCore<State extends Json> implements Core {
         sendMessage(from, { kind: "stored", op: message.op }, effects);
         break;
       case "fetch":
-        sendMessage(from, { kind: "fetched", op: message.op, state: store.getWithHints(message.key) }, effects);
+        sendMessage(
+          from,
+          { kind: "fetched", op: message.op, state: store.getWithHints(message.key) },
+          effects,
+        );
         break;
       case "stored":
         this.#coordinator.receive(from, message, now, effects);
@@ -199,7 +217,12 @@ export class QuorumCore<State extends Json> implements Core {
         break;
       case "forward":
         if (!store.isNewRequest(from, message.op, effects)) break;
-        this.#coordinator.request(message.request, { kind: "node", node: from, op: message.op }, now, effects);
+        this.#coordinator.request(
+          message.request,
+          { kind: "node", node: from, op: message.op },
+          now,
+          effects,
+        );
         break;
       case "handoff":
         store.merge(message.key, message.state, effects);
@@ -232,13 +255,18 @@ export class QuorumCore<State extends Json> implements Core {
     if (key !== null) this.#tombstoneGc.onDelivered(key);
   }
 
-  #store(from: NodeName, message: QuorumMessage<State> & { readonly kind: "store" }, effects: Effect[]): void {
+  #store(
+    from: NodeName,
+    message: QuorumMessage<State> & { readonly kind: "store" },
+    effects: Effect[],
+  ): void {
     const { store, members } = this.#context;
     const { op, key, state, for: to } = message;
     const isRepair = op === null;
     if (to !== undefined) store.storeHint(to, key, state, effects);
-    else if (isRepair && members.bug === "quorum-read-repair-overwrites") store.replace(key, state, effects);
-    else store.merge(key, state, effects);
+    else if (isRepair && members.bug === "quorum-read-repair-overwrites") {
+      store.replace(key, state, effects);
+    } else store.merge(key, state, effects);
     if (!isRepair) sendMessage(from, { kind: "stored", op }, effects);
   }
 }

@@ -1,8 +1,9 @@
 /**
- * Gossip membership: every node counts its own heartbeats and periodically sends the greatest count that it knows of
- * each node to a random peer (van Renesse, Minsky, Hayden 1998, "A Gossip-Style Failure Detection Service"). A node
- * whose count has not grown for a while is considered down. The count of a restarted node starts again in a later
- * incarnation, which is greater than any count of an earlier one.
+ * Gossip membership: every node counts its own heartbeats and periodically sends the greatest count
+ * that it knows of each node to a random peer (van Renesse, Minsky, Hayden 1998, "A Gossip-Style
+ * Failure Detection Service"). A node whose count has not grown for a while is considered down. The
+ * count of a restarted node starts again in a later incarnation, which is greater than any count of
+ * an earlier one.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -12,7 +13,8 @@ import { type ReplicaContext, sendMessage } from "./context.js";
 import type { Heartbeat } from "./message.js";
 
 /**
- * Rounds without a new heartbeat after which a node counts as down. News reaches all nodes in about log2(nodes) rounds.
+ * Rounds without a new heartbeat after which a node counts as down. News reaches all nodes in about
+ * log2(nodes) rounds.
  */
 const SILENT_ROUNDS = 12;
 
@@ -29,7 +31,10 @@ export class GossipMembership<State extends Json> {
     this.#context = context;
   }
 
-  /** Counts all peers as heard from now, so that none is considered down before its first heartbeat can arrive. */
+  /**
+   * Counts all peers as heard from now, so that none is considered down before its first heartbeat
+   * can arrive.
+   */
   start(now: Now, effects: Effect[]): void {
     const { members, incarnation } = this.#context;
     this.#incarnation = incarnation.number;
@@ -41,8 +46,13 @@ export class GossipMembership<State extends Json> {
     const { members, placement, config } = this.#context;
     const { self, seed, peers } = members;
     this.#heartbeats.set(self, [this.#incarnation, ++this.#rounds]);
-    const peer = peers[Math.floor(peers.length * draw(seed, this.#rounds, `gossip ${self} ${this.#incarnation}`))];
-    if (peer !== undefined) sendMessage(peer, { kind: "gossip", beats: Object.fromEntries(this.#heartbeats) }, effects);
+    const peer =
+      peers[
+        Math.floor(peers.length * draw(seed, this.#rounds, `gossip ${self} ${this.#incarnation}`))
+      ];
+    if (peer !== undefined) {
+      sendMessage(peer, { kind: "gossip", beats: Object.fromEntries(this.#heartbeats) }, effects);
+    }
     const silentMs = SILENT_ROUNDS * (config.membershipMs ?? 0);
     placement.gossipedDown = new Set(
       peers.filter((each) => now.nowMs - (this.#lastGrowthMs.get(each) ?? 0) > silentMs),
@@ -53,7 +63,12 @@ export class GossipMembership<State extends Json> {
   receive(heartbeats: { readonly [node: NodeName]: Heartbeat }, now: Now): void {
     for (const [node, [incarnation, heartbeat]] of Object.entries(heartbeats)) {
       const [knownIncarnation, knownHeartbeat] = this.#heartbeats.get(node) ?? [-1, -1];
-      if (incarnation < knownIncarnation || (incarnation === knownIncarnation && heartbeat <= knownHeartbeat)) continue;
+      if (
+        incarnation < knownIncarnation ||
+        (incarnation === knownIncarnation && heartbeat <= knownHeartbeat)
+      ) {
+        continue;
+      }
       this.#heartbeats.set(node, [incarnation, heartbeat]);
       this.#lastGrowthMs.set(node, now.nowMs);
       this.#context.placement.clearSuspicion(node);
@@ -62,6 +77,8 @@ export class GossipMembership<State extends Json> {
 
   #next(effects: Effect[]): void {
     const { membershipMs } = this.#context.config;
-    if (membershipMs !== undefined) effects.push({ kind: "timer", name: this.timer, afterMs: membershipMs });
+    if (membershipMs !== undefined) {
+      effects.push({ kind: "timer", name: this.timer, afterMs: membershipMs });
+    }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Hinted handoff: delivers the hints for a replica that was down until it acknowledges them (DeCandia et al. 2007,
- * "Dynamo", section 4.6).
+ * Hinted handoff: delivers the hints for a replica that was down until it acknowledges them
+ * (DeCandia et al. 2007, "Dynamo", section 4.6).
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -21,9 +21,14 @@ interface HintDelivery<State> {
 export class HintedHandoff<State extends Json> {
   readonly timer = "handoff";
   readonly #context: ReplicaContext<State>;
-  /** Unacknowledged deliveries by operation number. An acknowledgement can take longer than a round. */
+  /**
+   * Unacknowledged deliveries by operation number. An acknowledgement can take longer than a round.
+   */
   readonly #deliveries = new Map<number, HintDelivery<State>>();
-  /** The latest delivery of each hint by node and key. An unchanged hint is sent again under the same number. */
+  /**
+   * The latest delivery of each hint by node and key. An unchanged hint is sent again under the
+   * same number.
+   */
   readonly #latest = new Map<NodeName, Map<string, HintDelivery<State>>>();
 
   constructor(context: ReplicaContext<State>) {
@@ -32,7 +37,9 @@ export class HintedHandoff<State extends Json> {
 
   start(effects: Effect[]): void {
     const { hintedHandoffMs } = this.#context.config;
-    if (hintedHandoffMs !== undefined) effects.push({ kind: "timer", name: this.timer, afterMs: hintedHandoffMs });
+    if (hintedHandoffMs !== undefined) {
+      effects.push({ kind: "timer", name: this.timer, afterMs: hintedHandoffMs });
+    }
   }
 
   round(effects: Effect[]): void {
@@ -62,7 +69,10 @@ export class HintedHandoff<State extends Json> {
     }
   }
 
-  /** At most one delivery per hint: an acknowledgement of an older state does not cover a hint that has grown since. */
+  /**
+   * At most one delivery per hint: an acknowledgement of an older state does not cover a hint that
+   * has grown since.
+   */
   #deliveryOf(to: NodeName, key: string, state: State): HintDelivery<State> {
     const offers = this.#latest.get(to) ?? new Map<string, HintDelivery<State>>();
     this.#latest.set(to, offers);

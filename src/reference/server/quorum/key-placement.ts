@@ -1,4 +1,7 @@
-/** Which nodes hold a key, which ones stand in for failed replicas, and which ones are suspected to have failed. */
+/**
+ * Which nodes hold a key, which ones stand in for failed replicas, and which ones are suspected to
+ * have failed.
+ */
 
 import type { NodeName, QuorumConfig } from "../protocol/wire.js";
 import type { Members } from "../protocol/protocol.js";
@@ -57,7 +60,10 @@ export class KeyPlacement {
     return this.#first(turned ?? this.#ring, key, count);
   }
 
-  /** The groups of replicas that each need a write quorum: one, or two (old and new) during a ring change. */
+  /**
+   * The groups of replicas that each need a write quorum: one, or two (old and new) during a ring
+   * change.
+   */
   writersOf(key: string, count = this.replicaCount): readonly (readonly NodeName[])[] {
     const now = this.#first(this.#ring, key, count);
     return this.#next === null ? [now] : [now, this.#first(this.#next, key, count)];
@@ -77,9 +83,13 @@ export class KeyPlacement {
     return this.isFull || this.replicasOf(key).includes(node);
   }
 
-  /** The nodes after the replicas on the ring, nearest first, without those that seem to be down. */
+  /**
+   * The nodes after the replicas on the ring, nearest first, without those that seem to be down.
+   */
   standInsOf(key: string, replicas: readonly NodeName[]): readonly NodeName[] {
-    return (this.#next ?? this.#ring).walk(key).filter((node) => !replicas.includes(node) && !this.isSuspected(node));
+    return (this.#next ?? this.#ring)
+      .walk(key)
+      .filter((node) => !replicas.includes(node) && !this.isSuspected(node));
   }
 
   isSuspected(node: NodeName): boolean {

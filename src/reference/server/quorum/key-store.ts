@@ -1,5 +1,6 @@
 /**
- * The durable data of one replica: the state of each key, hints for other replicas, and forwarded requests it has seen.
+ * The durable data of one replica: the state of each key, hints for other replicas, and forwarded
+ * requests it has seen.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -7,7 +8,11 @@ import { isCount, isObject, type JsonObject } from "../../../../checker/base/jso
 import type { Effect } from "../protocol/protocol.js";
 import type { Versioning } from "../protocol/versioning.js";
 
-export type KeyChangeListener<State> = (key: string, before: State | null, after: State | null) => void;
+export type KeyChangeListener<State> = (
+  key: string,
+  before: State | null,
+  after: State | null,
+) => void;
 
 /** Number of forwarded requests that are remembered per node, to recognize duplicates. */
 const SEEN_REQUESTS_MAX = 1024;
@@ -26,16 +31,28 @@ export class KeyStore<State extends Json> {
   /** Called for every stored hint. */
   onHint: (to: NodeName, key: string) => void = () => undefined;
 
-  /** `self` returns the name under which this node numbers its writes (see `Incarnation.writerName`). */
+  /**
+   * `self` returns the name under which this node numbers its writes (see
+   * `Incarnation.writerName`).
+   */
   constructor(self: () => NodeName, versioning: Versioning<State>) {
     this.#self = self;
     this.#versioning = versioning;
   }
 
-  /** Restores a log entry; entries must come oldest first. Returns the state if the entry contains one. */
+  /**
+   * Restores a log entry; entries must come oldest first. Returns the state if the entry contains
+   * one.
+   */
   recover(entry: Json): State | null {
     if (!isObject(entry)) return null;
-    const { key, for: to, state, asked, op } = entry as { readonly [field: string]: Json | undefined };
+    const {
+      key,
+      for: to,
+      state,
+      asked,
+      op,
+    } = entry as { readonly [field: string]: Json | undefined };
     if (isCount(entry["epoch"])) {
       this.#writerGeneration = entry["epoch"];
       this.#lostSequence = false;
@@ -89,7 +106,10 @@ export class KeyStore<State extends Json> {
     return this.#versioning.merge(a, b);
   }
 
-  /** P5 never-older: a state only grows, by merging. A merge that changes nothing is not written to the log. */
+  /**
+   * P5 never-older: a state only grows, by merging. A merge that changes nothing is not written to
+   * the log.
+   */
   merge(key: string, state: State, effects: Effect[]): void {
     const held = this.get(key);
     const merged = held === null ? state : this.#versioning.merge(held, state);
@@ -128,7 +148,8 @@ export class KeyStore<State extends Json> {
   }
 
   /**
-   * Whether this forwarded request is new. It is logged before it is executed, so a request is executed at most once.
+   * Whether this forwarded request is new. It is logged before it is executed, so a request is
+   * executed at most once.
    */
   isNewRequest(asked: NodeName, op: number, effects: Effect[]): boolean {
     const known = this.#seenRequests.get(asked);
@@ -139,9 +160,10 @@ export class KeyStore<State extends Json> {
   }
 
   /**
-   * The name under which this node numbers its writes. A node that dropped a key no longer knows the greatest number
-   * that it used for it. Other replicas would take a write with a reused number for one that was replaced long ago, and
-   * lose it. So the node continues under a new name, for which it knows all numbers.
+   * The name under which this node numbers its writes. A node that dropped a key no longer knows
+   * the greatest number that it used for it. Other replicas would take a write with a reused number
+   * for one that was replaced long ago, and lose it. So the node continues under a new name, for
+   * which it knows all numbers.
    */
   currentWriterName(effects: Effect[]): NodeName {
     if (this.#lostSequence) {
@@ -154,7 +176,9 @@ export class KeyStore<State extends Json> {
 
   /** The current name for numbering writes. */
   get writerName(): NodeName {
-    return this.#writerGeneration === 0 ? this.#self() : `${this.#self()}~${this.#writerGeneration}`;
+    return this.#writerGeneration === 0
+      ? this.#self()
+      : `${this.#self()}~${this.#writerGeneration}`;
   }
 
   #put(key: string, state: State | null): void {
@@ -186,7 +210,10 @@ export class KeyStore<State extends Json> {
     this.#checkLostSequence(key, lost);
   }
 
-  /** Whether the lost state was the only one with the latest numbers of this node's writes for the key. */
+  /**
+   * Whether the lost state was the only one with the latest numbers of this node's writes for the
+   * key.
+   */
   #checkLostSequence(key: string, lost: State | null): void {
     if (this.#ownCount(lost) > this.#ownCount(this.getWithHints(key))) this.#lostSequence = true;
   }
@@ -195,7 +222,10 @@ export class KeyStore<State extends Json> {
     return state === null ? 0 : this.#versioning.sequence(state, this.writerName);
   }
 
-  /** Operation numbers of a node grow, so a number below all remembered ones belongs to an old or late request. */
+  /**
+   * Operation numbers of a node grow, so a number below all remembered ones belongs to an old or
+   * late request.
+   */
   #remember(node: NodeName, op: number): void {
     const asked = this.#seenRequests.get(node) ?? { ops: new Set<number>(), floor: -1 };
     this.#seenRequests.set(node, asked);

@@ -1,11 +1,11 @@
 /**
- * A Merkle tree over (key, digest of its state), which finds the differences between two replicas by comparing few
- * hashes (Merkle 1987; DeCandia et al. 2007, "Dynamo", section 4.7).
+ * A Merkle tree over (key, digest of its state), which finds the differences between two replicas
+ * by comparing few hashes (Merkle 1987; DeCandia et al. 2007, "Dynamo", section 4.7).
  *
- * The hash of a key's name determines its leaf: two hexadecimal digits for one of 256 leaves, of which the first
- * selects one of their 16 parents. The hash of a node is the exclusive or of the digests of all keys below it, so a
- * write updates a constant number of hashes. That protects against accidental collisions, but not against malicious
- * ones.
+ * The hash of a key's name determines its leaf: two hexadecimal digits for one of 256 leaves, of
+ * which the first selects one of their 16 parents. The hash of a node is the exclusive or of the
+ * digests of all keys below it, so a write updates a constant number of hashes. That protects
+ * against accidental collisions, but not against malicious ones.
  */
 
 import { draw } from "../../../../checker/base/random.js";
@@ -59,7 +59,11 @@ export class MerkleTree {
 }
 
 /** The child prefixes at which two lists of sixteen hashes differ. */
-export function differingPrefixes(prefix: string, a: readonly string[], b: readonly string[]): readonly string[] {
+export function differingPrefixes(
+  prefix: string,
+  a: readonly string[],
+  b: readonly string[],
+): readonly string[] {
   return DIGITS.flatMap((digit, i) => (a[i] === b[i] ? [] : [prefix + digit]));
 }
 

@@ -11,8 +11,8 @@ export type RingChange = { readonly change: "add" | "remove"; readonly node: Nod
 
 export type QuorumMessage<State extends Json> =
   /**
-   * Merge this state. `op` null: no reply is expected (read repair, anti-entropy). `for`: store it as a hint for that
-   * replica, which seems to be down.
+   * Merge this state. `op` null: no reply is expected (read repair, anti-entropy). `for`: store it
+   * as a hint for that replica, which seems to be down.
    */
   | {
       readonly kind: "store";
@@ -34,17 +34,24 @@ export type QuorumMessage<State extends Json> =
   /** Anti-entropy: the hashes of the sixteen children of a node of the Merkle tree. */
   | { readonly kind: "tree"; readonly prefix: string; readonly hashes: readonly string[] }
   /** Anti-entropy: all keys of a leaf with the digests of their states. */
-  | { readonly kind: "leaf"; readonly prefix: string; readonly digests: { readonly [key: string]: string } }
+  | {
+      readonly kind: "leaf";
+      readonly prefix: string;
+      readonly digests: { readonly [key: string]: string };
+    }
   /** Anti-entropy: send the states of these keys. */
   | { readonly kind: "want"; readonly keys: readonly string[] }
-  /** Before collecting tombstones: does the receiver hold a value that one of these tombstones deletes? */
+  /**
+   * Before collecting tombstones: does the receiver hold a value that one of these tombstones
+   * deletes?
+   */
   | { readonly kind: "tombstones"; readonly op: number; readonly keys: readonly string[] }
   | { readonly kind: "alive"; readonly op: number; readonly keys: readonly string[] }
   /** The greatest heartbeat that the sender knows of each node. */
   | { readonly kind: "gossip"; readonly beats: { readonly [node: NodeName]: Heartbeat } }
   /**
-   * From the ring coordinator: the current view. The reply is `viewed` with its version, once the receiver has
-   * completed its step.
+   * From the ring coordinator: the current view. The reply is `viewed` with its version, once the
+   * receiver has completed its step.
    */
   | { readonly kind: "view"; readonly view: RingView }
   | { readonly kind: "viewed"; readonly at: number }
@@ -55,19 +62,29 @@ export type QuorumMessage<State extends Json> =
 /** Compared by incarnation first, then by number. */
 export type Heartbeat = readonly [incarnation: number, heartbeat: number];
 
-type Guard<State extends Json> = (json: JsonObject, isState: (json: Json | undefined) => json is State) => boolean;
+type Guard<State extends Json> = (
+  json: JsonObject,
+  isState: (json: Json | undefined) => json is State,
+) => boolean;
 
 const isName = (json: Json | undefined): json is string => typeof json === "string";
 const isNames = (json: Json | undefined): boolean => isArray(json) && json.every(isName);
-const areStrings = (json: Json | undefined): boolean => isObject(json) && Object.values(json).every(isName);
-const isHeartbeat = (json: Json): boolean => isArray(json) && json.length === 2 && json.every(isCount);
+const areStrings = (json: Json | undefined): boolean =>
+  isObject(json) && Object.values(json).every(isName);
+const isHeartbeat = (json: Json): boolean =>
+  isArray(json) && json.length === 2 && json.every(isCount);
 
 const isRingChange = (json: Json | undefined): boolean =>
-  isObject(json) && (json["change"] === "add" || json["change"] === "remove") && isName(json["node"]);
+  isObject(json) &&
+  (json["change"] === "add" || json["change"] === "remove") &&
+  isName(json["node"]);
 
 const GUARDS: { readonly [kind in QuorumMessage<Json>["kind"]]: Guard<Json> } = {
   store: ({ op, key, state, for: to }, isState) =>
-    (op === null || isCount(op)) && isName(key) && isState(state) && (to === undefined || isName(to)),
+    (op === null || isCount(op)) &&
+    isName(key) &&
+    isState(state) &&
+    (to === undefined || isName(to)),
   stored: ({ op }) => isCount(op),
   remove: ({ op, key }) => isCount(op) && isName(key),
   fetch: ({ op, key }) => isCount(op) && isName(key),

@@ -25,7 +25,10 @@ export const isReached = (quorums: readonly Quorum[], answered: ReadonlySet<Node
 
 /** `2 of 3`, for the quorum that misses most. */
 function describeProgress(quorums: readonly Quorum[], answered: ReadonlySet<NodeName>): string {
-  const progress = quorums.map((quorum) => ({ count: countAnswers(quorum, answered), needed: quorum.needed }));
+  const progress = quorums.map((quorum) => ({
+    count: countAnswers(quorum, answered),
+    needed: quorum.needed,
+  }));
   const [slowest] = progress.toSorted((a, b) => b.needed - b.count - (a.needed - a.count));
   return `${slowest?.count ?? 0} of ${slowest?.needed ?? 0}`;
 }
@@ -72,7 +75,8 @@ interface PendingForward {
   readonly to: NodeName;
 }
 
-export type PendingOperation<State extends Json> = PendingWrite<State> | PendingRead<State> | PendingForward;
+export type PendingOperation<State extends Json> =
+  PendingWrite<State> | PendingRead<State> | PendingForward;
 
 export function sendReply(requester: Requester, reply: Reply, effects: Effect[]): void {
   if (requester.kind === "client") effects.push({ kind: "reply", id: requester.id, reply });
@@ -88,7 +92,11 @@ export function mismatchReply(found: Json): Reply {
 /** The reply to an operation whose deadline has passed. */
 export function timeoutReply<State extends Json>(open: PendingOperation<State>): Reply {
   if (open.kind === "forward") {
-    return { ok: false, error: "partial", message: `${open.to}, which should do it, did not answer in time` };
+    return {
+      ok: false,
+      error: "partial",
+      message: `${open.to}, which should do it, did not answer in time`,
+    };
   }
   if (open.kind === "write") {
     const message = `stored at ${describeProgress(open.quorums, open.storedFor)} replicas in time`;

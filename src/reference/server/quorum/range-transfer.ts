@@ -1,9 +1,11 @@
 /**
- * Transfers keys to their new replicas when the ring changes. In step `move` the new replicas get their keys before any
- * old replica drops them. When the ring is stable again, a node drops the keys that are no longer its own, once all
- * their replicas have them. Hints for nodes that are no longer replicas are transferred in the same way.
+ * Transfers keys to their new replicas when the ring changes. In step `move` the new replicas get
+ * their keys before any old replica drops them. When the ring is stable again, a node drops the
+ * keys that are no longer its own, once all their replicas have them. Hints for nodes that are no
+ * longer replicas are transferred in the same way.
  *
- * The progress is not persisted: a restarted node begins again, and its log still contains what was not transferred.
+ * The progress is not persisted: a restarted node begins again, and its log still contains what was
+ * not transferred.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -62,7 +64,10 @@ export class RangeTransfer<State extends Json> {
     for (const hints of store.hints.values()) for (const key of hints.keys()) this.#keys.add(key);
   }
 
-  /** Called when a state or hint for replica `to` was stored. After a ring change, misplaced keys are transferred. */
+  /**
+   * Called when a state or hint for replica `to` was stored. After a ring change, misplaced keys
+   * are transferred.
+   */
   onStored(key: string, to: NodeName): void {
     const { placement } = this.#context;
     const { at: version, step } = placement.view;
@@ -78,7 +83,9 @@ export class RangeTransfer<State extends Json> {
     this.#startTransfers(nowMs, effects);
   }
 
-  /** A replica has acknowledged a transfer. Ignores operation numbers that belong to something else. */
+  /**
+   * A replica has acknowledged a transfer. Ignores operation numbers that belong to something else.
+   */
   acknowledge(from: NodeName, op: number, { nowMs }: Now, effects: Effect[]): void {
     const transfer = this.#open.get(op);
     if (transfer === undefined || !transfer.to.delete(from)) return;
@@ -103,11 +110,18 @@ export class RangeTransfer<State extends Json> {
     // The other current replicas transfer their own copies.
     const [now = []] = placement.writersOf(key);
     const isOwn = now.includes(members.self);
-    const to = futureReplicas.filter((node) => node !== members.self && (isStable || !isOwn || !now.includes(node)));
+    const to = futureReplicas.filter(
+      (node) => node !== members.self && (isStable || !isOwn || !now.includes(node)),
+    );
     const stays = futureReplicas.includes(members.self);
     if (held !== null && !(isStable && stays)) {
       if (isStable && this.#transferred.get(key) === held) this.#drop(key, effects);
-      else this.#startTransfer({ key, hintFor: null, state: held, to: new Set(to), sentMs: nowMs }, effects);
+      else {
+        this.#startTransfer(
+          { key, hintFor: null, state: held, to: new Set(to), sentMs: nowMs },
+          effects,
+        );
+      }
     }
     for (const [hintFor, hints] of store.hints) {
       const state = hints.get(key);

@@ -1,11 +1,12 @@
 /**
- * Changes of the ring, one at a time. The first node by name is the ring coordinator, whether or not it is on the ring.
- * It alone creates views. It writes each view to its log, sends it to every node until all have completed its step, and
- * then creates the next one. Any node accepts a client's request for a change and forwards it to the ring coordinator.
+ * Changes of the ring, one at a time. The first node by name is the ring coordinator, whether or
+ * not it is on the ring. It alone creates views. It writes each view to its log, sends it to every
+ * node until all have completed its step, and then creates the next one. Any node accepts a
+ * client's request for a change and forwards it to the ring coordinator.
  *
- * A node writes a view to its log before it acknowledges it. After a restart the ring coordinator asks all nodes again,
- * and any other node repeats its current step. A change needs every node: it waits for those that are down, while reads
- * and writes continue.
+ * A node writes a view to its log before it acknowledges it. After a restart the ring coordinator
+ * asks all nodes again, and any other node repeats its current step. A change needs every node: it
+ * waits for those that are down, while reads and writes continue.
  */
 
 import type { Json, NodeName, Reply } from "../protocol/wire.js";
@@ -21,7 +22,9 @@ import { nextView, startChange, isRingView, type RingView } from "./view.js";
 
 /** Interval at which unacknowledged views and keys are sent again. */
 const ROUND_MS = 40;
-/** Multiple of the write timeout after which the client learns that its change is still in progress. */
+/**
+ * Multiple of the write timeout after which the client learns that its change is still in progress.
+ */
 const TIMEOUT_FACTOR = 5;
 
 /** Log entry: one for each view that the node has received. */
@@ -129,7 +132,9 @@ export class RingCoordinator<State extends Json> {
   /** Replies to changes whose deadline has passed. Returns false if the timer is another one. */
   expire(name: string, { nowMs }: Now, effects: Effect[]): boolean {
     if (name !== this.#open.timer) return false;
-    for (const requester of this.#open.expire(nowMs, effects)) answer(requester, this.#timeoutReply(), effects);
+    for (const requester of this.#open.expire(nowMs, effects)) {
+      answer(requester, this.#timeoutReply(), effects);
+    }
     return true;
   }
 
@@ -155,7 +160,9 @@ export class RingCoordinator<State extends Json> {
     const { view } = this.#context.placement;
     const isOn = (view.next ?? view.nodes).includes(change.node);
     this.#open.add(this.#context.incarnation.nextOp(), requester, now.nowMs, effects);
-    if (isOn !== (change.change === "add")) this.#adopt(startChange(view, changed(view.nodes, change)), effects);
+    if (isOn !== (change.change === "add")) {
+      this.#adopt(startChange(view, changed(view.nodes, change)), effects);
+    }
     if (view.at === 0 && view === this.#context.placement.view) this.#answerAll(effects);
   }
 
@@ -163,10 +170,16 @@ export class RingCoordinator<State extends Json> {
   #refusal({ change, node }: RingChange): Reply | null {
     const { members, placement } = this.#context;
     const { view, replicaCount } = placement;
-    if (node !== members.self && !members.peers.includes(node)) return bad(`${node} is not a node of this cluster`);
+    if (node !== members.self && !members.peers.includes(node)) {
+      return bad(`${node} is not a node of this cluster`);
+    }
     if ((view.next ?? view.nodes).includes(node) === (change === "add")) return null;
     if (view.next !== null || (view.at > 0 && !this.#allHaveCompleted)) {
-      return { ok: false, error: "conflict", message: `another change of the ring is under way (${this.#progress()})` };
+      return {
+        ok: false,
+        error: "conflict",
+        message: `another change of the ring is under way (${this.#progress()})`,
+      };
     }
     const left = view.nodes.length - 1;
     if (change === "add" || left >= replicaCount) return null;
@@ -181,7 +194,9 @@ export class RingCoordinator<State extends Json> {
 
   #answerAll(effects: Effect[]): void {
     const { nodes } = this.#context.placement.view;
-    for (const requester of this.#open.drain()) answer(requester, { ok: true, value: nodes }, effects);
+    for (const requester of this.#open.drain()) {
+      answer(requester, { ok: true, value: nodes }, effects);
+    }
   }
 
   #adopt(view: RingView, effects: Effect[]): void {
@@ -201,12 +216,15 @@ export class RingCoordinator<State extends Json> {
   #sendView(effects: Effect[]): void {
     const { placement, members } = this.#context;
     for (const peer of members.peers) {
-      if (!this.#completedBy.has(peer)) sendMessage(peer, { kind: "view", view: placement.view }, effects);
+      if (!this.#completedBy.has(peer)) {
+        sendMessage(peer, { kind: "view", view: placement.view }, effects);
+      }
     }
   }
 
   #arm(effects: Effect[]): void {
-    const busy = this.#isCoordinator && this.#context.placement.view.at > 0 && !this.#allHaveCompleted;
+    const busy =
+      this.#isCoordinator && this.#context.placement.view.at > 0 && !this.#allHaveCompleted;
     if (this.#armed || (!busy && this.#parts.transfer.isDone)) return;
     this.#armed = true;
     effects.push({ kind: "timer", name: this.timer, afterMs: ROUND_MS });

@@ -1,9 +1,11 @@
 /**
- * Consistent hashing with virtual nodes (Karger et al. 1997; DeCandia et al. 2007, "Dynamo", sections 4.2 and 4.3).
+ * Consistent hashing with virtual nodes (Karger et al. 1997; DeCandia et al. 2007, "Dynamo",
+ * sections 4.2 and 4.3).
  *
- * Every node has several positions on a ring of 2^32. The replicas of a key are the first N distinct nodes clockwise
- * from the key's own position; the nodes after them stand in for failed replicas. Adding or removing a node moves only
- * the keys next to its positions. Every node computes the same ring from the same names.
+ * Every node has several positions on a ring of 2^32. The replicas of a key are the first N
+ * distinct nodes clockwise from the key's own position; the nodes after them stand in for failed
+ * replicas. Adding or removing a node moves only the keys next to its positions. Every node
+ * computes the same ring from the same names.
  */
 
 import type { NodeName } from "../protocol/wire.js";
@@ -25,7 +27,10 @@ export class Ring {
     this.nodes = nodes;
     this.#virtualNodes = nodes
       .flatMap((node) =>
-        Array.from({ length: virtualNodes }, (_, i) => ({ position: draw(0, i, `ring ${node}`), node })),
+        Array.from({ length: virtualNodes }, (_, i) => ({
+          position: draw(0, i, `ring ${node}`),
+          node,
+        })),
       )
       .sort((a, b) => a.position - b.position || (a.node < b.node ? -1 : 1));
   }

@@ -1,11 +1,12 @@
 /**
- * Garbage collection of tombstones. A delete leaves a tombstone, because a replica that missed the delete would
- * otherwise bring the value back. A tombstone older than `tombstoneGcMs` is collected once no node holds a value that
- * it deletes.
+ * Garbage collection of tombstones. A delete leaves a tombstone, because a replica that missed the
+ * delete would otherwise bring the value back. A tombstone older than `tombstoneGcMs` is collected
+ * once no node holds a value that it deletes.
  *
- * Asking the nodes cannot find a value in a message that is still in transit. Therefore a replica whose value was
- * replaced by an old tombstone keeps that tombstone for the full time, and a node that delivered a hint reports it as
- * held for a while. `tombstoneGcMs` must be longer than the longest delay of a message.
+ * Asking the nodes cannot find a value in a message that is still in transit. Therefore a replica
+ * whose value was replaced by an old tombstone keeps that tombstone for the full time, and a node
+ * that delivered a hint reports it as held for a while. `tombstoneGcMs` must be longer than the
+ * longest delay of a message.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -73,7 +74,9 @@ export class TombstoneGc<State extends Json> {
   /** Updates the list of tombstones and removes old ones from the Merkle trees. */
   #updateTombstones({ nowMs, clockMs }: Now): void {
     const { store, versioning } = this.#context;
-    for (const key of this.#tombstones.keys()) if (!store.tombstones.has(key)) this.#tombstones.delete(key);
+    for (const key of this.#tombstones.keys()) {
+      if (!store.tombstones.has(key)) this.#tombstones.delete(key);
+    }
     for (const key of store.tombstones) {
       const state = store.get(key);
       if (state === null) continue;
@@ -82,7 +85,9 @@ export class TombstoneGc<State extends Json> {
         tombstone = { state, sinceMs: nowMs, expired: false };
         this.#tombstones.set(key, tombstone);
       }
-      if (tombstone.expired || (versioning.deletedMs(state) ?? clockMs) + this.#keepMs > clockMs) continue;
+      if (tombstone.expired || (versioning.deletedMs(state) ?? clockMs) + this.#keepMs > clockMs) {
+        continue;
+      }
       tombstone.expired = true;
       this.#onExpired(key);
     }
@@ -98,7 +103,10 @@ export class TombstoneGc<State extends Json> {
     return due;
   }
 
-  /** A request stays open until all nodes have answered, but not longer than nodes report delivered hints as held. */
+  /**
+   * A request stays open until all nodes have answered, but not longer than nodes report delivered
+   * hints as held.
+   */
   #askPeers(now: Now, effects: Effect[]): void {
     const { members, incarnation } = this.#context;
     let request = this.#request;
@@ -117,8 +125,9 @@ export class TombstoneGc<State extends Json> {
     const { op, tombstones, answeredBy } = request;
     if (tombstones.size === 0) return;
     const keys = [...tombstones.keys()];
-    for (const peer of members.peers)
+    for (const peer of members.peers) {
       if (!answeredBy.has(peer)) sendMessage(peer, { kind: "tombstones", op, keys }, effects);
+    }
   }
 
   #moveBack(key: string): void {
@@ -128,20 +137,36 @@ export class TombstoneGc<State extends Json> {
     this.#tombstones.set(key, tombstone);
   }
 
-  /** A state of this key was delivered to its replica, and another copy of that message may still be in transit. */
+  /**
+   * A state of this key was delivered to its replica, and another copy of that message may still be
+   * in transit.
+   */
   onDelivered(key: string): void {
     if (this.#context.config.tombstoneGcMs !== undefined) this.#delivered.set(key, null);
   }
 
-  /** Replies with those keys for which this node holds a value, or a hint, or recently delivered one. */
-  receiveRequest(from: NodeName, op: number, keys: readonly string[], { nowMs }: Now, effects: Effect[]): void {
+  /**
+   * Replies with those keys for which this node holds a value, or a hint, or recently delivered
+   * one.
+   */
+  receiveRequest(
+    from: NodeName,
+    op: number,
+    keys: readonly string[],
+    { nowMs }: Now,
+    effects: Effect[],
+  ): void {
     const { store, versioning, config } = this.#context;
-    // The list of delivered hints does not survive a restart, so everything counts as held for a while.
-    const hasRestarted = config.hintedHandoffMs !== undefined && nowMs < this.#startedMs + 2 * this.#keepMs;
+    // The list of delivered hints does not survive a restart, so everything counts as held for a
+    // while.
+    const hasRestarted =
+      config.hintedHandoffMs !== undefined && nowMs < this.#startedMs + 2 * this.#keepMs;
     const stillHeld = keys.filter((key) => {
       if (hasRestarted || this.#delivered.has(key)) return true;
       const kept = [...store.hints.values()].map((hints) => hints.get(key) ?? null);
-      return [store.get(key), ...kept].some((state) => state !== null && versioning.deletedMs(state) === null);
+      return [store.get(key), ...kept].some(
+        (state) => state !== null && versioning.deletedMs(state) === null,
+      );
     });
     sendMessage(from, { kind: "alive", op, keys: stillHeld }, effects);
   }
@@ -153,7 +178,10 @@ export class TombstoneGc<State extends Json> {
     for (const key of keys) request.stillHeld.add(key);
     if (request.answeredBy.size < this.#context.members.peers.length) return;
     this.#request = null;
-    this.#collect(new Map([...request.tombstones].filter(([key]) => !request.stillHeld.has(key))), effects);
+    this.#collect(
+      new Map([...request.tombstones].filter(([key]) => !request.stillHeld.has(key))),
+      effects,
+    );
   }
 
   /** Minimum age of a tombstone. */
@@ -170,6 +198,10 @@ export class TombstoneGc<State extends Json> {
   #next(effects: Effect[]): void {
     const { tombstoneGcMs } = this.#context.config;
     if (tombstoneGcMs === undefined) return;
-    effects.push({ kind: "timer", name: this.timer, afterMs: Math.max(ROUND_MS_MIN, tombstoneGcMs / 10) });
+    effects.push({
+      kind: "timer",
+      name: this.timer,
+      afterMs: Math.max(ROUND_MS_MIN, tombstoneGcMs / 10),
+    });
   }
 }

@@ -1,10 +1,10 @@
 /**
- * The ring view: which nodes are on the ring, and how far a change of it has progressed. Every node keeps the latest
- * view.
+ * The ring view: which nodes are on the ring, and how far a change of it has progressed. Every node
+ * keeps the latest view.
  *
- * A change has four steps, each with a view of its own. A step begins when all nodes have completed the previous one,
- * so two nodes are never more than one step apart, and every read quorum of one step overlaps every write quorum of the
- * next:
+ * A change has four steps, each with a view of its own. A step begins when all nodes have completed
+ * the previous one, so two nodes are never more than one step apart, and every read quorum of one
+ * step overlaps every write quorum of the next:
  *
  *     step      reads ask the   writes need a quorum of   a node has completed it when
  *     spread    old replicas    the old and the new       no write from before the step is pending

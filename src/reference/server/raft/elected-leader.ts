@@ -1,13 +1,14 @@
 /**
- * Leader mode with safe failover, on Raft: `fenced` elects a new leader automatically, `manual` only on request.
+ * Leader mode with safe failover, on Raft: `fenced` elects a new leader automatically, `manual`
+ * only on request.
  *
- * It differs from raft mode in three ways. Transactions run step by step at the leader, at the configured isolation
- * level, and only their writes are logged. `writeQuorum` may require more followers than a majority. The first leader is
- * configured.
+ * It differs from raft mode in three ways. Transactions run step by step at the leader, at the
+ * configured isolation level, and only their writes are logged. `writeQuorum` may require more
+ * followers than a majority. The first leader is configured.
  *
- * The leader executes requests on the latest entries of its log, which may not be committed yet. Therefore every reply
- * waits until the entries that it depends on are committed. Replies with values that were read also wait until a
- * majority has confirmed that this node still leads.
+ * The leader executes requests on the latest entries of its log, which may not be committed yet.
+ * Therefore every reply waits until the entries that it depends on are committed. Replies with
+ * values that were read also wait until a majority has confirmed that this node still leads.
  */
 
 import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
@@ -37,7 +38,13 @@ export class ElectedLeaderCore implements Core {
   constructor(config: ElectedLeaderConfig, members: Members) {
     this.#config = config;
     this.#members = members;
-    const { leader: firstLeader, failover, writeQuorum, replicationDelayMs, quorumTimeoutMs } = config;
+    const {
+      leader: firstLeader,
+      failover,
+      writeQuorum,
+      replicationDelayMs,
+      quorumTimeoutMs,
+    } = config;
     this.#promotions = new Deadlines("promotion", quorumTimeoutMs);
     const outer = members.invariants;
     // The peers of its Raft core are the Raft cores in its peers.
@@ -66,9 +73,11 @@ export class ElectedLeaderCore implements Core {
     const effects: Effect[] = [];
     const context: StepContext = { nowMs: input.nowMs, clockMs: input.clockMs, effects };
     if (input.kind === "request") this.#request(input, context);
-    else if (input.kind === "timer" && input.name === this.#promotions.timer) this.#expirePromotions(context);
-    else if (input.kind === "timer" && input.name === this.#executor?.timer) this.#executor.runDueSteps(context);
-    else effects.push(...this.#raft.step(input));
+    else if (input.kind === "timer" && input.name === this.#promotions.timer) {
+      this.#expirePromotions(context);
+    } else if (input.kind === "timer" && input.name === this.#executor?.timer) {
+      this.#executor.runDueSteps(context);
+    } else effects.push(...this.#raft.step(input));
     this.#observeLeader(context);
     return effects;
   }
@@ -92,17 +101,23 @@ export class ElectedLeaderCore implements Core {
       case "health":
         return answer({ ok: true, value: this.#health() });
       case "voters":
-        return answer({ ok: false, error: "unsupported", message: "voters can be changed in raft mode only" });
+        return answer({
+          ok: false,
+          error: "unsupported",
+          message: "voters can be changed in raft mode only",
+        });
       case "read":
       case "write":
       case "cas":
       case "txn":
         break;
     }
-    if (isLocal && request.op === "read") answer({ ok: true, value: stateMachine.valueOf(request.key) });
-    else if (this.#executor !== null) this.#executor.execute(id, request, context);
-    else if (isLocal && request.op === "txn" && isReadOnlyTxn(request.ops)) answer(stateMachine.run(request.ops).reply);
-    else answer(this.#raft.notLeader());
+    if (isLocal && request.op === "read") {
+      answer({ ok: true, value: stateMachine.valueOf(request.key) });
+    } else if (this.#executor !== null) this.#executor.execute(id, request, context);
+    else if (isLocal && request.op === "txn" && isReadOnlyTxn(request.ops)) {
+      answer(stateMachine.run(request.ops).reply);
+    } else answer(this.#raft.notLeader());
   }
 
   /** Reacts to the beginning or end of this node's leadership, and of another node's. */
@@ -111,7 +126,9 @@ export class ElectedLeaderCore implements Core {
     if (leadership !== (this.#executor?.leadership ?? null)) {
       this.#executor?.end(this.#raft.notLeader(), context);
       this.#executor =
-        leadership === null ? null : new Executor(this.#config, this.#members, this.#raft, leadership, context);
+        leadership === null
+          ? null
+          : new Executor(this.#config, this.#members, this.#raft, leadership, context);
     }
     if (leader === null) return;
     const reply: Reply =
@@ -122,8 +139,14 @@ export class ElectedLeaderCore implements Core {
   }
 
   #expirePromotions({ nowMs, effects }: StepContext): void {
-    const reply: Reply = { ok: false, error: "no-quorum", message: "no majority voted for it in time" };
-    for (const id of this.#promotions.expire(nowMs, effects)) effects.push({ kind: "reply", id, reply });
+    const reply: Reply = {
+      ok: false,
+      error: "no-quorum",
+      message: "no majority voted for it in time",
+    };
+    for (const id of this.#promotions.expire(nowMs, effects)) {
+      effects.push({ kind: "reply", id, reply });
+    }
   }
 
   #health(): Json {
@@ -139,17 +162,28 @@ class Executor {
   readonly leadership: RaftLeader;
   readonly #state: RaftState;
   readonly #transactions: Transactions;
-  /** The latest values, and the index of the entry that wrote each. Other keys are in the state machine. */
+  /**
+   * The latest values, and the index of the entry that wrote each. Other keys are in the state
+   * machine.
+   */
   readonly #latest = new Map<string, { readonly value: Json; readonly index: number }>();
   #context: StepContext;
 
-  constructor(config: LeaderConfig, members: Members, raft: RaftCore, leadership: RaftLeader, context: StepContext) {
+  constructor(
+    config: LeaderConfig,
+    members: Members,
+    raft: RaftCore,
+    leadership: RaftLeader,
+    context: StepContext,
+  ) {
     this.leadership = leadership;
     this.#state = raft.state;
     this.#context = context;
     for (const { index, command } of this.#state.entries.from(this.#state.commit + 1)) {
       if (command.op !== "txn") continue;
-      for (const op of command.ops) if (op[0] === "w") this.#latest.set(op[1], { value: op[2], index });
+      for (const op of command.ops) {
+        if (op[0] === "w") this.#latest.set(op[1], { value: op[2], index });
+      }
     }
     this.#transactions = new Transactions({
       isolation: config.isolation ?? "serializable",
@@ -177,7 +211,11 @@ class Executor {
     else if (request.op === "write") this.#write(id, key, request.value);
     else if (sameJson(value, request.from)) this.#write(id, key, request.to);
     else {
-      const reply: Reply = { ok: false, error: "mismatch", message: `found ${JSON.stringify(value)}` };
+      const reply: Reply = {
+        ok: false,
+        error: "mismatch",
+        message: `found ${JSON.stringify(value)}`,
+      };
       this.#hold(id, reply, this.#indexOf(key));
     }
   }
@@ -197,7 +235,10 @@ class Executor {
     return latest === undefined ? this.#state.stateMachine.valueOf(key) : latest.value;
   }
 
-  /** The entry that must be committed before the value of this key may be returned; 0: it is committed. */
+  /**
+   * The entry that must be committed before the value of this key may be returned; 0: it is
+   * committed.
+   */
   #indexOf(key: string): number {
     return this.#latest.get(key)?.index ?? 0;
   }
@@ -219,8 +260,9 @@ class Executor {
     const effects: Effect[] = [];
     work(effects);
     for (const effect of effects) {
-      if (effect.kind === "reply") this.#hold(effect.id, effect.reply, this.#state.entries.lastIndex);
-      else this.#context.effects.push(effect);
+      if (effect.kind === "reply") {
+        this.#hold(effect.id, effect.reply, this.#state.entries.lastIndex);
+      } else this.#context.effects.push(effect);
     }
   }
 

@@ -12,7 +12,10 @@ export interface Follower {
   heardMs: number;
   /** The first unacknowledged entry, and when it was sent or the last acknowledgement arrived. */
   unacked: { readonly from: number; readonly sinceMs: number };
-  /** The index from which entries were last resent after a rejection, and the heartbeat round at that time. */
+  /**
+   * The index from which entries were last resent after a rejection, and the heartbeat round at
+   * that time.
+   */
   resent: { readonly from: number; readonly round: number };
   /** When a snapshot was sent that is still unanswered; null: none. */
   snapshotMs: number | null;
@@ -22,7 +25,11 @@ export class Followers {
   readonly #self: NodeName;
   readonly #all: ReadonlyMap<NodeName, Follower>;
 
-  constructor(self: NodeName, peers: readonly NodeName[], start: { readonly next: number; readonly nowMs: number }) {
+  constructor(
+    self: NodeName,
+    peers: readonly NodeName[],
+    start: { readonly next: number; readonly nowMs: number },
+  ) {
     this.#self = self;
     const { next, nowMs } = start;
     this.#all = new Map(
@@ -30,7 +37,15 @@ export class Followers {
         const unacked = { from: next, sinceMs: Number.NEGATIVE_INFINITY };
         return [
           peer,
-          { next, match: 0, round: 0, heardMs: nowMs, unacked, resent: { from: 0, round: 0 }, snapshotMs: null },
+          {
+            next,
+            match: 0,
+            round: 0,
+            heardMs: nowMs,
+            unacked,
+            resent: { from: 0, round: 0 },
+            snapshotMs: null,
+          },
         ] as const;
       }),
     );
@@ -51,11 +66,15 @@ export class Followers {
   }
 
   /**
-   * The greatest value that a majority of the voters has reached. `own` is this node's value. It only counts if the
-   * node is a voter: a leader that is being removed leads until the removal is committed, but is not part of the
-   * majority.
+   * The greatest value that a majority of the voters has reached. `own` is this node's value. It
+   * only counts if the node is a voter: a leader that is being removed leads until the removal is
+   * committed, but is not part of the majority.
    */
-  reachedByMajority(voters: readonly NodeName[], own: number, of: (follower: Follower) => number): number {
+  reachedByMajority(
+    voters: readonly NodeName[],
+    own: number,
+    of: (follower: Follower) => number,
+  ): number {
     const values = voters.map((name) => {
       return name === this.#self ? own : of(this.#all.get(name)!);
     });

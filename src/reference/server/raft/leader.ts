@@ -1,8 +1,10 @@
 /**
- * The leader's part of Raft: replicates its log, commits what a majority has stored, and replies to clients.
+ * The leader's part of Raft: replicates its log, commits what a majority has stored, and replies to
+ * clients.
  *
- * An instance lives as long as the leadership. When it ends, a write whose entry is in the log may still be committed
- * by the next leader, so its result is unknown (`partial`). All other pending requests had no effect.
+ * An instance lives as long as the leadership. When it ends, a write whose entry is in the log may
+ * still be committed by the next leader, so its result is unknown (`partial`). All other pending
+ * requests had no effect.
  */
 
 import type { NodeName, RaftConfig, Reply } from "../protocol/wire.js";
@@ -23,17 +25,30 @@ export type VoterChange = { readonly kind: "add" | "remove"; readonly node: Node
 /** A request that was not answered yet. */
 type Pending =
   /** `reply`: the reply when the entry is committed. null: what the state machine returns. */
-  | { readonly kind: "write"; readonly id: number; readonly index: number; readonly reply: Reply | null }
+  | {
+      readonly kind: "write";
+      readonly id: number;
+      readonly index: number;
+      readonly reply: Reply | null;
+    }
   | { readonly kind: "read"; readonly id: number; readonly round: number; readonly read: RaftRead }
   /** `from`: before the node becomes a voter, it must have all entries up to this index. */
-  | { readonly kind: "change"; readonly id: number; readonly change: VoterChange; readonly from: number };
+  | {
+      readonly kind: "change";
+      readonly id: number;
+      readonly change: VoterChange;
+      readonly from: number;
+    };
 
 export interface RaftLeaderOptions {
   readonly config: RaftConfig;
   readonly members: Members;
   readonly state: RaftState;
   readonly delay: ReplicationDelay;
-  /** Number of followers that must store an entry before it is committed, if more than a majority; null: a majority. */
+  /**
+   * Number of followers that must store an entry before it is committed, if more than a majority;
+   * null: a majority.
+   */
   readonly writeQuorum: number | null;
 }
 
@@ -72,12 +87,16 @@ export class RaftLeader {
     this.#followers = new Followers(members.self, members.peers, start);
     this.#lease = new Lease(config.electionTimeoutMs[0], config.leaseClockBound);
     this.#pending = new Deadlines(DEADLINE_TIMER, config.quorumTimeoutMs);
-    // R4 own-term-first: a leader knows what is committed once an entry of its own term is (Ongaro 2014, 6.4).
+    // R4 own-term-first: a leader knows what is committed once an entry of its own term is (Ongaro
+    // 2014, 6.4).
     state.append({ op: "noop" }, context.effects);
     this.sendHeartbeats(context);
   }
 
-  /** Sends AppendEntries to all followers, even without new entries, so that none of them starts an election. */
+  /**
+   * Sends AppendEntries to all followers, even without new entries, so that none of them starts an
+   * election.
+   */
   sendHeartbeats(context: StepContext): void {
     this.#round++;
     this.#lease.sent(this.#round, context);
@@ -90,7 +109,10 @@ export class RaftLeader {
     return this.#followers.get(name)!.match;
   }
 
-  /** Whether a majority answered recently. If not, another leader may exist, and this one must step down. */
+  /**
+   * Whether a majority answered recently. If not, another leader may exist, and this one must step
+   * down.
+   */
   hasMajority({ nowMs }: Now): boolean {
     const sinceMs = nowMs - this.#options.config.electionTimeoutMs[1];
     return this.#majority(nowMs, ({ heardMs }) => heardMs) >= sinceMs;
@@ -98,13 +120,19 @@ export class RaftLeader {
 
   write(id: number, command: RaftWrite, context: StepContext): void {
     const { session } = command;
-    const previousReply = session === undefined ? null : this.#state.stateMachine.findReply(session);
+    const previousReply =
+      session === undefined ? null : this.#state.stateMachine.findReply(session);
     if (previousReply === null) this.propose(id, command, context);
     else context.effects.push({ kind: "reply", id, reply: previousReply });
   }
 
   /** Appends an entry, and replies when it is committed. Returns its index. */
-  propose(id: number, command: RaftWrite, context: StepContext, reply: Reply | null = null): number {
+  propose(
+    id: number,
+    command: RaftWrite,
+    context: StepContext,
+    reply: Reply | null = null,
+  ): number {
     const { index } = this.#state.append(command, context.effects);
     this.#writes.set(index, this.#addPending({ kind: "write", id, index, reply }, context));
     for (const name of this.#followers.names) this.#send(name, context);
@@ -113,9 +141,9 @@ export class RaftLeader {
   }
 
   /**
-   * ReadIndex: a read must see at least everything that is committed now. It is answered when a majority has
-   * acknowledged a heartbeat round that started after the read arrived, which proves that no other leader existed
-   * (Ongaro 2014, 6.4).
+   * ReadIndex: a read must see at least everything that is committed now. It is answered when a
+   * majority has acknowledged a heartbeat round that started after the read arrived, which proves
+   * that no other leader existed (Ongaro 2014, 6.4).
    */
   read(id: number, read: RaftRead, context: StepContext): void {
     const { config, members } = this.#options;
@@ -136,9 +164,17 @@ export class RaftLeader {
     const votes = voters.includes(change.node);
     if (votes === (change.kind === "add")) answer({ ok: true, value: voters });
     else if (votes && voters.length === 1) {
-      answer({ ok: false, error: "bad-request", message: `${change.node} is the only voter and cannot be removed` });
+      answer({
+        ok: false,
+        error: "bad-request",
+        message: `${change.node} is the only voter and cannot be removed`,
+      });
     } else if (this.#change !== null) {
-      answer({ ok: false, error: "conflict", message: "another change of the voters is in progress" });
+      answer({
+        ok: false,
+        error: "conflict",
+        message: "another change of the voters is in progress",
+      });
     } else {
       const from = this.#state.entries.lastIndex;
       this.#change = this.#addPending({ kind: "change", id, change, from }, context);
@@ -146,14 +182,20 @@ export class RaftLeader {
     }
   }
 
-  receiveReply(from: NodeName, message: RaftMessage & { readonly kind: "appended" }, context: StepContext): void {
+  receiveReply(
+    from: NodeName,
+    message: RaftMessage & { readonly kind: "appended" },
+    context: StepContext,
+  ): void {
     const follower = this.#followers.get(from);
     if (follower === undefined) return;
     follower.heardMs = context.nowMs;
     follower.round = Math.max(follower.round, message.round);
     if (message.ok) {
       const { baseIndex, lastIndex } = this.#state.entries;
-      if (message.index > follower.match) follower.unacked = { ...follower.unacked, sinceMs: context.nowMs };
+      if (message.index > follower.match) {
+        follower.unacked = { ...follower.unacked, sinceMs: context.nowMs };
+      }
       follower.match = Math.max(follower.match, message.index);
       follower.next = Math.max(follower.next, follower.match + 1);
       if (follower.next > baseIndex) {
@@ -178,8 +220,10 @@ export class RaftLeader {
     // A late reply must not move `next` below a match.
     follower.next = Math.max(match + 1, Math.min(follower.next, index));
     follower.unacked = { from: follower.next, sinceMs: context.nowMs };
-    const canSend = follower.next > this.#state.entries.baseIndex || this.#canSendSnapshot(follower, context);
-    // A rejection at or below the match is late or was caused by a duplicate. The next heartbeat covers it.
+    const canSend =
+      follower.next > this.#state.entries.baseIndex || this.#canSendSnapshot(follower, context);
+    // A rejection at or below the match is late or was caused by a duplicate. The next heartbeat
+    // covers it.
     if (index <= match || !canSend) return;
     follower.resent = { from: index, round: this.#round };
     this.#send(to, context);
@@ -204,19 +248,34 @@ export class RaftLeader {
       context.effects.push(this.#options.delay.send(to, message));
       return;
     }
-    // While a snapshot is in transit there is nothing to append to, but the follower still needs heartbeats.
+    // While a snapshot is in transit there is nothing to append to, but the follower still needs
+    // heartbeats.
     const prevIndex = follower.next <= entries.baseIndex ? 0 : follower.next - 1;
     const prevTerm = entries.termOf(prevIndex) ?? 0;
-    const rest = prevIndex === 0 && entries.baseIndex > 0 ? [] : entries.from(prevIndex + 1, ENTRIES_MAX);
-    const message: RaftMessage = { kind: "append", term, prevIndex, prevTerm, entries: rest, commit, round };
+    const rest =
+      prevIndex === 0 && entries.baseIndex > 0 ? [] : entries.from(prevIndex + 1, ENTRIES_MAX);
+    const message: RaftMessage = {
+      kind: "append",
+      term,
+      prevIndex,
+      prevTerm,
+      entries: rest,
+      commit,
+      round,
+    };
     if (rest.length === 0) context.effects.push({ kind: "send", to, message });
     else context.effects.push(this.#options.delay.send(to, message));
-    if (follower.next === follower.match + 1) follower.unacked = { from: follower.next, sinceMs: context.nowMs };
+    if (follower.next === follower.match + 1) {
+      follower.unacked = { from: follower.next, sinceMs: context.nowMs };
+    }
     // Optimistic: if the message is lost, the follower rejects the next one.
     follower.next += rest.length;
   }
 
-  /** The injected delay holds back entries but not heartbeats, so a heartbeat can arrive before the entries. */
+  /**
+   * The injected delay holds back entries but not heartbeats, so a heartbeat can arrive before the
+   * entries.
+   */
   #isInTransit(index: number, { unacked }: Follower, { nowMs }: Now): boolean {
     return index >= unacked.from && nowMs - unacked.sinceMs < this.#options.delay.maxMs;
   }
@@ -225,12 +284,15 @@ export class RaftLeader {
     return snapshotMs === null || nowMs - snapshotMs >= this.#options.config.electionTimeoutMs[0];
   }
 
-  /** Advances the commit index, confirms heartbeat rounds, and replies to everything that is ready. */
+  /**
+   * Advances the commit index, confirms heartbeat rounds, and replies to everything that is ready.
+   */
   #advance(context: StepContext): void {
     const { bug } = this.#options.members;
-    const index = bug === "raft-ack-before-quorum" ? this.#state.entries.lastIndex : this.#storedIndex();
-    // R3 own-term-only: an older entry stored on a majority may still be replaced (Ongaro and Ousterhout 2014, figure
-    // 8).
+    const index =
+      bug === "raft-ack-before-quorum" ? this.#state.entries.lastIndex : this.#storedIndex();
+    // R3 own-term-only: an older entry stored on a majority may still be replaced (Ongaro and
+    // Ousterhout 2014, figure 8).
     const isOwn = this.#state.entries.termOf(index) === this.#state.term;
     if (index > this.#state.commit && isOwn) this.#commit(index, context);
     this.#confirm(context);
@@ -241,12 +303,17 @@ export class RaftLeader {
   #storedIndex(): number {
     const { writeQuorum } = this.#options;
     const byMajority = this.#majority(this.#state.entries.lastIndex, ({ match }) => match);
-    return writeQuorum === null ? byMajority : Math.min(byMajority, this.#followers.matchedBy(writeQuorum));
+    return writeQuorum === null
+      ? byMajority
+      : Math.min(byMajority, this.#followers.matchedBy(writeQuorum));
   }
 
   #commit(index: number, context: StepContext): void {
     const { invariants } = this.#options.members;
-    invariants?.assert(this.#state.entries.termOf(index) === this.#state.term, "a leader commits in its own term (R3)");
+    invariants?.assert(
+      this.#state.entries.termOf(index) === this.#state.term,
+      "a leader commits in its own term (R3)",
+    );
     invariants?.assert(
       this.#isMajority(({ match }) => match >= index),
       "a majority has stored a committed entry",
@@ -257,7 +324,9 @@ export class RaftLeader {
       this.#writes.delete(entry.index);
       const write = this.#pending.get(key);
       this.#pending.delete(key);
-      if (write?.kind === "write") context.effects.push({ kind: "reply", id: write.id, reply: write.reply ?? reply });
+      if (write?.kind === "write") {
+        context.effects.push({ kind: "reply", id: write.id, reply: write.reply ?? reply });
+      }
     });
   }
 
@@ -276,7 +345,10 @@ export class RaftLeader {
         this.#pending.delete(key);
         this.#reads.delete(key);
         const { invariants } = this.#options.members;
-        invariants?.assert(this.#knowsCommit(), "a read follows a commit in the leader's term (R4)");
+        invariants?.assert(
+          this.#knowsCommit(),
+          "a read follows a commit in the leader's term (R4)",
+        );
         invariants?.assert(
           this.#isMajority((follower) => follower.round >= pending.round),
           "a majority has confirmed the leader since a read began",
@@ -293,9 +365,9 @@ export class RaftLeader {
   }
 
   /**
-   * R5 one-change: voters change by one node at a time. A change starts when the previous one is committed and an entry
-   * of the leader's own term is too (Ongaro's 2015 correction to section 4.1: otherwise two leaders can commit with
-   * disjoint majorities).
+   * R5 one-change: voters change by one node at a time. A change starts when the previous one is
+   * committed and an entry of the leader's own term is too (Ongaro's 2015 correction to section
+   * 4.1: otherwise two leaders can commit with disjoint majorities).
    */
   #tryChange(context: StepContext): void {
     if (this.#change === null) return;
@@ -316,7 +388,12 @@ export class RaftLeader {
     const voters = changed(entries.voters, change);
     const { index } = this.#state.append({ op: "voters", voters }, context.effects);
     // The same key keeps the deadline.
-    this.#pending.add(this.#change, { kind: "write", id, index, reply: null }, context.nowMs, context.effects);
+    this.#pending.add(
+      this.#change,
+      { kind: "write", id, index, reply: null },
+      context.nowMs,
+      context.effects,
+    );
     this.#writes.set(index, this.#change);
     this.#change = null;
     for (const name of this.#followers.names) this.#send(name, context);
@@ -350,7 +427,10 @@ export class RaftLeader {
   #isMajority(includes: (follower: Follower) => boolean): boolean {
     const { voters } = this.#state.entries;
     const { self } = this.#options.members;
-    return 2 * voters.filter((name) => name === self || includes(this.#followers.get(name)!)).length > voters.length;
+    return (
+      2 * voters.filter((name) => name === self || includes(this.#followers.get(name)!)).length >
+      voters.length
+    );
   }
 
   /** Returns its key in `#pending`. */
@@ -363,7 +443,11 @@ export class RaftLeader {
 
 function unfinished({ kind }: Pending, why: string): Reply {
   return kind === "write"
-    ? { ok: false, error: "partial", message: `in the leader's log, and may yet be committed: ${why}` }
+    ? {
+        ok: false,
+        error: "partial",
+        message: `in the leader's log, and may yet be committed: ${why}`,
+      }
     : { ok: false, error: "no-quorum", message: `nothing was done: ${why}` };
 }
 

@@ -1,13 +1,14 @@
 /**
  * The leader lease: how long a leader may answer reads without asking its followers.
  *
- * A follower that answered a heartbeat grants no vote until the minimum election timeout has passed on its own clock.
- * So no other leader can be elected for that long after the heartbeat was sent, provided that clocks run at the same
- * rate. `clockBound` is the maximum relative error of a clock's rate; the lease is shortened accordingly (Ongaro 2014,
- * 6.4.1).
+ * A follower that answered a heartbeat grants no vote until the minimum election timeout has passed
+ * on its own clock. So no other leader can be elected for that long after the heartbeat was sent,
+ * provided that clocks run at the same rate. `clockBound` is the maximum relative error of a
+ * clock's rate; the lease is shortened accordingly (Ongaro 2014, 6.4.1).
  *
- * Without a bound, the lease lasts for the full timeout and uses the wall clock, like naive implementations. If that
- * clock is set back, the lease continues while the others elect a new leader.
+ * Without a bound, the lease lasts for the full timeout and uses the wall clock, like naive
+ * implementations. If that clock is set back, the lease continues while the others elect a new
+ * leader.
  */
 
 import type { Now } from "../protocol/protocol.js";
@@ -21,7 +22,8 @@ export class Lease {
 
   constructor(timeoutMs: number, clockBound: number | null) {
     this.#isBounded = clockBound !== null;
-    this.#forMs = clockBound === null ? timeoutMs : (timeoutMs * (1 - clockBound)) / (1 + clockBound);
+    this.#forMs =
+      clockBound === null ? timeoutMs : (timeoutMs * (1 - clockBound)) / (1 + clockBound);
   }
 
   sent(round: number, now: Now): void {

@@ -10,10 +10,20 @@ export type RaftCommand =
   /** A voter configuration. It applies as soon as it is in a node's log. */
   | { readonly op: "voters"; readonly voters: readonly NodeName[] }
   | { readonly op: "write"; readonly key: string; readonly value: Json; readonly session?: Session }
-  | { readonly op: "cas"; readonly key: string; readonly from: Json; readonly to: Json; readonly session?: Session }
+  | {
+      readonly op: "cas";
+      readonly key: string;
+      readonly from: Json;
+      readonly to: Json;
+      readonly session?: Session;
+    }
   | { readonly op: "txn"; readonly ops: readonly MicroOp[]; readonly session?: Session };
 
-export type RaftEntry = { readonly index: number; readonly term: number; readonly command: RaftCommand };
+export type RaftEntry = {
+  readonly index: number;
+  readonly term: number;
+  readonly command: RaftCommand;
+};
 
 /** The state after all entries up to and including `index`, and the voters at that point. */
 export type RaftSnapshot = {
@@ -25,8 +35,8 @@ export type RaftSnapshot = {
 
 export type RaftMessage =
   /**
-   * RequestVote. `pre`: a pre-vote, which changes nobody's term. `force`: the election was requested, so nodes vote even
-   * if they still hear a leader (the flag of Ongaro 2014, 4.2.3).
+   * RequestVote. `pre`: a pre-vote, which changes nobody's term. `force`: the election was
+   * requested, so nodes vote even if they still hear a leader (the flag of Ongaro 2014, 4.2.3).
    */
   | {
       readonly kind: "vote";
@@ -47,8 +57,16 @@ export type RaftMessage =
   /** AppendEntries. */
   | RaftAppend
   /** InstallSnapshot, for followers whose next entry is already compacted. */
-  | { readonly kind: "snapshot"; readonly term: number; readonly snapshot: RaftSnapshot; readonly round: number }
-  /** The reply to both. ok: the log matches up to `index`. Not ok: it does not, continue from `index`. */
+  | {
+      readonly kind: "snapshot";
+      readonly term: number;
+      readonly snapshot: RaftSnapshot;
+      readonly round: number;
+    }
+  /**
+   * The reply to both. ok: the log matches up to `index`. Not ok: it does not, continue from
+   * `index`.
+   */
   | {
       readonly kind: "appended";
       readonly term: number;
@@ -57,8 +75,8 @@ export type RaftMessage =
       readonly round: number;
     }
   /**
-   * Rejects an append or a snapshot of an earlier term. This does not acknowledge the round, because the sender may
-   * have become the leader of a later term since (P4).
+   * Rejects an append or a snapshot of an earlier term. This does not acknowledge the round,
+   * because the sender may have become the leader of a later term since (P4).
    */
   | { readonly kind: "late"; readonly term: number };
 
@@ -70,22 +88,30 @@ export type RaftAppend = {
   readonly entries: readonly RaftEntry[];
   /** The leader's commit index. */
   readonly commit: number;
-  /** Number of the heartbeat round. Replies contain it, which proves that they were sent after the round started. */
+  /**
+   * Number of the heartbeat round. Replies contain it, which proves that they were sent after the
+   * round started.
+   */
   readonly round: number;
 };
 
 export function isRaftMessage(json: Json): json is RaftMessage {
   if (!isObject(json)) return false;
-  const { kind, term, index, round, prevIndex, prevTerm, entries, commit, snapshot } = json as Fields;
+  const { kind, term, index, round, prevIndex, prevTerm, entries, commit, snapshot } =
+    json as Fields;
   const { lastIndex, lastTerm, pre, requestTerm, granted, ok } = json as Fields;
   if (!isCount(term)) return false;
   if (kind === "late") return true;
   if (kind === "vote") return isCount(lastIndex) && isCount(lastTerm) && typeof pre === "boolean";
-  if (kind === "voted") return isCount(requestTerm) && typeof pre === "boolean" && typeof granted === "boolean";
+  if (kind === "voted") {
+    return isCount(requestTerm) && typeof pre === "boolean" && typeof granted === "boolean";
+  }
   if (!isCount(round)) return false;
   if (kind === "append") {
     return (
-      [prevIndex, prevTerm, commit].every(isCount) && isArray(entries) && entries.every((each) => isRaftEntry(each))
+      [prevIndex, prevTerm, commit].every(isCount) &&
+      isArray(entries) &&
+      entries.every((each) => isRaftEntry(each))
     );
   }
   if (kind === "snapshot") return isRaftSnapshot(snapshot);
@@ -95,8 +121,11 @@ export function isRaftMessage(json: Json): json is RaftMessage {
 type Fields = { readonly [field: string]: Json | undefined };
 
 export function isRaftEntry(json: Json | undefined): json is RaftEntry {
-  // The command was validated when the client sent it. Entries only come from peers and from the log.
-  return isObject(json) && isCount(json["index"]) && isCount(json["term"]) && isObject(json["command"]);
+  // The command was validated when the client sent it. Entries only come from peers and from the
+  // log.
+  return (
+    isObject(json) && isCount(json["index"]) && isCount(json["term"]) && isObject(json["command"])
+  );
 }
 
 export function isRaftSnapshot(json: Json | undefined): json is RaftSnapshot {

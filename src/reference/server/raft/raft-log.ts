@@ -1,4 +1,7 @@
-/** The Raft log in memory: the entries after the latest compaction, and the voter configurations in them. */
+/**
+ * The Raft log in memory: the entries after the latest compaction, and the voter configurations in
+ * them.
+ */
 
 import type { NodeName } from "../protocol/wire.js";
 import type { RaftEntry } from "./message.js";
@@ -38,7 +41,8 @@ export class RaftLog {
   }
 
   /**
-   * From the latest configuration entry, committed or not: a server uses the latest one in its log (Ongaro 2014, 4.1).
+   * From the latest configuration entry, committed or not: a server uses the latest one in its log
+   * (Ongaro 2014, 4.1).
    */
   get voters(): readonly NodeName[] {
     return this.#voters.at(-1)!.voters;
@@ -110,7 +114,10 @@ export class RaftLog {
   /** Forgets configurations before `index`, which a snapshot contains from now on. */
   forgetVotersBefore(index: number): void {
     const settled = this.votersUpTo(index);
-    this.#voters = [{ index, voters: settled }, ...this.#voters.filter((each) => each.index > index)];
+    this.#voters = [
+      { index, voters: settled },
+      ...this.#voters.filter((each) => each.index > index),
+    ];
   }
 
   #truncate(index: number): void {

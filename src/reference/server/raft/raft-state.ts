@@ -1,6 +1,6 @@
 /**
- * The state of a Raft node: term and vote, the log, the state machine with all committed entries applied, and the
- * latest snapshot. Everything that must survive a restart is persisted here.
+ * The state of a Raft node: term and vote, the log, the state machine with all committed entries
+ * applied, and the latest snapshot. Everything that must survive a restart is persisted here.
  */
 
 import type { Json, NodeName, Reply } from "../protocol/wire.js";
@@ -16,7 +16,10 @@ export interface RaftStateOptions extends Pick<Members, "bug" | "invariants"> {
   readonly snapshotEvery: number;
 }
 
-/** Fraction of `snapshotEvery` that stays in the log after a snapshot, for followers that lag a little. */
+/**
+ * Fraction of `snapshotEvery` that stays in the log after a snapshot, for followers that lag a
+ * little.
+ */
 const KEPT_FRACTION = 1 / 4;
 
 type Applied = (entry: RaftEntry, reply: Reply) => void;
@@ -33,7 +36,12 @@ export class RaftState {
   constructor(options: RaftStateOptions) {
     this.#options = options;
     this.entries = new RaftLog(options.voters);
-    this.#snapshot = { index: 0, term: 0, voters: options.voters, state: this.stateMachine.encode() };
+    this.#snapshot = {
+      index: 0,
+      term: 0,
+      voters: options.voters,
+      state: this.stateMachine.encode(),
+    };
   }
 
   get term(): number {
@@ -72,12 +80,16 @@ export class RaftState {
   }
 
   /**
-   * R1 one-vote: persists the term and vote before they take effect, so no node votes twice in a term after a crash.
+   * R1 one-vote: persists the term and vote before they take effect, so no node votes twice in a
+   * term after a crash.
    */
   setTermAndVote(term: number, vote: NodeName | null, effects: Effect[]): void {
     const { invariants } = this.#options;
     invariants?.assert(term >= this.#term, "the term never decreases");
-    invariants?.assert(term > this.#term || this.#vote === null, "a node votes once in a term (R1)");
+    invariants?.assert(
+      term > this.#term || this.#vote === null,
+      "a node votes once in a term (R1)",
+    );
     this.#term = term;
     this.#vote = vote;
     effects.push({ kind: "persist", entry: { term, vote } });
@@ -105,8 +117,14 @@ export class RaftState {
     const { invariants } = this.#options;
     invariants?.assert(entry.index > this.#commit, "a committed entry is never replaced");
     invariants?.assert(entry.index <= this.entries.lastIndex + 1, "the log has no gaps");
-    invariants?.assert(entry.term !== this.entries.termOf(entry.index), "only a conflict truncates the log");
-    invariants?.assert(entry.term >= this.entries.termOf(entry.index - 1)!, "the terms in the log never decrease");
+    invariants?.assert(
+      entry.term !== this.entries.termOf(entry.index),
+      "only a conflict truncates the log",
+    );
+    invariants?.assert(
+      entry.term >= this.entries.termOf(entry.index - 1)!,
+      "the terms in the log never decrease",
+    );
     this.entries.append(entry);
     effects.push({ kind: "persist", entry });
   }
@@ -119,7 +137,10 @@ export class RaftState {
       this.#commit = entry.index;
       applied(entry, this.#apply(entry));
     }
-    if (this.#commit > before && this.#commit - this.#snapshot.index >= this.#options.snapshotEvery) {
+    if (
+      this.#commit > before &&
+      this.#commit - this.#snapshot.index >= this.#options.snapshotEvery
+    ) {
       this.#takeSnapshot(effects);
     }
   }
@@ -161,7 +182,10 @@ export class RaftState {
   }
 
   #restore(snapshot: RaftSnapshot): void {
-    this.#options.invariants?.assert(snapshot.index >= this.#commit, "the commit index never decreases");
+    this.#options.invariants?.assert(
+      snapshot.index >= this.#commit,
+      "the commit index never decreases",
+    );
     this.#snapshot = snapshot;
     this.stateMachine.decode(snapshot.state);
     this.#commit = snapshot.index;
@@ -173,7 +197,10 @@ export class RaftState {
     const promised: Json = { term: this.#term, vote: this.#vote };
     const head: Json = { snapshot: this.#snapshot, base: [baseIndex, baseTerm] };
     const entries: Json[] = [promised, head, ...this.entries.from(baseIndex + 1)];
-    this.#options.invariants?.assert(this.#isRecoveredFrom(entries), "a compacted log restores the whole state");
+    this.#options.invariants?.assert(
+      this.#isRecoveredFrom(entries),
+      "a compacted log restores the whole state",
+    );
     effects.push({ kind: "compact", entries });
   }
 
@@ -181,7 +208,15 @@ export class RaftState {
     const recovered = new RaftState(this.#options);
     recovered.recover(records);
     const summarize = ({ term, vote, commit, entries, stateMachine }: RaftState): string =>
-      JSON.stringify([term, vote, commit, entries.lastIndex, entries.lastTerm, entries.voters, stateMachine.encode()]);
+      JSON.stringify([
+        term,
+        vote,
+        commit,
+        entries.lastIndex,
+        entries.lastTerm,
+        entries.voters,
+        stateMachine.encode(),
+      ]);
     return summarize(recovered) === summarize(this);
   }
 }

@@ -1,10 +1,11 @@
 /**
- * Raft (Ongaro and Ousterhout 2014, "In Search of an Understandable Consensus Algorithm"), with these additions from
- * Ongaro's dissertation of the same year ("Consensus: Bridging Theory and Practice"): pre-votes (9.6), leaders that
- * step down without a majority (6.2), membership changes (4), snapshots (5), read index and leases (6.4), sessions
- * (6.3).
+ * Raft (Ongaro and Ousterhout 2014, "In Search of an Understandable Consensus Algorithm"), with
+ * these additions from Ongaro's dissertation of the same year ("Consensus: Bridging Theory and
+ * Practice"): pre-votes (9.6), leaders that step down without a majority (6.2), membership changes
+ * (4), snapshots (5), read index and leases (6.4), sessions (6.3).
  *
- * This file contains elections and followers, `leader.ts` the leader, and `raft-state.ts` the persistent state.
+ * This file contains elections and followers, `leader.ts` the leader, and `raft-state.ts` the
+ * persistent state.
  */
 
 import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
@@ -42,7 +43,10 @@ export class RaftCore implements Core {
   #leaderState: RaftLeader | null = null;
   /** The leader of the current term, if known. */
   #leader: NodeName | null = null;
-  /** When the leader was last heard from, or when this node started, because it may have heard from one just before. */
+  /**
+   * When the leader was last heard from, or when this node started, because it may have heard from
+   * one just before.
+   */
   #lastHeardMs = 0;
   #votes = new Set<NodeName>();
   /** The current election was requested, so other nodes vote even if they still hear a leader. */
@@ -135,18 +139,27 @@ export class RaftCore implements Core {
     if (this.#leaderState === null) return answer(this.notLeader());
     switch (request.op) {
       case "read":
-        this.#read(id, () => ({ ok: true, value: this.#state.stateMachine.valueOf(request.key) }), context);
+        this.#read(
+          id,
+          () => ({ ok: true, value: this.#state.stateMachine.valueOf(request.key) }),
+          context,
+        );
         break;
       case "txn":
-        if (isReadOnlyTxn(request.ops)) this.#read(id, () => this.#state.stateMachine.run(request.ops).reply, context);
-        else this.#leaderState.write(id, request, context);
+        if (isReadOnlyTxn(request.ops)) {
+          this.#read(id, () => this.#state.stateMachine.run(request.ops).reply, context);
+        } else this.#leaderState.write(id, request, context);
         break;
       case "voters":
         this.#requestChange(id, request, context);
         break;
       case "write": {
         const { op, key, value, session } = request;
-        this.#leaderState.write(id, { op, key, value, ...(session === undefined ? {} : { session }) }, context);
+        this.#leaderState.write(
+          id,
+          { op, key, value, ...(session === undefined ? {} : { session }) },
+          context,
+        );
         break;
       }
       case "cas":
@@ -159,14 +172,22 @@ export class RaftCore implements Core {
     this.#leaderState?.read(id, { reply, index: 0 }, context);
   }
 
-  #requestChange(id: number, request: Request & { readonly op: "voters" }, context: StepContext): void {
+  #requestChange(
+    id: number,
+    request: Request & { readonly op: "voters" },
+    context: StepContext,
+  ): void {
     const { change, node } = request;
     if (node === this.#members.self || this.#members.peers.includes(node)) {
       this.#leaderState?.changeVoters(id, { kind: change, node }, context);
       return;
     }
     const message = `${node} is not a node of this cluster`;
-    context.effects.push({ kind: "reply", id, reply: { ok: false, error: "bad-request", message } });
+    context.effects.push({
+      kind: "reply",
+      id,
+      reply: { ok: false, error: "bad-request", message },
+    });
   }
 
   #message(from: NodeName, message: RaftMessage, context: StepContext): void {
@@ -188,7 +209,9 @@ export class RaftCore implements Core {
         break;
       case "appended":
         if (message.term > this.#state.term) this.#adoptTerm(message.term, context);
-        else if (message.term === this.#state.term) this.#leaderState?.receiveReply(from, message, context);
+        else if (message.term === this.#state.term) {
+          this.#leaderState?.receiveReply(from, message, context);
+        }
         break;
       case "late":
         if (message.term > this.#state.term) this.#adoptTerm(message.term, context);
@@ -224,9 +247,9 @@ export class RaftCore implements Core {
   // Elections
 
   /**
-   * A node that is being removed may still become a candidate until the removal is committed: it may be the only one
-   * with a log that can win (Ongaro 2014, 4.2.2). After a restart the commit index is low, so it is just as uncertain
-   * whether the node was added.
+   * A node that is being removed may still become a candidate until the removal is committed: it
+   * may be the only one with a log that can win (Ongaro 2014, 4.2.2). After a restart the commit
+   * index is low, so it is just as uncertain whether the node was added.
    */
   #canBeCandidate(): boolean {
     const { entries, commit } = this.#state;
@@ -258,7 +281,10 @@ export class RaftCore implements Core {
     this.#state.setTermAndVote(this.#state.term + 1, this.#members.self, context.effects);
   }
 
-  /** Sends RequestVote to all nodes that have not granted their vote yet. Repeated, because messages can be lost. */
+  /**
+   * Sends RequestVote to all nodes that have not granted their vote yet. Repeated, because messages
+   * can be lost.
+   */
   #requestVotes({ effects }: StepContext): void {
     const { term, entries } = this.#state;
     const { lastIndex, lastTerm } = entries;
@@ -278,13 +304,16 @@ export class RaftCore implements Core {
 
   #onRequestVote(from: NodeName, question: Of<"vote">, context: StepContext): void {
     const { term, pre } = question;
-    // A node that still hears a leader ignores candidates, so that they cannot disturb it. Leases depend on this.
+    // A node that still hears a leader ignores candidates, so that they cannot disturb it. Leases
+    // depend on this.
     if (question.force !== true && this.#hearsLeader(context)) return;
     // The candidate cannot win, but this node could.
     if (!this.#isUpToDate(question)) this.#mayCampaign = true;
     if (!pre && term > this.#state.term) this.#adoptTerm(term, context);
     const isFree = pre ? term > this.#state.term : this.#mayVote(from, term);
-    const granted = isFree && (this.#isUpToDate(question) || this.#members.bug === "raft-no-election-restriction");
+    const granted =
+      isFree &&
+      (this.#isUpToDate(question) || this.#members.bug === "raft-no-election-restriction");
     if (granted && !pre) {
       if (this.#state.vote === null) this.#state.setTermAndVote(term, from, context.effects);
       this.#restartElectionTimer(context);
@@ -293,13 +322,21 @@ export class RaftCore implements Core {
       !granted || pre || (this.#state.term === term && this.#state.vote === from),
       "a vote that is granted is the recorded one (R1)",
     );
-    const answer: RaftMessage = { kind: "voted", term: this.#state.term, requestTerm: term, pre, granted };
+    const answer: RaftMessage = {
+      kind: "voted",
+      term: this.#state.term,
+      requestTerm: term,
+      pre,
+      granted,
+    };
     context.effects.push({ kind: "send", to: from, message: answer });
   }
 
   #hearsLeader({ nowMs }: StepContext): boolean {
     if (!this.#config.preVote && this.#config.read !== "lease") return false;
-    return this.#leaderState !== null || nowMs - this.#lastHeardMs < this.#config.electionTimeoutMs[0];
+    return (
+      this.#leaderState !== null || nowMs - this.#lastHeardMs < this.#config.electionTimeoutMs[0]
+    );
   }
 
   #mayVote(candidate: NodeName, term: number): boolean {
@@ -308,19 +345,29 @@ export class RaftCore implements Core {
   }
 
   /**
-   * R2 election-restriction: a new leader must have all committed entries, so voters reject candidates with older logs.
+   * R2 election-restriction: a new leader must have all committed entries, so voters reject
+   * candidates with older logs.
    */
   #isUpToDate({ lastIndex, lastTerm }: Of<"vote">): boolean {
     const { entries } = this.#state;
-    return lastTerm > entries.lastTerm || (lastTerm === entries.lastTerm && lastIndex >= entries.lastIndex);
+    return (
+      lastTerm > entries.lastTerm ||
+      (lastTerm === entries.lastTerm && lastIndex >= entries.lastIndex)
+    );
   }
 
   #onVote(from: NodeName, answer: Of<"voted">, context: StepContext): void {
     const { term, requestTerm, pre, granted } = answer;
     if (term > this.#state.term && !(pre && granted)) this.#adoptTerm(term, context);
     const candidateTerm = this.#role === "pre-candidate" ? this.#state.term + 1 : this.#state.term;
-    if (!granted || !this.#isCandidate() || pre !== (this.#role === "pre-candidate") || requestTerm !== candidateTerm)
+    if (
+      !granted ||
+      !this.#isCandidate() ||
+      pre !== (this.#role === "pre-candidate") ||
+      requestTerm !== candidateTerm
+    ) {
       return;
+    }
     this.#votes.add(from);
     this.#countVotes(context);
   }
@@ -340,7 +387,8 @@ export class RaftCore implements Core {
   #becomeLeader(context: StepContext): void {
     const { voters } = this.#state.entries;
     this.#members.invariants?.assert(
-      this.#role === "candidate" && 2 * voters.filter((name) => !this.#votes.has(name)).length < voters.length,
+      this.#role === "candidate" &&
+        2 * voters.filter((name) => !this.#votes.has(name)).length < voters.length,
       "only a candidate with the votes of a majority leads",
     );
     this.#role = "leader";
@@ -380,8 +428,14 @@ export class RaftCore implements Core {
 
   // Following
 
-  /** Accepts the sender as leader. Returns false, and informs the sender, if its term is outdated. */
-  #acceptLeader(from: NodeName, message: RaftAppend | Of<"snapshot">, context: StepContext): boolean {
+  /**
+   * Accepts the sender as leader. Returns false, and informs the sender, if its term is outdated.
+   */
+  #acceptLeader(
+    from: NodeName,
+    message: RaftAppend | Of<"snapshot">,
+    context: StepContext,
+  ): boolean {
     const { term } = message;
     if (term < this.#state.term) {
       const message: RaftMessage = { kind: "late", term: this.#state.term };
@@ -406,7 +460,10 @@ export class RaftCore implements Core {
       this.#replyToAppend(from, message, false, nextIndex, context);
       return;
     }
-    this.#members.invariants?.assert(this.#leaderState === null, "a leader only appends to its log");
+    this.#members.invariants?.assert(
+      this.#leaderState === null,
+      "a leader only appends to its log",
+    );
     this.#state.merge(entries, context.effects);
     const lastIndex = prevIndex + entries.length;
     this.#state.commitTo(Math.min(commit, lastIndex), context.effects, () => undefined);
@@ -429,7 +486,11 @@ export class RaftCore implements Core {
   /** Restarts the election timer with a new random timeout. */
   #restartElectionTimer(context: StepContext): void {
     const [lowMs, highMs] = this.#config.electionTimeoutMs;
-    const drawn = draw(this.#members.seed, this.#draws++, `election ${this.#members.self} ${this.#state.term}`);
+    const drawn = draw(
+      this.#members.seed,
+      this.#draws++,
+      `election ${this.#members.self} ${this.#state.term}`,
+    );
     this.#electionMs = context.nowMs + lowMs + (highMs - lowMs) * drawn;
     this.#armElectionTimer(context);
   }
@@ -450,7 +511,9 @@ export class RaftCore implements Core {
   notLeader(): Reply {
     const { self } = this.#members;
     const leader = this.#leader;
-    if (leader === null) return { ok: false, error: "not-leader", message: `${self} knows of no leader` };
+    if (leader === null) {
+      return { ok: false, error: "not-leader", message: `${self} knows of no leader` };
+    }
     return { ok: false, error: "not-leader", message: `${self} follows ${leader}`, leader };
   }
 
@@ -458,7 +521,12 @@ export class RaftCore implements Core {
     const { self: name } = this.#members;
     const { term, commit, entries, stateMachine, snapshot } = this.#state;
     const role = entries.voters.includes(name) ? this.#role : "learner";
-    const log = { commit, last: entries.lastIndex, first: entries.baseIndex + 1, snapshot: snapshot.index };
+    const log = {
+      commit,
+      last: entries.lastIndex,
+      first: entries.baseIndex + 1,
+      snapshot: snapshot.index,
+    };
     return {
       name,
       mode: "raft",

@@ -1,10 +1,11 @@
 /**
  * The replicated state machine: the values, and the last reply to each client.
  *
- * Every replica applies the same commands in the same order, so the result must not depend on anything else. A client
- * that got no reply repeats its request with the same sequence number, possibly at another leader, although the first
- * one may already be in the log. The session identifies the duplicate: it changes nothing and gets the reply to the
- * first request (Ongaro 2014, "Consensus: Bridging Theory and Practice", 6.3).
+ * Every replica applies the same commands in the same order, so the result must not depend on
+ * anything else. A client that got no reply repeats its request with the same sequence number,
+ * possibly at another leader, although the first one may already be in the log. The session
+ * identifies the duplicate: it changes nothing and gets the reply to the first request (Ongaro
+ * 2014, "Consensus: Bridging Theory and Practice", 6.3).
  */
 
 import type { Json, MicroOp, Reply, Session } from "../protocol/wire.js";
@@ -66,7 +67,10 @@ export class StateMachine {
   }
 
   /** Runs all micro-operations atomically, or none if one of them fails. */
-  run(ops: readonly MicroOp[]): { readonly reply: Reply; readonly writes: ReadonlyMap<string, Json> } {
+  run(ops: readonly MicroOp[]): {
+    readonly reply: Reply;
+    readonly writes: ReadonlyMap<string, Json>;
+  } {
     const ran = runMicroOps(ops, this);
     if (typeof ran === "string") return { reply: mismatch(ran), writes: new Map() };
     return { reply: { ok: true, value: ran.results }, writes: ran.writes };
@@ -85,11 +89,15 @@ export class StateMachine {
     this.#sessions.delete(client);
     this.#sessions.set(client, { seq, reply });
     const [longestSilent] = this.#sessions.keys();
-    if (this.#sessions.size > SESSIONS_MAX && longestSilent !== undefined) this.#sessions.delete(longestSilent);
+    if (this.#sessions.size > SESSIONS_MAX && longestSilent !== undefined) {
+      this.#sessions.delete(longestSilent);
+    }
   }
 
   encode(): Json {
-    const sessions = [...this.#sessions].map(([client, { seq, reply }]): Json => [client, seq, reply as Json]);
+    const sessions = [...this.#sessions].map(
+      ([client, { seq, reply }]): Json => [client, seq, reply as Json],
+    );
     return { values: [...this.#values], sessions };
   }
 
@@ -97,9 +105,12 @@ export class StateMachine {
   decode(json: Json): void {
     if (!isObject(json)) return;
     const { values, sessions } = json as { readonly values?: Json; readonly sessions?: Json };
-    // The input comes from `encode`: via the log, which has checksums, or from a peer that runs the same program.
+    // The input comes from `encode`: via the log, which has checksums, or from a peer that runs the
+    // same program.
     this.#values = new Map(isArray(values) ? (values as readonly (readonly [string, Json])[]) : []);
-    const previousReply = isArray(sessions) ? (sessions as readonly (readonly [string, number, Reply])[]) : [];
+    const previousReply = isArray(sessions)
+      ? (sessions as readonly (readonly [string, number, Reply])[])
+      : [];
     this.#sessions = new Map(previousReply.map(([client, seq, reply]) => [client, { seq, reply }]));
   }
 }

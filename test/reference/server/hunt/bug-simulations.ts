@@ -3,7 +3,11 @@
  */
 
 import type { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
-import type { LeaderConfig, QuorumConfig, RaftConfig } from "../../../../src/reference/server/protocol/wire.js";
+import type {
+  LeaderConfig,
+  QuorumConfig,
+  RaftConfig,
+} from "../../../../src/reference/server/protocol/wire.js";
 import type { SimulatedFaultKind } from "./random-faults.js";
 import type { ClusterSimulationConfig } from "./simulate-cluster.js";
 import type { AnyBugName } from "./variants.js";
@@ -67,14 +71,19 @@ const RAFT: { readonly [bug in Extract<AnyBugName, `raft-${string}`>]: ClusterSi
     durationMs: 1000,
   },
   "raft-term-not-durable": {
-    protocol: raftConfig({ ...FREQUENT_ELECTIONS, electionTimeoutMs: [30, 40], quorumTimeoutMs: 50 }),
+    protocol: raftConfig({
+      ...FREQUENT_ELECTIONS,
+      electionTimeoutMs: [30, 40],
+      quorumTimeoutMs: 50,
+    }),
     nodes: 5,
     faults: { kinds: ["bridge", "crash loop", "crash loop"], everyMs: 60, forMs: 60 },
     network: { latencyMs: [0.1, 5], lossRate: 0 },
     timeoutMs: 1500,
     durationMs: 2000,
   },
-  // Short-lived leaders whose entries reach few nodes. Many keys, so that lost writes are not overwritten.
+  // Short-lived leaders whose entries reach few nodes. Many keys, so that lost writes are not
+  // overwritten.
   "raft-commits-earlier-term": {
     protocol: raftConfig({ ...FREQUENT_ELECTIONS, electionTimeoutMs: [30, 60] }),
     faults: { kinds: ["isolate one"], everyMs: 40, forMs: 60 },
@@ -90,7 +99,8 @@ const RAFT: { readonly [bug in Extract<AnyBugName, `raft-${string}`>]: ClusterSi
     workload: { keys: 20 },
     durationMs: 2000,
   },
-  // In a cluster of four, two leaders change the voters before the other side knows. Votes are faster than entries.
+  // In a cluster of four, two leaders change the voters before the other side knows. Votes are
+  // faster than entries.
   "raft-config-before-own-term": {
     protocol: raftConfig({
       ...FREQUENT_ELECTIONS,
@@ -135,7 +145,11 @@ const RAFT: { readonly [bug in Extract<AnyBugName, `raft-${string}`>]: ClusterSi
   },
   "raft-snapshot-drops-sessions": {
     protocol: raftConfig({ snapshotEvery: 2, electionTimeoutMs: [40, 80], heartbeatMs: 10 }),
-    faults: { kinds: ["kill", "kill all", "kill between effects", "kill between effects"], everyMs: 40, forMs: 15 },
+    faults: {
+      kinds: ["kill", "kill all", "kill between effects", "kill between effects"],
+      everyMs: 40,
+      forMs: 15,
+    },
     network: { latencyMs: [0.1, 5], diskMs: [0.1, 2] },
     workload: { keys: 1 },
     rate: 500,
@@ -173,7 +187,9 @@ const RIVALS: ClusterSimulationConfig = {
 /** A fixed leader; no follower has to acknowledge. */
 const FIXED_LEADER: ClusterSimulationConfig = { protocol: leader({ writeQuorum: 0 }) };
 
-const LEADER: { readonly [bug in Extract<AnyBugName, `leader-${string}`>]: ClusterSimulationConfig } = {
+const LEADER: {
+  readonly [bug in Extract<AnyBugName, `leader-${string}`>]: ClusterSimulationConfig;
+} = {
   // For a while, both leaders are reachable and receive requests.
   "leader-no-fencing": { ...ELECTIONS, faults: { kinds: ["isolate one"], everyMs: 600 } },
   "leader-no-read-index": ELECTIONS,
@@ -201,7 +217,10 @@ const MIX = { read: 0.5, write: 0.5, cas: 0 } as const;
 const HINTS = quorum({ readRepair: false, sloppyQuorum: true, hintedHandoffMs: 50 });
 /** Hints of a node are lost when it is killed between a write and its sync. */
 export const WITHOUT_KILLS = { kinds: ["pause", "cut", "isolate", "heal"] } as const;
-/** Keys are soon replaced, many of them after a delete. A deleted value that comes back is not overwritten. */
+/**
+ * Keys are soon replaced, many of them after a delete. A deleted value that comes back is not
+ * overwritten.
+ */
 export const DELETES = {
   nodes: 5,
   workload: { keys: 3, mix: { read: 0.4, write: 0.6, cas: 0 }, deleteRate: 0.4, opsPerKey: 20 },
@@ -227,7 +246,12 @@ const QUORUM: { readonly [bug in AnyBugName]?: ClusterSimulationConfig } = {
     faults: "none",
     network: { lossRate: 0.1 },
   },
-  "quorum-hint-overwrites": { protocol: HINTS, nodes: 5, workload: { keys: 6, mix: MIX }, faults: WITHOUT_KILLS },
+  "quorum-hint-overwrites": {
+    protocol: HINTS,
+    nodes: 5,
+    workload: { keys: 6, mix: MIX },
+    faults: WITHOUT_KILLS,
+  },
   "quorum-hint-deleted-before-ack": {
     protocol: HINTS,
     nodes: 5,
@@ -269,7 +293,12 @@ function replaceNodes(simulation: Simulation): void {
   }
 }
 
-const SIMULATIONS: { readonly [bug in AnyBugName]?: ClusterSimulationConfig } = { ...RAFT, ...LEADER, ...QUORUM };
+const SIMULATIONS: { readonly [bug in AnyBugName]?: ClusterSimulationConfig } = {
+  ...RAFT,
+  ...LEADER,
+  ...QUORUM,
+};
 
 /** Returns undefined if the cluster from the bug's flags and the default faults are enough. */
-export const findBugSimulation = (bug: AnyBugName): ClusterSimulationConfig | undefined => SIMULATIONS[bug];
+export const findBugSimulation = (bug: AnyBugName): ClusterSimulationConfig | undefined =>
+  SIMULATIONS[bug];

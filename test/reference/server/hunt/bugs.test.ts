@@ -13,7 +13,10 @@ const CLEAN_SEEDS = isSoakRun ? 30 : 1;
 
 const HUNTS = ALL_BUGS.map((bug) => ({ name: bug.name, hunt: createBugHunt(bug) }));
 
-/** The first seeds that detect a bug, unless it is seed 1, to save half a minute of searching. Soak runs search. */
+/**
+ * The first seeds that detect a bug, unless it is seed 1, to save half a minute of searching. Soak
+ * runs search.
+ */
 const FIRST_SEEDS: { readonly [bug: string]: number } = {
   "abd-ack-before-fsync": 518,
   "abd-late-reply-counted": 16,
@@ -94,7 +97,9 @@ describe.each(HUNTS)("$name", ({ name, hunt }) => {
       const { operations, faults } = pairEvents(events);
       const successful = operations.filter(({ type }) => type === "ok").map(({ f }) => f);
       expect(successful, `seed ${seed}`).toEqual(expect.arrayContaining(["read", "write"]));
-      if (control.simulation.faults !== "none") expect(faults.length, `seed ${seed}`).toBeGreaterThan(4);
+      if (control.simulation.faults !== "none") {
+        expect(faults.length, `seed ${seed}`).toBeGreaterThan(4);
+      }
     }
   });
 });

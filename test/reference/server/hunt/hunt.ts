@@ -41,7 +41,10 @@ const PROPERTY_CHECKS: {
   },
 };
 
-/** Lost writes are visible only if nothing overwrites them, stale reads only if operations share keys. */
+/**
+ * Lost writes are visible only if nothing overwrites them, stale reads only if operations share
+ * keys.
+ */
 const KEYS: { readonly [property in HuntedProperty]: number } = {
   linearizable: 2,
   regular: 2,
@@ -50,7 +53,8 @@ const KEYS: { readonly [property in HuntedProperty]: number } = {
 };
 
 /**
- * Shorter than on a real cluster, because everything in the simulation is a few times faster. Milliseconds, as a flag.
+ * Shorter than on a real cluster, because everything in the simulation is a few times faster.
+ * Milliseconds, as a flag.
  */
 const QUORUM_TIMEOUT_MS = "120";
 
@@ -73,7 +77,8 @@ export interface HuntedSeed {
 export function createBugHunt({ name, mode, flags = "", breaks }: HuntedBug): BugHunt {
   const recipe = findBugSimulation(name);
   if (recipe !== undefined) {
-    // With R + W > N, one read may see a write that reached no quorum, and the next may miss it. That is stale but regular.
+    // With R + W > N, one read may see a write that reached no quorum, and the next may miss it.
+    // That is stale but regular.
     return { simulation: recipe, breaks: breaks === "fresh" ? "regular" : breaks, bug: name };
   }
   const common = { mode, nodes: "3", set: { quorumTimeout: QUORUM_TIMEOUT_MS } };
@@ -81,10 +86,16 @@ export function createBugHunt({ name, mode, flags = "", breaks }: HuntedBug): Bu
   return { simulation: { protocol, workload: { keys: KEYS[breaks] } }, breaks, bug: name };
 }
 
-export const withoutBug = ({ simulation: recipe, breaks }: BugHunt): BugHunt => ({ simulation: recipe, breaks });
+export const withoutBug = ({ simulation: recipe, breaks }: BugHunt): BugHunt => ({
+  simulation: recipe,
+  breaks,
+});
 
 /** Simulates the cluster with one seed. The verdict is invalid if this seed detects the bug. */
-export async function huntWithSeed({ simulation: recipe, bug, breaks }: BugHunt, seed: number): Promise<HuntedSeed> {
+export async function huntWithSeed(
+  { simulation: recipe, bug, breaks }: BugHunt,
+  seed: number,
+): Promise<HuntedSeed> {
   const { events } = await simulateCluster({ ...recipe, seed, bug });
   const replicas = "replicas" in recipe.protocol ? recipe.protocol.replicas : undefined;
   const verdict = PROPERTY_CHECKS[breaks](pairEvents(events), replicas);
@@ -92,7 +103,11 @@ export async function huntWithSeed({ simulation: recipe, bug, breaks }: BugHunt,
 }
 
 /** Returns the first of the seeds `from` .. `seedsMax` that detects the bug, or null. */
-export async function huntBug(hunt: BugHunt, seedsMax: number, from = 1): Promise<HuntedSeed | null> {
+export async function huntBug(
+  hunt: BugHunt,
+  seedsMax: number,
+  from = 1,
+): Promise<HuntedSeed | null> {
   for (let seed = from; seed <= seedsMax; seed++) {
     const found = await huntWithSeed(hunt, seed);
     if (found.verdict.status === "invalid") return found;
@@ -103,5 +118,7 @@ export async function huntBug(hunt: BugHunt, seedsMax: number, from = 1): Promis
 /** "--nodes 2 --set reads=eventual" -> { nodes: "2", set: { reads: "eventual" } } */
 export const parseFlagText = (text: string): GivenOptions =>
   readTestFlags(
-    addOptions(new Command(), TEST_OPTIONS).parse(text.split(" ").filter(Boolean), { from: "user" }).opts(),
+    addOptions(new Command(), TEST_OPTIONS)
+      .parse(text.split(" ").filter(Boolean), { from: "user" })
+      .opts(),
   );

@@ -1,6 +1,6 @@
 /**
- * The planted bugs that are not part of the product. Each is a patch of the reference store, which `variants.ts` applies.
- * They measure what the checkers and campaigns find.
+ * The planted bugs that are not part of the product. Each is a patch of the reference store, which
+ * `variants.ts` applies. They measure what the checkers and campaigns find.
  */
 
 import type { PlantedBug } from "../../../../src/reference/server/protocol/planted-bugs.js";
@@ -51,7 +51,8 @@ export const PATCHED_BUGS = [
     name: "gossip-ack-before-fsync",
     mode: "gossip",
     breaks: "converges",
-    description: "a write succeeds before it is in the log, and is sent to the other replicas only afterwards",
+    description:
+      "a write succeeds before it is in the log, and is sent to the other replicas only afterwards",
     flags: "--set anti-entropy=200 --replication-delay 0..60",
     patch: [
       {
@@ -72,7 +73,13 @@ export const PATCHED_BUGS = [
     breaks: "regular",
     description: "a write with strong propagation succeeds when the first other replica has it",
     flags: "--set propagation=strong --replication-delay 0..60",
-    patch: [{ file: "protocol/gossip.ts", from: "if (write.heldBy.size < this.#members.peers.length) break;", to: "" }],
+    patch: [
+      {
+        file: "protocol/gossip.ts",
+        from: "if (write.heldBy.size < this.#members.peers.length) break;",
+        to: "",
+      },
+    ],
   },
   {
     name: "gossip-sibling-dropped",
@@ -98,7 +105,8 @@ export const PATCHED_BUGS = [
     name: "sequencer-retry-ordered-twice",
     mode: "sequencer",
     breaks: "linearizable",
-    description: "a write without a reply is sent again, and the sequencer assigns the duplicate a second position",
+    description:
+      "a write without a reply is sent again, and the sequencer assigns the duplicate a second position",
     flags: "--replication-delay 0..60",
     patch: [
       { file: "protocol/sequencer.ts", from: "if (this.#log.has(origin, op)) return;", to: "" },
@@ -116,7 +124,8 @@ export const PATCHED_BUGS = [
     name: "sequencer-cas-on-stale-copy",
     mode: "sequencer",
     breaks: "linearizable",
-    description: "a cas compares with the asked replica's own value and is then ordered as a plain write",
+    description:
+      "a cas compares with the asked replica's own value and is then ordered as a plain write",
     flags: "--replication-delay 0..60",
     patch: [
       {
@@ -141,7 +150,13 @@ export const PATCHED_BUGS = [
     breaks: "regular",
     description: "a write succeeds when one replica has it, whatever the write quorum is",
     flags: "--set reads=eventual --read-quorum majority --replication-delay 0..60",
-    patch: [{ file: "protocol/sequencer.ts", from: "|| write.storedBy.size < this.#config.writeQuorum", to: "" }],
+    patch: [
+      {
+        file: "protocol/sequencer.ts",
+        from: "|| write.storedBy.size < this.#config.writeQuorum",
+        to: "",
+      },
+    ],
   },
   {
     name: "abd-late-reply-counted",
@@ -209,7 +224,11 @@ export const PATCHED_BUGS = [
     breaks: "regular",
     description: "a replica acknowledges a write before it is in its log",
     patch: [
-      { file: "quorum/core.ts", from: 'if (!isRepair) sendMessage(from, { kind: "stored", op }, effects);', to: "" },
+      {
+        file: "quorum/core.ts",
+        from: 'if (!isRepair) sendMessage(from, { kind: "stored", op }, effects);',
+        to: "",
+      },
       {
         file: "quorum/core.ts",
         from: "const isRepair = op === null;",
@@ -221,7 +240,8 @@ export const PATCHED_BUGS = [
     name: "quorum-ack-before-quorum",
     mode: "quorum",
     breaks: "fresh",
-    description: "a write succeeds as soon as its coordinator has stored it, whatever the write quorum is",
+    description:
+      "a write succeeds as soon as its coordinator has stored it, whatever the write quorum is",
     patch: [
       {
         file: "quorum/coordinator.ts",
@@ -248,7 +268,13 @@ export const PATCHED_BUGS = [
     mode: "quorum",
     breaks: "converges",
     description: "a delivered hint replaces newer writes",
-    patch: [{ file: "quorum/core.ts", from: "store.merge(message.key,", to: "store.replace(message.key," }],
+    patch: [
+      {
+        file: "quorum/core.ts",
+        from: "store.merge(message.key,",
+        to: "store.replace(message.key,",
+      },
+    ],
   },
   {
     name: "quorum-hint-deleted-before-ack",
@@ -257,7 +283,11 @@ export const PATCHED_BUGS = [
     description: "a hint is deleted when it is sent, not when it is acknowledged",
     patch: [
       { file: "quorum/handoff.ts", from: "this.#dropObsolete();", to: "$& const offered = [];" },
-      { file: "quorum/handoff.ts", from: "this.#deliveryOf(to, key, state);", to: "$& offered.push(op);" },
+      {
+        file: "quorum/handoff.ts",
+        from: "this.#deliveryOf(to, key, state);",
+        to: "$& offered.push(op);",
+      },
       {
         file: "quorum/handoff.ts",
         from: "this.start(effects);",
@@ -317,21 +347,36 @@ export const PATCHED_BUGS = [
     breaks: "converges",
     description:
       "a node that dropped a key numbers its writes from one again, so other replicas take them for replaced ones",
-    patch: [{ file: "quorum/coordinator.ts", from: "store.currentWriterName(effects)", to: "members.self" }],
+    patch: [
+      {
+        file: "quorum/coordinator.ts",
+        from: "store.currentWriterName(effects)",
+        to: "members.self",
+      },
+    ],
   },
   {
     name: "quorum-merkle-skips-last-child",
     mode: "quorum",
     breaks: "converges",
-    description: "anti-entropy compares only fifteen of the sixteen children of each node in the Merkle tree",
-    flags: "--expect converges --set read-repair=off --set anti-entropy=100 --set workload.ops-per-key=20",
-    patch: [{ file: "quorum/anti-entropy.ts", from: "for (const part of parts)", to: '$& if (!part.endsWith("f"))' }],
+    description:
+      "anti-entropy compares only fifteen of the sixteen children of each node in the Merkle tree",
+    flags:
+      "--expect converges --set read-repair=off --set anti-entropy=100 --set workload.ops-per-key=20",
+    patch: [
+      {
+        file: "quorum/anti-entropy.ts",
+        from: "for (const part of parts)",
+        to: '$& if (!part.endsWith("f"))',
+      },
+    ],
   },
   {
     name: "quorum-tombstone-collected-early",
     mode: "quorum",
     breaks: "converges",
-    description: "tombstones are collected immediately, without asking whether a replica still holds a deleted value",
+    description:
+      "tombstones are collected immediately, without asking whether a replica still holds a deleted value",
     patch: [
       { file: "quorum/tombstone-gc.ts", from: "if (alone)", to: "if (true)" },
       {
@@ -359,7 +404,8 @@ export const PATCHED_BUGS = [
     name: "leader-no-fencing",
     mode: "leader",
     breaks: "linearizable",
-    description: "nodes ignore terms: an earlier leader continues, and followers acknowledge its entries",
+    description:
+      "nodes ignore terms: an earlier leader continues, and followers acknowledge its entries",
     patch: [
       {
         file: "raft/raft.ts",
@@ -387,7 +433,13 @@ export const PATCHED_BUGS = [
     mode: "leader",
     breaks: "linearizable",
     description: "nodes vote for a candidate that lacks entries they have stored",
-    patch: [{ file: "raft/raft.ts", from: 'this.#members.bug === "raft-no-election-restriction"', to: "true" }],
+    patch: [
+      {
+        file: "raft/raft.ts",
+        from: 'this.#members.bug === "raft-no-election-restriction"',
+        to: "true",
+      },
+    ],
   },
   {
     name: "leader-vote-not-durable",
@@ -421,9 +473,14 @@ export const PATCHED_BUGS = [
     name: "leader-cas-not-atomic",
     mode: "leader",
     breaks: "linearizable",
-    description: "a cas compares first and writes a moment later, so another write can come in between",
+    description:
+      "a cas compares first and writes a moment later, so another write can come in between",
     patch: [
-      { file: "protocol/leader.ts", from: "readonly #transactions: Transactions;", to: "$& readonly #compared = [];" },
+      {
+        file: "protocol/leader.ts",
+        from: "readonly #transactions: Transactions;",
+        to: "$& readonly #compared = [];",
+      },
       {
         file: "protocol/leader.ts",
         from: "this.#write(id, request.key, request.to, nowMs, effects);",
@@ -479,9 +536,14 @@ export const PATCHED_BUGS = [
     name: "raft-term-not-durable",
     mode: "raft",
     breaks: "linearizable",
-    description: "a restarted node returns to the term of its last log entry and takes part in a term that it had left",
+    description:
+      "a restarted node returns to the term of its last log entry and takes part in a term that it had left",
     patch: [
-      { file: "raft/raft-state.ts", from: 'effects.push({ kind: "persist", entry: { term, vote } });', to: "" },
+      {
+        file: "raft/raft-state.ts",
+        from: 'effects.push({ kind: "persist", entry: { term, vote } });',
+        to: "",
+      },
       { file: "raft/raft-state.ts", from: "[promised, head,", to: "[head," },
     ],
   },
@@ -489,7 +551,8 @@ export const PATCHED_BUGS = [
     name: "raft-commits-earlier-term",
     mode: "raft",
     breaks: "converges",
-    description: "a leader commits an entry of an earlier term because a majority has it (figure 8 of the Raft paper)",
+    description:
+      "a leader commits an entry of an earlier term because a majority has it (figure 8 of the Raft paper)",
     patch: [
       { file: "raft/leader.ts", from: 'state.append({ op: "noop" }, context.effects);', to: "" },
       { file: "raft/leader.ts", from: "&& isOwn", to: "" },
@@ -506,7 +569,8 @@ export const PATCHED_BUGS = [
     name: "raft-lease-unbounded",
     mode: "raft",
     breaks: "linearizable",
-    description: "the leader lease lasts for the full election timeout and uses the wall clock, which can be set back",
+    description:
+      "the leader lease lasts for the full election timeout and uses the wall clock, which can be set back",
     patch: [{ file: "raft/leader.ts", from: "config.leaseClockBound", to: "null" }],
   },
   {
@@ -520,14 +584,22 @@ export const PATCHED_BUGS = [
     name: "raft-no-log-matching",
     mode: "raft",
     breaks: "converges",
-    description: "a follower appends entries after one of its own that has the right index but another term",
-    patch: [{ file: "raft/raft.ts", from: "log.termOf(prevIndex) === prevTerm", to: "prevIndex <= log.lastIndex" }],
+    description:
+      "a follower appends entries after one of its own that has the right index but another term",
+    patch: [
+      {
+        file: "raft/raft.ts",
+        from: "log.termOf(prevIndex) === prevTerm",
+        to: "prevIndex <= log.lastIndex",
+      },
+    ],
   },
   {
     name: "raft-read-before-own-term",
     mode: "raft",
     breaks: "linearizable",
-    description: "a new leader answers reads before it knows everything that earlier leaders committed",
+    description:
+      "a new leader answers reads before it knows everything that earlier leaders committed",
     patch: [
       {
         file: "raft/leader.ts",
@@ -555,7 +627,9 @@ export const PATCHED_BUGS = [
     mode: "raft",
     breaks: "linearizable",
     description: "a request that a client repeats because it got no reply is executed again",
-    patch: [{ file: "raft/raft-state.ts", from: "this.stateMachine.remember(session, reply);", to: "" }],
+    patch: [
+      { file: "raft/raft-state.ts", from: "this.stateMachine.remember(session, reply);", to: "" },
+    ],
   },
   {
     name: "raft-config-not-logged",

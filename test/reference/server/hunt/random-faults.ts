@@ -1,4 +1,6 @@
-/** Injects random faults into a simulated cluster. Kind, time and duration are drawn from the seed. */
+/**
+ * Injects random faults into a simulated cluster. Kind, time and duration are drawn from the seed.
+ */
 
 import type { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
 
@@ -17,7 +19,10 @@ export interface RandomFaultsOptions extends RandomFaultsConfig {
   readonly durationMs: number;
   readonly draw: (label: string) => number;
   readonly count: (what: string) => void;
-  /** Called when a fault begins, with its name in the history. The returned function is called when it ends. */
+  /**
+   * Called when a fault begins, with its name in the history. The returned function is called when
+   * it ends.
+   */
   readonly onBegin?: (f: "kill" | "pause" | "partition", nodes: readonly string[]) => () => void;
 }
 
@@ -49,7 +54,16 @@ export class RandomFaults {
 
   /** Injects a fault now and further ones until the end of the run. */
   start(): void {
-    const { sim, nodes, durationMs, count, draw, everyMs = 95, forMs: meanMs = 180, kinds = FAULTS } = this.#options;
+    const {
+      sim,
+      nodes,
+      durationMs,
+      count,
+      draw,
+      everyMs = 95,
+      forMs: meanMs = 180,
+      kinds = FAULTS,
+    } = this.#options;
     if (sim.nowMs >= durationMs) return;
     const node = this.#pick("victim", nodes);
     const other = this.#pick("other", nodes);
@@ -73,7 +87,10 @@ export class RandomFaults {
     for (const over of this.#open) over();
   }
 
-  #inject(kind: SimulatedFaultKind, { node, other, forMs }: { node: string; other: string; forMs: number }): void {
+  #inject(
+    kind: SimulatedFaultKind,
+    { node, other, forMs }: { node: string; other: string; forMs: number },
+  ): void {
     const { sim, nodes, draw, count } = this.#options;
     switch (kind) {
       case "kill":
@@ -141,14 +158,19 @@ export class RandomFaults {
     for (const [from, to] of cut) this.#options.sim.cut(from, to);
   }
 
-  /** Heals earlier cuts and separates `side` from the other nodes. `bridge` stays connected to both sides. */
+  /**
+   * Heals earlier cuts and separates `side` from the other nodes. `bridge` stays connected to both
+   * sides.
+   */
   #split(side: readonly string[], bridge?: string): void {
     const { nodes } = this.#options;
     this.#heal();
     const isBetween = (here: string, there: string): boolean =>
       side.includes(here) !== side.includes(there) && here !== bridge && there !== bridge;
     this.#cut(
-      nodes.flatMap((here) => nodes.filter((there) => isBetween(here, there)).map((there) => [here, there] as const)),
+      nodes.flatMap((here) =>
+        nodes.filter((there) => isBetween(here, there)).map((there) => [here, there] as const),
+      ),
     );
   }
 
@@ -172,7 +194,10 @@ export class RandomFaults {
     sim.after(downMs + upMs, () => this.#crashLoop(node, forMs - downMs - upMs, over));
   }
 
-  /** Restarts the node `forMs` after it crashed. Polls, because the time of the crash is not known in advance. */
+  /**
+   * Restarts the node `forMs` after it crashed. Polls, because the time of the crash is not known
+   * in advance.
+   */
   #startOnceDown(node: string, forMs: number, over: () => void): void {
     const { sim, durationMs } = this.#options;
     if (sim.nowMs >= durationMs) return;

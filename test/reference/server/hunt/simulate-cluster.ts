@@ -1,6 +1,7 @@
 /**
- * Simulated runs under random faults, which are more frequent than those of the nemesis and also hit a node between two
- * steps. Everything else is the same as in `kvtest run --simulate`. The history depends on the seed only.
+ * Simulated runs under random faults, which are more frequent than those of the nemesis and also
+ * hit a node between two steps. Everything else is the same as in `kvtest run --simulate`. The
+ * history depends on the seed only.
  */
 
 import { draw } from "../../../../checker/base/random.js";
@@ -9,7 +10,10 @@ import type { TestSpec } from "../../../../src/core/test-spec.js";
 import { modeOf } from "../../../../src/reference/modes/modes.js";
 import type { SimulatedCluster } from "../../../../src/reference/simulated-cluster.js";
 import type { Members } from "../../../../src/reference/server/protocol/protocol.js";
-import type { Simulation, SimulationOptions } from "../../../../src/reference/server/protocol/simulate.js";
+import type {
+  Simulation,
+  SimulationOptions,
+} from "../../../../src/reference/server/protocol/simulate.js";
 import type { ProtocolConfig } from "../../../../src/reference/server/protocol/wire.js";
 import type { HistoryWriter } from "../../../../src/directory/history-writer.js";
 import { workloads } from "../../../../src/workload/presets.js";
@@ -32,7 +36,10 @@ export interface ClusterSimulationConfig {
   readonly nodes?: number;
   /** Number of clients. Default 4. */
   readonly clients?: number;
-  /** Default: reads, writes and cas of two registers. Options of a register workload may be given alone. */
+  /**
+   * Default: reads, writes and cas of two registers. Options of a register workload may be given
+   * alone.
+   */
   readonly workload?: RegisterOptions | Workload;
   /** Operations per second of all clients. Default 400. */
   readonly rate?: number;
@@ -75,13 +82,20 @@ const REGISTERS = {
   mix: { read: 0.5, write: 0.3, cas: 0.2 },
 };
 
-/** Greatest probability that a message is lost, and that it is duplicated, while there are faults. */
+/**
+ * Greatest probability that a message is lost, and that it is duplicated, while there are faults.
+ */
 const MESSAGE_FAULT_RATE = 0.1;
 
-export async function simulateCluster(options: ClusterSimulationOptions): Promise<ClusterSimulationResult> {
+export async function simulateCluster(
+  options: ClusterSimulationOptions,
+): Promise<ClusterSimulationResult> {
   const { protocol, seed, bug, faults = {}, workload: given = {} } = options;
   const workload = isWorkload(given) ? given : createRegisters(given, protocol);
-  const planned = planReference({ mode: protocol.mode, nodes: options.nodes ?? 3, simulate: true }, seed);
+  const planned = planReference(
+    { mode: protocol.mode, nodes: options.nodes ?? 3, simulate: true },
+    seed,
+  );
   const counts: { [what: string]: number } = {};
   const count = (what: string): void => void (counts[what] = (counts[what] ?? 0) + 1);
   const rate = faults === "none" ? 0 : MESSAGE_FAULT_RATE;
@@ -125,7 +139,11 @@ export async function simulateCluster(options: ClusterSimulationOptions): Promis
 const isWorkload = (given: RegisterOptions | Workload): given is Workload => "generator" in given;
 
 function createRegisters({ name, ...given }: RegisterOptions, protocol: ProtocolConfig): Workload {
-  const options = { ...REGISTERS, ...given, ...(modeOf(protocol).cas === "none" && { cas: false }) };
+  const options = {
+    ...REGISTERS,
+    ...given,
+    ...(modeOf(protocol).cas === "none" && { cas: false }),
+  };
   return name === "register" ? workloads.register(options) : workloads.uniqueRegister(options);
 }
 
@@ -136,7 +154,10 @@ interface DisturbanceContext {
   readonly count: (what: string) => void;
 }
 
-/** The random faults, membership changes and clock jumps of a simulation. They end with the client load. */
+/**
+ * The random faults, membership changes and clock jumps of a simulation. They end with the client
+ * load.
+ */
 class Disturbance {
   readonly #options: ClusterSimulationOptions;
   readonly #context: DisturbanceContext;
@@ -152,12 +173,22 @@ class Disturbance {
     const { faults = {}, changeEveryMs, jumpEveryMs } = this.#options;
     const { test, simulation: sim, count } = this.#context;
     const { nodes, timeLimitMs: durationMs } = test;
-    if (changeEveryMs !== undefined) this.#every(changeEveryMs, "change", () => this.#changeMembers());
+    if (changeEveryMs !== undefined) {
+      this.#every(changeEveryMs, "change", () => this.#changeMembers());
+    }
     if (jumpEveryMs !== undefined) this.#every(jumpEveryMs, "jump", () => this.#jumpClock());
     if (faults !== "none") {
       const draws = (label: string): number => this.#draw(label);
       const onBegin = this.#recordFault.bind(this);
-      const random = new RandomFaults({ sim, nodes, durationMs, draw: draws, count, onBegin, ...faults });
+      const random = new RandomFaults({
+        sim,
+        nodes,
+        durationMs,
+        draw: draws,
+        count,
+        onBegin,
+        ...faults,
+      });
       random.start();
       sim.after(durationMs, () => random.repairAll());
     }
@@ -178,7 +209,10 @@ class Disturbance {
 
   #jumpClock(): void {
     this.#context.count("jump");
-    this.#context.simulation.jumpClock(this.#pick("clock", this.#context.test.nodes), 2000 * this.#draw("by") - 1000);
+    this.#context.simulation.jumpClock(
+      this.#pick("clock", this.#context.test.nodes),
+      2000 * this.#draw("by") - 1000,
+    );
   }
 
   #every(meanMs: number, label: string, action: () => void): void {

@@ -43,7 +43,9 @@ test.each(Object.entries(UNCLAIMED))(
     for (; seed <= SEEDS_MAX && !unclaimed.every((property) => violated.has(property)); seed++) {
       for (const property of await findViolations(row, fault, seed)) violated.add(property);
     }
-    expect([...violated], `in ${seed - 1} seeds under ${fault}`).toEqual(expect.arrayContaining([...unclaimed]));
+    expect([...violated], `in ${seed - 1} seeds under ${fault}`).toEqual(
+      expect.arrayContaining([...unclaimed]),
+    );
     expect([...violated].filter((property) => isClaimed(row, property, fault))).toEqual([]);
   },
 );

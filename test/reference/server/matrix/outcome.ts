@@ -38,7 +38,10 @@ const GUARANTEES: readonly SessionGuarantee[] = [
   "writes-follow-reads",
 ];
 
-export const findProperties = ({ history, verdict }: Pick<JudgedHistory, "history" | "verdict">): RunProperties => ({
+export const findProperties = ({
+  history,
+  verdict,
+}: Pick<JudgedHistory, "history" | "verdict">): RunProperties => ({
   findings: evaluateProperties(history, verdict),
   vacuous: findVerdict(verdict, "not-vacuous")?.status !== "valid",
 });
@@ -71,10 +74,10 @@ function checkSessions(history: History): PropertyFinding {
 }
 
 /**
- * Reassigns the operations to sessions of clients that change nodes. In a run each client stays with one node, where
- * stale reads are rare. Here a session consists of consecutive operations in real time, each by a different client than
- * the previous one. This is valid because replicas do not know their clients and would have given a roaming client the
- * same replies.
+ * Reassigns the operations to sessions of clients that change nodes. In a run each client stays
+ * with one node, where stale reads are rare. Here a session consists of consecutive operations in
+ * real time, each by a different client than the previous one. This is valid because replicas do
+ * not know their clients and would have given a roaming client the same replies.
  */
 export function inferRoamingSessions(history: History): History {
   const open: { session: number; until: number; process: number }[] = [];
@@ -91,7 +94,10 @@ export function inferRoamingSessions(history: History): History {
   return { ...history, operations };
 }
 
-/** The convergence checker reports agreement and lost writes together. The matrix has a property for each. */
+/**
+ * The convergence checker reports agreement and lost writes together. The matrix has a property for
+ * each.
+ */
 function toAgreement(verdict: Verdict<unknown> | undefined): PropertyFinding {
   const details = convergenceDetails(verdict);
   if (verdict === undefined || details === null) return NOT_CHECKED;

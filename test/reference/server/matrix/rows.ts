@@ -1,18 +1,26 @@
-/** The claims of the reference store, with one row per configuration. The records of the modes contain the rows. */
+/**
+ * The claims of the reference store, with one row per configuration. The records of the modes
+ * contain the rows.
+ */
 
 import { toKebabCase } from "../../../../checker/base/text.js";
 import { TEST_OPTIONS } from "../../../../src/config/options.js";
 import type { Setting } from "../../../../src/batch/sweep/settings.js";
-import type { MatrixFault, MatrixProperty, MatrixRowSpec } from "../../../../src/reference/modes/claims.js";
+import type {
+  MatrixFault,
+  MatrixProperty,
+  MatrixRowSpec,
+} from "../../../../src/reference/modes/claims.js";
 import { MODES } from "../../../../src/reference/modes/modes.js";
 
-export const MATRIX_ROWS: readonly MatrixRowSpec[] = Object.entries(MODES).flatMap(([mode, { claims }]) =>
-  claims.map((claim) => ({ ...claim, settings: { mode, ...claim.settings } })),
+export const MATRIX_ROWS: readonly MatrixRowSpec[] = Object.entries(MODES).flatMap(
+  ([mode, { claims }]) =>
+    claims.map((claim) => ({ ...claim, settings: { mode, ...claim.settings } })),
 );
 
 /**
- * Flags of all runs. Values are unique, so that each read identifies its write. Replication takes up to 20 ms, because
- * on one machine anomalies would otherwise last only microseconds.
+ * Flags of all runs. Values are unique, so that each read identifies its write. Replication takes
+ * up to 20 ms, because on one machine anomalies would otherwise last only microseconds.
  */
 export const COMMON_FLAGS: { readonly [flag: string]: string } = {
   nodes: "3",
@@ -22,13 +30,19 @@ export const COMMON_FLAGS: { readonly [flag: string]: string } = {
   replicationDelay: "0..20",
 };
 
-export const isClaimed = ({ claims }: MatrixRowSpec, property: MatrixProperty, fault: MatrixFault): boolean =>
-  claims[property]?.includes(fault) ?? false;
+export const isClaimed = (
+  { claims }: MatrixRowSpec,
+  property: MatrixProperty,
+  fault: MatrixFault,
+): boolean => claims[property]?.includes(fault) ?? false;
 
 /** Options and settings in camel case, as the fields of a sweep's setting. */
 export const toFields = (given: { readonly [name: string]: string }): Setting =>
   Object.fromEntries(
-    Object.entries(given).map(([name, value]) => [name in TEST_OPTIONS ? name : `set ${toKebabCase(name)}`, value]),
+    Object.entries(given).map(([name, value]) => [
+      name in TEST_OPTIONS ? name : `set ${toKebabCase(name)}`,
+      value,
+    ]),
   );
 
 /** The sweep setting of a row under a fault. */

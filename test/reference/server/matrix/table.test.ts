@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import type { Validity } from "../../../../checker/index.js";
 import { toOptions } from "../../../../src/batch/sweep/settings.js";
-import { MATRIX_FAULTS, PROPERTIES, type MatrixRowSpec } from "../../../../src/reference/modes/claims.js";
+import {
+  MATRIX_FAULTS,
+  PROPERTIES,
+  type MatrixRowSpec,
+} from "../../../../src/reference/modes/claims.js";
 import { listProblems } from "../../../config/plan-test.js";
 import type { MatrixOutcome } from "./outcome.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
@@ -49,7 +53,9 @@ test("the table marks claims that hold, lists violated ones, and counts violatio
     "✓ 0 0 0 0",
     "",
   ]);
-  expect(matrix.broken).toEqual(["a store: linearizable, partition, in 1: because of 0 (runs/r1-0)"]);
+  expect(matrix.broken).toEqual([
+    "a store: linearizable, partition, in 1: because of 0 (runs/r1-0)",
+  ]);
   expect(matrix.neverViolated).toEqual([
     "a store: session guarantees (no fault, partition, kill, pause, delay)",
     "a store: acknowledged writes survive (partition, kill, pause, delay)",
@@ -91,7 +97,9 @@ test("every row is a valid and distinct configuration, and every claim names kno
 test("a row with a different load lists its flags", () => {
   const row: MatrixRowSpec = { ...ROW, load: { "workload.keys": "2", replicationDelay: "0..100" } };
   const matrix = buildMatrix([{ row, fault: "none" }], [outcome(0, 0)], { seeds: 1 });
-  expect(formatMatrixMarkdown(matrix)).toContain("\n- a store: --replication-delay 0..100 --set workload.keys=2\n");
+  expect(formatMatrixMarkdown(matrix)).toContain(
+    "\n- a store: --replication-delay 0..100 --set workload.keys=2\n",
+  );
   expect(toSetting(row, "kill")).toEqual({
     mode: "abd",
     "set workload.keys": "2",

@@ -1,4 +1,7 @@
-/** Combines the outcomes of all runs into a matrix of claims and violations, as data and as a Markdown table. Pure. */
+/**
+ * Combines the outcomes of all runs into a matrix of claims and violations, as data and as a
+ * Markdown table. Pure.
+ */
 
 import { formatArguments } from "../../../../src/batch/sweep/settings.js";
 import {
@@ -21,7 +24,11 @@ interface MatrixCell {
   readonly unknown: number;
   readonly vacuous: number;
   /** The first violation. `dir`: the run's folder; null if it was simulated. */
-  readonly first: { readonly because: string; readonly seed: number; readonly dir: string | null } | null;
+  readonly first: {
+    readonly because: string;
+    readonly seed: number;
+    readonly dir: string | null;
+  } | null;
 }
 
 interface MatrixRow {
@@ -58,7 +65,10 @@ export interface MatrixOptions {
   readonly simulated?: boolean;
 }
 
-/** `settings`: row and fault of each setting in the plan; null: a row that this version does not have. */
+/**
+ * `settings`: row and fault of each setting in the plan; null: a row that this version does not
+ * have.
+ */
 export function buildMatrix(
   settings: readonly (RowUnderFault | null)[],
   outcomes: readonly MatrixOutcome[],
@@ -73,7 +83,12 @@ export function buildMatrix(
       MATRIX_FAULTS.map((fault) => {
         const setting = settings.findIndex((at) => at?.row === row && at.fault === fault);
         const of = outcomes.filter((outcome) => outcome.setting === setting);
-        return buildCell({ fault, claimed: isClaimed(row, property, fault) }, property, of, firstSeed);
+        return buildCell(
+          { fault, claimed: isClaimed(row, property, fault) },
+          property,
+          of,
+          firstSeed,
+        );
       });
     const cells = Object.fromEntries(PROPERTIES.map((property) => [property, cellsOf(property)]));
     // Complete, because it has an entry for every element of `PROPERTIES`.
@@ -92,7 +107,9 @@ export function buildMatrix(
     rows,
     broken: rows.flatMap(violatedClaims),
     neverViolated: rows.flatMap(neverViolatedProperties),
-    missing: known.length * seeds - outcomes.filter(({ setting }) => (settings[setting] ?? null) !== null).length,
+    missing:
+      known.length * seeds -
+      outcomes.filter(({ setting }) => (settings[setting] ?? null) !== null).length,
   };
 }
 
@@ -118,7 +135,11 @@ function buildCell(
     first:
       first === undefined
         ? null
-        : { because: first.findings[property].because, seed: firstSeed + first.repeat, dir: first.dir },
+        : {
+            because: first.findings[property].because,
+            seed: firstSeed + first.repeat,
+            dir: first.dir,
+          },
   };
 }
 
@@ -137,7 +158,9 @@ function neverViolatedProperties({ name, cells }: MatrixRow): readonly string[] 
   return PROPERTIES.flatMap((property) => {
     const unclaimed = cells[property].filter((cell) => !cell.claimed && cell.judged > 0);
     return unclaimed.length > 0 && unclaimed.every(({ violated }) => violated === 0)
-      ? [`${name}: ${PROPERTY_LABELS[property]} (${unclaimed.map(({ fault }) => faultLabel(fault)).join(", ")})`]
+      ? [
+          `${name}: ${PROPERTY_LABELS[property]} (${unclaimed.map(({ fault }) => faultLabel(fault)).join(", ")})`,
+        ]
       : [];
   });
 }
@@ -145,14 +168,25 @@ function neverViolatedProperties({ name, cells }: MatrixRow): readonly string[] 
 const faultLabel = (fault: MatrixFault): string => (fault === "none" ? "no fault" : fault);
 
 /** The matrix as a Markdown table with notes. */
-export function formatMatrixMarkdown({ rows, seeds, simulated, broken, neverViolated, missing }: Matrix): string {
-  const withOwnLoad = rows.flatMap(({ name, load }) => (load === undefined ? [] : [`${name}: ${formatFlags(load)}`]));
+export function formatMatrixMarkdown({
+  rows,
+  seeds,
+  simulated,
+  broken,
+  neverViolated,
+  missing,
+}: Matrix): string {
+  const withOwnLoad = rows.flatMap(({ name, load }) =>
+    load === undefined ? [] : [`${name}: ${formatFlags(load)}`],
+  );
   const head = ["setting", ...PROPERTIES.map((property) => PROPERTY_LABELS[property])];
   const body = rows.map(({ name, cells }) => [
     name,
     ...PROPERTIES.map((property) => cells[property].map(formatCell).join(" ")),
   ]);
-  const widths = head.map((_, i) => Math.max(3, ...[head, ...body].map((row) => row[i]?.length ?? 0)));
+  const widths = head.map((_, i) =>
+    Math.max(3, ...[head, ...body].map((row) => row[i]?.length ?? 0)),
+  );
   const line = (cells: readonly string[]): string =>
     `| ${cells.map((cell, i) => cell.padEnd(widths[i] ?? 0)).join(" | ")} |`;
   return [
@@ -172,7 +206,8 @@ export function formatMatrixMarkdown({ rows, seeds, simulated, broken, neverViol
 }
 
 /** Flags as typed on the command line. A flag with an empty value takes none. */
-const formatFlags = (flags: { readonly [flag: string]: string }): string => formatArguments(toFields(flags));
+const formatFlags = (flags: { readonly [flag: string]: string }): string =>
+  formatArguments(toFields(flags));
 
 const paragraph = (title: string, items: readonly string[]): readonly string[] =>
   items.length === 0 ? [] : ["", title, "", ...items.map((item) => `- ${item}`)];

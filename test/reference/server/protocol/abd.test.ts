@@ -1,5 +1,13 @@
 import { expect, test } from "vitest";
-import { SingleNode, abdConfig, OK, effectKinds, replies, sentMessages, sentTo } from "./single-node.js";
+import {
+  SingleNode,
+  abdConfig,
+  OK,
+  effectKinds,
+  replies,
+  sentMessages,
+  sentTo,
+} from "./single-node.js";
 
 const held = (count: number, node: string, value: number) => ({ version: [count, node], value });
 const opOf = (message: unknown): number => (message as { op: number }).op;
@@ -39,7 +47,9 @@ test("two concurrent writes at one node get different versions", () => {
   const node = new SingleNode(abdConfig());
   const first = opOf(sentTo("n2", node.write("x", 1))[0]);
   const second = opOf(sentTo("n2", node.write("x", 2))[0]);
-  const stored = [first, second].map((op) => sentTo("n2", node.receive("n3", { kind: "fetched", op, held: null })));
+  const stored = [first, second].map((op) =>
+    sentTo("n2", node.receive("n3", { kind: "fetched", op, held: null })),
+  );
   expect(stored).toMatchObject([[{ held: held(1, "n1", 1) }], [{ held: held(2, "n1", 2) }]]);
 });
 
@@ -48,7 +58,10 @@ test("without a majority, a write is partial and a read fails with no-quorum", (
   node.read("x");
   const op = opOf(sentTo("n2", node.write("x", 1))[0]);
   node.receive("n2", { kind: "fetched", op, held: null });
-  expect(replies(node.fireTimer("deadline", 200))).toMatchObject([{ error: "no-quorum" }, { error: "partial" }]);
+  expect(replies(node.fireTimer("deadline", 200))).toMatchObject([
+    { error: "no-quorum" },
+    { error: "partial" },
+  ]);
 });
 
 test("cas and transactions are unsupported", () => {

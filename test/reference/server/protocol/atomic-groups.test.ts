@@ -6,7 +6,8 @@ import type { VersionedValue } from "../../../../src/reference/server/protocol/v
 const entry = (key: string, version: number): VersionedValue => ({ key, version, value: null });
 const write = (groups: AtomicGroups, version: number, keys: readonly string[]): void =>
   groups.add(keys.map((key) => entry(key, version)));
-const groupOf = (groups: AtomicGroups, key: string): string[] => [...(groups.groupByKey().get(key) ?? [])].sort();
+const groupOf = (groups: AtomicGroups, key: string): string[] =>
+  [...(groups.groupByKey().get(key) ?? [])].sort();
 
 test("keys written together form one group, also through a third key", () => {
   const groups = new AtomicGroups();
@@ -38,7 +39,10 @@ test("acknowledging all keys of a group ends it", () => {
 });
 
 test("many groups over few keys are merged without losing any", () => {
-  const keys = fc.shuffledSubarray(["a", "b", "c", "d", "e", "f", "g", "h"], { minLength: 2, maxLength: 3 });
+  const keys = fc.shuffledSubarray(["a", "b", "c", "d", "e", "f", "g", "h"], {
+    minLength: 2,
+    maxLength: 3,
+  });
   fc.assert(
     fc.property(fc.array(keys, { minLength: 250, maxLength: 1200 }), (writes) => {
       const groups = new AtomicGroups();

@@ -15,7 +15,13 @@ function createLeader(config = fenced): SingleNode {
   return node;
 }
 
-const appended = (index: number, round = 1): Json => ({ kind: "appended", term: 1, ok: true, index, round });
+const appended = (index: number, round = 1): Json => ({
+  kind: "appended",
+  term: 1,
+  ok: true,
+  index,
+  round,
+});
 const requestVote = (term: number, lastIndex: number, more: object = {}): Json => ({
   kind: "vote",
   term,
@@ -37,7 +43,9 @@ const append = (...entries: Json[]): Json => ({
 test("the configured leader starts the first election at once, and wins although the others have just started", () => {
   const [request] = sentTo("n2", new SingleNode(fenced).started);
   expect(request).toMatchObject({ kind: "vote", term: 1, pre: false });
-  expect(sentTo("n1", new SingleNode(fenced, "n2").receive("n1", request!))).toMatchObject([{ granted: true }]);
+  expect(sentTo("n1", new SingleNode(fenced, "n2").receive("n1", request!))).toMatchObject([
+    { granted: true },
+  ]);
 });
 
 test("a write waits for the write quorum, even if that is more than a majority", () => {
@@ -77,12 +85,18 @@ test("with manual failover only a node that led last or is promoted starts an el
   follower.receive("n1", append());
   expect(sentTo("n1", follower.fireTimer("election", 700))).toEqual([]);
   const restarted = new SingleNode(manual, "n1", createLeader(manual).persisted);
-  expect(sentTo("n2", restarted.fireTimer("election", 700))).toMatchObject([{ kind: "vote", pre: true }]);
+  expect(sentTo("n2", restarted.fireTimer("election", 700))).toMatchObject([
+    { kind: "vote", pre: true },
+  ]);
 });
 
 test("with manual failover a node that refuses an outdated candidate starts an election itself", () => {
   const node = new SingleNode(manual, "n2");
   node.receive("n1", append({ index: 1, term: 1, command: { op: "noop" } }));
-  expect(sentTo("n3", node.receive("n3", requestVote(2, 0, { force: true })))).toMatchObject([{ granted: false }]);
-  expect(sentTo("n3", node.fireTimer("election", 700))).toMatchObject([{ kind: "vote", pre: true }]);
+  expect(sentTo("n3", node.receive("n3", requestVote(2, 0, { force: true })))).toMatchObject([
+    { granted: false },
+  ]);
+  expect(sentTo("n3", node.fireTimer("election", 700))).toMatchObject([
+    { kind: "vote", pre: true },
+  ]);
 });

@@ -4,12 +4,19 @@ import { expect, test } from "vitest";
 import { createCore } from "../../../../src/reference/server/create-core.js";
 import type { Members } from "../../../../src/reference/server/protocol/protocol.js";
 import { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
-import type { Json, ProtocolConfig, Reply } from "../../../../src/reference/server/protocol/wire.js";
+import type {
+  Json,
+  ProtocolConfig,
+  Reply,
+} from "../../../../src/reference/server/protocol/wire.js";
 import { gossipConfig, quorumConfig } from "./single-node.js";
 
 const SEEDS = Array.from({ length: 10 }, (_, seed) => seed);
 
-/** Without the number of previous starts, a node with an empty disk assumes that this is its first start. */
+/**
+ * Without the number of previous starts, a node with an empty disk assumes that this is its first
+ * start.
+ */
 const hidePreviousStarts = (members: Members): Members => ({ ...members, previousStarts: 0 });
 
 interface Options {
@@ -23,7 +30,8 @@ function simulate({ protocol, nodes, seed, knowsStarts }: Options): Simulation {
   return new Simulation({
     seed,
     nodes,
-    createCore: (members) => createCore(protocol, knowsStarts ? members : hidePreviousStarts(members)),
+    createCore: (members) =>
+      createCore(protocol, knowsStarts ? members : hidePreviousStarts(members)),
     latencyMs: [0.1, 3],
     lossRate: 0,
     duplicateRate: 0,
@@ -38,7 +46,12 @@ function wipeAndRestart(sim: Simulation, node: string): void {
   sim.start(node);
 }
 
-function execute(sim: Simulation, node: string, request: Parameters<Simulation["request"]>[1], untilMs: number): Reply {
+function execute(
+  sim: Simulation,
+  node: string,
+  request: Parameters<Simulation["request"]>[1],
+  untilMs: number,
+): Reply {
   let reply: Reply | null = null;
   sim.request(node, request, (answer) => {
     reply = answer;
@@ -51,8 +64,9 @@ function execute(sim: Simulation, node: string, request: Parameters<Simulation["
 /** Whether n2 sees a write of n1 after the disk of n1 was wiped. */
 function isSeen(protocol: ProtocolConfig, seed: number, knowsStarts = true): boolean {
   const sim = simulate({ protocol, nodes: ["n1", "n2", "n3"], seed, knowsStarts });
-  for (let value = 1; value <= 5; value++)
+  for (let value = 1; value <= 5; value++) {
     expect(execute(sim, "n1", { op: "write", key: "k", value }, 100 * value).ok).toBe(true);
+  }
   wipeAndRestart(sim, "n1");
   expect(execute(sim, "n1", { op: "write", key: "k", value: "after" }, 700).ok).toBe(true);
   const read = execute(sim, "n2", { op: "read", key: "k" }, 900);
@@ -68,19 +82,26 @@ const PROTOCOLS = {
 for (const [name, protocol] of Object.entries(PROTOCOLS)) {
   test(`${name}: writes after the disk was wiped are not mistaken for old ones`, () => {
     expect(SEEDS.filter((seed) => !isSeen(protocol, seed))).toEqual([]);
-    expect(SEEDS.filter((seed) => !isSeen(protocol, seed, false)).length).toBeGreaterThan(SEEDS.length / 2);
+    expect(SEEDS.filter((seed) => !isSeen(protocol, seed, false)).length).toBeGreaterThan(
+      SEEDS.length / 2,
+    );
   });
 }
 
 const RING = ["n1", "n2", "n3", "n4", "n5"];
 
-/** Forwards 30 writes before and after the disk of n1 is wiped, and returns how many of the latter succeed. */
+/**
+ * Forwards 30 writes before and after the disk of n1 is wiped, and returns how many of the latter
+ * succeed.
+ */
 function countForwardedWrites(seed: number, knowsStarts = true): number {
   const protocol = quorumConfig({ replicas: 1, readQuorum: 1, writeQuorum: 1, virtualNodes: 8 });
   const sim = simulate({ protocol, nodes: RING, seed, knowsStarts });
   const keys = Array.from({ length: 30 }, (_, i) => `key ${i}`);
   const countWrites = (value: string, fromMs: number): number =>
-    keys.filter((key, i) => execute(sim, "n1", { op: "write", key, value }, fromMs + 200 * (i + 1)).ok).length;
+    keys.filter(
+      (key, i) => execute(sim, "n1", { op: "write", key, value }, fromMs + 200 * (i + 1)).ok,
+    ).length;
   expect(countWrites("before", 0)).toBe(keys.length);
   wipeAndRestart(sim, "n1");
   return countWrites("after", 10_000);
@@ -108,7 +129,9 @@ function findAwayReports(seed: number, knowsStarts = true): readonly string[] {
 
 test("gossip reports a node as up soon after a restart with a wiped disk", () => {
   expect(SEEDS.filter((seed) => findAwayReports(seed).length > 0)).toEqual([]);
-  expect(SEEDS.filter((seed) => findAwayReports(seed, false).length > 0).length).toBeGreaterThan(SEEDS.length / 2);
+  expect(SEEDS.filter((seed) => findAwayReports(seed, false).length > 0).length).toBeGreaterThan(
+    SEEDS.length / 2,
+  );
 });
 
 test("the writer name changes whenever the disk was wiped, and not at other restarts", () => {

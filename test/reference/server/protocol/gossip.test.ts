@@ -1,13 +1,27 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, gossipConfig, OK, effectKinds, replies, sentMessages, sentTo } from "./single-node.js";
+import {
+  SingleNode,
+  gossipConfig,
+  OK,
+  effectKinds,
+  replies,
+  sentMessages,
+  sentTo,
+} from "./single-node.js";
 
 const versioned = (version: number, value: Json): Json => ({ version, value });
-const update = (key: string, state: Json, op: number | null = null): Json => ({ kind: "update", op, key, state });
+const update = (key: string, state: Json, op: number | null = null): Json => ({
+  kind: "update",
+  op,
+  key,
+  state,
+});
 const opOf = (message: Json | undefined): number => (message as { op: number }).op;
 
 const countTimers = (node: SingleNode, name: string): number =>
-  node.fireTimer(name, 50).filter((effect) => effect.kind === "timer" && effect.name === name).length;
+  node.fireTimer(name, 50).filter((effect) => effect.kind === "timer" && effect.name === name)
+    .length;
 
 describe("a write", () => {
   test("with eventual propagation is acknowledged when it is stored locally and sent to all", () => {
@@ -80,7 +94,10 @@ describe("anti-entropy", () => {
   const config = gossipConfig({ antiEntropyMs: 50 });
 
   test("two replicas compare digests, and send each other the missing keys", () => {
-    const [n1, n2] = [new SingleNode(config, "n1", [], ["n1", "n2"]), new SingleNode(config, "n2", [], ["n1", "n2"])];
+    const [n1, n2] = [
+      new SingleNode(config, "n1", [], ["n1", "n2"]),
+      new SingleNode(config, "n2", [], ["n1", "n2"]),
+    ];
     n1.write("mine", 1);
     n2.write("yours", 2);
     const digests = sentTo("n2", n1.fireTimer("anti-entropy", 50))[0]!;
@@ -96,14 +113,19 @@ describe("anti-entropy", () => {
   });
 
   test("replicas with the same data exchange only digests", () => {
-    const [n1, n2] = [new SingleNode(config, "n1", [], ["n1", "n2"]), new SingleNode(config, "n2", [], ["n1", "n2"])];
+    const [n1, n2] = [
+      new SingleNode(config, "n1", [], ["n1", "n2"]),
+      new SingleNode(config, "n2", [], ["n1", "n2"]),
+    ];
     n2.receive("n1", sentTo("n2", n1.write("k", 1))[0]!);
     expect(n2.receive("n1", sentTo("n2", n1.fireTimer("anti-entropy", 50))[0]!)).toEqual([]);
   });
 
   test("repeats periodically, and has no timer if it is disabled", () => {
     expect(countTimers(new SingleNode(config), "anti-entropy")).toBe(1);
-    expect(new SingleNode(gossipConfig()).started.filter(({ kind }) => kind === "timer")).toEqual([]);
+    expect(new SingleNode(gossipConfig()).started.filter(({ kind }) => kind === "timer")).toEqual(
+      [],
+    );
   });
 });
 
@@ -116,5 +138,7 @@ test("an invalid message is ignored", () => {
     { kind: "digests" },
     { kind: "want" },
   ];
-  for (const message of invalidMessages) expect(sentMessages(n2.receive("n1", message))).toEqual([]);
+  for (const message of invalidMessages) {
+    expect(sentMessages(n2.receive("n1", message))).toEqual([]);
+  }
 });

@@ -1,7 +1,14 @@
-/** The micro-operation `include`, which appends an element to a list unless the list contains it. */
+/**
+ * The micro-operation `include`, which appends an element to a list unless the list contains it.
+ */
 
 import { describe, expect, test } from "vitest";
-import type { Isolation, Json, MicroOp, Reply } from "../../../../src/reference/server/protocol/wire.js";
+import type {
+  Isolation,
+  Json,
+  MicroOp,
+  Reply,
+} from "../../../../src/reference/server/protocol/wire.js";
 import { SingleNode, leaderConfig, replies } from "./single-node.js";
 
 const leaderAt = (isolation: Isolation): SingleNode =>
@@ -18,11 +25,18 @@ describe("an included element", () => {
     leader.request({ op: "txn", ops: [include(1), include(2), include(1), ["r", "l", null]] });
     expect(finish(leader)).toEqual([ok(include(1), include(2), include(1), ["r", "l", [1, 2]])]);
     leader.request({ op: "txn", ops: [["w", "l", 5], include(1)] });
-    expect(finish(leader)).toEqual([{ ok: false, error: "mismatch", message: "l is 5, not a list" }]);
+    expect(finish(leader)).toEqual([
+      { ok: false, error: "mismatch", message: "l is 5, not a list" },
+    ]);
   });
 
   test("can be lost at read-committed and below if another one is included concurrently", () => {
-    for (const isolation of ["serializable", "snapshot-isolation", "read-committed", "read-uncommitted"] as const) {
+    for (const isolation of [
+      "serializable",
+      "snapshot-isolation",
+      "read-committed",
+      "read-uncommitted",
+    ] as const) {
       const leader = leaderAt(isolation);
       leader.request({ op: "txn", ops: [include(1)] });
       leader.request({ op: "txn", ops: [include(2)] });

@@ -5,13 +5,31 @@ import { createCore } from "../../../../src/reference/server/create-core.js";
 import type { Core, Members } from "../../../../src/reference/server/protocol/protocol.js";
 import { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
 import type { ProtocolConfig, Reply } from "../../../../src/reference/server/protocol/wire.js";
-import { abdConfig, gossipConfig, leaderConfig, raftConfig, sequencerConfig } from "./single-node.js";
+import {
+  abdConfig,
+  gossipConfig,
+  leaderConfig,
+  raftConfig,
+  sequencerConfig,
+} from "./single-node.js";
 
 const NODES = ["n1", "n2", "n3"];
-const NETWORK = { latencyMs: [1, 2], lossRate: 0, duplicateRate: 0, diskMs: [1, 2], clockSkewMs: 0 } as const;
+const NETWORK = {
+  latencyMs: [1, 2],
+  lossRate: 0,
+  duplicateRate: 0,
+  diskMs: [1, 2],
+  clockSkewMs: 0,
+} as const;
 
-/** The followers answer from a second core, so that the one which their peers inspect never has anything. */
-function simulateForgetful(protocol: ProtocolConfig, prepare: (sim: Simulation) => void = () => undefined): void {
+/**
+ * The followers answer from a second core, so that the one which their peers inspect never has
+ * anything.
+ */
+function simulateForgetful(
+  protocol: ProtocolConfig,
+  prepare: (sim: Simulation) => void = () => undefined,
+): void {
   const createForgetful = (members: Members): Core => {
     const core = createCore(protocol, members);
     if (members.self === "n1") return core;
@@ -36,7 +54,9 @@ test.each<[string, ProtocolConfig]>([
   ["sequencer", sequencerConfig({ writeQuorum: 2 })],
   ["gossip", gossipConfig({ propagation: "strong", versioning: "timestamp" })],
 ])("%s: a simulation stops if nodes lack what they acknowledged", (_, protocol) => {
-  expect(() => simulateForgetful(protocol)).toThrow(/^n\d violates an invariant at [\d.]+ ms with seed 1: /);
+  expect(() => simulateForgetful(protocol)).toThrow(
+    /^n\d violates an invariant at [\d.]+ ms with seed 1: /,
+  );
 });
 
 test("after a disk was wiped, a simulation continues", () => {
@@ -46,7 +66,12 @@ test("after a disk was wiped, a simulation continues", () => {
 test.each(["serializable", "snapshot-isolation"] as const)(
   "%s: with naive failover, a second leader may overwrite the keys of a transaction",
   (isolation) => {
-    const protocol = leaderConfig({ writeQuorum: 0, failover: "naive", isolation, txnStepDelayMs: [50, 50] });
+    const protocol = leaderConfig({
+      writeQuorum: 0,
+      failover: "naive",
+      isolation,
+      txnStepDelayMs: [50, 50],
+    });
     const sim = new Simulation({
       seed: 1,
       nodes: NODES,

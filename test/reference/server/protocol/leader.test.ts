@@ -1,6 +1,14 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, leaderConfig, OK, effectKinds, replies, sentMessages, sentTo } from "./single-node.js";
+import {
+  SingleNode,
+  leaderConfig,
+  OK,
+  effectKinds,
+  replies,
+  sentMessages,
+  sentTo,
+} from "./single-node.js";
 
 const ack = (key: string, version: number): Json => ({ kind: "ack", acks: [[key, version]] });
 const replicate = (key: string, version: number, value: Json): Json => ({
@@ -50,7 +58,11 @@ describe("a write at the leader", () => {
     leader.write("k", 7);
     leader.receive("n2", ack("k", 1));
     expect(replies(leader.fireTimer("write-deadline", 100))).toEqual([
-      { ok: false, error: "partial", message: "stored at the leader and at 1 of 2 followers in time" },
+      {
+        ok: false,
+        error: "partial",
+        message: "stored at the leader and at 1 of 2 followers in time",
+      },
     ]);
     expect(replies(leader.read("k"))).toEqual([{ ok: true, value: 7 }]);
     expect(replies(leader.receive("n3", ack("k", 1)))).toEqual([]);
@@ -58,7 +70,11 @@ describe("a write at the leader", () => {
 
   test("has its own deadline, although all writes share one timer", () => {
     const leader = new SingleNode(leaderConfig({ writeQuorum: 2, quorumTimeoutMs: 100 }));
-    expect(leader.write("a", 1)).toContainEqual({ kind: "timer", name: "write-deadline", afterMs: 100 });
+    expect(leader.write("a", 1)).toContainEqual({
+      kind: "timer",
+      name: "write-deadline",
+      afterMs: 100,
+    });
     leader.nowMs = 30;
     leader.write("b", 1);
     const first = leader.fireTimer("write-deadline", 100);
@@ -72,7 +88,9 @@ describe("cas at the leader", () => {
   test("compares and writes in one step, and an unwritten key is null", () => {
     const leader = new SingleNode(leaderConfig({ writeQuorum: 0 }));
     expect(replies(leader.cas("k", null, 1))).toEqual([OK]);
-    expect(replies(leader.cas("k", null, 2))).toEqual([{ ok: false, error: "mismatch", message: "found 1" }]);
+    expect(replies(leader.cas("k", null, 2))).toEqual([
+      { ok: false, error: "mismatch", message: "found 1" },
+    ]);
     expect(replies(leader.read("k"))).toEqual([{ ok: true, value: 1 }]);
   });
 
@@ -143,7 +161,9 @@ describe("catching up", () => {
     leader.write("k", 2);
     leader.receive("n2", ack("k", 2));
     expect(sentMessages(leader.fireTimer("resend", 50))).toEqual([]);
-    expect(sentMessages(leader.fireTimer("resend", 250))).toEqual([{ to: "n3", message: replicate("k", 2, 2) }]);
+    expect(sentMessages(leader.fireTimer("resend", 250))).toEqual([
+      { to: "n3", message: replicate("k", 2, 2) },
+    ]);
   });
 
   test("an acknowledgement of an older version does not stop the resending", () => {
@@ -166,7 +186,9 @@ describe("catching up", () => {
     const leader = new SingleNode(leaderConfig({ writeQuorum: 0 }));
     leader.write("k", 1);
     leader.nowMs = 1;
-    expect(sentMessages(leader.connected("n2"))).toEqual([{ to: "n2", message: replicate("k", 1, 1) }]);
+    expect(sentMessages(leader.connected("n2"))).toEqual([
+      { to: "n2", message: replicate("k", 1, 1) },
+    ]);
     expect(sentMessages(leader.connected("n2"))).toHaveLength(1);
   });
 
@@ -174,8 +196,9 @@ describe("catching up", () => {
     const leader = new SingleNode(leaderConfig({ writeQuorum: 0 }), "n1", [], ["n1", "n2"]);
     leader.write("k", 1);
     const sentAtMs: number[] = [];
-    for (let ms = 50; ms <= 5000; ms += 50)
+    for (let ms = 50; ms <= 5000; ms += 50) {
       if (sentMessages(leader.fireTimer("resend", ms)).length > 0) sentAtMs.push(ms);
+    }
     expect(sentAtMs.slice(0, 5)).toEqual([200, 600, 1400, 2200, 3000]);
   });
 
@@ -246,7 +269,9 @@ describe("a restart", () => {
     n2.receive("n1", { kind: "set-synced", upTo: 200 });
     n2.receive("n1", { kind: "set-synced", upTo: 100 });
     const again = new SingleNode(leaderConfig(), "n2", n2.persisted);
-    expect(sentTo("n1", again.receive("n1", { kind: "get-synced" }))).toEqual([{ kind: "synced", upTo: 200 }]);
+    expect(sentTo("n1", again.receive("n1", { kind: "get-synced" }))).toEqual([
+      { kind: "synced", upTo: 200 },
+    ]);
   });
 
   test("a follower does not resend anything", () => {
@@ -262,10 +287,12 @@ describe("a restart", () => {
     const after = new SingleNode(config, "n2", before.persisted);
     const [newRequest] = sentTo("n3", after.read("k")) as { op: number }[];
     expect(newRequest!.op).not.toBe(oldRequest!.op);
-    expect(replies(after.receive("n3", { kind: "answer", op: oldRequest!.op, version: 0, value: null }))).toEqual([]);
-    expect(replies(after.receive("n3", { kind: "answer", op: newRequest!.op, version: 5, value: "x" }))).toEqual([
-      { ok: true, value: "x" },
-    ]);
+    expect(
+      replies(after.receive("n3", { kind: "answer", op: oldRequest!.op, version: 0, value: null })),
+    ).toEqual([]);
+    expect(
+      replies(after.receive("n3", { kind: "answer", op: newRequest!.op, version: 5, value: "x" })),
+    ).toEqual([{ ok: true, value: "x" }]);
   });
 });
 
@@ -277,8 +304,12 @@ describe("a quorum read", () => {
     const requests = sentMessages(n2.read("k"));
     expect(requests.map(({ to }) => to)).toEqual(["n1", "n3"]);
     const { op } = requests[0]!.message as { op: number };
-    expect(replies(n2.receive("n3", { kind: "answer", op, version: 1, value: "older" }))).toEqual([]);
-    expect(replies(n2.receive("n3", { kind: "answer", op, version: 1, value: "older" }))).toEqual([]);
+    expect(replies(n2.receive("n3", { kind: "answer", op, version: 1, value: "older" }))).toEqual(
+      [],
+    );
+    expect(replies(n2.receive("n3", { kind: "answer", op, version: 1, value: "older" }))).toEqual(
+      [],
+    );
     expect(replies(n2.receive("n1", { kind: "answer", op, version: 3, value: "newest" }))).toEqual([
       { ok: true, value: "newest" },
     ]);
@@ -293,7 +324,9 @@ describe("a quorum read", () => {
   });
 
   test("with R = 1 returns the node's own state", () => {
-    const n2 = new SingleNode({ ...config, readQuorum: 1 }, "n2", [{ key: "k", version: 2, value: "mine" }]);
+    const n2 = new SingleNode({ ...config, readQuorum: 1 }, "n2", [
+      { key: "k", version: 2, value: "mine" },
+    ]);
     expect(n2.read("k")).toEqual([{ kind: "reply", id: 0, reply: { ok: true, value: "mine" } }]);
   });
 });
@@ -334,8 +367,13 @@ test("an invalid message is ignored", () => {
 
 test("dump and health describe the node itself, also on a follower", () => {
   const n2 = new SingleNode(leaderConfig(), "n2", [{ key: "__proto__", version: 4, value: 1 }]);
-  expect(JSON.stringify(replies(n2.request({ op: "dump" }))[0])).toBe('{"ok":true,"value":{"__proto__":[1]}}');
+  expect(JSON.stringify(replies(n2.request({ op: "dump" }))[0])).toBe(
+    '{"ok":true,"value":{"__proto__":[1]}}',
+  );
   expect(replies(n2.request({ op: "health" }))).toEqual([
-    { ok: true, value: { name: "n2", mode: "leader", role: "follower", leader: "n1", keys: 1, version: 4 } },
+    {
+      ok: true,
+      value: { name: "n2", mode: "leader", role: "follower", leader: "n1", keys: 1, version: 4 },
+    },
   ]);
 });

@@ -3,7 +3,11 @@ import { expect, test } from "vitest";
 import { isLinearizable, type RegisterOp } from "./linearizable.js";
 
 type Times = readonly [invokedMs: number, completedMs: number];
-const op = (f: RegisterOp["f"], value: number | null, [invokedMs, completedMs]: Times): RegisterOp => ({
+const op = (
+  f: RegisterOp["f"],
+  value: number | null,
+  [invokedMs, completedMs]: Times,
+): RegisterOp => ({
   f,
   key: "k",
   value,
@@ -45,5 +49,7 @@ test("a cas succeeds only if it finds the expected value, and is a mismatch only
 });
 
 test("keys are checked separately", () => {
-  expect(isLinearizable([op("write", 1, [0, 1]), { ...op("read", null, [2, 3]), key: "other" }])).toBe(true);
+  expect(
+    isLinearizable([op("write", 1, [0, 1]), { ...op("read", null, [2, 3]), key: "other" }]),
+  ).toBe(true);
 });

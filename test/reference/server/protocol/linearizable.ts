@@ -1,6 +1,6 @@
 /**
- * A simple and slow linearizability check for registers with compare-and-set, as a reference for the tests of this folder
- * (Wing and Gong 1993, with memoized states).
+ * A simple and slow linearizability check for registers with compare-and-set, as a reference for
+ * the tests of this folder (Wing and Gong 1993, with memoized states).
  */
 
 import { type HistoryEvent, type Operation, pairEvents } from "../../../../checker/index.js";
@@ -12,7 +12,10 @@ export interface RegisterOp {
   readonly value: number | null;
   /** The expected value of a cas. */
   readonly from?: number | null;
-  /** mismatch: a cas found another value than `from`. info: the outcome is unknown. Failed operations are omitted. */
+  /**
+   * mismatch: a cas found another value than `from`. info: the outcome is unknown. Failed
+   * operations are omitted.
+   */
   readonly type: "ok" | "mismatch" | "info";
   readonly invokedMs: number;
   /** Infinity if unknown. */

@@ -64,7 +64,10 @@ test("random requests cause neither conflicting locks nor a deadlock", () => {
   expect(wounds).toBeGreaterThan(500);
 });
 
-/** Owners that lock a few keys one by one and then release them all. Wounded owners start again with the same age. */
+/**
+ * Owners that lock a few keys one by one and then release them all. Wounded owners start again with
+ * the same age.
+ */
 class RandomOwners {
   readonly #locks = new Locks<Owner>();
   readonly #seed: number;
@@ -98,7 +101,9 @@ class RandomOwners {
       } else {
         const { granted, wounded, woken } = this.#locks.request(owner, next.key, next.exclusive);
         for (const victim of wounded) {
-          if (victim.age <= owner.age) throw new Error(`seed ${this.#seed}: wounded by a younger owner`);
+          if (victim.age <= owner.age) {
+            throw new Error(`seed ${this.#seed}: wounded by a younger owner`);
+          }
           this.#held.delete(victim);
           this.#waiting.delete(victim);
           this.wounds++;
@@ -116,7 +121,9 @@ class RandomOwners {
 
   #wake(owners: readonly Owner[]): void {
     for (const owner of owners) {
-      if (!this.#waiting.delete(owner)) throw new Error(`seed ${this.#seed}: woken without waiting`);
+      if (!this.#waiting.delete(owner)) {
+        throw new Error(`seed ${this.#seed}: woken without waiting`);
+      }
       this.#grant(owner);
     }
   }
@@ -130,14 +137,19 @@ class RandomOwners {
     for (const [owner, locks] of this.#held) {
       for (const [other, others] of this.#held) {
         if (owner === other) continue;
-        if (locks.some((a) => others.some((b) => a.key === b.key && (a.exclusive || b.exclusive))))
+        if (
+          locks.some((a) => others.some((b) => a.key === b.key && (a.exclusive || b.exclusive)))
+        ) {
           throw new Error(`seed ${this.#seed}: conflicting locks`);
+        }
       }
     }
   }
 
   #plan(): { readonly key: string; readonly exclusive: boolean }[] {
-    const keys = ["a", "b", "c", "d"].sort(() => this.#draw() - 0.5).slice(0, 1 + Math.floor(3 * this.#draw()));
+    const keys = ["a", "b", "c", "d"]
+      .sort(() => this.#draw() - 0.5)
+      .slice(0, 1 + Math.floor(3 * this.#draw()));
     return keys.map((key) => ({ key, exclusive: this.#draw() < 0.5 }));
   }
 

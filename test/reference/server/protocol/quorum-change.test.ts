@@ -1,10 +1,18 @@
-/** Nodes leave and join the ring while clients write. No acknowledged write is lost, even under faults. */
+/**
+ * Nodes leave and join the ring while clients write. No acknowledged write is lost, even under
+ * faults.
+ */
 
 import { describe, expect, test } from "vitest";
 import { draw } from "../../../../checker/base/random.js";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
 import type { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
-import type { Json, QuorumConfig, Reply, Request } from "../../../../src/reference/server/protocol/wire.js";
+import type {
+  Json,
+  QuorumConfig,
+  Reply,
+  Request,
+} from "../../../../src/reference/server/protocol/wire.js";
 import { SingleNode, quorumConfig, replies, sentMessages, sentTo } from "./single-node.js";
 import { simulateCluster } from "../hunt/simulate-cluster.js";
 import {
@@ -23,13 +31,17 @@ const ring = (settings: Partial<QuorumConfig> = {}): QuorumConfig =>
   quorumConfig({ replicas: 3, quorumTimeoutMs: 120, ...settings });
 const hasConverged = converges(3);
 
-/** Adds and removes random nodes until the end of the run, one after the other. Any node gets the requests. */
+/**
+ * Adds and removes random nodes until the end of the run, one after the other. Any node gets the
+ * requests.
+ */
 const changeRing =
   (seed: number, answers: Reply[] = []) =>
   (sim: Simulation): void => {
     let members = FIVE;
     let draws = 0;
-    const pick = (from: readonly string[]): string => from[Math.floor(from.length * draw(seed, draws++, "changes"))]!;
+    const pick = (from: readonly string[]): string =>
+      from[Math.floor(from.length * draw(seed, draws++, "changes"))]!;
     const next = (): void => {
       if (sim.nowMs > 1400) return;
       const node = pick(FIVE);
@@ -62,7 +74,10 @@ const changeRing =
 /** Twenty at least, because a change completes in only some of them. */
 const SEEDS = Math.max(20, rounds(80));
 
-/** Returns the seeds whose runs lack the property, the number of runs that do not settle, and of completed changes. */
+/**
+ * Returns the seeds whose runs lack the property, the number of runs that do not settle, and of
+ * completed changes.
+ */
 async function runWithChanges(options: Simulated, holds: Property, seeds = SEEDS) {
   const answers: Reply[] = [];
   const failed: number[] = [];
@@ -71,7 +86,9 @@ async function runWithChanges(options: Simulated, holds: Property, seeds = SEEDS
     const run = await simulateCluster({ ...options, seed, prepare: changeRing(seed, answers) });
     if (!holds(run)) failed.push(seed);
     const healths = healthsOf(run);
-    const rings = new Set(healths.map((health) => JSON.stringify((health as { ring?: Json }).ring)));
+    const rings = new Set(
+      healths.map((health) => JSON.stringify((health as { ring?: Json }).ring)),
+    );
     if (rings.size !== 1 || JSON.stringify(healths).includes('"step"')) unsettled++;
   }
   return { failed, unsettled, done: answers.filter(({ ok }) => ok).length };
@@ -102,8 +119,16 @@ describe("while nodes leave and join the ring, under kills, pauses and partition
   });
 
   test("sloppy quorum with hints: no acknowledged write is lost, and replicas agree", async () => {
-    const protocol = ring({ sloppyQuorum: true, hintedHandoffMs: 50, antiEntropyMs: 50, membershipMs: 50 });
-    const { failed, unsettled, done } = await runWithChanges({ ...withFaults, protocol }, hasConverged);
+    const protocol = ring({
+      sloppyQuorum: true,
+      hintedHandoffMs: 50,
+      antiEntropyMs: 50,
+      membershipMs: 50,
+    });
+    const { failed, unsettled, done } = await runWithChanges(
+      { ...withFaults, protocol },
+      hasConverged,
+    );
     expect(failed).toEqual([]);
     expect(unsettled).toBe(0);
     expect(done).toBeGreaterThan(SEEDS / 5);
@@ -134,7 +159,8 @@ const [key, newReplica] = ((): [string, string] => {
     if (walk.slice(0, 3).includes(leaver)) return [`k${i}`, walk[3]!];
   }
 })();
-const createNode = (self: string, log: readonly Json[] = []): SingleNode => new SingleNode(ring(), self, log, FIVE);
+const createNode = (self: string, log: readonly Json[] = []): SingleNode =>
+  new SingleNode(ring(), self, log, FIVE);
 const remaining = FIVE.filter((node) => node !== leaver);
 const view = (number: number, step: string): Json =>
   step === "stable"
@@ -153,7 +179,9 @@ describe("a node that leaves", () => {
 
   test("reports the transfer of its keys when their new replicas have them, and deletes them when the change is complete", () => {
     const node = createNode(leaver, [{ key, state }]);
-    expect(sentMessages(sendView(node, 1, "spread"))).toEqual([{ to: "n1", message: { kind: "viewed", at: 1 } }]);
+    expect(sentMessages(sendView(node, 1, "spread"))).toEqual([
+      { to: "n1", message: { kind: "viewed", at: 1 } },
+    ]);
     sendView(node, 2, "move");
     const sent = sentMessages(node.fireTimer("ring", 40));
     expect(sent).toMatchObject([{ to: newReplica, message: { kind: "handoff", key, state } }]);
@@ -174,9 +202,13 @@ describe("a node that leaves", () => {
     sendView(before, 4, "stable");
     const node = createNode(leaver, before.persisted);
     expect(dumpOf(node)).toEqual({ [key]: [7] });
-    const sent = sentMessages(node.fireTimer("ring", 40)).filter(({ message }) => typeOf(message) === "handoff");
+    const sent = sentMessages(node.fireTimer("ring", 40)).filter(
+      ({ message }) => typeOf(message) === "handoff",
+    );
     expect(sent).toHaveLength(3);
-    for (const { to, message } of sent) node.receive(to, { kind: "stored", op: (message as { op: number }).op });
+    for (const { to, message } of sent) {
+      node.receive(to, { kind: "stored", op: (message as { op: number }).op });
+    }
     expect(dumpOf(node)).toEqual({});
   });
 
@@ -217,12 +249,15 @@ describe("a change of the ring", () => {
     const coordinator = createNode("n1");
     coordinator.request({ op: "voters", change: "remove", node: leaver });
     const restarted = createNode("n1", coordinator.persisted);
-    expect(sentMessages(restarted.fireTimer("ring", 40)).map(({ message }) => message)).toContainEqual({
+    expect(
+      sentMessages(restarted.fireTimer("ring", 40)).map(({ message }) => message),
+    ).toContainEqual({
       kind: "view",
       view: view(1, "spread"),
     });
-    for (const node of ["n2", "n3", "n4"])
+    for (const node of ["n2", "n3", "n4"]) {
       expect(sentMessages(restarted.receive(node, { kind: "viewed", at: 1 }))).toEqual([]);
+    }
     const next = sentMessages(restarted.receive("n5", { kind: "viewed", at: 1 }));
     expect(next[0]!.message).toEqual({ kind: "view", view: view(2, "move") });
   });
@@ -232,10 +267,14 @@ describe("a change of the ring", () => {
     const [message] = sentTo("n1", old.connected("n1"));
     const coordinator = createNode("n1");
     coordinator.receive("n4", message!);
-    expect(replies(coordinator.request({ op: "health" }))).toMatchObject([{ value: { ring: remaining } }]);
+    expect(replies(coordinator.request({ op: "health" }))).toMatchObject([
+      { value: { ring: remaining } },
+    ]);
     const empty = createNode("n2");
     expect(empty.connected("n1")).toEqual([]);
-    expect(sentTo("n2", old.receive("n2", { kind: "view", view: view(1, "spread") }))).toContainEqual(message);
+    expect(
+      sentTo("n2", old.receive("n2", { kind: "view", view: view(1, "spread") })),
+    ).toContainEqual(message);
   });
 
   test("is rejected if it is impossible or another one is in progress", () => {

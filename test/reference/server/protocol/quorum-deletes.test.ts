@@ -14,11 +14,20 @@ const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const lww = quorumConfig({ quorumTimeoutMs: 120, replicas: 3, antiEntropyMs: 50 });
 const clocks = { ...lww, versioning: "vector-clock" } as const;
 const hasConverged = converges(3);
-const opOf = (effects: readonly Effect[]): number => (sentMessages(effects)[0]!.message as { op: number }).op;
+const opOf = (effects: readonly Effect[]): number =>
+  (sentMessages(effects)[0]!.message as { op: number }).op;
 const remove = { op: "write", key: "k", value: null, delete: true } as const;
 const stateOf = (node: SingleNode): Json => (node.persisted.at(-1) as { state: Json }).state;
-const createNode = (settings: Partial<QuorumConfig>, log: readonly Json[] = [], self = "n1"): SingleNode =>
-  new SingleNode(quorumConfig({ readQuorum: 1, writeQuorum: 1, readRepair: false, ...settings }), self, log);
+const createNode = (
+  settings: Partial<QuorumConfig>,
+  log: readonly Json[] = [],
+  self = "n1",
+): SingleNode =>
+  new SingleNode(
+    quorumConfig({ readQuorum: 1, writeQuorum: 1, readRepair: false, ...settings }),
+    self,
+    log,
+  );
 const replicate = (from: SingleNode, to: SingleNode): void =>
   void to.receive("n1", { kind: "store", op: null, key: "k", state: stateOf(from) });
 
@@ -34,7 +43,9 @@ describe("a delete", () => {
       for (const node of [n1, n2]) {
         expect(replies(node.read("k"))).toMatchObject([{ ok: true, value: null }]);
         expect(replies(node.request({ op: "dump" }))).toEqual([{ ok: true, value: {} }]);
-        expect(replies(node.request({ op: "health" }))).toMatchObject([{ value: { keys: 0, tombstones: 1 } }]);
+        expect(replies(node.request({ op: "health" }))).toMatchObject([
+          { value: { keys: 0, tombstones: 1 } },
+        ]);
       }
     });
   }
@@ -52,7 +63,10 @@ describe("a delete", () => {
   });
 
   test("does not remove a concurrent write", () => {
-    const [n1, n2] = [createNode({ versioning: "vector-clock" }), createNode({ versioning: "vector-clock" }, [], "n2")];
+    const [n1, n2] = [
+      createNode({ versioning: "vector-clock" }),
+      createNode({ versioning: "vector-clock" }, [], "n2"),
+    ];
     n1.write("k", 1);
     n1.request(remove);
     n2.write("k", "beside");
@@ -98,10 +112,14 @@ describe("tombstones", () => {
   });
 
   test("a tombstone is kept while another node has a value of the key", () => {
-    const holder = createNode({}, [{ key: "k", state: { clockMs: 5, node: "n2", sequence: 1, value: 1 } }], "n2");
-    expect(sentMessages(holder.receive("n1", { kind: "tombstones", op: 9, keys: ["k", "x"] }))).toEqual([
-      { to: "n1", message: { kind: "alive", op: 9, keys: ["k"] } },
-    ]);
+    const holder = createNode(
+      {},
+      [{ key: "k", state: { clockMs: 5, node: "n2", sequence: 1, value: 1 } }],
+      "n2",
+    );
+    expect(
+      sentMessages(holder.receive("n1", { kind: "tombstones", op: 9, keys: ["k", "x"] })),
+    ).toEqual([{ to: "n1", message: { kind: "alive", op: 9, keys: ["k"] } }]);
     const node = createNode({ tombstoneGcMs: 100 });
     node.write("k", 1);
     node.request(remove);
@@ -131,7 +149,8 @@ describe("tombstones", () => {
     const aliveAt = (ms: number): Json => {
       holder.nowMs = ms;
       return (
-        sentMessages(holder.receive("n3", { kind: "tombstones", op: 9, keys: ["k"] }))[0]!.message as { keys: Json }
+        sentMessages(holder.receive("n3", { kind: "tombstones", op: 9, keys: ["k"] }))[0]!
+          .message as { keys: Json }
       ).keys;
     };
     const op = opOf(holder.fireTimer("handoff", 1000));
@@ -144,7 +163,11 @@ describe("tombstones", () => {
   });
 
   test("a node that has collected a tombstone uses a new writer name for its next writes", () => {
-    const settings = { versioning: "vector-clock", tombstoneGcMs: 10, tombstoneConfirm: false } as const;
+    const settings = {
+      versioning: "vector-clock",
+      tombstoneGcMs: 10,
+      tombstoneConfirm: false,
+    } as const;
     const [n1, n2] = [createNode(settings), createNode({ versioning: "vector-clock" }, [], "n2")];
     n1.write("k", 1);
     n1.request(remove);
@@ -159,10 +182,16 @@ describe("tombstones", () => {
   });
 });
 
-const namesOf = (state: Json): string[] => (state as unknown as { node: string }[]).map((sibling) => sibling.node);
+const namesOf = (state: Json): string[] =>
+  (state as unknown as { node: string }[]).map((sibling) => sibling.node);
 
 describe("a node that has delivered its hints", () => {
-  const settings = { versioning: "vector-clock", sloppyQuorum: true, hintedHandoffMs: 50, replicas: 3 } as const;
+  const settings = {
+    versioning: "vector-clock",
+    sloppyQuorum: true,
+    hintedHandoffMs: 50,
+    replicas: 3,
+  } as const;
   const five = new Ring(FIVE).walk("k");
   const [first, away, standIn] = [five[0]!, five[1]!, five[3]!];
   const ownKey = Array.from({ length: 100 }, (_, i) => `own ${i}`).find(
@@ -205,7 +234,9 @@ const writeAndGetCounter = (from: SingleNode): number => {
   return siblings.find(({ node }) => node === "n1")!.counter;
 };
 
-/** Deletes x while n3 is down, and restarts n3. Returns whether a node has the old value in the end. */
+/**
+ * Deletes x while n3 is down, and restarts n3. Returns whether a node has the old value in the end.
+ */
 const hasOldValue = (protocol: QuorumConfig, seed: number): boolean => {
   const nodes = ["n1", "n2", "n3"];
   const sim = new Simulation({
@@ -237,7 +268,10 @@ test("a replica that missed a delete does not bring the value back, even if mess
   expect(seeds.filter((seed) => hasOldValue(unconfirmed, seed)).length).toBeGreaterThan(0);
 });
 
-/** The nodes write in turns, with the context of a read at the previous node. Returns the maximum number of siblings. */
+/**
+ * The nodes write in turns, with the context of a read at the previous node. Returns the maximum
+ * number of siblings.
+ */
 const writeInTurns = (settings: Partial<QuorumConfig>): number => {
   const names = ["n1", "n2", "n3", "n4", "n5"];
   const config = quorumConfig({
@@ -297,6 +331,8 @@ describe("pruned version vectors", () => {
   test("a vector has at most versionsMax entries", () => {
     const node = createNode({ versioning: "vector-clock", versionsMax: 2 });
     node.write("k", 1, { n2: 4, n3: 1, n4: 9 });
-    expect(Object.keys((stateOf(node) as unknown as readonly { seen: object }[])[0]!.seen)).toHaveLength(2);
+    expect(
+      Object.keys((stateOf(node) as unknown as readonly { seen: object }[])[0]!.seen),
+    ).toHaveLength(2);
   });
 });

@@ -1,4 +1,6 @@
-/** The optional parts of quorum mode: each one provides a property that does not hold without it. */
+/**
+ * The optional parts of quorum mode: each one provides a property that does not hold without it.
+ */
 
 import { describe, expect, test } from "vitest";
 import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
@@ -16,12 +18,22 @@ const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const lww = quorumConfig({ quorumTimeoutMs: 120, replicas: 3 });
 const clocks = { ...lww, versioning: "vector-clock" } as const;
 const hasConverged = converges(3);
-const opOf = (effects: readonly Effect[]): number => (sentMessages(effects)[0]!.message as { op: number }).op;
+const opOf = (effects: readonly Effect[]): number =>
+  (sentMessages(effects)[0]!.message as { op: number }).op;
 const typeOf = (message: Json): string => (message as { kind: string }).kind;
 /** The three replicas of "k", and then the nodes that stand in for them, in order of preference. */
-const [first, second, third, fourth, fifth] = new Ring(FIVE).walk("k") as [string, string, string, string, string];
-const createNode = (self: string, settings: Partial<QuorumConfig>, log: readonly Json[] = []): SingleNode =>
-  new SingleNode({ ...lww, ...settings }, self, log, FIVE);
+const [first, second, third, fourth, fifth] = new Ring(FIVE).walk("k") as [
+  string,
+  string,
+  string,
+  string,
+  string,
+];
+const createNode = (
+  self: string,
+  settings: Partial<QuorumConfig>,
+  log: readonly Json[] = [],
+): SingleNode => new SingleNode({ ...lww, ...settings }, self, log, FIVE);
 const SEEDS = rounds(40);
 
 describe("sloppy quorum", () => {
@@ -42,7 +54,12 @@ describe("sloppy quorum", () => {
     const node = createNode(first, { sloppyQuorum: true });
     node.write("k", 1);
     node.fireTimer("stand-in", 30);
-    expect(sentMessages(node.write("k", 2)).map(({ to }) => to)).toEqual([second, third, fourth, fifth]);
+    expect(sentMessages(node.write("k", 2)).map(({ to }) => to)).toEqual([
+      second,
+      third,
+      fourth,
+      fifth,
+    ]);
     node.receive(second, { kind: "stored", op: 0 });
     expect(sentMessages(node.write("k", 3)).map(({ to }) => to)).toEqual([second, third, fourth]);
   });
@@ -55,7 +72,9 @@ describe("sloppy quorum", () => {
       { kind: "fetched", op: 2, state },
     ]);
     expect(replies(node.request({ op: "dump" }))).toEqual([{ ok: true, value: {} }]);
-    expect(replies(node.request({ op: "health" }))).toMatchObject([{ value: { hints: { [second]: 1 } } }]);
+    expect(replies(node.request({ op: "health" }))).toMatchObject([
+      { value: { hints: { [second]: 1 } } },
+    ]);
   });
 
   test("with W = N and one node partitioned, writes of its keys are acknowledged, but not by a strict quorum", async () => {
@@ -67,10 +86,18 @@ describe("sloppy quorum", () => {
       }
     };
     const countsOf = async (protocol: QuorumConfig) => {
-      const simulated = { ...FIVE_NODES, protocol: { ...protocol, writeQuorum: 3 }, prepare, durationMs: 400 };
+      const simulated = {
+        ...FIVE_NODES,
+        protocol: { ...protocol, writeQuorum: 3 },
+        prepare,
+        durationMs: 400,
+      };
       return (await seedsWhere(SEEDS, simulated, () => true)).counts;
     };
-    const [strictCounts, sloppyCounts] = [await countsOf({ ...lww, readRepair: false }), await countsOf(sloppy)];
+    const [strictCounts, sloppyCounts] = [
+      await countsOf({ ...lww, readRepair: false }),
+      await countsOf(sloppy),
+    ];
     expect(strictCounts["write partial"]).toBeGreaterThan(SEEDS);
     expect(sloppyCounts["write partial"] ?? 0).toBeLessThan(strictCounts["write partial"]! / 5);
     expect(sloppyCounts["write ok"]).toBeGreaterThan(strictCounts["write ok"]!);
@@ -93,7 +120,9 @@ describe("hinted handoff", () => {
       expect(withHandoff.failed).toEqual([]);
       expect(withHandoff.counts["isolate"]).toBeGreaterThan(SEEDS);
       // A share of only a few seeds says nothing.
-      expect((await seedsWhere(40, { ...options, protocol }, hasConverged)).failed.length).toBeGreaterThan(10);
+      expect(
+        (await seedsWhere(40, { ...options, protocol }, hasConverged)).failed.length,
+      ).toBeGreaterThan(10);
     });
   }
 
@@ -108,7 +137,9 @@ describe("hinted handoff", () => {
     const [again] = sentTo(second, after.fireTimer("handoff", 100));
     after.receive(second, { kind: "stored", op: (again as { op: number }).op });
     expect(sentTo(second, after.fireTimer("handoff", 150))).toEqual([]);
-    expect(sentTo(second, createNode(fourth, settings, after.persisted).fireTimer("handoff", 50))).toEqual([]);
+    expect(
+      sentTo(second, createNode(fourth, settings, after.persisted).fireTimer("handoff", 50)),
+    ).toEqual([]);
   });
 });
 
@@ -119,10 +150,21 @@ describe("if a reply takes longer than the interval of handoff and anti-entropy"
   const slow = { latencyMs: [30, 45] } as const;
 
   test("hints are still acknowledged and removed", async () => {
-    const protocol = { ...lww, quorumTimeoutMs: 400, readRepair: false, hintedHandoffMs: 50 } as const;
+    const protocol = {
+      ...lww,
+      quorumTimeoutMs: 400,
+      readRepair: false,
+      hintedHandoffMs: 50,
+    } as const;
     let [isolated, remaining] = [0, 0];
     for (let seed = 1; seed <= 10; seed++) {
-      const run = await simulateCluster({ ...FIVE_NODES, protocol, seed, network: slow, faults: WITHOUT_KILLS });
+      const run = await simulateCluster({
+        ...FIVE_NODES,
+        protocol,
+        seed,
+        network: slow,
+        faults: WITHOUT_KILLS,
+      });
       isolated += run.counts["isolate"] ?? 0;
       remaining += countHealths(run, '"hints":{"');
     }
@@ -131,7 +173,12 @@ describe("if a reply takes longer than the interval of handoff and anti-entropy"
   });
 
   test("tombstones are still collected", async () => {
-    const protocol = { ...clocks, quorumTimeoutMs: 400, antiEntropyMs: 50, tombstoneGcMs: 300 } as const;
+    const protocol = {
+      ...clocks,
+      quorumTimeoutMs: 400,
+      antiEntropyMs: 50,
+      tombstoneGcMs: 300,
+    } as const;
     let [deleted, remaining] = [0, 0];
     for (let seed = 1; seed <= 10; seed++) {
       const run = await simulateCluster({
@@ -152,7 +199,10 @@ describe("if a reply takes longer than the interval of handoff and anti-entropy"
 });
 
 /** The number of other nodes that report n1 as away: while it is partitioned, and afterwards. */
-const countAwayReports = (settings: Partial<QuorumConfig>, seed: number): readonly [number, number] => {
+const countAwayReports = (
+  settings: Partial<QuorumConfig>,
+  seed: number,
+): readonly [number, number] => {
   const sim = new Simulation({
     seed,
     nodes: FIVE,
@@ -201,10 +251,14 @@ describe("gossip", () => {
     n1.nowMs = 115;
     n1.receive("n2", { kind: "gossip", beats: { n3: [1, 99] } });
     n1.fireTimer("gossip", 125);
-    expect(replies(n1.request({ op: "health" }))).toMatchObject([{ value: { away: ["n2", "n3", "n4", "n5"] } }]);
+    expect(replies(n1.request({ op: "health" }))).toMatchObject([
+      { value: { away: ["n2", "n3", "n4", "n5"] } },
+    ]);
     n1.receive("n2", { kind: "gossip", beats: { n3: [2, 2] } });
     n1.fireTimer("gossip", 126);
-    expect(replies(n1.request({ op: "health" }))).toMatchObject([{ value: { away: ["n2", "n4", "n5"] } }]);
+    expect(replies(n1.request({ op: "health" }))).toMatchObject([
+      { value: { away: ["n2", "n4", "n5"] } },
+    ]);
   });
 });
 
@@ -228,7 +282,10 @@ describe("anti-entropy by Merkle trees", () => {
   }
 
   test("trees with the same keys have the same hashes regardless of the order of insertion, and a missing key changes one leaf", () => {
-    const digests = Array.from({ length: 500 }, (_, i) => [`k${i}`, i.toString(16).padStart(16, "0")] as const);
+    const digests = Array.from(
+      { length: 500 },
+      (_, i) => [`k${i}`, i.toString(16).padStart(16, "0")] as const,
+    );
     const [a, b] = [new MerkleTree(), new MerkleTree()];
     for (const [key, digest] of digests) a.set(key, digest);
     for (const [key, digest] of [...digests].reverse()) {
@@ -241,20 +298,31 @@ describe("anti-entropy by Merkle trees", () => {
   });
 
   test("replicas that agree exchange one message, and a difference in one of 1000 keys takes few bytes", () => {
-    const config = quorumConfig({ antiEntropyMs: 50, readQuorum: 1, writeQuorum: 1, readRepair: false });
+    const config = quorumConfig({
+      antiEntropyMs: 50,
+      readQuorum: 1,
+      writeQuorum: 1,
+      readRepair: false,
+    });
     const [n1, n2] = ["n1", "n2"].map((name) => new SingleNode(config, name, [], ["n1", "n2"])) as [
       SingleNode,
       SingleNode,
     ];
-    for (let i = 0; i < 1000; i++) for (const message of sentTo("n2", n1.write(`k${i}`, i))) n2.receive("n1", message);
+    for (let i = 0; i < 1000; i++) {
+      for (const message of sentTo("n2", n1.write(`k${i}`, i))) n2.receive("n1", message);
+    }
     const synchronize = (): Json[] => {
-      const messages: (readonly [string, Json])[] = sentTo("n2", n1.fireTimer("anti-entropy", 50)).map((sent) => [
+      const messages: (readonly [string, Json])[] = sentTo(
         "n2",
-        sent,
-      ]);
+        n1.fireTimer("anti-entropy", 50),
+      ).map((sent) => ["n2", sent]);
       for (const [to, message] of messages) {
         const [node, from] = to === "n2" ? [n2, "n1"] : [n1, "n2"];
-        messages.push(...sentMessages(node.receive(from, message)).map((sent) => [sent.to, sent.message] as const));
+        messages.push(
+          ...sentMessages(node.receive(from, message)).map(
+            (sent) => [sent.to, sent.message] as const,
+          ),
+        );
       }
       return messages.map(([, message]) => message);
     };

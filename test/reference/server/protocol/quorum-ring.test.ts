@@ -2,14 +2,24 @@ import { describe, expect, test } from "vitest";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
 import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, OK, effectKinds, quorumConfig, replies, sentMessages, sentTo } from "./single-node.js";
+import {
+  SingleNode,
+  OK,
+  effectKinds,
+  quorumConfig,
+  replies,
+  sentMessages,
+  sentTo,
+} from "./single-node.js";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const TIMEOUT = { quorumTimeoutMs: 120 };
-const ring = (settings: Partial<QuorumConfig> = {}) => quorumConfig({ replicas: 3, ...TIMEOUT, ...settings });
+const ring = (settings: Partial<QuorumConfig> = {}) =>
+  quorumConfig({ replicas: 3, ...TIMEOUT, ...settings });
 const createNode = (self: string, settings: Partial<QuorumConfig> = {}) =>
   new SingleNode(ring(settings), self, [], FIVE);
-const opOf = (effects: readonly Effect[]): number => (sentMessages(effects)[0]!.message as { op: number }).op;
+const opOf = (effects: readonly Effect[]): number =>
+  (sentMessages(effects)[0]!.message as { op: number }).op;
 const targets = (effects: readonly Effect[]): string[] =>
   sentMessages(effects)
     .map(({ to }) => to)
@@ -25,12 +35,15 @@ const shares = (virtualNodes: number): number[] => {
   const five = new Ring(FIVE, virtualNodes);
   return FIVE.map((node) => keys.filter((key) => five.walk(key)[0] === node).length / keys.length);
 };
-const spread = (virtualNodes: number): number => Math.max(...shares(virtualNodes)) - Math.min(...shares(virtualNodes));
+const spread = (virtualNodes: number): number =>
+  Math.max(...shares(virtualNodes)) - Math.min(...shares(virtualNodes));
 
 describe("the ring", () => {
   test("the ring does not depend on the order of the nodes", () => {
     const reversed = new Ring([...FIVE].reverse());
-    for (const key of keys.slice(0, 200)) expect(reversed.walk(key)).toEqual(new Ring(FIVE).walk(key));
+    for (const key of keys.slice(0, 200)) {
+      expect(reversed.walk(key)).toEqual(new Ring(FIVE).walk(key));
+    }
   });
 
   test("keys are distributed evenly with 128 virtual nodes per node, and less evenly with one", () => {
@@ -73,7 +86,10 @@ describe("requests to any node", () => {
     const [forward] = sentTo(replicas[0]!, forwarder.write("k", 1));
     const done = coordinator.receive(others[0]!, forward!);
     expect(targets(done)).toEqual(replicas.slice(1).sort());
-    const [answer] = sentTo(others[0]!, coordinator.receive(replicas[1]!, { kind: "stored", op: opOf(done) }));
+    const [answer] = sentTo(
+      others[0]!,
+      coordinator.receive(replicas[1]!, { kind: "stored", op: opOf(done) }),
+    );
     expect(replies(forwarder.receive(replicas[0]!, answer!))).toEqual([OK]);
   });
 
@@ -99,7 +115,9 @@ const createReplica = (): SingleNode => createNode(replicas[0]!);
 
 describe("N, R and W of one request", () => {
   test("w: 1 waits for the coordinator only, w: 3 for all replicas", () => {
-    expect(replies(createReplica().request({ op: "write", key: "k", value: 1, w: 1 }))).toEqual([OK]);
+    expect(replies(createReplica().request({ op: "write", key: "k", value: 1, w: 1 }))).toEqual([
+      OK,
+    ]);
     const all = createReplica();
     const op = opOf(all.request({ op: "write", key: "k", value: 1, w: 3 }));
     expect(replies(all.receive(replicas[1]!, { kind: "stored", op }))).toEqual([]);
@@ -107,12 +125,18 @@ describe("N, R and W of one request", () => {
   });
 
   test("r: 1 replies immediately, although other replicas are contacted for read repair", () => {
-    expect(replies(createReplica().request({ op: "read", key: "k", r: 1 }))).toEqual([{ ok: true, value: null }]);
+    expect(replies(createReplica().request({ op: "read", key: "k", r: 1 }))).toEqual([
+      { ok: true, value: null },
+    ]);
   });
 
   test("n: 5 writes to every node, n: 1 to one", () => {
-    expect(targets(createReplica().request({ op: "write", key: "k", value: 1, n: 5 }))).toHaveLength(4);
-    expect(targets(createReplica().request({ op: "write", key: "k", value: 1, n: 1, w: 1 }))).toEqual([]);
+    expect(
+      targets(createReplica().request({ op: "write", key: "k", value: 1, n: 5 })),
+    ).toHaveLength(4);
+    expect(
+      targets(createReplica().request({ op: "write", key: "k", value: 1, n: 1, w: 1 })),
+    ).toEqual([]);
   });
 
   test("impossible quorums are rejected without effect", () => {
@@ -131,8 +155,16 @@ describe("N, R and W of one request", () => {
 });
 
 /** The reply to a read after two concurrent writes. */
-const readAfterConcurrentWrites = (settings: Partial<QuorumConfig>, values: readonly [Json, Json]): Json => {
-  const config = quorumConfig({ versioning: "vector-clock", readQuorum: 1, writeQuorum: 1, ...settings });
+const readAfterConcurrentWrites = (
+  settings: Partial<QuorumConfig>,
+  values: readonly [Json, Json],
+): Json => {
+  const config = quorumConfig({
+    versioning: "vector-clock",
+    readQuorum: 1,
+    writeQuorum: 1,
+    ...settings,
+  });
   const [n1, n2] = [new SingleNode(config, "n1"), new SingleNode(config, "n2")];
   n2.clockMs = 900;
   const mine = sentTo("n1", n2.write("k", values[1]))[0]!;
@@ -162,9 +194,13 @@ describe("siblings are resolved", () => {
       context: { n1: 1, n2: 1 },
     });
     expect(readAfterConcurrentWrites({ siblings: "merge" }, [3, 7])).toMatchObject({ value: 7 });
-    expect(readAfterConcurrentWrites({ siblings: "merge" }, [{ x: [1], y: 2 }, { x: [3] }])).toMatchObject({
+    expect(
+      readAfterConcurrentWrites({ siblings: "merge" }, [{ x: [1], y: 2 }, { x: [3] }]),
+    ).toMatchObject({
       value: { x: [3, 1], y: 2 },
     });
-    expect(readAfterConcurrentWrites({ siblings: "merge" }, ["mine", "yours"])).toMatchObject({ value: "yours" });
+    expect(readAfterConcurrentWrites({ siblings: "merge" }, ["mine", "yours"])).toMatchObject({
+      value: "yours",
+    });
   });
 });

@@ -1,6 +1,7 @@
 /**
- * The safety properties of Raft (Ongaro and Ousterhout 2014, figure 3), checked after every step of a cluster whose messages,
- * timers and restarts come in any order. Clients see only a few of these violations, and much later.
+ * The safety properties of Raft (Ongaro and Ousterhout 2014, figure 3), checked after every step of
+ * a cluster whose messages, timers and restarts come in any order. Clients see only a few of these
+ * violations, and much later.
  */
 
 import assert from "node:assert";
@@ -27,7 +28,10 @@ class Cluster {
   /** The leader of each term. */
   readonly leaders = new Map<number, string>();
   /** By index: the entry, and a term in which it was already committed. */
-  readonly committed = new Map<number, { readonly text: string; readonly term: number; readonly byTerm: number }>();
+  readonly committed = new Map<
+    number,
+    { readonly text: string; readonly term: number; readonly byTerm: number }
+  >();
   nowMs = 0;
   readonly #disks = new Map<string, readonly Json[]>();
   readonly #create: (self: string) => RaftNode;
@@ -59,20 +63,28 @@ class Cluster {
     const value = isRead ? this.#acknowledged : id + 1;
     this.#requests.push({ isRead, value });
     const key = `k${value}`;
-    this.step(name, { kind: "request", id, request: isRead ? { op: "read", key } : { op: "write", key, value } });
+    this.step(name, {
+      kind: "request",
+      id,
+      request: isRead ? { op: "read", key } : { op: "write", key, value },
+    });
   }
 
   step(name: string, input: Untimed<Input>): void {
     const core = this.cores.get(name)!;
     const { commit } = core.state;
     for (const effect of core.step({ ...input, nowMs: this.nowMs, clockMs: this.nowMs })) {
-      if (effect.kind === "persist") this.#disks.set(name, [...(this.#disks.get(name) ?? []), effect.entry]);
-      else if (effect.kind === "compact") this.#disks.set(name, effect.entries);
-      else if (effect.kind === "send") this.messages.push({ from: name, to: effect.to, message: effect.message });
-      else if (effect.kind === "reply" && effect.reply.ok) {
+      if (effect.kind === "persist") {
+        this.#disks.set(name, [...(this.#disks.get(name) ?? []), effect.entry]);
+      } else if (effect.kind === "compact") this.#disks.set(name, effect.entries);
+      else if (effect.kind === "send") {
+        this.messages.push({ from: name, to: effect.to, message: effect.message });
+      } else if (effect.kind === "reply" && effect.reply.ok) {
         const { isRead, value } = this.#requests[effect.id]!;
         if (!isRead) this.#acknowledged = value;
-        else if (value > 0 && effect.reply.value !== value) throw new Error("a read missed an acknowledged write");
+        else if (value > 0 && effect.reply.value !== value) {
+          throw new Error("a read missed an acknowledged write");
+        }
       }
     }
     if (core.state.commit < commit) throw new Error("the commit index went down");
@@ -83,28 +95,40 @@ class Cluster {
     for (let index = entries.baseIndex + 1; index <= commit; index++) {
       const entry = entries.entry(index)!;
       const known = this.committed.get(index);
-      if (known === undefined)
+      if (known === undefined) {
         this.committed.set(index, { text: JSON.stringify(entry), term: entry.term, byTerm: term });
-      else if (known.text !== JSON.stringify(entry)) throw new Error("two entries were committed at one index");
+      } else if (known.text !== JSON.stringify(entry)) {
+        throw new Error("two entries were committed at one index");
+      }
     }
     const holds = (log: typeof entries, index: number): boolean =>
       index <= log.baseIndex || log.termOf(index) === this.committed.get(index)?.term;
     const logs = [...this.cores.values()].map(({ state }) => state.entries);
     const last = Math.max(0, ...this.committed.keys());
-    if (logs.length === this.names.length && 2 * logs.filter((log) => holds(log, last)).length <= logs.length)
+    if (
+      logs.length === this.names.length &&
+      2 * logs.filter((log) => holds(log, last)).length <= logs.length
+    ) {
       throw new Error("a committed entry is not on a majority");
+    }
     if (leadership === null) return;
     if ((this.leaders.get(term) ?? name) !== name) throw new Error("a term has two leaders");
     this.leaders.set(term, name);
-    for (const [index, { byTerm }] of this.committed)
-      if (byTerm < term && !holds(entries, index)) throw new Error("a leader lacks a committed entry");
+    for (const [index, { byTerm }] of this.committed) {
+      if (byTerm < term && !holds(entries, index)) {
+        throw new Error("a leader lacks a committed entry");
+      }
+    }
   }
 }
 
 /** @throws the property that was violated */
 function explore(seed: number, nodes: number, create = createCore): Cluster {
   const draws = new Draws(seed);
-  const config = raftConfig({ preVote: draws.chance(0.5), snapshotEvery: draws.chance(0.5) ? 4 : 1000 });
+  const config = raftConfig({
+    preVote: draws.chance(0.5),
+    snapshotEvery: draws.chance(0.5) ? 4 : 1000,
+  });
   const cluster = new Cluster(config, nodes, create);
   const { names, messages, cores } = cluster;
   let side = new Set<string>();
@@ -123,7 +147,9 @@ function explore(seed: number, nodes: number, create = createCore): Cluster {
     } else {
       // Mostly recent messages. Those across the partition wait, and some are delivered twice.
       const open = messages.filter(({ from, to }) => side.has(from) === side.has(to));
-      const chosen = open.at(-1 - draws.below(draws.chance(0.85) ? Math.min(open.length, nodes) : open.length));
+      const chosen = open.at(
+        -1 - draws.below(draws.chance(0.85) ? Math.min(open.length, nodes) : open.length),
+      );
       if (chosen === undefined) continue;
       if (draws.chance(0.95)) messages.splice(messages.indexOf(chosen), 1);
       cluster.step(chosen.to, { kind: "message", from: chosen.from, message: chosen.message });
@@ -132,21 +158,24 @@ function explore(seed: number, nodes: number, create = createCore): Cluster {
   return cluster;
 }
 
-test.each([2, 3, 4, 5, 6])("%i nodes keep every safety property, over many terms and commits", (nodes) => {
-  const seeds = rounds(400);
-  let [terms, commits] = [0, 0];
-  for (let seed = 1; seed <= seeds; seed++) {
-    try {
-      const { leaders, committed } = explore(seed, nodes);
-      terms += leaders.size;
-      commits += committed.size;
-    } catch (error) {
-      throw new Error(`seed ${seed}`, { cause: error });
+test.each([2, 3, 4, 5, 6])(
+  "%i nodes keep every safety property, over many terms and commits",
+  (nodes) => {
+    const seeds = rounds(400);
+    let [terms, commits] = [0, 0];
+    for (let seed = 1; seed <= seeds; seed++) {
+      try {
+        const { leaders, committed } = explore(seed, nodes);
+        terms += leaders.size;
+        commits += committed.size;
+      } catch (error) {
+        throw new Error(`seed ${seed}`, { cause: error });
+      }
     }
-  }
-  expect(terms).toBeGreaterThan(2 * seeds);
-  expect(commits).toBeGreaterThan(3 * seeds);
-});
+    expect(terms).toBeGreaterThan(2 * seeds);
+    expect(commits).toBeGreaterThan(3 * seeds);
+  },
+);
 
 test.each([
   ["raft-ack-before-quorum", /not on a majority/],

@@ -8,7 +8,10 @@ import { SingleNode, raftConfig, replies, sentTo } from "./single-node.js";
 
 function createNode(
   config: ReturnType<typeof raftConfig>,
-  { create, persisted = [] }: { readonly create?: typeof createCore; readonly persisted?: readonly Json[] },
+  {
+    create,
+    persisted = [],
+  }: { readonly create?: typeof createCore; readonly persisted?: readonly Json[] },
 ): SingleNode {
   return new SingleNode(config, "n1", persisted, ["n1", "n2", "n3"], create);
 }
@@ -25,7 +28,15 @@ function createLeader(settings: Parameters<typeof raftConfig>[0] = {}): SingleNo
 test("a follower rejects requests, and names the leader if it is known", () => {
   const node = new SingleNode(raftConfig());
   expect(replies(node.read("x"))).toMatchObject([{ error: "not-leader" }]);
-  node.receive("n2", { kind: "append", term: 1, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 1 });
+  node.receive("n2", {
+    kind: "append",
+    term: 1,
+    prevIndex: 0,
+    prevTerm: 0,
+    entries: [],
+    commit: 0,
+    round: 1,
+  });
   expect(replies(node.write("x", 1))).toMatchObject([{ error: "not-leader", leader: "n2" }]);
 });
 
@@ -33,26 +44,36 @@ test("a write is persisted before it is sent, and acknowledged when a majority h
   const node = createLeader();
   const effects = node.write("x", 7);
   expect(replies(effects)).toEqual([]);
-  expect(effects.filter(({ kind }) => kind !== "timer").map(({ kind }) => kind)).toEqual(["persist", "send", "send"]);
-  expect(sentTo("n2", effects)).toMatchObject([{ kind: "append", prevIndex: 1, entries: [{ index: 2, term: 1 }] }]);
-  expect(replies(node.receive("n2", { kind: "appended", term: 1, ok: true, index: 2, round: 1 }))).toEqual([
-    { ok: true, value: null },
+  expect(effects.filter(({ kind }) => kind !== "timer").map(({ kind }) => kind)).toEqual([
+    "persist",
+    "send",
+    "send",
   ]);
+  expect(sentTo("n2", effects)).toMatchObject([
+    { kind: "append", prevIndex: 1, entries: [{ index: 2, term: 1 }] },
+  ]);
+  expect(
+    replies(node.receive("n2", { kind: "appended", term: 1, ok: true, index: 2, round: 1 })),
+  ).toEqual([{ ok: true, value: null }]);
 });
 
 test("a read waits until a majority has replied to a heartbeat that was sent after it", () => {
   const node = createLeader();
   node.receive("n2", { kind: "appended", term: 1, ok: true, index: 1, round: 1 });
   expect(replies(node.read("x"))).toEqual([]);
-  expect(replies(node.receive("n3", { kind: "appended", term: 1, ok: true, index: 1, round: 1 }))).toEqual([]);
-  expect(replies(node.receive("n3", { kind: "appended", term: 1, ok: true, index: 1, round: 2 }))).toEqual([
-    { ok: true, value: null },
-  ]);
+  expect(
+    replies(node.receive("n3", { kind: "appended", term: 1, ok: true, index: 1, round: 1 })),
+  ).toEqual([]);
+  expect(
+    replies(node.receive("n3", { kind: "appended", term: 1, ok: true, index: 1, round: 2 })),
+  ).toEqual([{ ok: true, value: null }]);
 });
 
 /** The messages to n2, except for heartbeats. */
 const entriesOf = (effects: readonly Effect[]): readonly Json[] =>
-  sentTo("n2", effects).filter((message) => (message as { entries?: Json[] }).entries?.length !== 0);
+  sentTo("n2", effects).filter(
+    (message) => (message as { entries?: Json[] }).entries?.length !== 0,
+  );
 
 test("entries held back by the injected delay are not sent again for every heartbeat", () => {
   const node = createLeader({ replicationDelayMs: [1000, 1000] });
@@ -62,21 +83,35 @@ test("entries held back by the injected delay are not sent again for every heart
   node.nowMs += 999;
   expect(entriesOf(node.receive("n2", rejection))).toEqual([]);
   node.nowMs += 1;
-  expect(entriesOf(node.receive("n2", rejection))).toMatchObject([{ entries: [{ index: 1 }, { index: 2 }] }]);
+  expect(entriesOf(node.receive("n2", rejection))).toMatchObject([
+    { entries: [{ index: 1 }, { index: 2 }] },
+  ]);
 });
 
 test("missing entries are sent once per heartbeat, however many messages the follower rejects", () => {
   const node = createLeader();
   const rejection = { kind: "appended", term: 1, ok: false, index: 1 } as const;
-  expect(entriesOf(node.receive("n2", { ...rejection, round: 1 }))).toMatchObject([{ entries: [{ index: 1 }] }]);
+  expect(entriesOf(node.receive("n2", { ...rejection, round: 1 }))).toMatchObject([
+    { entries: [{ index: 1 }] },
+  ]);
   expect(entriesOf(node.receive("n2", { ...rejection, round: 1 }))).toEqual([]);
   node.fireTimer("heartbeat", 300);
-  expect(entriesOf(node.receive("n2", { ...rejection, round: 2 }))).toMatchObject([{ entries: [{ index: 1 }] }]);
+  expect(entriesOf(node.receive("n2", { ...rejection, round: 2 }))).toMatchObject([
+    { entries: [{ index: 1 }] },
+  ]);
 });
 
 test("a reply to a heartbeat of an earlier term confirms no read", () => {
   const follower = new SingleNode(raftConfig(), "n2");
-  const append = { kind: "append", term: 2, prevIndex: 0, prevTerm: 0, entries: [], commit: 0, round: 1 } as const;
+  const append = {
+    kind: "append",
+    term: 2,
+    prevIndex: 0,
+    prevTerm: 0,
+    entries: [],
+    commit: 0,
+    round: 1,
+  } as const;
   follower.receive("n1", append);
   const [late] = sentTo("n1", follower.receive("n1", { ...append, term: 1, round: 300 }));
   const node = createNode(raftConfig({ preVote: false }), { persisted: [{ term: 1, vote: "n1" }] });
@@ -85,7 +120,9 @@ test("a reply to a heartbeat of an earlier term confirms no read", () => {
   node.receive("n2", { kind: "appended", term: 2, ok: true, index: 1, round: 1 });
   node.read("x");
   expect(replies(node.receive("n2", late!))).toEqual([]);
-  expect(replies(node.receive("n3", { kind: "appended", term: 2, ok: true, index: 1, round: 2 }))).toHaveLength(1);
+  expect(
+    replies(node.receive("n3", { kind: "appended", term: 2, ok: true, index: 1, round: 2 })),
+  ).toHaveLength(1);
 });
 
 test("a repeated request is applied once and gets the same reply", () => {
@@ -94,7 +131,9 @@ test("a repeated request is applied once and gets the same reply", () => {
   const cas = { op: "cas", key: "x", from: null, to: 1, session } as const;
   node.request(cas);
   node.request(cas);
-  const answers = replies(node.receive("n2", { kind: "appended", term: 1, ok: true, index: 3, round: 1 }));
+  const answers = replies(
+    node.receive("n2", { kind: "appended", term: 1, ok: true, index: 3, round: 1 }),
+  );
   expect(answers).toEqual([
     { ok: true, value: null },
     { ok: true, value: null },
@@ -106,11 +145,17 @@ test("a vote is persisted before it is sent, and survives a restart", () => {
   const node = new SingleNode(raftConfig({ preVote: false }));
   const request = { kind: "vote", term: 3, lastIndex: 0, lastTerm: 0, pre: false };
   node.nowMs = 500;
-  expect(sentTo("n2", node.receive("n2", request))).toMatchObject([{ kind: "voted", granted: true }]);
+  expect(sentTo("n2", node.receive("n2", request))).toMatchObject([
+    { kind: "voted", granted: true },
+  ]);
   const restarted = createNode(raftConfig({ preVote: false }), { persisted: node.persisted });
   restarted.nowMs = 500;
-  expect(sentTo("n3", restarted.receive("n3", request))).toMatchObject([{ kind: "voted", granted: false }]);
-  expect(sentTo("n2", restarted.receive("n2", request))).toMatchObject([{ kind: "voted", granted: true }]);
+  expect(sentTo("n3", restarted.receive("n3", request))).toMatchObject([
+    { kind: "voted", granted: false },
+  ]);
+  expect(sentTo("n2", restarted.receive("n2", request))).toMatchObject([
+    { kind: "voted", granted: true },
+  ]);
 });
 
 /** Whether a node that voted in term 3 votes for another candidate after a restart. */
@@ -119,7 +164,9 @@ function votesAgain(term: number, create?: typeof createCore): boolean {
   const request = { kind: "vote", lastIndex: 0, lastTerm: 0, pre: false };
   const node = createNode(config, { create });
   node.nowMs = 500;
-  expect(sentTo("n2", node.receive("n2", { ...request, term: 3 }))).toMatchObject([{ granted: true }]);
+  expect(sentTo("n2", node.receive("n2", { ...request, term: 3 }))).toMatchObject([
+    { granted: true },
+  ]);
   const restarted = createNode(config, { create, persisted: node.persisted });
   restarted.nowMs = 500;
   const [answer] = sentTo("n3", restarted.receive("n3", { ...request, term }));
@@ -138,7 +185,10 @@ const OLD_ENTRY = { index: 1, term: 1, command: { op: "write", key: "x", value: 
 
 /** Creates the leader of term 2, with an entry of term 1 that may not be committed. */
 function createSuccessor(create?: typeof createCore): SingleNode {
-  const node = createNode(raftConfig({ preVote: false }), { create, persisted: [{ term: 1, vote: null }, OLD_ENTRY] });
+  const node = createNode(raftConfig({ preVote: false }), {
+    create,
+    persisted: [{ term: 1, vote: null }, OLD_ENTRY],
+  });
   node.fireTimer("election", 250);
   node.receive("n2", { kind: "voted", term: 2, requestTerm: 2, pre: false, granted: true });
   return node;
@@ -163,7 +213,9 @@ function countChangeMessages(node: SingleNode): number {
 
 test("the voters do not change before an entry of the current term is committed", async () => {
   expect(countChangeMessages(createSuccessor())).toBe(0);
-  expect(countChangeMessages(createSuccessor(await loadCreateCore("raft-config-before-own-term")))).toBe(1);
+  expect(
+    countChangeMessages(createSuccessor(await loadCreateCore("raft-config-before-own-term"))),
+  ).toBe(1);
   const committed = createSuccessor();
   committed.receive("n2", { kind: "appended", term: 2, ok: true, index: 2, round: 1 });
   expect(countChangeMessages(committed)).toBe(1);
@@ -174,15 +226,26 @@ function votersAt(index: number, ...voters: string[]): Json {
 }
 
 test("a removed node can start an election while its removal is not known to be committed", () => {
-  const persisted = [{ term: 1, vote: null }, votersAt(1, "n1", "n2", "n3"), votersAt(2, "n2", "n3")];
+  const persisted = [
+    { term: 1, vote: null },
+    votersAt(1, "n1", "n2", "n3"),
+    votersAt(2, "n2", "n3"),
+  ];
   const node = createNode(raftConfig({ voters: ["n2", "n3"] }), { persisted });
-  expect(sentTo("n2", node.fireTimer("election", 250))).toMatchObject([{ kind: "vote", pre: true, lastIndex: 2 }]);
+  expect(sentTo("n2", node.fireTimer("election", 250))).toMatchObject([
+    { kind: "vote", pre: true, lastIndex: 2 },
+  ]);
 });
 
 const FOUR = ["n1", "n2", "n3", "n4"];
 const VOTED = { kind: "voted", term: 1, requestTerm: 1, pre: false, granted: true } as const;
-const healthOf = (node: SingleNode): Json => (replies(node.request({ op: "health" }))[0] as { value: Json }).value;
-const entry = (index: number, term: number) => ({ index, term, command: { op: "write", key: "x", value: index } });
+const healthOf = (node: SingleNode): Json =>
+  (replies(node.request({ op: "health" }))[0] as { value: Json }).value;
+const entry = (index: number, term: number) => ({
+  index,
+  term,
+  command: { op: "write", key: "x", value: index },
+});
 const append = (fields: object) => ({
   kind: "append",
   term: 1,
@@ -222,18 +285,21 @@ test("refused votes, pre-votes and votes of an earlier term elect nobody", () =>
   const node = createCandidate();
   node.fireTimer("election", 500);
   const current = { ...VOTED, term: 2, requestTerm: 2 };
-  for (const vote of [VOTED, { ...current, pre: true }, { ...current, granted: false }])
+  for (const vote of [VOTED, { ...current, pre: true }, { ...current, granted: false }]) {
     for (const from of ["n2", "n3"]) node.receive(from, vote);
+  }
   expect(healthOf(node)).toMatchObject({ role: "candidate", term: 2 });
 });
 
 test("an acknowledgement of an earlier term commits nothing, and one of a later term ends the leadership", () => {
   const node = createLeader();
   node.write("x", 7);
-  expect(replies(node.receive("n2", { kind: "appended", term: 0, ok: true, index: 2, round: 1 }))).toEqual([]);
-  expect(replies(node.receive("n2", { kind: "appended", term: 2, ok: true, index: 2, round: 1 }))).toMatchObject([
-    { error: "partial" },
-  ]);
+  expect(
+    replies(node.receive("n2", { kind: "appended", term: 0, ok: true, index: 2, round: 1 })),
+  ).toEqual([]);
+  expect(
+    replies(node.receive("n2", { kind: "appended", term: 2, ok: true, index: 2, round: 1 })),
+  ).toMatchObject([{ error: "partial" }]);
   expect(healthOf(node)).toMatchObject({ role: "follower", term: 2, commit: 0 });
 });
 
@@ -243,7 +309,10 @@ test("a follower commits only entries that the message has shown to match, and i
   // The new leader has another entry 2, and has committed it.
   node.receive("n3", append({ term: 2, prevIndex: 1, prevTerm: 1, commit: 2 }));
   expect(healthOf(node)).toMatchObject({ commit: 1, last: 2 });
-  const late = node.receive("n2", append({ prevIndex: 2, prevTerm: 1, entries: [entry(3, 1)], commit: 3 }));
+  const late = node.receive(
+    "n2",
+    append({ prevIndex: 2, prevTerm: 1, entries: [entry(3, 1)], commit: 3 }),
+  );
   expect(sentTo("n2", late)).toEqual([{ kind: "late", term: 2 }]);
   expect(healthOf(node)).toMatchObject({ commit: 1, last: 2, leader: "n3" });
 });
@@ -256,10 +325,12 @@ test.each([
 ])(
   "a node with two entries of term 2 grants a candidate with %i entries up to term %i its vote: %s",
   (lastIndex, lastTerm, granted) => {
-    const node = createNode(raftConfig({ preVote: false }), { persisted: [entry(1, 2), entry(2, 2)] });
-    expect(sentTo("n2", node.receive("n2", { kind: "vote", term: 4, lastIndex, lastTerm, pre: false }))).toMatchObject([
-      { granted },
-    ]);
+    const node = createNode(raftConfig({ preVote: false }), {
+      persisted: [entry(1, 2), entry(2, 2)],
+    });
+    expect(
+      sentTo("n2", node.receive("n2", { kind: "vote", term: 4, lastIndex, lastTerm, pre: false })),
+    ).toMatchObject([{ granted }]);
   },
 );
 
@@ -267,24 +338,35 @@ test.each([
   [{ preVote: true }, false],
   [{ preVote: false, read: "lease" }, false],
   [{ preVote: false }, true],
-] as const)("with %j, a node that has just heard its leader answers a candidate: %s", (settings, answers) => {
-  const node = new SingleNode(raftConfig(settings));
-  const ask = (atMs: number): boolean => {
-    node.nowMs = atMs;
-    return sentTo("n3", node.receive("n3", { kind: "vote", term: 2, lastIndex: 0, lastTerm: 0, pre: true })).length > 0;
-  };
-  node.nowMs = 1000;
-  node.receive("n2", append({}));
-  // The shortest election timeout is 100 ms.
-  expect([ask(1099), ask(1100)]).toEqual([answers, true]);
-});
+] as const)(
+  "with %j, a node that has just heard its leader answers a candidate: %s",
+  (settings, answers) => {
+    const node = new SingleNode(raftConfig(settings));
+    const ask = (atMs: number): boolean => {
+      node.nowMs = atMs;
+      return (
+        sentTo(
+          "n3",
+          node.receive("n3", { kind: "vote", term: 2, lastIndex: 0, lastTerm: 0, pre: true }),
+        ).length > 0
+      );
+    };
+    node.nowMs = 1000;
+    node.receive("n2", append({}));
+    // The shortest election timeout is 100 ms.
+    expect([ask(1099), ask(1100)]).toEqual([answers, true]);
+  },
+);
 
 test("a leader ignores candidates, however long ago it last heard another leader", () => {
   const node = createLeader();
   node.nowMs = 10_000;
-  expect(sentTo("n3", node.receive("n3", { kind: "vote", term: 2, lastIndex: 9, lastTerm: 1, pre: false }))).toEqual(
-    [],
-  );
+  expect(
+    sentTo(
+      "n3",
+      node.receive("n3", { kind: "vote", term: 2, lastIndex: 9, lastTerm: 1, pre: false }),
+    ),
+  ).toEqual([]);
 });
 
 test.each([
@@ -292,11 +374,14 @@ test.each([
   [false, true, 5],
   [true, false, 5],
   [true, true, 1],
-])("after a reply of term 5 (pre-vote: %s, granted: %s), a candidate has term %i", (pre, granted, term) => {
-  const node = createCandidate();
-  node.receive("n2", { ...VOTED, term: 5, pre, granted });
-  expect(healthOf(node)).toMatchObject({ term });
-});
+])(
+  "after a reply of term 5 (pre-vote: %s, granted: %s), a candidate has term %i",
+  (pre, granted, term) => {
+    const node = createCandidate();
+    node.receive("n2", { ...VOTED, term: 5, pre, granted });
+    expect(healthOf(node)).toMatchObject({ term });
+  },
+);
 
 test("a snapshot that contradicts the log replaces all of it", () => {
   const state = new RaftState({ voters: ["n1", "n2", "n3"], snapshotEvery: 100 });

@@ -1,6 +1,14 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, OK, effectKinds, replies, sentMessages, sentTo, sequencerConfig } from "./single-node.js";
+import {
+  SingleNode,
+  OK,
+  effectKinds,
+  replies,
+  sentMessages,
+  sentTo,
+  sequencerConfig,
+} from "./single-node.js";
 
 const change = (key: string, value: Json): Json => ({ f: "write", key, value });
 const ordered = (from: number, ...values: readonly Json[]): Json => ({
@@ -39,7 +47,9 @@ describe("the sequencer", () => {
   test("accepts only one of two cas operations that expect the same value", () => {
     const n1 = new SingleNode(sequencerConfig());
     expect(replies(n1.cas("k", null, 1))).toEqual([OK]);
-    expect(replies(n1.cas("k", null, 2))).toEqual([{ ok: false, error: "mismatch", message: "found 1" }]);
+    expect(replies(n1.cas("k", null, 2))).toEqual([
+      { ok: false, error: "mismatch", message: "found 1" },
+    ]);
   });
 
   test("sends missing entries to a replica that was disconnected", () => {
@@ -48,7 +58,11 @@ describe("the sequencer", () => {
     n1.write("k", 2);
     const sent = sentTo("n2", n1.receive("n2", { kind: "have", applied: 1 }));
     expect(sent).toHaveLength(1);
-    expect(sent[0]).toMatchObject({ kind: "ordered", from: 1, entries: [{ change: change("k", 2) }] });
+    expect(sent[0]).toMatchObject({
+      kind: "ordered",
+      from: 1,
+      entries: [{ change: change("k", 2) }],
+    });
     expect(n1.receive("n2", { kind: "have", applied: 2 })).toEqual([]);
   });
 });
@@ -57,7 +71,10 @@ describe("a replica", () => {
   test("forwards a write, and replies after it has applied it", () => {
     const n2 = new SingleNode(sequencerConfig(), "n2");
     const [forwarded] = sentMessages(n2.write("k", 7));
-    expect(forwarded).toMatchObject({ to: "n1", message: { kind: "order", change: change("k", 7) } });
+    expect(forwarded).toMatchObject({
+      to: "n1",
+      message: { kind: "order", change: change("k", 7) },
+    });
     const { op } = forwarded!.message as { op: number };
     const entry = { origin: "n2", op, change: change("k", 7) };
     expect(replies(n2.receive("n1", { kind: "ordered", from: 0, entries: [entry] }))).toEqual([OK]);
@@ -101,14 +118,18 @@ describe("a replica", () => {
     const { op } = sentTo("n3", n2.read("k"))[0] as { op: number };
     const fetched: Json = { kind: "fetched", op, position: 2, value: "b" };
     expect(replies(n2.receive("n3", fetched))).toEqual([{ ok: true, value: "b" }]);
-    expect(replies(new SingleNode(sequencerConfig({ consistency: "eventual" }), "n2").read("k"))).toHaveLength(1);
+    expect(
+      replies(new SingleNode(sequencerConfig({ consistency: "eventual" }), "n2").read("k")),
+    ).toHaveLength(1);
   });
 
   test("reports unknown outcomes when the sequencer does not respond", () => {
     const n2 = new SingleNode(sequencerConfig(), "n2");
     n2.write("k", 1);
     n2.read("k");
-    const errors = replies(n2.fireTimer("deadline", 100)).map((reply) => (reply.ok ? "ok" : reply.error));
+    const errors = replies(n2.fireTimer("deadline", 100)).map((reply) =>
+      reply.ok ? "ok" : reply.error,
+    );
     expect(errors).toEqual(["partial", "no-quorum"]);
   });
 

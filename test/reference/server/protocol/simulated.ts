@@ -27,7 +27,11 @@ export interface Seeds {
 }
 
 /** Runs the seeds 1 to `runs`, and returns which of them have the property. */
-export async function seedsWhere(runs: number, simulated: Simulated, holds: Property): Promise<Seeds> {
+export async function seedsWhere(
+  runs: number,
+  simulated: Simulated,
+  holds: Property,
+): Promise<Seeds> {
   const [held, failed]: [number[], number[]] = [[], []];
   const counts: { [what: string]: number } = {};
   for (let seed = 1; seed <= runs; seed++) {
@@ -39,8 +43,14 @@ export async function seedsWhere(runs: number, simulated: Simulated, holds: Prop
 }
 
 /** Returns the first seed whose run does not have the property, or null if there is none. */
-export async function firstWithout(runs: number, simulated: Simulated, holds: Property): Promise<number | null> {
-  for (let seed = 1; seed <= runs; seed++) if (!holds(await simulateCluster({ ...simulated, seed }))) return seed;
+export async function firstWithout(
+  runs: number,
+  simulated: Simulated,
+  holds: Property,
+): Promise<number | null> {
+  for (let seed = 1; seed <= runs; seed++) {
+    if (!holds(await simulateCluster({ ...simulated, seed }))) return seed;
+  }
   return null;
 }
 
@@ -69,8 +79,9 @@ export const agree: Property = ({ events }) => {
 export const progresses: Property = ({ events, clients }) => {
   const last = new Map<number, string>();
   for (const event of events) {
-    if (isOpEvent(event) && event.f !== "dump" && event.type !== "invoke")
+    if (isOpEvent(event) && event.f !== "dump" && event.type !== "invoke") {
       last.set(event.process % clients, event.type);
+    }
   }
   return [...last.values()].every((type) => type === "ok");
 };
@@ -84,11 +95,13 @@ export const converges =
   };
 
 /** Whether every read returns a value that was not already replaced when it began. */
-export const fresh: Property = ({ events }) => checkStaleness(pairEvents(events)).status === "valid";
+export const fresh: Property = ({ events }) =>
+  checkStaleness(pairEvents(events)).status === "valid";
 
 /**
- * Whether every read returns the latest write that was acknowledged before it began, or a newer one. Weaker than `fresh`:
- * a read may miss an unacknowledged write that an earlier read returned. For runs without deletes and cas.
+ * Whether every read returns the latest write that was acknowledged before it began, or a newer
+ * one. Weaker than `fresh`: a read may miss an unacknowledged write that an earlier read returned.
+ * For runs without deletes and cas.
  */
 export const seesAcknowledged: Property = ({ events }) => {
   const { operations } = pairEvents(events);
@@ -96,13 +109,18 @@ export const seesAcknowledged: Property = ({ events }) => {
   const endOf = (key: string | null, value: Json): number => {
     if (value === null) return -1;
     const write = writes.find((each) => each.key === key && each.value === value);
-    return write?.type === "ok" && write.completed !== null ? write.completed : Number.POSITIVE_INFINITY;
+    return write?.type === "ok" && write.completed !== null
+      ? write.completed
+      : Number.POSITIVE_INFINITY;
   };
   return operations.every((read) => {
     if (read.f !== "read" || read.type !== "ok") return true;
     const end = endOf(read.key, read.result);
     const isMissed = (write: Operation): boolean =>
-      write.key === read.key && write.type === "ok" && write.completed! < read.invoked && end < write.invoked;
+      write.key === read.key &&
+      write.type === "ok" &&
+      write.completed! < read.invoked &&
+      end < write.invoked;
     return !writes.some(isMissed);
   });
 };
@@ -117,12 +135,17 @@ export function healthsOf({ simulation, nodes }: ClusterSimulationResult): reado
 export type Dump = { readonly [key: string]: readonly Json[] };
 
 /** Whether the node holds all appends of each transaction, or none of them. */
-export function isWhole(events: readonly { readonly type: string; readonly value?: Json }[], dump: Dump): boolean {
+export function isWhole(
+  events: readonly { readonly type: string; readonly value?: Json }[],
+  dump: Dump,
+): boolean {
   return events
     .filter(({ type, value }) => type === "invoke" && Array.isArray(value))
     .map(({ value }) => (value as [string, string, Json][]).filter(([f]) => f === "append"))
     .every((appends) => {
-      const held = appends.filter(([, key, value]) => (dump[key]?.[0] as Json[] | undefined)?.includes(value));
+      const held = appends.filter(([, key, value]) =>
+        (dump[key]?.[0] as Json[] | undefined)?.includes(value),
+      );
       return held.length === 0 || held.length === appends.length;
     });
 }

@@ -1,4 +1,7 @@
-/** The protocol core of a single node. Tests simulate its peers, clock and disk, and check its effects. */
+/**
+ * The protocol core of a single node. Tests simulate its peers, clock and disk, and check its
+ * effects.
+ */
 
 export { leaderConfig, quorumConfig, raftConfig } from "../hunt/bug-simulations.js";
 import { createCore } from "../../../../src/reference/server/create-core.js";
@@ -48,7 +51,9 @@ export class SingleNode {
   }
 
   write(key: string, value: Json, context?: Json): readonly Effect[] {
-    return this.request(context === undefined ? { op: "write", key, value } : { op: "write", key, value, context });
+    return this.request(
+      context === undefined ? { op: "write", key, value } : { op: "write", key, value, context },
+    );
   }
 
   cas(key: string, from: Json, to: Json): readonly Effect[] {
@@ -72,7 +77,9 @@ export class SingleNode {
     const effects = this.#core.step(input);
     for (const effect of effects) {
       if (effect.kind === "persist") this.persisted.push(effect.entry);
-      else if (effect.kind === "compact") this.persisted.splice(0, this.persisted.length, ...effect.entries);
+      else if (effect.kind === "compact") {
+        this.persisted.splice(0, this.persisted.length, ...effect.entries);
+      }
     }
     return effects;
   }
@@ -83,7 +90,9 @@ export function replies(effects: readonly Effect[]): Reply[] {
 }
 
 export function sentMessages(effects: readonly Effect[]): { to: string; message: Json }[] {
-  return effects.flatMap((effect) => (effect.kind === "send" ? [{ to: effect.to, message: effect.message }] : []));
+  return effects.flatMap((effect) =>
+    effect.kind === "send" ? [{ to: effect.to, message: effect.message }] : [],
+  );
 }
 
 /** The messages to one node. */

@@ -2,8 +2,22 @@
 
 import { describe, expect, test } from "vitest";
 import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
-import type { Isolation, Json, LeaderConfig, MicroOp, Reply } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, leaderConfig, OK, effectKinds, replies, sentMessages, sentTo } from "./single-node.js";
+import type {
+  Isolation,
+  Json,
+  LeaderConfig,
+  MicroOp,
+  Reply,
+} from "../../../../src/reference/server/protocol/wire.js";
+import {
+  SingleNode,
+  leaderConfig,
+  OK,
+  effectKinds,
+  replies,
+  sentMessages,
+  sentTo,
+} from "./single-node.js";
 
 /** Each micro-operation takes one millisecond. `step` executes one of every pending transaction. */
 class Leader extends SingleNode {
@@ -35,7 +49,13 @@ const mismatch = (message: string): Reply => ({ ok: false, error: "mismatch", me
 const r = (key: string): MicroOp => ["r", key, null];
 const w = (key: string, value: Json): MicroOp => ["w", key, value];
 const append = (key: string, value: Json): MicroOp => ["append", key, value];
-const LEVELS = ["serializable", "repeatable-read", "snapshot-isolation", "read-committed", "read-uncommitted"] as const;
+const LEVELS = [
+  "serializable",
+  "repeatable-read",
+  "snapshot-isolation",
+  "read-committed",
+  "read-uncommitted",
+] as const;
 
 describe("micro-operations, at every level", () => {
   for (const isolation of LEVELS) {
@@ -65,7 +85,13 @@ describe("micro-operations, at every level", () => {
       );
       expect(replies(leader.read("n"))).toEqual([{ ok: true, value: 5 }]);
       expect(leader.txn(["pop", "l"], ["pop", "l"], ["add", "new", -3], r("l"), r("new"))).toEqual(
-        ok(["pop", "l", "b"], ["pop", "l", null], ["add", "new", -3], ["r", "l", []], ["r", "new", -3]),
+        ok(
+          ["pop", "l", "b"],
+          ["pop", "l", null],
+          ["add", "new", -3],
+          ["r", "l", []],
+          ["r", "new", -3],
+        ),
       );
       expect(leader.txn()).toEqual(ok());
     });
@@ -78,7 +104,9 @@ describe("micro-operations, at every level", () => {
     expect(leader.txn(w("x", 1), append("n", 1))).toEqual(mismatch("n is 5, not a list"));
     expect(leader.txn(w("x", 1), ["pop", "n"])).toEqual(mismatch("n is 5, not a list"));
     expect(leader.txn(w("x", 1), ["add", "l", 1])).toEqual(mismatch("l is [1], not a number"));
-    expect(leader.txn(w("x", 1), ["add", "n", -6, 0])).toEqual(mismatch("n would become -1, less than 0"));
+    expect(leader.txn(w("x", 1), ["add", "n", -6, 0])).toEqual(
+      mismatch("n would become -1, less than 0"),
+    );
     expect(leader.txn(["add", "n", -5, 0])).toEqual(ok(["add", "n", -5, 0]));
     expect(replies(leader.read("x"))).toEqual([{ ok: true, value: null }]);
     expect(leader.persisted).toHaveLength(before + 1);
@@ -120,7 +148,9 @@ describe("a commit", () => {
     leader.begin(w("x", 1));
     const effects = leader.step();
     expect(leader.persisted.at(-1)).toEqual({ key: "x", version: 1, value: 1 });
-    expect(sentTo("n2", effects)).toEqual([{ kind: "replicate", entries: [{ key: "x", version: 1, value: 1 }] }]);
+    expect(sentTo("n2", effects)).toEqual([
+      { kind: "replicate", entries: [{ key: "x", version: 1, value: 1 }] },
+    ]);
   });
 
   test("of a read-only transaction replies immediately and has no other effect", () => {
@@ -128,7 +158,9 @@ describe("a commit", () => {
     leader.begin(r("x"), ["pop", "y"]);
     leader.step();
     leader.step();
-    expect(leader.step()).toEqual([{ kind: "reply", id: 0, reply: ok(["r", "x", null], ["pop", "y", null]) }]);
+    expect(leader.step()).toEqual([
+      { kind: "reply", id: 0, reply: ok(["r", "x", null], ["pop", "y", null]) },
+    ]);
   });
 
   test("waits for its quorum, and is partial without it", () => {
@@ -139,11 +171,17 @@ describe("a commit", () => {
       ["x", 1],
       ["y", 1],
     ];
-    expect(replies(leader.receive("n3", { kind: "ack", acks }))).toEqual([ok(w("x", 1), w("y", 1))]);
+    expect(replies(leader.receive("n3", { kind: "ack", acks }))).toEqual([
+      ok(w("x", 1), w("y", 1)),
+    ]);
     leader.begin(w("x", 2));
     leader.finish();
     expect(replies(leader.fireTimer("write-deadline", leader.nowMs + 100))).toEqual([
-      { ok: false, error: "partial", message: "stored at the leader and at 0 of 1 followers in time" },
+      {
+        ok: false,
+        error: "partial",
+        message: "stored at the leader and at 0 of 1 followers in time",
+      },
     ]);
     expect(replies(leader.read("x"))).toEqual([{ ok: true, value: 2 }]);
   });
@@ -151,7 +189,9 @@ describe("a commit", () => {
   test("requires the leader, except for read-only transactions if readFrom is any", () => {
     const n2 = new SingleNode(leaderConfig({ readFrom: "any" }), "n2");
     expect(replies(n2.request({ op: "txn", ops: [r("x")] }))).toEqual([ok(["r", "x", null])]);
-    expect(replies(n2.request({ op: "txn", ops: [r("x"), w("x", 1)] }))[0]).toMatchObject({ error: "not-leader" });
+    expect(replies(n2.request({ op: "txn", ops: [r("x"), w("x", 1)] }))[0]).toMatchObject({
+      error: "not-leader",
+    });
   });
 });
 
@@ -160,7 +200,10 @@ describe("serializable", () => {
     const leader = new Leader("serializable");
     leader.begin(r("x"), w("x", 1));
     leader.begin(w("x", 2), r("x"));
-    expect(leader.finish()).toEqual([ok(["r", "x", null], w("x", 1)), ok(w("x", 2), ["r", "x", 2])]);
+    expect(leader.finish()).toEqual([
+      ok(["r", "x", null], w("x", 1)),
+      ok(w("x", 2), ["r", "x", 2]),
+    ]);
   });
 
   test("an older transaction does not wait, but aborts the younger one", () => {
@@ -185,7 +228,9 @@ describe("serializable", () => {
     leader.begin(r("x"), w("y", 1));
     leader.begin(r("y"), w("x", 1));
     const ends = leader.finish();
-    expect(ends.filter((reply) => reply.ok && JSON.stringify(reply.value).includes("null"))).toHaveLength(1);
+    expect(
+      ends.filter((reply) => reply.ok && JSON.stringify(reply.value).includes("null")),
+    ).toHaveLength(1);
   });
 
   test("a single write or cas does not wait, but aborts transactions that have locked its key", () => {
@@ -220,7 +265,10 @@ describe("snapshot-isolation", () => {
     const leader = new Leader("snapshot-isolation");
     leader.begin(r("x"), append("x", 1));
     leader.begin(append("x", 2));
-    expect(leader.finish()).toEqual([ok(append("x", 2)), conflict("x was written since the transaction began")]);
+    expect(leader.finish()).toEqual([
+      ok(append("x", 2)),
+      conflict("x was written since the transaction began"),
+    ]);
     expect(replies(leader.read("x"))).toEqual([{ ok: true, value: [2] }]);
   });
 
@@ -228,7 +276,10 @@ describe("snapshot-isolation", () => {
     const leader = new Leader("snapshot-isolation");
     leader.begin(r("x"), w("y", 1));
     leader.begin(r("y"), w("x", 1));
-    expect(leader.finish()).toEqual([ok(["r", "x", null], w("y", 1)), ok(["r", "y", null], w("x", 1))]);
+    expect(leader.finish()).toEqual([
+      ok(["r", "x", null], w("y", 1)),
+      ok(["r", "y", null], w("x", 1)),
+    ]);
   });
 });
 
@@ -271,29 +322,37 @@ describe("read-committed", () => {
 describe("scans", () => {
   const scan: MicroOp = ["scan", "b", "d"];
 
-  test.each(LEVELS)("%s: a scan has the rows of its range, with the changes of its own transaction", (isolation) => {
-    const leader = new Leader(isolation);
-    leader.txn(w("a", 1), w("b", 2), w("d", 3));
-    expect(leader.txn(scan, ["delete", "b"], w("c", 4), scan)).toEqual(
-      ok(["scan", "b", { b: 2 }], ["delete", "b"], w("c", 4), ["scan", "b", { c: 4 }]),
-    );
-    expect(leader.txn(["delete", "b"])).toEqual(mismatch("b does not exist"));
-  });
+  test.each(LEVELS)(
+    "%s: a scan has the rows of its range, with the changes of its own transaction",
+    (isolation) => {
+      const leader = new Leader(isolation);
+      leader.txn(w("a", 1), w("b", 2), w("d", 3));
+      expect(leader.txn(scan, ["delete", "b"], w("c", 4), scan)).toEqual(
+        ok(["scan", "b", { b: 2 }], ["delete", "b"], w("c", 4), ["scan", "b", { c: 4 }]),
+      );
+      expect(leader.txn(["delete", "b"])).toEqual(mismatch("b does not exist"));
+    },
+  );
 
   test.each([
     ["serializable", [true, false], [true, false]],
     ["repeatable-read", [true, true], [true, false]],
     ["snapshot-isolation", [true, true], [true, true]],
-  ] as const)("%s: of two that scan, and then insert, %j commit; if they update, %j", (isolation, ...expected) => {
-    const leader = new Leader(isolation);
-    const race = (): boolean[] => {
-      for (const key of ["b", "c"]) leader.begin(scan, w(key, 1));
-      return leader.finish().map((reply) => reply.ok);
-    };
-    const inserts = race();
-    leader.txn(w("b", 0), w("c", 0));
-    expect([inserts, race()].map((oks) => oks.toSorted((a, b) => Number(b) - Number(a)))).toEqual(expected);
-  });
+  ] as const)(
+    "%s: of two that scan, and then insert, %j commit; if they update, %j",
+    (isolation, ...expected) => {
+      const leader = new Leader(isolation);
+      const race = (): boolean[] => {
+        for (const key of ["b", "c"]) leader.begin(scan, w(key, 1));
+        return leader.finish().map((reply) => reply.ok);
+      };
+      const inserts = race();
+      leader.txn(w("b", 0), w("c", 0));
+      expect([inserts, race()].map((oks) => oks.toSorted((a, b) => Number(b) - Number(a)))).toEqual(
+        expected,
+      );
+    },
+  );
 
   test("a single write aborts a serializable transaction that has scanned its key", () => {
     const leader = new Leader("serializable");
@@ -318,7 +377,10 @@ describe("read-uncommitted", () => {
     leader.begin(r("a"), w("x", 5));
     leader.begin(w("x", 3), r("y"));
     leader.begin(r("x"));
-    expect(replies(leader.step())).toEqual([conflict("an older transaction needed x"), ok(["r", "x", 3])]);
+    expect(replies(leader.step())).toEqual([
+      conflict("an older transaction needed x"),
+      ok(["r", "x", 3]),
+    ]);
   });
 
   test("two transactions can see each other's writes", () => {
@@ -339,7 +401,11 @@ describe("read-uncommitted", () => {
   });
 });
 
-const entry = (key: string, version: number, value: Json): { key: string; version: number; value: Json } => ({
+const entry = (
+  key: string,
+  version: number,
+  value: Json,
+): { key: string; version: number; value: Json } => ({
   key,
   version,
   value,
@@ -364,14 +430,20 @@ describe("a follower", () => {
       ["y", 1],
     ];
     expect(sentMessages(effects)).toEqual([{ to: "n1", message: { kind: "ack", acks } }]);
-    expect(dump(new SingleNode(leaderConfig(), "n2", n2.persisted))).toEqual({ x: ["a"], y: ["b"] });
+    expect(dump(new SingleNode(leaderConfig(), "n2", n2.persisted))).toEqual({
+      x: ["a"],
+      y: ["b"],
+    });
   });
 
   test("holds back early versions until the ones before them have arrived", () => {
     const n2 = new SingleNode(leaderConfig(), "n2");
     expect(n2.receive("n1", together({ ...entry("y", 3, "d"), after: 2 }))).toEqual([]);
     expect(
-      n2.receive("n1", together({ ...entry("y", 2, "c"), after: 1 }, { ...entry("z", 2, "c"), after: 0 })),
+      n2.receive(
+        "n1",
+        together({ ...entry("y", 2, "c"), after: 1 }, { ...entry("z", 2, "c"), after: 0 }),
+      ),
     ).toEqual([]);
     expect(dump(n2)).toEqual({});
     const effects = n2.receive(
@@ -423,7 +495,9 @@ describe("catching up", () => {
     ];
     leader.receive("n2", { kind: "ack", acks });
     const effects = leader.write("x", 3);
-    expect(sentTo("n2", effects)).toEqual([{ kind: "replicate", entries: [{ key: "x", version: 3, value: 3 }] }]);
+    expect(sentTo("n2", effects)).toEqual([
+      { kind: "replicate", entries: [{ key: "x", version: 3, value: 3 }] },
+    ]);
     expect(sentTo("n3", effects)).toEqual([
       { kind: "together", entries: [{ key: "x", version: 3, value: 3, after: 2 }] },
     ]);

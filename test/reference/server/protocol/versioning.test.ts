@@ -8,10 +8,18 @@ import { rounds } from "../../../rounds.js";
 
 const NODES = ["n1", "n2", "n3"];
 
-/** Steps for a key on three replicas: writes, with or without the context of an earlier read, and merges. */
+/**
+ * Steps for a key on three replicas: writes, with or without the context of an earlier read, and
+ * merges.
+ */
 const steps = fc.array(
   fc.oneof(
-    fc.record({ at: fc.nat(2), write: fc.nat(5), contextOf: fc.option(fc.nat(2)), clockMs: fc.nat(4) }),
+    fc.record({
+      at: fc.nat(2),
+      write: fc.nat(5),
+      contextOf: fc.option(fc.nat(2)),
+      clockMs: fc.nat(4),
+    }),
     fc.record({ from: fc.nat(2), to: fc.nat(2) }),
   ),
   { minLength: 3, maxLength: 25 },
@@ -28,9 +36,14 @@ function statesOf<S extends Json>(versioning: Versioning<S>, script: Steps): S[]
     const own = held[at] ?? null;
     let next: S | null;
     if ("at" in step) {
-      const context = step.contextOf === null ? undefined : versioning.read(held[step.contextOf] ?? null).context;
+      const context =
+        step.contextOf === null ? undefined : versioning.read(held[step.contextOf] ?? null).context;
       const stamp = { node: NODES[at]!, clockMs: step.clockMs, sequence: ++sequence };
-      next = versioning.write(own, { value: step.write, ...(context === undefined ? {} : { context }) }, stamp);
+      next = versioning.write(
+        own,
+        { value: step.write, ...(context === undefined ? {} : { context }) },
+        stamp,
+      );
     } else {
       const other = held[step.from] ?? null;
       next = own === null || other === null ? (own ?? other) : versioning.merge(own, other);
@@ -78,12 +91,17 @@ test("with vector clocks, a value is replaced only by writes that have seen it",
       const known: Set<Json>[] = [new Set(), new Set(), new Set()];
       for (const step of distinct) {
         if ("at" in step) {
-          // A client reads at one replica and writes at another. It has seen all writes that were merged into the value it read.
+          // A client reads at one replica and writes at another. It has seen all writes that were
+          // merged into the value it read.
           const read = step.contextOf ?? step.at;
           const { context } = vectorClock.read(held[read]!);
           const stamp = { node: NODES[step.at]!, clockMs: 0, sequence: 0 };
           seenBy.set(step.write, new Set(known[read]));
-          held[step.at] = vectorClock.write(held[step.at]!, { value: step.write, ...(context && { context }) }, stamp);
+          held[step.at] = vectorClock.write(
+            held[step.at]!,
+            { value: step.write, ...(context && { context }) },
+            stamp,
+          );
           known[step.at]!.add(step.write);
           // The write also carries everything that its client has seen.
           for (const value of seenBy.get(step.write)!) known[step.at]!.add(value);

@@ -1,14 +1,33 @@
 import { describe, expect, test } from "vitest";
 import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, OK, effectKinds, quorumConfig, replies, sentMessages, sentTo } from "../protocol/single-node.js";
+import {
+  SingleNode,
+  OK,
+  effectKinds,
+  quorumConfig,
+  replies,
+  sentMessages,
+  sentTo,
+} from "../protocol/single-node.js";
 
-const lww = (clockMs: number, node: string, value: Json, sequence = 1): Json => ({ clockMs, node, sequence, value });
-const opOf = (effects: readonly Effect[]): number => (sentMessages(effects)[0]!.message as { op: number }).op;
+const lww = (clockMs: number, node: string, value: Json, sequence = 1): Json => ({
+  clockMs,
+  node,
+  sequence,
+  value,
+});
+const opOf = (effects: readonly Effect[]): number =>
+  (sentMessages(effects)[0]!.message as { op: number }).op;
 const fetched = (op: number, state: Json): Json => ({ kind: "fetched", op, state });
 const fetch = (key: string): Json => ({ kind: "fetch", op: 3, key });
 const stored = (op: number): Json => ({ kind: "stored", op });
-const store = (key: string, state: Json, op: number | null = null): Json => ({ kind: "store", op, key, state });
+const store = (key: string, state: Json, op: number | null = null): Json => ({
+  kind: "store",
+  op,
+  key,
+  state,
+});
 
 describe("a write", () => {
   test("is persisted locally before it is sent to the other replicas", () => {
@@ -57,8 +76,12 @@ describe("a replica", () => {
 
   test("replies to a fetch with its state, or with null if the key is unknown", () => {
     const n2 = new SingleNode(quorumConfig(), "n2", [{ key: "k", state: lww(5, "n1", "a") }]);
-    expect(sentMessages(n2.receive("n3", fetch("k")))).toEqual([{ to: "n3", message: fetched(3, lww(5, "n1", "a")) }]);
-    expect(sentMessages(n2.receive("n3", fetch("x")))).toEqual([{ to: "n3", message: fetched(3, null) }]);
+    expect(sentMessages(n2.receive("n3", fetch("k")))).toEqual([
+      { to: "n3", message: fetched(3, lww(5, "n1", "a")) },
+    ]);
+    expect(sentMessages(n2.receive("n3", fetch("x")))).toEqual([
+      { to: "n3", message: fetched(3, null) },
+    ]);
   });
 
   test("ignores an invalid message", () => {
@@ -88,7 +111,9 @@ describe("a read", () => {
   test("with R = 2 is answered by the newest of two states", () => {
     const n1 = new SingleNode(quorumConfig(), "n1", [{ key: "k", state: lww(5, "n1", "mine") }]);
     const op = opOf(n1.read("k"));
-    expect(replies(n1.receive("n3", fetched(op, lww(6, "n3", "theirs"))))).toEqual([{ ok: true, value: "theirs" }]);
+    expect(replies(n1.receive("n3", fetched(op, lww(6, "n3", "theirs"))))).toEqual([
+      { ok: true, value: "theirs" },
+    ]);
   });
 
   test("with R = 3 counts the same replica once", () => {
@@ -123,14 +148,18 @@ describe("read repair", () => {
     const op = opOf(n1.read("k"));
     const effects = n1.receive("n2", fetched(op, newer));
     expect(effectKinds(effects)).toEqual(["reply", "persist"]);
-    expect(sentMessages(n1.receive("n3", fetched(op, null)))).toEqual([{ to: "n3", message: store("k", newer) }]);
+    expect(sentMessages(n1.receive("n3", fetched(op, null)))).toEqual([
+      { to: "n3", message: store("k", newer) },
+    ]);
   });
 
   test("updates a replica that replied earlier if a later reply has a newer state", () => {
     const n1 = new SingleNode(quorumConfig(), "n1", [{ key: "k", state: older }]);
     const op = opOf(n1.read("k"));
     expect(sentMessages(n1.receive("n3", fetched(op, older)))).toEqual([]);
-    expect(sentMessages(n1.receive("n2", fetched(op, newer)))).toEqual([{ to: "n3", message: store("k", newer) }]);
+    expect(sentMessages(n1.receive("n2", fetched(op, newer)))).toEqual([
+      { to: "n3", message: store("k", newer) },
+    ]);
   });
 
   test("sends nothing to replicas that are up to date", () => {
@@ -141,7 +170,9 @@ describe("read repair", () => {
   });
 
   test("does nothing if it is disabled, even if a read finds different states", () => {
-    const n1 = new SingleNode(quorumConfig({ readRepair: false }), "n1", [{ key: "k", state: older }]);
+    const n1 = new SingleNode(quorumConfig({ readRepair: false }), "n1", [
+      { key: "k", state: older },
+    ]);
     const op = opOf(n1.read("k"));
     expect(effectKinds(n1.receive("n2", fetched(op, newer)))).toEqual(["reply"]);
     expect(n1.receive("n3", fetched(op, null))).toEqual([]);
@@ -186,7 +217,9 @@ describe("last write wins", () => {
   const config = quorumConfig({ readQuorum: 1, writeQuorum: 1, readRepair: false });
 
   test("a write with the timestamp of a slow clock is acknowledged and lost", () => {
-    const n1 = new SingleNode(config, "n1", [{ key: "k", state: lww(2000, "n2", "from the future") }]);
+    const n1 = new SingleNode(config, "n1", [
+      { key: "k", state: lww(2000, "n2", "from the future") },
+    ]);
     n1.clockMs = 1000;
     expect(replies(n1.write("k", "late"))).toEqual([OK]);
     expect(replies(n1.read("k"))).toEqual([{ ok: true, value: "from the future" }]);
@@ -224,7 +257,12 @@ const replicate = (from: SingleNode, name: string, to: SingleNode): void =>
   void to.receive(name, store("k", (from.persisted.at(-1) as { state: Json }).state));
 
 describe("vector clocks", () => {
-  const config = quorumConfig({ readQuorum: 1, writeQuorum: 1, readRepair: false, versioning: "vector-clock" });
+  const config = quorumConfig({
+    readQuorum: 1,
+    writeQuorum: 1,
+    readRepair: false,
+    versioning: "vector-clock",
+  });
   /** Two nodes with concurrent writes. */
   const writeConcurrently = (): [SingleNode, SingleNode] => {
     const [n1, n2] = [new SingleNode(config, "n1"), new SingleNode(config, "n2")];
@@ -237,10 +275,17 @@ describe("vector clocks", () => {
     const [n1, n2] = writeConcurrently();
     replicate(n1, "n1", n2);
     replicate(n2, "n2", n1);
-    const both = { ok: true, value: "yours", siblings: ["yours", "mine"], context: { n1: 1, n2: 1 } };
+    const both = {
+      ok: true,
+      value: "yours",
+      siblings: ["yours", "mine"],
+      context: { n1: 1, n2: 1 },
+    };
     expect(replies(n1.read("k"))).toEqual([both]);
     expect(replies(n2.read("k"))).toEqual([both]);
-    expect(replies(n1.request({ op: "dump" }))).toEqual([{ ok: true, value: { k: ["yours", "mine"] } }]);
+    expect(replies(n1.request({ op: "dump" }))).toEqual([
+      { ok: true, value: { k: ["yours", "mine"] } },
+    ]);
   });
 
   test("a write with the context of a read replaces all values that were read", () => {
@@ -249,7 +294,9 @@ describe("vector clocks", () => {
     n1.write("k", "merged", { n1: 1, n2: 1 });
     replicate(n1, "n1", n2);
     for (const node of [n1, n2]) {
-      expect(replies(node.read("k"))).toEqual([{ ok: true, value: "merged", context: { n1: 2, n2: 1 } }]);
+      expect(replies(node.read("k"))).toEqual([
+        { ok: true, value: "merged", context: { n1: 2, n2: 1 } },
+      ]);
     }
   });
 
