@@ -56,7 +56,11 @@ export const isErrorOf = (names: readonly ErrorName[], error: string): boolean =
   names.some((name) => error === name || error.startsWith(`${name}:`));
 
 /**
- * An answer such as that a lock is taken. However often it comes, it does not show that the
- * database is broken.
+ * Whether the database answered that the condition of the request did not hold, for example that a
+ * lock is taken. That is a claim about its state. Maelstrom's protocol has two names for it.
  */
+export const isMismatchError = (error: string | null | undefined): boolean =>
+  /^(?:mismatch|precondition-failed|key-does-not-exist)(?::|$)/.test(error ?? "");
+
+/** Whether the database processed the request and declined it, with or without a claim. */
 export const isRefusal = (error: string): boolean => isErrorOf(["mismatch", "conflict"], error);

@@ -8,7 +8,7 @@ import { copyOperation, type History, type Operation } from "../history/operatio
 import { withOperations } from "../history/operation-columns.js";
 import type { Verdict } from "../verdict.js";
 import { reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
-import { findSecondHolders } from "./lock.js";
+import { findSecondHolders, findLostLeases } from "./lock.js";
 import { checkTotalQueue, type TotalQueueDetails } from "./total-queue.js";
 
 const CHECKER = "jobs";
@@ -55,10 +55,8 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const taken = takes.filter(({ type, result }) => type === "ok" && result !== null);
   const again = taken.length - new Set(taken.map(({ result }) => canonical(result))).size;
   const details = { ...queue.details, taken: taken.length, takenAgain: again };
-  const findings = findSecondHolders(
-    withOperations(history, operations.flatMap(toLockOperation)),
-    "job",
-  );
+  const asLocks = withOperations(history, operations.flatMap(toLockOperation));
+  const findings = findSecondHolders(asLocks, "job");
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
   if (queue.status === "invalid") {
     return {
@@ -68,6 +66,9 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
       ...(details.lostCount > 0 && { lastSeen: findLastSightings(history) }),
     };
   }
+  const lostLeases = findLostLeases(asLocks, "job");
+  if (lostLeases.length > 0) return reportFindings(CHECKER, lostLeases, details);
+
   if (queue.status === "unknown") return unknownVerdict(CHECKER, "no job was completed", details);
   if (empty === null) {
     return unknownVerdict(CHECKER, "the queue did not stay empty at the end", details);

@@ -6,7 +6,8 @@ import { isObject } from "../base/json.js";
 import { addTo, countWhile } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
-import { clientOf, type History, type Operation } from "../history/operation.js";
+import { clientOf, type History, type Operation, endOf } from "../history/operation.js";
+import { isMismatchError, isRefusal } from "../history/outcome.js";
 import { faultIntervals, mergeIntervals, overlapsAny } from "../run/fault-times.js";
 import type { Verdict } from "../verdict.js";
 import {
@@ -45,6 +46,9 @@ const IGNORED_RELEASES_MIN = 5;
  * invalid exactly if the holders of a lock cannot follow each other in the order of their tokens,
  * which must differ (Kleppmann, "How to do distributed locking", 2016).
  *
+ * The error `mismatch` is checked too. For `acquire`, somebody else must have been able to hold the
+ * lock. For `renew` and `release`, the lease must have been able to run out.
+ *
  * With `fencing: false` the holder relies on the lock until it invokes `release`, however late that
  * is, and its token is ignored.
  *
@@ -74,9 +78,7 @@ export function checkLock(history: History): Verdict<unknown> {
   }
   const locks = listHolders(history);
   const holders = locks.flat().filter(({ acquire }) => acquire.f === "acquire");
-  const refusals = acquires.filter(
-    ({ type, error }) => type === "fail" && error?.startsWith("mismatch") === true,
-  );
+  const refusals = acquires.filter(({ type, error }) => type === "fail" && isRefusal(error ?? ""));
   const details = { locks: locks.length, grants: holders.length, refusals: refusals.length };
   const findings = locks.flatMap((lock) =>
     findOverlaps(lock)
@@ -84,6 +86,13 @@ export function checkLock(history: History): Verdict<unknown> {
       .concat(findWrongTokens(lock)),
   );
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
+
+  const wrongRefusals = locks.flatMap((lock) => [
+    ...findRefusalsOfFreeLock(lock, acquires),
+    ...findEarlyLosses(lock),
+  ]);
+  if (wrongRefusals.length > 0) return reportFindings(CHECKER, wrongRefusals, details);
+
   if (holders.length === locks.length) {
     return unknownVerdict(CHECKER, "no lock had a second holder", details);
   }
@@ -129,6 +138,8 @@ interface Holder extends Extent {
   readonly acquire: Operation;
   readonly last: Operation;
   readonly release: Operation | null;
+  /** The renewal or release that was refused although the lease was certain. */
+  readonly earlyLoss: Operation | null;
   readonly leaseMs: number;
   /** Until then the lease is certain. */
   readonly expiryNs: number;
@@ -180,7 +191,15 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
         return periods.map((period, i): Holder => {
           const reliesOnLock =
             fencing === false && !isAutomatic && stop !== undefined && i === periods.length - 1;
+          const isLostEarly =
+            !isAutomatic &&
+            stop?.type === "fail" &&
+            isMismatchError(stop.error) &&
+            stop.completedTime! < period.untilNs! &&
+            !overlapsAny(wrongClocks, period.grant.invokedTime, period.untilNs!);
+
           return {
+            earlyLoss: isLostEarly ? stop : null,
             acquire: period.grant,
             last: period.last,
             release: later.find(({ f }) => f === "release") ?? null,
@@ -252,6 +271,68 @@ export const findSecondHolders = (history: History, noun: string): readonly Find
   listHolders(history).flatMap((lock) =>
     findOverlaps(lock).map((pair) => describeOverlap(pair, noun)),
   );
+
+/**
+ * The same for leases that ended early. Only the first of a job counts, because a late worker may
+ * complete it.
+ */
+export const findLostLeases = (history: History, noun: string): readonly Finding[] =>
+  listHolders(history).flatMap((lock) => findEarlyLosses(lock.slice(0, 1), noun));
+
+const findEarlyLosses = (lock: readonly Holder[], noun = "lock"): readonly Finding[] =>
+  lock.flatMap((holder) => {
+    const { earlyLoss, last, leaseMs } = holder;
+    if (earlyLoss === null) return [];
+
+    const sinceMs = Math.round((earlyLoss.completedTime! - last.invokedTime) / 1e6);
+    const because = `${nameClient(holder)} got the answer that it had lost ${nameLock(holder, noun)}, although only ${sinceMs} ms of its lease of ${leaseMs} ms had passed`;
+    return { kind: "lost early", because, proof: [last, earlyLoss] };
+  });
+
+/**
+ * A lock is certainly free after its holder has released it, until another request may have got it.
+ * Requests at the same time may block each other. A library that renews by itself gives no reason
+ * when it does not get a lock, so it claims nothing.
+ */
+function findRefusalsOfFreeLock(
+  lock: readonly Holder[],
+  acquires: readonly Operation[],
+): readonly Finding[] {
+  if (lock.length === 0 || lock[0]!.isAutomatic) return [];
+  // A renewal after the end of a lease may take the lock again, at a time that no request shows.
+  const renewedFrom =
+    lock.find(({ acquire }) => acquire.f === "renew")?.acquire.invoked ?? Infinity;
+
+  const holders = new Map(lock.map((holder) => [holder.acquire.invoked, holder]));
+  const requests = acquires.filter(({ key }) => key === lock[0]!.acquire.key);
+  const findings: Finding[] = [];
+  // The holders that no later one has certainly replaced, and the end of all requests so far.
+  let latest: Holder[] = [];
+  let busyUntil = -1;
+
+  for (const [i, op] of requests.entries()) {
+    const isAlone = busyUntil < op.invoked && endOf(op) < (requests[i + 1]?.invoked ?? Infinity);
+    const isFree =
+      latest.length > 0 &&
+      latest.every(({ release }) => release?.type === "ok" && endOf(release) < op.invoked);
+    if (isAlone && isFree && endOf(op) < renewedFrom && isMismatchError(op.error)) {
+      const holder = latest.at(-1)!;
+      const because = `client ${clientOf(op)} got the answer that ${nameLock(holder)} was taken, although ${nameClient(holder)} had released it and nobody had got it since`;
+      findings.push({
+        kind: "refused while free",
+        because,
+        proof: [holder.acquire, holder.release!, op],
+      });
+    }
+
+    busyUntil = Math.max(busyUntil, endOf(op));
+    const granted = holders.get(op.invoked);
+    if (granted !== undefined) {
+      latest = [...latest.filter(({ acquire }) => endOf(acquire) > op.invoked), granted];
+    }
+  }
+  return findings;
+}
 
 /**
  * Locks that change hands only when a lease runs out exclude each other, but nobody has seen a

@@ -1,5 +1,6 @@
 /** Locks with renewal and job queues, compared with checkers that look at every millisecond. */
 
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
 import type { HistoryEvent, Json } from "../../../checker/history/event.js";
@@ -18,23 +19,27 @@ interface Call {
   readonly type?: "ok" | "fail" | "info";
   readonly value?: Json;
   readonly result?: Json;
+  /** Default: one that claims nothing. */
+  readonly error?: string;
 }
 
 /** Each call has a process of its own. */
 const eventsOf = (calls: readonly Call[], key: string | null) =>
   calls
-    .flatMap(({ f, from, to, type = "ok", value = null, result = null }, process) => [
-      { time: Math.round(from * 1e6), process, type: "invoke", f, key, value },
-      {
-        time: Math.round(to * 1e6),
-        process,
-        type,
-        f,
-        key,
-        value: result,
-        ...(type !== "ok" && { error: "mismatch" }),
-      },
-    ])
+    .flatMap(
+      ({ f, from, to, type = "ok", value = null, result = null, error = "conflict" }, process) => [
+        { time: Math.round(from * 1e6), process, type: "invoke", f, key, value },
+        {
+          time: Math.round(to * 1e6),
+          process,
+          type,
+          f,
+          key,
+          value: result,
+          ...(type !== "ok" && { error }),
+        },
+      ],
+    )
     .sort((a, b) => a.time - b.time)
     .map((event, index) => ({ ...event, index }) as HistoryEvent);
 
@@ -174,6 +179,62 @@ test.each([undefined, "automatic" as const])(
     expect(counts.least("valid", "invalid")).toBeGreaterThan(rounds(600));
   },
 );
+
+const refuse = (f: string, from: number, to?: number): Call => ({
+  ...call(f, from, to, "fail"),
+  error: "mismatch",
+});
+
+test("a holder may be refused its renewal only when its lease can have run out", () => {
+  const judge = (at: number) => judgeLock([[call("acquire", 1), refuse("renew", at)]]);
+  expect(judge(81).because).toMatch(/had lost the lock a, although only 80 ms of its lease/);
+  expect(judge(95).status).not.toBe("invalid");
+});
+
+test('"taken" is a violation only if no order of the requests explains it', () => {
+  const moment = fc.integer({ min: 1, max: 12 });
+  const client = fc.record({
+    start: fc.integer({ min: 1, max: 60 }),
+    acquiring: moment,
+    releasing: moment,
+    grant: fc.constantFrom("ok", "ok", "ok", "info"),
+    release: fc.constantFrom("ok", "ok", "ok", "info", "fail"),
+  });
+  let found = 0;
+
+  fc.assert(
+    fc.property(
+      fc.array(client, { minLength: 1, maxLength: 3 }),
+      fc.integer({ min: 1, max: 90 }),
+      (clients, at) => {
+        const holders = clients.map(({ start, acquiring, releasing, grant, release }) => [
+          call("acquire", start, start + acquiring, grant),
+          ...(grant === "ok"
+            ? [call("release", start + acquiring + 0.1, start + acquiring + releasing, release)]
+            : []),
+        ]);
+        if (!judgeLock([...holders, [refuse("acquire", at + 0.5)]]).because.includes("was taken")) {
+          return;
+        }
+
+        found++;
+        // Each client had not asked yet, or had released the lock, or had been replaced.
+        for (const [acquire, release] of holders) {
+          const isReplaced =
+            acquire!.type === "ok" &&
+            holders.some(
+              ([next]) => next!.type === "ok" && next!.from >= acquire!.to && next!.to <= at,
+            );
+          expect(
+            acquire!.from > at || (release?.type === "ok" && release.to <= at) || isReplaced,
+          ).toBe(true);
+        }
+      },
+    ),
+    { numRuns: 1000 },
+  );
+  expect(found).toBeGreaterThan(20);
+});
 
 const TAKE = { leaseMs: 100, redeliveryMs: 200 };
 const pollEmpty = (times: readonly number[]): readonly Call[] =>
