@@ -7,11 +7,24 @@ import { addTo, countEach } from "../base/lists.js";
 import { formatCount, formatList } from "../base/text.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, OK } from "../history/operation-columns.js";
+import { isMismatchError } from "../history/outcome.js";
 import type { Verdict } from "../verdict.js";
 import { blameMachine } from "./machine.js";
-import { markLoad, type RunRecord, type Remark } from "./run-record.js";
-import { describeFailure, listSilentNodes } from "./services.js";
-import { effectsOf, effectsOfRow, summarizeFaults } from "./vacuity.js";
+import {
+  markLoad,
+  type RunRecord,
+  type Remark,
+  type FailedService,
+  readRunRecord,
+} from "./run-record.js";
+import { describeFailure, listSilentNodes, listServiceKinds } from "./services.js";
+import {
+  effectsOf,
+  effectsOfRow,
+  summarizeFaults,
+  FEW_SUCCESSES,
+  SUCCESS_SHARE_MIN,
+} from "./vacuity.js";
 
 /**
  * What a run left out for the same reason, such as `deletes`, because
@@ -108,7 +121,13 @@ export function checkCompletion(
 export function checkRecovery(history: History, record: RunRecord): Verdict<null> | null {
   const { unrecovered, trials, baseline } = record;
   if (unrecovered === null) return null;
-  const { index, lost, waitedMs } = unrecovered;
+
+  const { index, waitedMs, isUserLimit } = unrecovered;
+  const lost = unrecovered.lost.filter(
+    (service) => isUserLimit === true || !isServedAfter(index, service, history),
+  );
+  if (lost.length === 0 && unrecovered.lost.length > 0) return null;
+
   const name = trials.findLast(({ from }) => from < index)?.name ?? "";
   const services =
     lost.length === 0
@@ -122,8 +141,20 @@ export function checkRecovery(history: History, record: RunRecord): Verdict<null
       : blameMachine(record, unrecovered);
   if (doubt !== null) return { ...verdict, status: "unknown", because: `${what}, but ${doubt}.` };
   const failed = history.operations.findLast((op) => op.invoked < index && op.type !== "ok");
-  const because = `${what}. It did before the first fault. To allow more time, set --recovery-timeout.`;
+  const because = `${what}. It did before. To allow more time, set --recovery-timeout.`;
   return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
+}
+
+/** Whether an operation that ended after the event `index` shows this service. */
+function isServedAfter(index: number, service: FailedService, history: History): boolean {
+  const declared = readRunRecord(history)?.operations;
+  return history.operations.some((op) => {
+    if (op.type !== "ok" || op.completed! < index || isMismatchError(op.error)) return false;
+
+    const isSamePlace = (service.node ?? op.node) === op.node && (service.key ?? op.key) === op.key;
+    const { writes } = effectsOf(op.f, op.value, declared);
+    return isSamePlace && listServiceKinds(op, writes).includes(service.kind);
+  });
 }
 
 /**
@@ -152,12 +183,6 @@ function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): stri
     ? `the run was interrupted after ${((run.at(-1)?.time ?? 0) / 1e9).toFixed(1)} s`
     : "the run was interrupted: its history stops before the end";
 }
-
-/**
- * Long faults may let almost everything fail. That is no test only if the successes are also few.
- */
-const SUCCESS_SHARE_MIN = 0.05;
-const FEW_SUCCESSES = 50;
 
 /** What is missing after the last trial, and in the trials. */
 function listMissing(
@@ -206,6 +231,9 @@ function listMissing(
       : [`no write succeeded ${after}${silent.length === 0 ? quoteError(failed) : ""}`]),
   ];
   const before: string[] = [];
+  if (record.unrecovered !== null && checkRecovery(history, record) === null) {
+    before.push("the database served again only after kvtest had given up waiting for it");
+  }
   for (const name of record.writing ?? []) {
     const writes = history.operations.filter(
       (op) => op.node === name && effectsOf(op.f, op.value, record.operations).writes,
@@ -273,7 +301,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
   if (failAbsent.length > 0) {
     idle.push({
       what: "the read-back of absent keys",
-      why: `${failAbsent.join(", ")} fails to read them even without faults`,
+      why: `${failAbsent.join(", ") || "the database"} fails to read them even without faults`,
     });
   }
   const byReason = new Map<string, string[]>();

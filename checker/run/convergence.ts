@@ -424,7 +424,7 @@ const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Comparison): 
     return `The final state of ${final.missing.join(", ")} is unknown; the other replicas agree.`;
   }
   if (wait === null) return "The run ended while kvtest waited for the replicas.";
-  return `The state of ${wait.skipped.join(", ")} was not read, because clients do not use them and there is no dump request.`;
+  return `The state of ${wait.skipped.join(", ")} was not read, because clients do not address them and there is no dump request.`;
 };
 
 const ALLOW_MORE = 'to wait longer, expect "converges within 2m".';

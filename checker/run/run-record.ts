@@ -14,8 +14,8 @@ import { faultIntervals } from "./fault-times.js";
 export type Service = {
   /** Null: any node. */
   readonly node: string | null;
-  /** "operation": a read or a write. */
-  readonly kind: "read" | "write" | "operation";
+  /** A kind of operation, such as "read" or "cas"; see `listServiceKinds`. */
+  readonly kind: string;
 };
 
 /** `error`: that of the last attempt. `key`: only the requests for this key are known to fail. */
@@ -146,10 +146,17 @@ export type DataCoverage = {
   readonly changed?: readonly Remark[];
   /** The shapes after which a node exited or the writes failed, before the run. */
   readonly harmful?: readonly Remark[];
+  /** How to correct the definition, should it mistake another reply for a refused cas. */
+  readonly refusalAdvice?: string;
 };
 
 /** What the database served before a trial, and no longer did after it. */
-type LostService = { readonly lost: readonly FailedService[]; readonly waitedMs: number };
+type LostService = {
+  readonly lost: readonly FailedService[];
+  readonly waitedMs: number;
+  /** The wait ended at a limit that the user had set. */
+  readonly isUserLimit?: boolean;
+};
 
 /** The event indexes and times (ms) at which a trial began and its faults had been reverted. */
 export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "faults" | "cast"> {
@@ -283,7 +290,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const { operations = null } = plan;
   const { shared, earlier } = fieldsOf(last("files")?.value);
   const unrecovered = last("unrecovered");
-  const { lost, waitedMs } = fieldsOf(unrecovered?.value);
+  const { lost, waitedMs, isUserLimit } = fieldsOf(unrecovered?.value);
   const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
   const leftOut = fieldsOf(last("left-out")?.value);
   const trials = parseTrials(run);
@@ -311,6 +318,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
     changed: parseRemarks(plan["changed"]),
     harmful: parseRemarks(plan["harmful"]),
+    refusalAdvice: textsOf([plan["refusalAdvice"] ?? null])[0],
     exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
     trials,
     unrecovered: unrecovered
@@ -318,6 +326,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
           index: unrecovered.index,
           time: unrecovered.time,
           lost: parseServices(lost),
+          isUserLimit: isUserLimit === true,
           waitedMs: toNumber(waitedMs),
         }
       : null,
@@ -354,7 +363,7 @@ function parseBaseline(value: Json | undefined): Baseline | null {
 
 const parseServices = (value: Json = null): readonly FailedService[] =>
   (isArray(value) ? value.map(fieldsOf) : []).flatMap(({ node, kind, error, key }) =>
-    kind === "read" || kind === "write" || kind === "operation"
+    typeof kind === "string"
       ? {
           node: typeof node === "string" ? node : null,
           kind,

@@ -134,25 +134,27 @@ const PAUSE_MS = 200;
 export const TIMEOUT_MIN_MS = 200;
 const CONNECTION_REFUSED = /^unreachable:.*refused/i;
 
-function classifyResult(
-  { type, f, names, completed, errors }: OperationColumns,
-  row: number,
-  ms: number,
-): number {
+/** Whether the database answered that the condition of this operation did not hold. */
+export function wasRejected({ type, f, names, errors }: OperationColumns, row: number): boolean {
+  const error = errors.get(row) ?? "";
+  // A delete that found nothing was answered, although its effect is unknown.
+  if (type[row] !== FAIL) return type[row] === INFO && errorName(error) === "mismatch";
+
+  // A plain write has no condition that could be unmet.
+  const name = names[f[row]!]!;
+  if (name === "write" || name === "send") return false;
+
+  // Other tools give no reason when a compare-and-set fails or a lock is taken.
+  return error === "" ? name !== "read" : REJECTION.test(errorName(error));
+}
+
+function classifyResult(columns: OperationColumns, row: number, ms: number): number {
+  const { type, completed, errors } = columns;
   if (type[row] === OK) return SERVED;
   if (completed[row] === NEVER) return ms >= TIMEOUT_MIN_MS ? TIMED_OUT : UNMEASURED;
   const error = errors.get(row) ?? "";
-  // A delete that found nothing was answered, although its effect is unknown.
-  if (type[row] === INFO && errorName(error) === "mismatch") return REJECTED;
-  if (type[row] === FAIL) {
-    // Other tools give no reason when a compare-and-set fails or a lock is taken.
-    const name = names[f[row]!]!;
-    const isRejection =
-      error === "" ? !["read", "write"].includes(name) : REJECTION.test(errorName(error));
-    // These have no condition that could be unmet.
-    if (isRejection && name !== "write" && name !== "send") return REJECTED;
-    if (ABORT.test(errorName(error))) return ABORTED;
-  }
+  if (wasRejected(columns, row)) return REJECTED;
+  if (type[row] === FAIL && ABORT.test(errorName(error))) return ABORTED;
   if (CONNECTION_REFUSED.test(error)) return REFUSED;
   const waitedMs = PAUSED.test(errorName(error)) ? ms - PAUSE_MS : ms;
   return waitedMs >= TIMEOUT_MIN_MS || TIMEOUT.test(errorName(error)) ? TIMED_OUT : REFUSED;

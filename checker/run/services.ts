@@ -3,11 +3,58 @@
  * bring them back.
  */
 
+import { isArray } from "../base/json.js";
+import type { Operation } from "../history/operation.js";
 import type { Baseline, FailedService } from "./run-record.js";
 
+/** The kinds that stand for every operation, and for every one that changes data. */
+export const ANY_OPERATION = "operation";
+export const ANY_UPDATE = "update";
+
+const STEP_KINDS = new Map([
+  ["r", "read"],
+  ["w", "write"],
+]);
+
+/** What an operation asks of the database: its name, or those of the steps of a transaction. */
+export function listKinds({
+  f,
+  key,
+  value,
+}: Pick<Operation, "f" | "key" | "value">): readonly string[] {
+  if (f === "write" && key !== null && value === null) return ["delete"];
+  if (f !== "txn" || !isArray(value)) return [f];
+
+  return value.map((step) => {
+    const [name, , written] = isArray(step) ? step : [];
+    if (name === "w" && written === null) return "delete";
+    return typeof name === "string" ? (STEP_KINDS.get(name) ?? name) : f;
+  });
+}
+
+/** These change a key only if it has a value. A store that can no longer do so may still refuse. */
+export const isConditional = (kind: string): boolean => kind === "cas" || kind === "delete";
+
+/**
+ * All kinds of service that an operation shows if it succeeds. `writes`: whether it changes data.
+ */
+export function listServiceKinds(
+  op: Pick<Operation, "f" | "key" | "value">,
+  writes: boolean,
+): readonly string[] {
+  const kinds = listKinds(op);
+  if (!writes) return [...kinds, "read", ANY_OPERATION];
+
+  const plainWrite = kinds.every(isConditional) ? [] : ["write"];
+  return [...kinds, ...plainWrite, ANY_UPDATE, ANY_OPERATION];
+}
+
 /** Such as `n2 serves no write ("error: HTTP 503")`. */
-export const describeFailure = ({ node, kind, error, key }: FailedService): string =>
-  `${node === null ? `no ${kind} succeeds` : `${node} serves no ${kind}`}${key === undefined ? "" : ` of ${key}`} ("${error}")`;
+export function describeFailure({ node, kind, error, key }: FailedService): string {
+  const name = kind === ANY_UPDATE ? "write" : kind;
+  const lack = node === null ? `no ${name} succeeds` : `${node} serves no ${name}`;
+  return `${lack}${key === undefined ? "" : ` of ${key}`} ("${error}")`;
+}
 
 /**
  * The nodes that should serve clients, but answered no probe although other nodes did. With any, a

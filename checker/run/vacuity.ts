@@ -5,7 +5,13 @@
 
 import { isObject, type Json } from "../base/json.js";
 import type { History } from "../history/operation.js";
-import { columnsOf, NEVER, OK, type OperationColumns } from "../history/operation-columns.js";
+import {
+  columnsOf,
+  NEVER,
+  OK,
+  type OperationColumns,
+  TYPES,
+} from "../history/operation-columns.js";
 import { WRITE } from "../history/transaction-columns.js";
 import { NULL, OK_WORD } from "../history/values.js";
 import { declares, type Model } from "../model/model.js";
@@ -13,9 +19,11 @@ import { isReadStep, type Signature, signatureOf } from "../model/signatures.js"
 import { overlapsAny, faultIntervals, mergeIntervals, type Interval } from "./fault-times.js";
 import type { Verdict } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
-import { formatCount, formatList } from "../base/text.js";
-import { countEach } from "../base/lists.js";
+import { formatCount, formatList, formatNumber } from "../base/text.js";
+import { countEach, addTo } from "../base/lists.js";
 import type { RunPlan } from "./run-record.js";
+import { wasRejected } from "./samples.js";
+import { listKinds } from "./services.js";
 
 /** As in the plan of a run. */
 export interface VacuityOptions {
@@ -27,18 +35,19 @@ export interface VacuityOptions {
 }
 
 /**
- * `valid` if the run had ok reads and ok writes, every planned fault began and ended, operations
- * overlapped the faults, and for each kind of fault at least one took effect, and a write succeeded
- * before the last crash. Otherwise `unknown`, with all reasons. Never `invalid`.
+ * `valid` if the run had ok reads and ok writes, every kind of operation got an answer, not almost
+ * everything failed, every planned fault began and ended, operations overlapped the faults, and for
+ * each kind of fault at least one took effect, and a write succeeded before the last crash.
+ * Otherwise `unknown`, with all reasons. Never `invalid`.
  *
  * A kind that never took effect proves nothing about that kind, whatever the others did: a database
  * that does not use the links between its nodes is not tested by partitions. Single faults without
  * effect are only counted.
  *
  * The nemesis records whether a fault took effect in the value of its end event,
- * `{ effective, evidence }`. Without options, as for histories from other tools, only reads and
- * writes are required. An operation counts as a read if its answer could be wrong, according to its
- * signature in `model` or in `../model/signatures.ts`.
+ * `{ effective, evidence }`. Without options, as for histories from other tools, only the
+ * conditions on operations apply. An operation counts as a read if its answer could be wrong,
+ * according to its signature in `model` or in `../model/signatures.ts`.
  */
 export const checkVacuity = (
   history: History,
@@ -61,8 +70,12 @@ export const checkVacuity = (
       ? { ...fault, effective: null }
       : fault,
   );
+  const outcomes = countOutcomes(columnsOf(history));
+  const missingEffects = explainMissingEffects(history, counts);
   const reasons = [
-    ...explainMissingEffects(history, counts),
+    ...(missingEffects.length > 0
+      ? missingEffects
+      : [...explainUnansweredKinds(history), ...explainFewAnswers(history, outcomes)]),
     ...(options === undefined
       ? []
       : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),
@@ -70,14 +83,17 @@ export const checkVacuity = (
   return {
     checker: "not-vacuous",
     status: reasons.length === 0 ? "valid" : "unknown",
-    because: reasons.length === 0 ? describeCounts(counts, faults, both) : `${reasons.join("; ")}.`,
+    because:
+      reasons.length === 0
+        ? describeCounts({ ...counts, outcomes }, faults, both)
+        : `${reasons.join("; ")}.`,
     role: "evidence",
     witness: [],
-    details: { ...counts, faults, reasons },
+    details: { ...counts, outcomes, faults, reasons },
   };
 };
 
-type Counts = Omit<VacuityDetails, "faults" | "reasons">;
+type Counts = Omit<VacuityDetails, "faults" | "reasons" | "outcomes">;
 
 type Declared = RunPlan["operations"];
 
@@ -191,6 +207,78 @@ const explainMissingEffects = (
       ];
 };
 
+/** Numbers of operations. `rejected`: the answer was that their condition did not hold. */
+export type Outcomes = Record<"ok" | "rejected" | "fail" | "info", number>;
+
+function countOutcomes(columns: OperationColumns, isCounted = (_row: number) => true): Outcomes {
+  const outcomes = { ok: 0, rejected: 0, fail: 0, info: 0 };
+  for (let row = 0; row < columns.count; row++) {
+    if (!isCounted(row)) continue;
+
+    const type = columns.type[row]!;
+    if (type === OK) outcomes.ok++;
+    else outcomes[wasRejected(columns, row) ? "rejected" : TYPES[type]!]++;
+  }
+  return outcomes;
+}
+
+/** Such as `90 operations succeeded, 4 rejected, 2 failed, 0 unknown`. */
+export function describeOutcomes(
+  { ok, rejected, fail, info }: Outcomes,
+  successes = formatCount(ok, "operation"),
+): string {
+  const rejections = rejected === 0 ? "" : `${formatNumber(rejected)} rejected, `;
+  return `${successes} succeeded, ${rejections}${formatNumber(fail)} failed, ${formatNumber(info)} unknown`;
+}
+
+/** A kind of operation that was sent and never answered was not tested. */
+function explainUnansweredKinds(history: History): readonly string[] {
+  const columns = columnsOf(history);
+  const { count, type, f, names, errors } = columns;
+  // The rejection of a transaction does not say which of its steps were executed.
+  const isAnswered = (row: number): boolean =>
+    type[row] === OK || (names[f[row]!] !== "txn" && wasRejected(columns, row));
+  // Other tools may leave out what a failed operation asked for, so only its name counts.
+  const listKindsOf = (row: number): readonly string[] =>
+    history.run === undefined ? [names[f[row]!]!] : listKinds(columns.operation(row));
+
+  const unanswered = new Map<string, number[]>();
+  for (let row = 0; row < count; row++) {
+    if (isAnswered(row)) continue;
+    for (const kind of new Set(listKindsOf(row))) addTo(unanswered, kind, row);
+  }
+  for (let row = 0; row < count && unanswered.size > 0; row++) {
+    if (isAnswered(row)) for (const kind of listKindsOf(row)) unanswered.delete(kind);
+  }
+
+  return [...unanswered].map(([kind, rows]) => {
+    const error = errors.get(rows.at(-1)!)?.slice(0, ERROR_LENGTH_MAX);
+    const quoted = error === undefined ? "" : `; the last ended with "${error}"`;
+    return `no ${kind} was answered (${formatNumber(rows.length)} sent${quoted})`;
+  });
+}
+
+/** With a smaller share of successes, almost everything has failed. */
+export const SUCCESS_SHARE_MIN = 0.05;
+/**
+ * Long faults may explain that. The history is still a test then, unless it has fewer successes.
+ */
+export const FEW_SUCCESSES = 50;
+
+function explainFewAnswers(history: History, outcomes: Outcomes): readonly string[] {
+  const hasMostlyFailed = ({ ok, rejected, fail, info }: Outcomes): boolean =>
+    ok < SUCCESS_SHARE_MIN * (ok + fail + info) && rejected < fail + info;
+  if (!hasMostlyFailed(outcomes)) return [];
+
+  const columns = columnsOf(history);
+  const firstFault = history.faults[0]?.index ?? Infinity;
+  const beforeFaults = countOutcomes(columns, (row) => columns.invoked[row]! < firstFault);
+  const isDueToFaults = outcomes.ok >= FEW_SUCCESSES && !hasMostlyFailed(beforeFaults);
+  return isDueToFaults
+    ? []
+    : [`only ${formatNumber(outcomes.ok)} of ${formatCount(columns.count, "operation")} succeeded`];
+}
+
 /** Faults that test durability. */
 const CRASHES: ReadonlySet<string> = new Set(["kill", "damage"]);
 
@@ -258,7 +346,14 @@ const collectReasons = (counts: Counts, faults: readonly FaultFacts[]): string[]
 const nameOf = ({ id, f }: FaultFacts): string => `fault ${id}${f === null ? "" : ` (${f})`}`;
 
 const describeCounts = (
-  { okReads, okWrites, began, effective, overlapped }: Counts,
+  {
+    okReads,
+    okWrites,
+    began,
+    effective,
+    overlapped,
+    outcomes,
+  }: Counts & Pick<VacuityDetails, "outcomes">,
   facts: readonly FaultFacts[],
   both: number,
 ): string => {
@@ -278,7 +373,7 @@ const describeCounts = (
     ...(okWrites > both ? [formatCount(okWrites - both, "write")] : []),
     ...(both > 0 ? [formatCount(both, "read-write operation")] : []),
   ];
-  return `${formatList(operations)} succeeded; ${faults}.`;
+  return `${describeOutcomes(outcomes, formatList(operations))}; ${faults}.`;
 };
 
 /** In event indexes, so that overlaps follow from the order of events and not from the clock. */
@@ -356,6 +451,7 @@ interface FaultFacts {
 }
 
 export interface VacuityDetails {
+  readonly outcomes: Outcomes;
   readonly okReads: number;
   readonly okWrites: number;
   readonly planned: number;

@@ -28,7 +28,8 @@ import { formatChecks, paint, type Style } from "./verdict-text.js";
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
   const { verdict, violations, table, config } = run;
   const { status, verdicts, lostWrites } = verdict;
-  const { subject, title, reason, nextStep, expected, allowed, untested } = outlineVerdict(run);
+  const { subject, title, reason, nextStep, expected, allowed, untested, outcomes } =
+    outlineVerdict(run);
   const field = (name: string, ...texts: readonly string[]) => formatField(name, texts, style);
   const columns = limitColumns(style);
   const isValid = status === "valid";
@@ -57,7 +58,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ),
     ...field("settings", config?.database.description.join("; ") ?? ""),
     ...field("trials", isValid ? abbreviateList(table?.rows.map(({ trial }) => trial) ?? []) : ""),
-    ...field("load", isValid ? counts : ""),
+    ...field("load", isValid ? counts : outcomes),
     // Beside a counterexample it would only distract.
     ...field("service", statistics === null || isInvalid ? "" : describeAvailability(statistics)),
     ...field(

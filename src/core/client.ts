@@ -67,3 +67,15 @@ export interface Reply {
   readonly isJson?: boolean;
   readonly text: string;
 }
+
+/** In place of a node, if the client chose one itself. The history then names none. */
+export const UNKNOWN_NODE = "";
+
+/** The same client, with some of its methods replaced. */
+export const overrideClient = (client: Client, methods: Partial<Client>): Client => ({
+  connect: async () => client.connect?.(),
+  nodeFor: (op) => client.nodeFor(op),
+  invoke: (op, index) => client.invoke(op, index),
+  close: () => client.close(),
+  ...methods,
+});

@@ -135,8 +135,11 @@ export interface DatabaseSupport {
   readonly hub?: string;
   /** Whether asking for the leader writes a key, so that a run must not do it all the time. */
   readonly findsLeaderByWrites?: boolean;
-  /** all: clients use every node. some: they use fixed ones. leader: they follow the leader. */
-  readonly clientNodes: "all" | "some" | "leader";
+  /**
+   * all: clients use every node. some: they use fixed ones. leader: they follow the leader.
+   * unknown: they choose themselves.
+   */
+  readonly clientNodes: "all" | "some" | "leader" | "unknown";
   /** The longest time for which it delays replication on purpose, ms. */
   readonly delayMs?: number;
 }
@@ -259,9 +262,9 @@ export interface ClusterClients {
   readonly homes: readonly string[];
   /**
    * each: every home must serve its clients. leader: only one does at a time. routed: clients find
-   * the right node.
+   * the right node. unaddressed: they do, and kvtest does not learn which it was.
    */
-  readonly serving: "each" | "leader" | "routed";
+  readonly serving: "each" | "leader" | "routed" | "unaddressed";
   /**
    * `mapping`: maps operations to transactions; null: the client executes them as they are. `name`:
    * of a client that faults can hit by itself, such as client:0.

@@ -11,7 +11,7 @@ import {
 } from "../../checker/judge.js";
 import type { CompletionDetails, Untested } from "../../checker/run/completion.js";
 import type { SurvivalDetails } from "../../checker/run/survival.js";
-import type { VacuityDetails } from "../../checker/run/vacuity.js";
+import { type VacuityDetails, describeOutcomes } from "../../checker/run/vacuity.js";
 import { findDetails, hasThrown, type Verdict } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -47,6 +47,8 @@ export interface Outline {
   readonly allowed: readonly string[];
   /** What a pass does not cover. */
   readonly untested: readonly Untested[];
+  /** How many operations succeeded, failed and have an unknown outcome; empty if not counted. */
+  readonly outcomes: string;
 }
 
 export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
@@ -71,6 +73,8 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     status === "valid"
       ? expected.map(({ name }) => name)
       : violations.map(({ violation }) => violation.title);
+  const counted = (findDetails(verdicts, "not-vacuous") as VacuityDetails | null)?.outcomes;
+
   return {
     subject: config && formatSubject(describeSubject(config)),
     ...(status === "unknown"
@@ -80,6 +84,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     expected,
     allowed: status === "valid" ? listAllowed(verdict) : [],
     untested: status === "valid" ? listUntested(verdict) : [],
+    outcomes: counted === undefined ? "" : describeOutcomes(counted),
   };
 }
 

@@ -4,6 +4,8 @@
  */
 
 import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
+import { isConditional } from "../../checker/run/services.js";
+import { UNKNOWN_NODE } from "../core/client.js";
 import { homeOfThread } from "../core/datacenters.js";
 import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { findLeader } from "./find-leader.js";
@@ -30,7 +32,14 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
     kind === "read" && node !== null ? node : [],
   );
   const absent = await Promise.all(
-    readers.map((node) => prober.send("read", node, "routed", `${PROBE_PREFIX}Absent`)),
+    readers.map((node) =>
+      prober.send(
+        "read",
+        node === UNKNOWN_NODE ? run.clients.homes[0]! : node,
+        "routed",
+        `${PROBE_PREFIX}Absent`,
+      ),
+    ),
   );
   return {
     services,
@@ -84,6 +93,12 @@ async function measureServices(
     isMeasured,
     () => 100,
   );
+
+  for (const kind of prober.kinds.filter(isConditional)) {
+    const answers = await prober.sendToEach(kind, [...servedHomes.write], "routed");
+    const nodes = answers.filter(({ type }) => type === "ok").map(({ node }) => node);
+    for (const node of new Set(nodes)) services.push({ node, kind });
+  }
   return { services, failed };
 }
 

@@ -8,8 +8,9 @@
  */
 
 import type { Json } from "../../checker/base/json.js";
-import type { ReplicaWait } from "../../checker/run/run-record.js";
+import type { ReplicaWait, FailedService } from "../../checker/run/run-record.js";
 import { PROBE_PREFIX } from "./prober.js";
+import { recordLost } from "./recovery.js";
 import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import {
@@ -17,6 +18,7 @@ import {
   chooseRecoveryPatience,
   SHORT_PATIENCE_MS,
   waitFor,
+  announceWait,
 } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
@@ -26,6 +28,8 @@ const PATIENCES_MAX = 6;
  * Replicas that have not changed for this long get the repair, and then a probe at this interval.
  */
 const REST_MS = 500;
+/** A pause may be this share of the wait so far, which bounds the error of the measured time. */
+const PAUSE_SHARE = 0.02;
 /**
  * A write that every replica lacks is not on its way between them, so it is not waited for as long.
  */
@@ -51,12 +55,21 @@ export async function compareReplicas(
   // A loss is waited for in any case, because it would otherwise be counted for the next trial.
   const isWorthWaiting = (): boolean =>
     (replicas.isLast || replicas.isRequired || comparison.lacksWrites()) && !tracker.hasFailed;
+  const listLostServices = (): readonly FailedService[] => {
+    const service = { node: null, kind: "write" };
+    const { hasProbed, probeError: error } = comparison;
+    const hasWritten = run.baseline.services.length > 0 && tracker.sinceReverted.serves(service);
+    return !hasProbed && error !== null && hasWritten ? [{ ...service, error }] : [];
+  };
   const choosePatience = (): number => {
     if (comparison.isReplicating && comparison.differing.length === 0) {
       return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
     }
     if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
-    return comparison.isReplicating ? chooseProgressPatience(run) : chooseRecoveryPatience(run);
+    if (comparison.isReplicating) return chooseProgressPatience(run);
+
+    const mayDiverge = comparison.hasProbed && replicas.isRequired;
+    return chooseRecoveryPatience(run, mayDiverge || listLostServices().length > 0);
   };
   const startMs = time.nowMs();
   let actedMs = startMs;
@@ -79,12 +92,16 @@ export async function compareReplicas(
     actedMs = wasRepaired ? time.nowMs() : time.nowMs() - REST_MS;
     return !wasRepaired && "progress";
   };
+
+  // Every look is recorded, so they become rarer in a wait of minutes.
   let pauseMs = 30;
-  const { isDone, waitedMs } = await waitFor(
-    run,
-    choosePatience,
-    look,
-    () => (pauseMs = Math.min(REST_MS, 1.6 * pauseMs)),
+  const choosePause = (): number => {
+    pauseMs = Math.min(REST_MS, 1.6 * pauseMs);
+    return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
+  };
+  const stopAnnouncing = announceWait(run, () => "the replicas do not agree yet");
+  const { isDone, waitedMs } = await waitFor(run, choosePatience, look, choosePause).finally(
+    stopAnnouncing,
   );
   if (signal.aborted) return false;
   const isLoss = comparison.isReplicating && comparison.differing.length === 0;
@@ -112,6 +129,7 @@ export async function compareReplicas(
     ...((workload.writesOf ?? workload.mapping) !== undefined &&
       shortfall !== null && { shortfall }),
   });
+  if (outcome === "not-replicating") recordLost(run, listLostServices(), waitedMs);
   return outcome === "agreed" || outcome === "stalled";
 }
 
@@ -121,6 +139,8 @@ class Comparison {
   differing: readonly string[] = [];
   /** Whether the probes of some attempt have reached every replica. */
   isReplicating = false;
+  /** The error of the latest probe that failed. */
+  probeError: string | null = null;
   readonly #run: Run;
   readonly #replicas: Replicas;
   readonly #keys: readonly string[];
@@ -192,6 +212,7 @@ class Comparison {
     );
     const written = keys.filter((_, i) => answers[i]!.type === "ok");
     if (written.length > 0) this.#probes.push(written);
+    else this.probeError = answers[0]?.error ?? null;
   }
 
   /**

@@ -16,19 +16,23 @@ export const PROBE_PREFIX = "probe";
 /** routed: as for a client of the workload whose home is the node. direct: to the node itself. */
 export type Route = "routed" | "direct";
 
-export interface ProbeClient {
-  read(key: string): Promise<Completion>;
-  write(key: string): Promise<Completion>;
+export type ProbeKind = "read" | "write" | "cas" | "delete";
+
+/** `cas` and `delete` write the key first, so that they must succeed. */
+export type ProbeClient = Record<ProbeKind, (key: string) => Promise<Completion>> & {
   close(): void;
-}
+};
 
 export class Prober {
+  /** The kinds of operations of the workload that a probe can stand for. */
+  readonly kinds: readonly ProbeKind[];
   readonly #clients: ClusterClients;
   readonly #probe: Probe;
   /** A process number identifies a session. Those of probes are negative, and never used twice. */
   #process = 0;
 
-  constructor(clients: ClusterClients, probe: Probe) {
+  constructor(clients: ClusterClients, probe: Probe, further: readonly ProbeKind[]) {
+    this.kinds = ["write", "read", ...further];
     this.#clients = clients;
     this.#probe = probe;
   }
@@ -44,6 +48,15 @@ export class Prober {
     const process = --this.#process;
     const send = ({ f, key = null, value = null }: Op) =>
       client.invoke({ f, key, value, process, time: 0 });
+    const change = async (f: "cas" | "delete", key: string): Promise<Completion> => {
+      const write = this.#probe.write(key + f);
+      const written = await send(write);
+      if (written.type !== "ok") return written;
+
+      const { value = null } = write;
+      return send(f === "cas" ? { ...write, f, value: [value, value] } : { ...write, value: null });
+    };
+
     return {
       read: async (key) => {
         const answer = await send(this.#probe.read(key));
@@ -51,17 +64,14 @@ export class Prober {
         return { ...answer, value: this.#probe.unwrap(answer.value, key) };
       },
       write: (key) => send(this.#probe.write(key)),
+      cas: (key) => change("cas", key),
+      delete: (key) => change("delete", key),
       close: () => client.close(),
     };
   }
 
   /** Sends one request. `key`: by default one that belongs to the node. */
-  send(
-    kind: "read" | "write",
-    node: string,
-    route: Route,
-    key = this.keyOf(node),
-  ): Promise<Completion> {
+  send(kind: ProbeKind, node: string, route: Route, key = this.keyOf(node)): Promise<Completion> {
     const client = this.open(node, route);
     return client[kind](key).finally(() => client.close());
   }
@@ -71,7 +81,7 @@ export class Prober {
    * that do are repeated alone.
    */
   async sendToEach(
-    kind: "read" | "write",
+    kind: ProbeKind,
     nodes: readonly string[],
     route: Route,
     key?: string,

@@ -2,8 +2,9 @@
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { FailedService } from "../../checker/run/run-record.js";
+import { effectsOf } from "../../checker/run/vacuity.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
-import { isRefusal } from "../../checker/history/outcome.js";
+import { isMismatchError } from "../../checker/history/outcome.js";
 import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
 import { compareReplicas } from "./compare-replicas.js";
@@ -11,7 +12,12 @@ import { ClientThreads, interpret } from "./interpreter.js";
 import { recordLost } from "./recovery.js";
 import { chooseReplicas, followLeader, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
-import { chooseProgressPatience, chooseRecoveryPatience, waitFor } from "./wait-for.js";
+import {
+  chooseProgressPatience,
+  chooseRecoveryPatience,
+  waitFor,
+  announceWait,
+} from "./wait-for.js";
 
 /**
  * So many keys of earlier trials are read too. A fault that destroys old data rarely spares all of
@@ -105,21 +111,22 @@ async function readKeys(run: Run, replicas: Replicas | null, keys: readonly stri
   return { isRead: isRead ?? (await readEach()), isSettled };
 }
 
-/**
- * Resolves with whether all reads have succeeded. A node that no longer answers the read of a
- * single key has not recovered.
- */
+/** Resolves with whether all reads have succeeded. Records the services that they found lost. */
 async function runReads(
   run: Run,
   reads: Generator,
   onSuccess?: (event: OpEvent) => void,
 ): Promise<boolean> {
-  const { clients, workload, threads, tracker, prober } = run;
+  const { clients, workload, threads } = run;
   const count = threads.processes.length;
   const open = (thread: number) => followLeader(clients, thread, workload.mapping ?? null);
   const readers =
     clients.serving === "leader" ? new ClientThreads(count, open, findUnusedProcess(run)) : threads;
   const failing = new Map<number, OpEvent>();
+  const stopAnnouncing = announceWait(run, () =>
+    failing.size === 0 ? "" : `the read-back fails ("${[...failing.values()][0]!.error}")`,
+  );
+
   try {
     const { isDone, waitedMs } = await runWhileProgressing(
       { ...run, threads: readers },
@@ -130,23 +137,50 @@ async function runReads(
         else failing.set(event.process % count, event);
       },
     );
-    const lost = new Map<string, FailedService>();
-    for (const { node = "", error = "", ...op } of failing.values()) {
-      const mustSucceed =
-        prober?.isKeyRead(op) === true && tracker.ledger.isPresent(op.key!) && !isRefusal(error);
-      if (mustSucceed && tracker.beforeFaults.serves({ node, kind: "read" })) {
-        lost.set(node, { node, kind: "read", error, key: op.key! });
-      }
-    }
-    recordLost(run, [...lost.values()], waitedMs);
+    if (!isDone) recordLost(run, await findLostServices(run, [...failing.values()]), waitedMs);
     return isDone && failing.size === 0;
   } finally {
+    stopAnnouncing();
     if (readers !== threads) {
       readers.close();
       // Otherwise the clients of the next trial would reach the numbers of these processes.
       threads.renumber(findUnusedProcess(run));
     }
   }
+}
+
+/** Which of the failures that ended a read-back show that a node no longer serves as it did. */
+async function findLostServices(
+  run: Run,
+  failures: readonly OpEvent[],
+): Promise<readonly FailedService[]> {
+  const { tracker, prober, workload, clients, serving, baseline } = run;
+  const lost = new Map<string | null, FailedService>();
+
+  for (const { node: asked, error = "", ...op } of failures) {
+    if (tracker.hasFailed || run.signal.aborted) break;
+
+    const kind = effectsOf(op.f, op.value, workload.operations).writes ? "write" : "read";
+    // Where clients look for the right node themselves, the failure is that of the cluster.
+    const node = serving.find((name) => name === asked) ?? null;
+    if (lost.has(node) || isMismatchError(error) || !tracker.hasServed({ node, kind })) continue;
+
+    if (prober?.isKeyRead(op) === true && tracker.ledger.isPresent(op.key!)) {
+      lost.set(node, { node: asked ?? null, kind, error, key: op.key! });
+      continue;
+    }
+
+    // The request may be one that the database could never answer, such as for a very large set.
+    // So it counts only if a probe fails too, or if there are none and its kind has worked.
+    const canProbe =
+      prober !== null && baseline.services.length > 0 && baseline.failAbsent.length === 0;
+    const homes = node === null || kind === "write" ? clients.homes : [node];
+    const isLost = canProbe
+      ? (await prober.sendToEach(kind, homes, "routed")).every(({ type }) => type !== "ok")
+      : tracker.hasServed({ node, kind: op.f });
+    if (isLost) lost.set(node, { node, kind, error });
+  }
+  return [...lost.values()];
 }
 
 /** A process number also names its thread, so the first one is a multiple of their count. */
@@ -198,7 +232,7 @@ async function runWhileProgressing(
   generator: Generator,
   onCompletion: (event: OpEvent) => void,
 ) {
-  const { threads, history, time, tracker, prober, requestsAtOnce: openMax } = run;
+  const { threads, history, time, tracker, requestsAtOnce: openMax } = run;
   const stalled = new AbortController();
   const signal = AbortSignal.any([run.signal, stalled.signal]);
   let hasEnded = false;
@@ -217,11 +251,13 @@ async function runWhileProgressing(
     return seen;
   };
   try {
-    // Only with a baseline can failed reads be held against the database, so only then are they
-    // worth the longer wait.
+    // A database that has never worked cannot be accused of having stopped.
     return await waitFor(
       run,
-      () => (prober === null ? chooseProgressPatience(run) : chooseRecoveryPatience(run)),
+      () =>
+        tracker.succeeded.operations === 0
+          ? chooseProgressPatience(run)
+          : chooseRecoveryPatience(run, true),
       look,
     );
   } finally {

@@ -1,9 +1,16 @@
 /** Waits after a trial until the database serves again what it served before the first fault. */
 
-import { isRefusal } from "../../checker/history/outcome.js";
 import type { FailedService, Service } from "../../checker/run/run-record.js";
+import { ANY_OPERATION, ANY_UPDATE, describeFailure } from "../../checker/run/services.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
-import { chooseRecoveryPatience, findRecoveryLimit, waitFor } from "./wait-for.js";
+import {
+  chooseRecoveryPatience,
+  findRecoveryLimit,
+  waitFor,
+  announceWait,
+  chooseProgressPatience,
+  SHORT_PATIENCE_MS,
+} from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
 /**
@@ -14,37 +21,46 @@ const SERVICE_RATE = 200;
 /** The rate is halved at this interval, so that an overloaded database can work off its backlog. */
 const BACK_OFF_MS = 1000;
 
-const ANY_WRITE: Service = { node: null, kind: "write" };
+const ANY_WRITE: Service = { node: null, kind: ANY_UPDATE };
 
 /**
- * Starts the nodes that are down, while the clients go on. Resolves with true when a write has
- * succeeded, every node has served its clients, and the nodes that accepted writes in the baseline
- * do so again. `clientsEnded`: the workload has no more operations.
+ * Starts the nodes that are down, while the clients go on. Resolves with true when the database
+ * serves every kind of operation as it did before. `clientsEnded`: the workload has no more
+ * operations.
  */
 export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promise<boolean> {
-  const { cluster, tracker, history, time, signal, observer } = run;
-  const stopBackingOff = backOff(run);
+  const { cluster, tracker, history, time, signal, observer, serving } = run;
+  let awaited = [ANY_WRITE, ...serving.map((node) => ({ node, kind: ANY_OPERATION }))];
+  const stopAnnouncing = announceWait(
+    run,
+    () => listLost(run, awaited).map(describeFailure)[0] ?? "the cluster is not ready",
+  );
+  let stopBackingOff = backOff(run);
+
   try {
     if (signal.aborted) return false;
     history.record("reverted", null);
     observer.phase("recover", "");
+
     // The cluster reports each node that does not start again as an exit.
     const down = (await cluster.restartNodes?.(signal, findRecoveryLimit(run))) ?? [];
     if (down.length > 0) return false;
+
+    // Probes begin only when the clients are served, so that they do not keep an overloaded
+    // database from recovering.
     const startMs = time.nowMs();
-    const { missing, refused } = await awaitServices(run, clientsEnded);
-    const failed = missing.flatMap((service) => {
-      const error = tracker.sinceReverted.findError(service);
-      return error !== null && !isRefusal(error) && tracker.beforeFaults.serves(service)
-        ? { ...service, error }
-        : [];
-    });
-    if (!(failed.some(({ node }) => node === null) && (await hasOtherWriter(run)))) {
-      recordLost(run, [...failed, ...refused], time.nowMs() - startMs);
-    }
-    return missing.length === 0 && !tracker.hasFailed && !signal.aborted;
+    if (!(await awaitClientsServed(run, awaited, clientsEnded))) return false;
+
+    // Rare kinds of operations need the full rate to show.
+    stopBackingOff();
+    stopBackingOff = backOff(run);
+    awaited = listServices(run);
+    const [lost] = await Promise.all([awaitEachKind(run, awaited, clientsEnded), awaitFormed(run)]);
+    recordLost(run, lost, time.nowMs() - startMs);
+    return !tracker.hasFailed && !signal.aborted;
   } finally {
     stopBackingOff();
+    stopAnnouncing();
   }
 }
 
@@ -62,51 +78,112 @@ function backOff({ pacer, history, time, baseline, test }: Run): () => void {
   return () => cancel();
 }
 
+/** The services that the database once gave, and whose requests fail now: after `sinceNs`. */
+const listLost = ({ tracker }: Run, services: readonly Service[], sinceNs = 0): FailedService[] =>
+  services.flatMap((service) => {
+    const failure = tracker.sinceReverted.findFailure(service);
+    const isLost = failure !== null && failure.time >= sinceNs && tracker.hasServed(service);
+    return isLost ? { ...service, error: failure.error } : [];
+  });
+
 /**
- * `missing`: what the clients still lack when the time is up. `refused`: the nodes that do not
- * accept a probe as they did before. kvtest's own requests begin only when the clients are served,
- * so that they do not keep an overloaded database from recovering.
+ * Resolves with whether the clients got these services in time, and records those that are lost.
  */
-async function awaitServices(run: Run, clientsEnded: AbortSignal) {
-  const { cluster, tracker, serving, prober, baseline } = run;
-  const wait = (look: () => boolean | Promise<boolean>, pauseMs: number) =>
-    waitFor(
-      run,
-      () => chooseRecoveryPatience(run),
-      look,
-      () => pauseMs,
+async function awaitClientsServed(
+  run: Run,
+  services: readonly Service[],
+  clientsEnded: AbortSignal,
+): Promise<boolean> {
+  const { isDone, waitedMs } = await waitFor(
+    run,
+    () => chooseRecoveryPatience(run, listLost(run, services).length > 0),
+    () => clientsEnded.aborted || services.every((one) => run.tracker.sinceReverted.serves(one)),
+  );
+  if (isDone) return true;
+
+  const lacksWrites = listLost(run, [ANY_WRITE]).length > 0;
+  if (!(lacksWrites && (await hasOtherWriter(run)))) {
+    recordLost(run, listLost(run, services), waitedMs);
+  }
+  return false;
+}
+
+/** Each kind of operation of the run, at each node that served it before the first fault. */
+function listServices({ tracker, baseline, serving }: Run): Service[] {
+  const kinds = new Set([...baseline.services.map(({ kind }) => kind), ...tracker.inTrials.kinds]);
+  kinds.delete(ANY_OPERATION);
+  kinds.delete(ANY_UPDATE);
+
+  return [...kinds].flatMap((kind) => {
+    const nodes = serving.filter((node) => tracker.beforeFaults.serves({ node, kind }));
+    // To be the only node that serves a kind is a role, which another node may have taken over.
+    return (nodes.length > 1 ? nodes : [null]).map((node) => ({ node, kind }));
+  });
+}
+
+const PROBE_INTERVAL_MS = 100;
+
+/** Waits until a client or a probe has got each service. Resolves with those that are lost. */
+async function awaitEachKind(
+  run: Run,
+  services: readonly Service[],
+  clientsEnded: AbortSignal,
+): Promise<readonly FailedService[]> {
+  const { tracker, history, test } = run;
+  const startNs = history.now();
+  // A failure that did not repeat in the second half of the wait shows only that the workload has
+  // stopped sending this kind.
+  const listFailing = () => listLost(run, services, (startNs + history.now()) / 2);
+
+  const look = async (): Promise<boolean> => {
+    for (const service of services) await sendProbe(run, service);
+    if (clientsEnded.aborted) return listFailing().length === 0;
+
+    // A kind that was sent only during faults so far gets its chance now.
+    const isTested = tracker.inTrials.kinds.every((kind) =>
+      tracker.inTrials.serves({ node: null, kind }),
     );
-  const needed = [ANY_WRITE, ...serving.map((node): Service => ({ node, kind: "operation" }))];
-  const listMissing = () =>
-    clientsEnded.aborted ? [] : needed.filter((one) => !tracker.sinceReverted.serves(one));
-  await wait(() => listMissing().length === 0, 20);
-  const missing = listMissing();
-  if (missing.length > 0) return { missing, refused: [] };
+    return isTested && services.every((service) => tracker.sinceReverted.serves(service));
+  };
+  const choosePatience = (): number => {
+    if (listFailing().length > 0) return chooseRecoveryPatience(run, true);
+    // The generator of a user may never send a kind again.
+    return test.workload.isBuiltIn ? chooseProgressPatience(run) : SHORT_PATIENCE_MS;
+  };
+
+  await waitFor(run, choosePatience, look, () => PROBE_INTERVAL_MS);
+  return listFailing();
+}
+
+/** Asks for a service that the clients have not got yet, if a probe got it in the baseline. */
+async function sendProbe(run: Run, service: Service): Promise<void> {
+  const { prober, clients, tracker, history, baseline, signal } = run;
+  const kind = prober?.kinds.find((one) => one === service.kind);
+  if (kind === undefined || !baseline.services.some((one) => one.kind === kind)) return;
+
+  for (const home of service.node === null ? clients.homes : [service.node]) {
+    if (tracker.sinceReverted.serves(service) || tracker.hasFailed || signal.aborted) return;
+
+    const { type, error = "" } = await prober!.send(kind, home, "routed");
+    const failure = type === "ok" ? null : { error, time: history.now() };
+    tracker.sinceReverted.add(service.node, [kind], failure);
+  }
+}
+
+async function awaitFormed(run: Run): Promise<void> {
+  const { cluster } = run;
   const isFormed = async (): Promise<boolean> => {
     for (const { name } of cluster.nodes) {
       if (!(await cluster.isResponding(name, 1000))) return false;
     }
     return (await cluster.isFormed?.()) ?? true;
   };
-  const writers = serving.filter((node) =>
-    baseline.services.some((one) => one.node === node && one.kind === "write"),
+  await waitFor(
+    run,
+    () => chooseRecoveryPatience(run),
+    isFormed,
+    () => 50,
   );
-  // To be the only node that accepts writes is a role, which another node may have taken over.
-  const errors = new Map((writers.length > 1 ? writers : []).map((node) => [node, ""]));
-  const acceptWrites = async (): Promise<boolean> => {
-    for (const node of errors.keys()) {
-      const { type, error = "" } = await prober!.send("write", node, "routed");
-      // A write that loses a conflict with those of the clients was served too.
-      if (type === "ok" || isRefusal(error)) errors.delete(node);
-      else errors.set(node, error);
-    }
-    return errors.size === 0;
-  };
-  await Promise.all([wait(acceptWrites, 200), wait(isFormed, 50)]);
-  return {
-    missing,
-    refused: [...errors].map(([node, error]): FailedService => ({ node, kind: "write", error })),
-  };
 }
 
 /**
@@ -141,5 +218,6 @@ export function recordLost(run: Run, lost: readonly FailedService[], waitedMs: n
   run.history.record("unrecovered", {
     lost: lost.map((service) => ({ ...service, error: service.error.slice(0, ERROR_LENGTH_MAX) })),
     waitedMs: Math.round(waitedMs),
+    isUserLimit: run.test.recoveryTimeoutMs !== undefined,
   });
 }

@@ -30,6 +30,8 @@ export interface Replicas extends Pick<ReplicaWait, "source" | "skipped" | "adds
  * Stands for whichever node answers, where clients follow the leader and no other node need answer.
  */
 const THE_LEADER = "the leader";
+/** The same, where a client chooses its node itself. */
+const THE_CLUSTER = "the cluster";
 
 /** Null: their states cannot be read. */
 export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replicas | null> {
@@ -55,6 +57,7 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
   const ofClients = clients.serving === "leader" ? [THE_LEADER] : homes;
   let nodes: readonly string[] = ofClients;
   if (canDump) nodes = test.nodes;
+  else if (clients.serving === "unaddressed") nodes = [THE_CLUSTER];
   else if (isClaimed || addsClaim) nodes = readable;
 
   const readers = nodes.map((node) => new StateReader(run, node, canDump ? dump : undefined));
@@ -72,7 +75,7 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
     remember(read) {
       if (canDump || prober?.isKeyRead(read) !== true) return;
       readers
-        .find(({ node }) => node === read.node || node === THE_LEADER)
+        .find(({ node }) => [read.node, THE_LEADER, THE_CLUSTER].includes(node))
         ?.remember(read.key!, read);
     },
   };
@@ -176,7 +179,7 @@ class StateReader {
         for (let n = 1; n < ATTEMPTS && answer.type !== "ok"; n++) answer = await client.read(key);
         if (answer.type === "ok") this.remember(key, answer);
         // A node that fails for absent keys does so for a probe that has not reached it.
-        else if (!key.startsWith(PROBE_PREFIX) || !baseline.failAbsent.includes(this.node)) {
+        else if (!key.startsWith(PROBE_PREFIX) || !baseline.failAbsent.includes(answer.node)) {
           error ??= answer.error ?? "";
         }
         if (error !== null || signal.aborted) return;
@@ -192,7 +195,7 @@ class StateReader {
   #open(): ProbeClient {
     const { prober, clients } = this.#run;
     // Without a prober, `chooseReplicas` creates readers only for dumps.
-    return this.node === THE_LEADER
+    return this.node === THE_LEADER || this.node === THE_CLUSTER
       ? prober!.wrap((mapping) => followLeader(clients, 0, mapping))
       : prober!.open(this.node, "direct");
   }

@@ -12,6 +12,7 @@ import { NodeStartError } from "../cluster/node.js";
 import type { RunnableTest, StartedDatabase } from "../core/database.js";
 import { datacenterOf, homeOfThread } from "../core/datacenters.js";
 import type { RunObserver } from "../core/observer.js";
+import { isRegister } from "../core/test-spec.js";
 import type { Plan, SharedPlan, Trial } from "../core/trial.js";
 import { createLoad } from "../core/load.js";
 import { findProbe, type WorkloadParameters } from "../workload/workload.js";
@@ -19,7 +20,7 @@ import { addCustomFaults } from "./custom-faults.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import { ClientThreads } from "./interpreter.js";
 import { Pacer } from "./pacer.js";
-import { Prober } from "./prober.js";
+import { Prober, type ProbeKind } from "./prober.js";
 import { RunTracker } from "./run-tracker.js";
 
 /** What the caller of `runPlan` provides. */
@@ -97,13 +98,27 @@ export function prepareRun(input: RunInput): ConnectedRun {
     time: cluster.time,
     system: { ...addCustomFaults(cluster, input.faults), clients: clients.targets },
     threads: new ClientThreads(test.concurrency, open),
-    prober: probe === null || test.rate === 0 ? null : new Prober(clients, probe),
+    prober:
+      probe === null || test.rate === 0
+        ? null
+        : new Prober(clients, probe, listConditionalKinds(input)),
     // With leases, a client may wait for its turn for a long time.
     serving:
       clients.serving === "each" && workload.leaseMs === undefined
         ? homes.slice(0, test.concurrency)
         : [],
   };
+}
+
+/** What a register workload sends besides reads and writes. */
+function listConditionalKinds({ test: { workload }, database }: RunInput): readonly ProbeKind[] {
+  if (!workload.isBuiltIn || !isRegister(workload)) return [];
+
+  const { cas, deleteRate } = workload.options;
+  const kinds: ProbeKind[] = [];
+  if (cas !== false && database.support.operations.includes("cas")) kinds.push("cas");
+  if (deleteRate) kinds.push("delete");
+  return kinds;
 }
 
 /**

@@ -12,31 +12,47 @@ import {
 } from "../../checker/history/event.js";
 import { isDump } from "../../checker/history/operation.js";
 import { type Baseline, parseExit, type Service } from "../../checker/run/run-record.js";
+import {
+  ANY_OPERATION,
+  ANY_UPDATE,
+  isConditional,
+  listServiceKinds,
+} from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
-import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
+import { isErrorOf, isMismatchError } from "../../checker/history/outcome.js";
 import type { Workload } from "../workload/workload.js";
 import { Ledger } from "./ledger.js";
 
-/** What became of the reads and the writes at each node, during some time. */
-class ServiceLog {
-  /** By node and kind: null if a request has succeeded, and otherwise the latest error. */
-  readonly #errors = new Map<string | null, { [kind in Service["kind"]]?: string | null }>();
+/** The latest failure of a service. `time` is that of the history, ns. */
+interface Failure {
+  readonly error: string;
+  readonly time: number;
+}
 
-  add({ node, kind }: Service, error: string | null): void {
+/** What became of each kind of operation at each node, during some time. */
+class ServiceLog {
+  /** By node and kind: null if a request has succeeded, and otherwise the latest failure. */
+  readonly #results = new Map<string | null, Map<string, Failure | null>>();
+
+  add(node: string | null, kinds: readonly string[], failure: Failure | null): void {
     for (const place of [node, null]) {
-      const errors = this.#errors.get(place) ?? this.#errors.set(place, {}).get(place)!;
-      if (errors[kind] !== null) errors[kind] = error;
-      if (errors.operation !== null) errors.operation = error;
+      const results = this.#results.get(place) ?? this.#results.set(place, new Map()).get(place)!;
+      for (const kind of kinds) if (results.get(kind) !== null) results.set(kind, failure);
     }
   }
 
+  /** The kinds that were sent to any node. */
+  get kinds(): readonly string[] {
+    return [...(this.#results.get(null)?.keys() ?? [])];
+  }
+
   serves({ node, kind }: Service): boolean {
-    return this.#errors.get(node)?.[kind] === null;
+    return this.#results.get(node)?.get(kind) === null;
   }
 
   /** Null: it was served, or not tried. */
-  findError({ node, kind }: Service): string | null {
-    return this.#errors.get(node)?.[kind] ?? null;
+  findFailure({ node, kind }: Service): Failure | null {
+    return this.#results.get(node)?.get(kind) ?? null;
   }
 }
 
@@ -51,6 +67,8 @@ export class RunTracker {
   readonly succeeded = { operations: 0, writes: 0 };
   /** The probes of the baseline, and the operations that completed before the first fault. */
   readonly beforeFaults = new ServiceLog();
+  /** The operations of all trials, without those of their read-backs. */
+  readonly inTrials = new ServiceLog();
   /** The operations that were invoked after the faults of the latest trial were reverted. */
   sinceReverted = new ServiceLog();
   /** Only for workloads that ask whether the reads have converged. */
@@ -70,6 +88,7 @@ export class RunTracker {
   readonly #open = new Map<number, OpEvent>();
   readonly #refuted: AbortSignal | undefined;
   #hasFailed = false;
+  #isReadingBack = false;
   #revertedAt = Number.POSITIVE_INFINITY;
   #activeFaults = 0;
   #faultsSince: number | null = null;
@@ -78,7 +97,23 @@ export class RunTracker {
     this.#refuted = refuted;
     this.#workload = workload;
     this.ledger = new Ledger(workload);
-    for (const service of baseline.services) this.beforeFaults.add(service, null);
+    for (const { node, kind } of baseline.services) {
+      this.beforeFaults.add(
+        node,
+        [kind, ANY_OPERATION, ...(kind === "read" ? [] : [ANY_UPDATE])],
+        null,
+      );
+    }
+  }
+
+  /**
+   * Whether the database has shown that it can give this service. Faults change the roles of nodes,
+   * so for a single node only the time before them counts.
+   */
+  hasServed(service: Service): boolean {
+    return (
+      this.beforeFaults.serves(service) || (service.node === null && this.inTrials.serves(service))
+    );
   }
 
   /**
@@ -113,7 +148,9 @@ export class RunTracker {
     } else if (f === "trial") {
       this.#revertedAt = Number.POSITIVE_INFINITY;
       this.timeouts = 0;
-    } else this.#hasFailed ||= f === "unrecovered";
+      this.#isReadingBack = false;
+    } else if (f === "read-back" || f === "final") this.#isReadingBack = true;
+    else this.#hasFailed ||= f === "unrecovered";
   }
 
   #invoke(invocation: OpEvent): void {
@@ -126,20 +163,14 @@ export class RunTracker {
   }
 
   #complete(event: OpEvent): void {
-    const { type, f, key, node = "", error = "" } = event;
+    const { type, f, error = "" } = event;
     const invocation = this.#open.get(event.process)!;
     this.#open.delete(event.process);
     this.ledger.complete(event);
     const { writes } = effectsOf(f, invocation.value, this.#workload.operations);
-    const service: Service = { node, kind: writes ? "write" : "read" };
-    // A store that can no longer write may still find that a cas does not match, or that there is
-    // nothing to delete.
-    const saysNothing = key !== null && (f === "cas" || f === "write") && isRefusal(error);
-    if (invocation.index > this.#revertedAt && !saysNothing) {
-      this.sinceReverted.add(service, type === "ok" ? null : error);
-    }
+    this.#logServices(invocation, event, writes);
+
     if (type === "ok") {
-      if (this.#faultsSince === null) this.beforeFaults.add(service, null);
       if (writes && this.#workload.hasConverged !== undefined) {
         this.writes.acknowledged.push(event.value);
       }
@@ -150,5 +181,19 @@ export class RunTracker {
     if (type === "info") this.writes.unknown++;
     if (isErrorOf(["timeout"], error) && invocation.index < this.#revertedAt) this.timeouts++;
     this.onCompletion?.(event);
+  }
+
+  #logServices(invocation: OpEvent, completion: OpEvent, writes: boolean): void {
+    const { type, node = null, error = "", time } = completion;
+    // That a lock is taken is an answer to `acquire`. It does not show that data can be changed.
+    const isMismatch = isMismatchError(error);
+    const kinds = isMismatch
+      ? [invocation.f].filter((f) => !isConditional(f) && f !== "write" && f !== "txn")
+      : listServiceKinds(invocation, writes);
+    const failure = type === "ok" || isMismatch ? null : { error, time };
+
+    if (this.#faultsSince === null) this.beforeFaults.add(node, kinds, failure);
+    if (!this.#isReadingBack) this.inTrials.add(node, kinds, failure);
+    if (invocation.index > this.#revertedAt) this.sinceReverted.add(node, kinds, failure);
   }
 }

@@ -3,6 +3,7 @@
 import type { Time } from "../../nemesis/time.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { FAILOVER_MS } from "../core/database.js";
+import { shorten } from "../core/exchange-text.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { Run } from "./run-context.js";
 
@@ -42,7 +43,10 @@ export async function waitFor(
 /** For a wait whose result cannot change the verdict. */
 export const SHORT_PATIENCE_MS = 1500;
 const PROGRESS_PATIENCE_MS = 8000;
-const RECOVERY_PATIENCE_MS = 30_000;
+/** Most databases serve again within this time after a fault. */
+const USUAL_RECOVERY_MS = 30_000;
+/** Healthy databases have needed a minute, so an accusation waits for three times as long. */
+const SLOWEST_RECOVERY_MS = 180_000;
 
 /**
  * How long a working database may show no progress. After a partition, TCP may wait as long again
@@ -59,18 +63,21 @@ export function chooseProgressPatience({
   return Math.max(usualMs, 2 * timeoutMs, findConvergenceLimit(limits) ?? 0);
 }
 
-/** How long the database may take to serve again after its faults. */
-export const chooseRecoveryPatience = (run: Run): number =>
-  run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run);
+/**
+ * How long the database may take to serve again after its faults. `mayAccuse`: whether it counts as
+ * broken if it takes longer.
+ */
+export const chooseRecoveryPatience = (run: Run, mayAccuse = false): number =>
+  run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run, mayAccuse);
 
 /**
  * The same, whatever has happened in the run. A wait that can end in an accusation is never
  * shorter.
  */
-export function findRecoveryLimit(run: Run): number {
+export function findRecoveryLimit(run: Run, mayAccuse = true): number {
   const { test, database, tracker, baseline } = run;
   const usualMs = Math.max(
-    RECOVERY_PATIENCE_MS,
+    mayAccuse ? SLOWEST_RECOVERY_MS : USUAL_RECOVERY_MS,
     10 * (database.campaign.failoverMs ?? FAILOVER_MS),
   );
   // The requests that timed out may wait in a queue. New ones take less than half of the rate
@@ -80,4 +87,27 @@ export function findRecoveryLimit(run: Run): number {
     test.recoveryTimeoutMs ??
     Math.max(usualMs + 2 * tracker.longestFaultMs + backlogMs, chooseProgressPatience(run))
   );
+}
+
+/**
+ * Says at intervals what a long wait is for, until the returned function is called. `describeLack`
+ * returns "" while nothing is lacking.
+ */
+export function announceWait(run: Run, describeLack: () => string): () => void {
+  const { time, observer } = run;
+  const startMs = time.nowMs();
+
+  const announce = (): void => {
+    const lack = describeLack();
+    const waited = Math.round((time.nowMs() - startMs) / 1000);
+    const limit = Math.round(findRecoveryLimit(run) / 1000);
+    if (lack !== "") {
+      observer.note(
+        `kvtest: still waiting after ${waited} s (--recovery-timeout is ${limit} s): ${shorten(lack)}`,
+      );
+    }
+    cancel = time.after(USUAL_RECOVERY_MS, announce);
+  };
+  let cancel = time.after(USUAL_RECOVERY_MS, announce);
+  return () => cancel();
 }

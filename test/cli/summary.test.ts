@@ -41,7 +41,8 @@ Stale read (not linearizable): a read misses a write that had completed before
 it began. It affects 1 read.
 
   expected   linearizable (the data behaves like a single copy, so no read
-             misses a write that has completed or been read)`,
+             misses a write that has completed or been read)
+  load       3 operations succeeded, 0 failed, 0 unknown`,
   );
 });
 
@@ -93,7 +94,8 @@ test("the summary of a valid run shows the model, the operations and the faults"
 
   held       linearizable (the data behaves like a single copy, so no read
              misses a write that has completed or been read)
-  load       1 read and 1 write succeeded; there was no fault.
+  load       1 read and 1 write succeeded, 0 failed, 0 unknown; there was no
+             fault.
   service    Reads and writes were always available.`);
 });
 

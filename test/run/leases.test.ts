@@ -116,7 +116,8 @@ test.each<[LibraryBug | ServerBug, RegExp]>([
   // Another client must ask within half a lease. In about one run of four none does, and the
   // verdict is unknown.
   const seed = bug === "only pretends to renew" ? "5" : "1";
-  const summary = await runLibrary(createLockLibrary(bug), { ...LOCK, trials, seed });
+  const nemesis = bug === "counts the lease from the reply" ? "delay" : LOCK.nemesis;
+  const summary = await runLibrary(createLockLibrary(bug), { ...LOCK, trials, seed, nemesis });
   expect(summary).toMatch(/^invalid: A lock did not protect its holder/);
   expect(summary).toMatch(expected);
 });

@@ -8,6 +8,7 @@ import { type HistoryEvent, isOpEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
+import { listKinds } from "../../checker/run/services.js";
 import { runTest } from "../../src/config/run-test.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { planReference } from "../config/plan-test.js";
@@ -49,7 +50,7 @@ async function runStore(
           nodeFor: () => node,
           close: () => client.close(),
           async invoke(op) {
-            if (!isBroken(node, op.f, seen, op.key)) return client.invoke(op);
+            if (!isBroken(node, listKinds(op)[0]!, seen, op.key)) return client.invoke(op);
             // The refusal takes as long as a read.
             await client.invoke({ ...op, f: "read", key: "other", value: null });
             return { type: "fail", value: op.value, node, error: "unreachable: broken" };
@@ -87,7 +88,7 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   [
     "hangs after a partition",
     (_, __, events) => hasEnded("partition", events),
-    /^invalid: 3\d s after the trial "n3 isolated", no write succeeds/,
+    /^invalid: 18\d s after the trial "n3 isolated", no write succeeds/,
   ],
   [
     "has a node that serves nothing after its restart",
@@ -119,6 +120,26 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   ],
 ])("a store that %s gets its verdict with every seed", async (_, isBroken, verdict) => {
   for (let seed = 1; seed <= 3; seed++) expect(await runStore(isBroken, { seed })).toMatch(verdict);
+});
+
+test.each(["cas", "delete", "write"])(
+  "a node that serves everything but %s after its restart has not recovered",
+  async (kind) => {
+    const verdict = await runStore(
+      (node, f, events) => node === "n2" && f === kind && hasEnded("kill", events),
+      {
+        mode: "quorum",
+        set: ["workload.cas=on", "workload.delete-rate=0.15"],
+        expect: "converges",
+      },
+    );
+    expect(verdict).toMatch(new RegExp(`^invalid: .*"n2 down", n2 serves no ${kind} `));
+  },
+);
+
+test("a store that stops for good during a read-back has not recovered", async () => {
+  const verdict = await runStore((_, __, events) => events.some(({ f }) => f === "final"));
+  expect(verdict).toMatch(/^invalid: 18\d s after .* serves no read/);
 });
 
 test("a store that has never served a key is not accused of failing to read it back", async () => {
@@ -154,7 +175,7 @@ test("a store that recovers slowly passes, unless the user allows less time", as
     const restart = events.find(
       (event) => !isOpEvent(event) && event.f === "kill" && event.phase === "end",
     );
-    return node === "n2" && restart !== undefined && latestNs < restart.time + 10e9;
+    return node === "n2" && restart !== undefined && latestNs < restart.time + 150e9;
   };
   expect(await runStore(slow)).toMatch(/^valid/);
   expect(await runStore(slow, { recoveryTimeout: "2s" })).toMatch(

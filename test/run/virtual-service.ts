@@ -12,7 +12,7 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import type { StartContext } from "../../src/core/database.js";
-import { SILENT_OBSERVER } from "../../src/core/observer.js";
+import { completeObserver, type RunObserver } from "../../src/core/observer.js";
 import type { Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient } from "../../src/database/definition.js";
@@ -38,12 +38,13 @@ interface Circumstances {
   /** Default: the trials that the options ask for. */
   readonly trials?: readonly Trial[];
   readonly failFast?: boolean;
+  readonly observer?: Partial<RunObserver>;
 }
 
 export async function runService(
   client: (library: Library) => DatabaseClient,
   options: GivenOptions,
-  { stall = [0, 0], trials, failFast }: Circumstances = {},
+  { stall = [0, 0], trials, failFast, observer }: Circumstances = {},
 ) {
   const virtual = new VirtualTime();
   const time: Time = {
@@ -104,7 +105,7 @@ export async function runService(
     });
   const out = freshDir();
   const loaded = await loadDatabase(
-    { name: "library", start: { command: "node" }, network: "links", client: open },
+    { name: "library", start: { command: "node" }, network: "links", client: open, scans: true },
     out,
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("\n"));
@@ -126,7 +127,7 @@ export async function runService(
       allowVacuous: false,
       command: "kvtest run",
       signal: new AbortController().signal,
-      observer: SILENT_OBSERVER,
+      observer: completeObserver(observer),
     },
   );
 }

@@ -133,6 +133,17 @@ test("a database that no longer serves what it served in the baseline did not re
   );
 });
 
+test("a history that shows the service again is not accused, unless it missed a limit of the user", () => {
+  const judgeLate = (isUserLimit: boolean) => {
+    const lost = [{ node: "n2", kind: "read", error: "HTTP 503" }];
+    const givenUp = note("unrecovered", { lost, waitedMs: 1000, isUserLimit });
+    const start = [...COMPLETE.start, ...note("baseline", { services: [] })];
+    return judge({ ...lose(), start, final: [...givenUp, ...COMPLETE.final] });
+  };
+  expect(judgeLate(false)).toMatch(/^unknown: .*served again only after kvtest had given up/);
+  expect(judgeLate(true)).toMatch(/^invalid: .*n2 serves no read/);
+});
+
 test("one timeout before the first fault does not excuse a database that never recovers", () => {
   const timeout = call("n1", "write", 1, "info").map((line) => ({ ...line, process: 1 }));
   expect(judge({ ...lose(), early: [...lose().early, ...timeout] })).toMatch(/^invalid/);

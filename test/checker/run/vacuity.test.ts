@@ -32,9 +32,11 @@ test("a run with reads, writes and an effective fault is not vacuous", () => {
     checker: "not-vacuous",
     role: "evidence",
     status: "valid",
-    because: "1 read and 1 write succeeded; 1 operation ran during 1 fault (1 took effect).",
+    because:
+      "1 read and 1 write succeeded, 0 failed, 0 unknown; 1 operation ran during 1 fault (1 took effect).",
     witness: [],
     details: {
+      outcomes: { ok: 2, rejected: 0, fail: 0, info: 0 },
       okReads: 1,
       okWrites: 1,
       planned: 1,
@@ -134,7 +136,7 @@ test("a partition without effect is accepted if another partition took effect, b
   expect(runWith("partition")).toMatchObject({
     status: "valid",
     because:
-      "1 read and 1 write succeeded; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
+      "1 read and 1 write succeeded, 0 failed, 0 unknown; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
   });
   expect(runWith("kill").details.reasons).toEqual([
     "fault f1 (partition) had no effect (0 bytes were held)",
@@ -229,4 +231,27 @@ test("a kind of fault may be allowed to stay idle, but not if the nodes went aro
     "valid",
     "unknown",
   ]);
+});
+
+const SERVED = [w(0, 1, 1), r(2, 3, 1)];
+const fail = (i: number, changes: object) => ({
+  ...r(10 + 2 * i, 11 + 2 * i, null, { type: "fail" }),
+  error: "no-leader",
+  ...changes,
+});
+
+test("a kind of operation that never got an answer was not tested, but a rejection is an answer", () => {
+  const judge = (error: string | null) =>
+    checkVacuity(history([...SERVED, fail(0, { f: "cas", value: [0, 2], error })]));
+  expect(judge("connection refused").because).toBe(
+    'no cas was answered (1 sent; the last ended with "connection refused").',
+  );
+  expect(judge(null).because).toMatch(/succeeded, 1 rejected, 0 failed, 0 unknown/);
+});
+
+test("a history in which almost everything failed is no test", () => {
+  const judge = (length: number) =>
+    checkVacuity(history([...SERVED, ...Array.from({ length }, (_, i) => fail(i, {}))]));
+  expect(judge(100).because).toBe("only 2 of 102 operations succeeded.");
+  expect(judge(30).status).toBe("valid");
 });
