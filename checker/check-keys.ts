@@ -3,8 +3,8 @@
 import type { Json } from "./history/event.js";
 import { copyOperation, type History, type Operation } from "./history/operation.js";
 import { columnsFrom, columnsOf } from "./history/operation-columns.js";
+import { findRefusals, RefusingKey } from "./linearizability/refusals.js";
 import { createModel } from "./model/models.js";
-import { FALSE } from "./history/values.js";
 import { isGet, isPut, valueOf } from "./model/kv.js";
 import { builtInName, type Model } from "./model/model.js";
 import { casPair } from "./model/register.js";
@@ -35,7 +35,7 @@ export function createKeyChecks(
     return name === undefined || held === undefined ? model : createModel(name, held);
   };
   const rows = [...columnsOf(history).initial.keys()].filter((key) => key !== null);
-  const splitObject = () => splitIntoParts(model, effective(history, model));
+
   const checkObject = (key: string | null, operations: readonly Operation[]): KeyCheck => {
     const own = modelOf(key);
     return (
@@ -44,7 +44,7 @@ export function createKeyChecks(
     );
   };
   if (!isRegisterModel(model)) {
-    return splitObject().map(({ key, operations }) => {
+    return splitIntoParts(model, effective(history, model)).map(({ key, operations }) => {
       if (name !== "kv" || !operations.some(isScan)) return checkObject(key, operations);
       const singles = Array.from(projectToKeys(operations, rows), ([one, ofKey]) =>
         checkObject(one, ofKey),
@@ -57,19 +57,12 @@ export function createKeyChecks(
       );
     });
   }
-  const columns = columnsOf(history);
-  const cas = columns.names.indexOf("cas");
-  const hasRefusals =
-    cas !== -1 && columns.result.some((code, row) => code === FALSE && columns.f[row] === cas);
-  const parts = new Map(
-    (hasRefusals ? splitObject() : []).map(({ key, operations }) => [key, operations]),
-  );
-  return registersIn(columns, given).map((register) => {
-    const operations = parts.get(register.key) ?? [];
+  const refusals = findRefusals(history);
+  return registersIn(columnsOf(history), given).map((register) => {
     const check = new RegisterKey(register);
-    // The algorithms for registers ignore that a cas was refused.
-    if (check.answer === "invalid" || !operations.some(isRefused)) return check;
-    return new ObjectKey(modelOf(register.key), register.key, operations);
+    const refused = refusals.get(register.key);
+    if (check.answer === "invalid" || refused === undefined) return check;
+    return new RefusingKey(modelOf(register.key), { register, check }, refused);
   });
 }
 

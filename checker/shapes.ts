@@ -85,7 +85,7 @@ export function checkIntact(
     if (typeof value !== "string") return;
     const name = findShape(key, shapes);
     if (name === null || found.has(name)) return;
-    found.set(name, `${node} returned ${key} ${value} (#${invoked})`);
+    found.set(name, `${node ?? "the database"} returned ${key} ${value} (#${invoked})`);
     witness.push(invoked);
   };
   for (const op of shapes.length === 0 ? [] : history.operations) {

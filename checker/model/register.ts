@@ -2,8 +2,9 @@
  * A register with `read` and `write`, initially null. The cas-register adds `cas` with the argument
  * [from, to], which succeeds only if the register holds `from`.
  *
- * A cas that answers false says that the register did not hold `from`. One that is recorded as
- * `fail` is ignored, because `fail` can also mean that the request was never executed.
+ * A cas that answers false says that the register did not hold `from`. A delete that answers false
+ * says that it held nothing. `../linearizability/refusals.ts` decides which operations of a history
+ * gave such an answer.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -30,6 +31,7 @@ export const valueWritten = (op: Operation): Json =>
 
 function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
   if (op.f === "write") return op.value;
+  if (op.f === "delete") return state === null ? state : INCONSISTENT;
   const pair = op.f === "cas" ? casPair(op) : null;
   const needed = pair === null ? op.result : pair[0];
   if (isSameValue(state, needed) === isRefused(op)) return INCONSISTENT;

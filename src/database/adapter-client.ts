@@ -166,9 +166,8 @@ export class AdapterClient implements Client {
       // A delete found nothing. A stale node may have ignored it, or may pass it on to nodes that
       // have the key.
       if (name === "mismatch" && steps === null && op.f === "write" && op.value === null) {
-        return this.#options.isFresh === true
-          ? { type: "ok", value: null, node: home }
-          : { type: "info", value: null, node: home, error: describeError(error) };
+        const type = this.#options.isFresh === true ? "ok" : "info";
+        return { type, value: null, node: home, error: describeError(error) };
       }
       // A late reply on this client could be taken for the reply to the next operation.
       if (!(error instanceof DefiniteError)) this.close();

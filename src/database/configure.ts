@@ -25,6 +25,7 @@ import { listNodes, resolveNode, hasContainers } from "../cluster/node-definitio
 import { type Given, readSettings, formatValue, parseValue, integer, choice } from "../option.js";
 import { parseDefinition } from "./definition-schema.js";
 import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
+import { addressesNode } from "./routing.js";
 
 /** A definition as it was found: built into kvtest, or in a file. */
 export interface DefinitionSource {
@@ -224,12 +225,14 @@ export function describeDefinitionSupport(
     ...(maintain === undefined ? [] : (["maintenance"] as const)),
   ];
   const actions = NODE_ACTIONS.filter((action) => attach?.commands?.[action] !== undefined);
-  let addressedNodes: "some" | "leader" | "all" = "some";
-  if (clientNodes === "leader") addressedNodes = "leader";
+  const isAddressed = (f: string): boolean => nodes.length === 1 || addressesNode(definition, f);
+  let addressedNodes: DatabaseSupport["clientNodes"] = "some";
+  if (!isAddressed("read")) addressedNodes = "unknown";
+  else if (clientNodes === "leader") addressedNodes = "leader";
   else if (nodes.every((node) => clientNodes.includes(node))) addressedNodes = "all";
 
   return {
-    operations: listOperations(definition),
+    operations: listOperations(definition).filter((f) => f !== "dump" || isAddressed(f)),
     transactions: definition.workloads,
     scans: definition.scans,
     faults: attach

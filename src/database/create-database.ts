@@ -47,6 +47,7 @@ import {
   exportChoices,
   listProgramFiles,
 } from "./choose-programs.js";
+import { confirmRefusals } from "./refusals.js";
 import { openFiles, startExternalCluster } from "./start-cluster.js";
 import {
   type ChosenDatabase,
@@ -58,7 +59,7 @@ import {
 } from "./configure.js";
 import { HeldLocks } from "./held-locks.js";
 import { ClientProcesses } from "./program-client.js";
-import { routeClients } from "./routing.js";
+import { routeClients, forgetUnaddressedNodes } from "./routing.js";
 import { findTemplates } from "./templates/protocols.js";
 import { lacksAddress } from "./templates/shell.js";
 import { addSubscribers } from "./subscribers.js";
@@ -265,17 +266,17 @@ export async function connectClients(
     exits,
     data: tried,
   } = await checkDefinition(cluster, chosen, context, wanted, earlierExits !== null);
-  const data = hasShapes ? describeData(definition, test, tried, harmful) : {};
+  const shaped = hasShapes ? describeData(definition, test, tried, harmful) : {};
   const harm = tried?.harm ?? null;
   if (harm !== null) {
     context.observer.warning(`unusual keys and values (\`shapes: []\` sends none): ${harm.why}`);
   }
-  const encoding = new Encoding(keyPrefix, data.shapes);
+  const encoding = new Encoding(keyPrefix, shaped.shapes);
   const direct = {
     ...describeClients(context, cluster, { definition, cwd, encoding }),
     unreadable,
   };
-  const clients = routeClients(direct, {
+  const routed = routeClients(direct, {
     definition,
     test,
     writers,
@@ -287,6 +288,19 @@ export async function connectClients(
         : ((await cluster.system.leader?.()) ?? null),
     warn: context.observer.warning,
   });
+  const addressed = test.nodes.length === 1 ? routed : forgetUnaddressedNodes(routed, definition);
+  const {
+    clients,
+    untested = [],
+    refusalAdvice,
+  } = await confirmRefusals(addressed, chosen, context);
+  const unread = clients.serving === "unaddressed" ? [UNREAD_NODES] : [];
+  const data = {
+    ...shaped,
+    untested: [...unread, ...(shaped.untested ?? []), ...untested],
+    refusalAdvice,
+  };
+
   if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients, harm };
   const open = (node: string) =>
     createDatabaseClient(definition, node, {
@@ -301,6 +315,8 @@ export async function connectClients(
     clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }),
   };
 }
+
+const UNREAD_NODES: Remark = { what: "reads at each node", why: "the client chooses its node" };
 
 /**
  * What a `client` can carry is not known, so it gets only the shapes that its definition asks for.

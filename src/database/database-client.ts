@@ -36,8 +36,8 @@ export interface DatabaseClient {
    */
   delete?(key: string, options: OperationOptions): Promise<void>;
   /**
-   * Throws DefiniteError("mismatch") when the current value is not `from`. Without this method the
-   * test sends writes instead.
+   * Throws DefiniteError("mismatch") when the current value is not `from`, which is checked, and
+   * "conflict" for "try again". Without this method the test sends writes instead.
    */
   cas?(key: string, from: Json, to: Json, options: OperationOptions): Promise<void>;
   /**
@@ -65,7 +65,8 @@ export interface DatabaseClient {
   /**
    * For the workload `lock`: takes the lock for at least `leaseMs`, without waiting for it or
    * renewing it. Resolves with the fencing token, an integer that grows with each holder; null:
-   * there is none. Throws DefiniteError("mismatch") if it is held.
+   * there is none. Throws DefiniteError("mismatch") if it is held, and "conflict" if the attempt
+   * may have failed for another reason.
    */
   acquireLock?(name: string, options: LeaseOptions): Promise<number | null>;
   /**
@@ -108,7 +109,7 @@ export interface DatabaseClient {
    * this owner has lost the job.
    */
   renewJob?(queue: string, job: number, options: LeaseOptions): Promise<void>;
-  /** Removes the job for good. Throws DefiniteError("mismatch") if that is refused. */
+  /** Removes the job for good. Throws DefiniteError("mismatch") if this owner has lost the job. */
   completeJob?(queue: string, job: number, options: LockOptions): Promise<void>;
   /**
    * For the workload `log`: appends to the log, which may be new, and resolves with the offset.

@@ -351,6 +351,7 @@ export const databaseDefinition = z
       .strictObject({ list: code, remove: code, add: code } satisfies FieldsOf<Membership>)
       .exactOptional(),
     clientNodes: someNodes,
+    clientChoosesNode: z.boolean().exactOptional(),
     writeNodes: someNodes,
     shapes: z
       .union(

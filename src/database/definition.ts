@@ -162,6 +162,12 @@ export interface DatabaseDefinition<F extends string = never>
    */
   readonly writeNodes?: readonly string[] | "leader";
   /**
+   * Whether the client picks a node itself, as one that is given all addresses does. Results then
+   * name no node, and the replicas are not compared. Default: true for a command without {host} and
+   * {port}.
+   */
+  readonly clientChoosesNode?: boolean;
+  /**
    * The shapes of keys and values that register workloads send, such as ["large values"] or {
    * except: ["very long keys"] }. Default: all that the store accepts in the preflight; none for a
    * `client`, or without a preflight.

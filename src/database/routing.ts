@@ -1,8 +1,9 @@
 /** Sends reads and writes to the nodes that accept them. */
 
+import { listKinds } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import type { Time } from "../../nemesis/time.js";
-import type { Client, Completion } from "../core/client.js";
+import { type Client, type Completion, overrideClient, UNKNOWN_NODE } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import type { ErrorName } from "../../checker/history/outcome.js";
 import type { TestSpec } from "../core/test-spec.js";
@@ -12,6 +13,7 @@ import { PROBE_PREFIX } from "../run/prober.js";
 import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
+import { OPERATIONS } from "./templates/template.js";
 
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;
@@ -81,6 +83,48 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
 }
 
 /**
+ * Whether kvtest decides which node gets this kind of request. If not, it claims nothing about one.
+ */
+export function addressesNode(
+  { clientChoosesNode, shell, client }: DatabaseDefinition,
+  f: string,
+): boolean {
+  if (clientChoosesNode !== undefined) return !clientChoosesNode;
+
+  const program =
+    typeof client === "object" ? [client.command, ...(client.args ?? [])].join(" ") : undefined;
+  const request = OPERATIONS.find((one) => one === f);
+  const command = program ?? (request && shell?.[request]?.run);
+  return command === undefined || /\{(?:host|port)\}/.test(command);
+}
+
+/** Removes the node from the operations whose client chooses its node itself. */
+export function forgetUnaddressedNodes(
+  clients: ClusterClients,
+  definition: DatabaseDefinition,
+): ClusterClients {
+  if (OPERATIONS.every((f) => addressesNode(definition, f))) return clients;
+
+  const nameNode = (op: Invocation, node: string): string =>
+    addressesNode(definition, listKinds(op)[0]!) ? node : UNKNOWN_NODE;
+  return {
+    ...clients,
+    serving: addressesNode(definition, "read") ? clients.serving : "unaddressed",
+    dump: addressesNode(definition, "dump") ? clients.dump : undefined,
+    open(...args) {
+      const client = clients.open(...args);
+      return overrideClient(client, {
+        nodeFor: (op) => nameNode(op, client.nodeFor(op)),
+        async invoke(op, index) {
+          const completion = await client.invoke(op, index);
+          return { ...completion, node: nameNode(op, completion.node) };
+        },
+      });
+    },
+  };
+}
+
+/**
  * These errors of a write do not tell a leader from a follower. A leader that is cut off has them.
  */
 const UNDECIDED: readonly string[] = [
@@ -135,21 +179,19 @@ const keepReadsOfLeader = (
   client: Client,
   leads: (node: string) => Promise<boolean>,
   isRead: (op: Invocation) => boolean,
-): Client => ({
-  connect: async () => client.connect?.(),
-  nodeFor: (op) => client.nodeFor(op),
-  async invoke(op, index) {
-    const done = await client.invoke(op, index);
-    if (done.type !== "ok" || !isRead(op) || (await leads(done.node))) return done;
-    return {
-      type: "fail",
-      value: op.value,
-      node: done.node,
-      error: "not-leader: it answered, but accepts no write",
-    };
-  },
-  close: () => client.close(),
-});
+): Client =>
+  overrideClient(client, {
+    async invoke(op, index) {
+      const done = await client.invoke(op, index);
+      if (done.type !== "ok" || !isRead(op) || (await leads(done.node))) return done;
+      return {
+        type: "fail",
+        value: op.value,
+        node: done.node,
+        error: "not-leader: it answered, but accepts no write",
+      };
+    },
+  });
 
 /** The node for an operation of a client with this home. */
 type Route = (home: string) => string;

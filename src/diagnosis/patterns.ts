@@ -125,6 +125,10 @@ const PATTERNS = new Map<string, Words>(
       "a value was read before it was written",
       "a transaction reads what it writes only later",
     ],
+    "wrong refusal": [
+      "requests were refused for an untrue reason",
+      "a compare-and-set or a delete is refused although its condition held",
+    ],
     "stale read": [
       "reads returned old values",
       "a read misses a write that had completed before it began",

@@ -333,10 +333,23 @@ function listCounterexamples(
       {
         ...locate(operations),
         key,
-        show: () => drawOperations(finishSentence([because]), operations, 0, longestOrder),
+        show: () => ({
+          ...drawOperations(finishSentence([because]), operations, 0, longestOrder),
+          why: pattern === "wrong refusal" ? quoteRefusal(operations, history) : undefined,
+        }),
       },
     ]),
   );
+}
+
+/** The reply that kvtest took for a refusal, and what to do if it was none. */
+function quoteRefusal(operations: readonly ShownOperation[], history: History): Sentence {
+  const shown = operations.findLast(({ type }) => type === "fail");
+  const { f, error = null } = findOperation(history, shown?.invoked ?? null) ?? {};
+  if (error === null) return [];
+
+  const advice = f === "cas" ? (readRunRecord(history)?.refusalAdvice ?? "") : "";
+  return [`The reply was: ${truncate(error.replace(/^mismatch: /, ""), 120)}. ${advice}`.trimEnd()];
 }
 
 /**

@@ -13,7 +13,7 @@ import { isDump } from "../../checker/history/operation.js";
 import { lineOf } from "../../checker/history/write.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { Invocation } from "../workload/generator.js";
-import type { Completion } from "../core/client.js";
+import { type Completion, UNKNOWN_NODE } from "../core/client.js";
 import { hideInJson, hideValues } from "../core/secrets.js";
 import { UsageError } from "../core/usage-error.js";
 import type { RunEventValues } from "../../checker/run/run-record.js";
@@ -114,7 +114,7 @@ export class HistoryWriter {
       f,
       key,
       value,
-      node,
+      node: node === UNKNOWN_NODE ? undefined : node,
     };
     this.#append(event);
     return event;
@@ -142,7 +142,7 @@ export class HistoryWriter {
       f,
       key,
       value,
-      node,
+      node: node === UNKNOWN_NODE ? undefined : node,
     };
     const whole =
       error === undefined && siblings === undefined ? event : withExtras(event, completion);

@@ -36,6 +36,8 @@ const lock: Operation = (client, options) =>
   client.acquireLock!("k", { ...options, owner: "marker", leaseMs: 1 });
 const send: Operation = (client, options) => client.appendToLog!("k", "marker", options);
 
+const NO_MATCH = fake.mongoReply({ ok: 1, n: 0, nModified: 0 });
+
 const RESET = Symbol("reset");
 const SILENCE = Symbol("silence");
 type Reaction = string | fake.FakeServer | typeof RESET | typeof SILENCE;
@@ -256,7 +258,17 @@ const SUBJECTS: readonly Subject[] = [
     ...MONGODB,
     name: "a cas on MongoDB",
     operation: cas,
-    rows: [["another value", "marker", fake.mongoReply({ ok: 1, n: 0, nModified: 0 }), "mismatch"]],
+    rows: [["an unconfirmed miss", "marker", NO_MATCH, "conflict"]],
+  },
+  {
+    ...MONGODB,
+    name: "a cas on MongoDB, whose reads find nothing",
+    operation: cas,
+    server: (request) =>
+      request.includes("find")
+        ? fake.mongoReply({ ok: 1, cursor: { id: 0n, ns: "a.b", firstBatch: [] } })(request)
+        : fake.mongodb(request),
+    rows: [["another value", "marker", NO_MATCH, "mismatch"]],
   },
   {
     ...MONGODB,

@@ -14,7 +14,8 @@ function runStore(name: string, args: readonly string[], edit = (text: string) =
   const dir = freshDir();
   cpSync(join(import.meta.dirname, "fixture", name), dir, { recursive: true });
   writeFileSync(join(dir, "db.yaml"), edit(readFileSync(join(dir, "db.yaml"), "utf8")));
-  const run = ["run", "--db", "db.yaml", "--time-limit", "3", "--rate", "50", ...args];
+  const load = args.includes("--operations") ? [] : ["--time-limit", "3", "--rate", "50"];
+  const run = ["run", "--db", "db.yaml", ...load, ...args];
   return repeatUntil(
     isDecided,
     async (seed) => kvtestAsUser([...run, "--seed", String(seed)], dir),
@@ -41,7 +42,7 @@ test.runIf(HAS_NAMESPACES)(
     );
     expect([exitCode, stderr]).toEqual([
       254,
-      expect.stringMatching(/db.yaml:4: http.read.value[^]*use value: \/value/),
+      expect.stringMatching(/db.yaml:9: http.read.value[^]*use value: \/value/),
     ]);
   },
 );
@@ -51,3 +52,49 @@ test.runIf(HAS_NAMESPACES)("a follower that never gets what it missed has diverg
   const { exitCode, stdout, stderr } = await runStore("no-catch-up", faults);
   expect([exitCode, stdout], stderr).toEqual([1, expect.stringMatching(/disagree|diverge/)]);
 });
+
+/** Ends after a number of operations, so that a busy machine sees as many refusals. */
+const runRefusing = (edit: (text: string) => string) =>
+  runStore("refusals", ["--rate", "500", "--operations", "1200", "--time-limit", "120"], edit);
+
+test.runIf(HAS_NAMESPACES).each([
+  ["by a cached value is invalid", "cache", "", /^INVALID[^]*n[23] refused client/],
+  [
+    "with 409 also when it is busy is valid",
+    "busy",
+    "",
+    /^VALID[^]*\d\s+rejected,\s+[1-9]\d*\s+failed/,
+  ],
+  [
+    "in the same words when it is busy gets the line to change",
+    "same-reply",
+    "",
+    /^INVALID[^]*notDone[^]*db.yaml:6/,
+  ],
+  [
+    "in words that claim nothing is valid, and not tested for that",
+    "same-reply",
+    "notDone: [409],",
+    /^VALID[^]*the refusals of cas/,
+  ],
+])("a store that refuses a cas %s", async (_, quirk, rule, expected) => {
+  const { stdout, stderr } = await runRefusing((text) =>
+    text.replace("none", quirk).replace("cas: {", `cas: { ${rule}`),
+  );
+  expect(stdout, stderr).toMatch(expected);
+});
+
+test.runIf(HAS_NAMESPACES)(
+  "nothing is said about single nodes if a client program chooses its node",
+  async () => {
+    const client = 'client: { command: node, args: [client.mjs, "{nodes}"] }\n';
+    const { stdout, stderr } = await runStore(
+      "refusals",
+      ["--verbose", "--concurrency", "2"],
+      (text) => text.replace(/http:[^]*(?=promises)/, client),
+    );
+
+    expect(stdout, stderr).toMatch(/^VALID.*: linearizable\n[^]*the client chooses its node/);
+    expect(stdout).not.toMatch(/nodes\s+agree|Served\s+by/);
+  },
+);

@@ -11,6 +11,7 @@ import type {
   UpdateFilter,
   WriteConcernSettings,
 } from "mongodb";
+import { sameJson } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { Address } from "../../core/endpoint.js";
@@ -171,9 +172,15 @@ function createOperations(
     write: async (key, value) => void (await update({ _id: key }, value, true)),
     cas: async (key, from, to) => {
       const { matchedCount } = await update({ _id: key, v: from }, to, false);
-      if (matchedCount === 0) {
-        throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
+      if (matchedCount > 0) return;
+
+      // An update that matches nothing asks no other member, so a deposed primary can refuse it by
+      // an old value. Only a read has the guarantee of the read concern.
+      const current = await read([key]).catch(() => null);
+      if (current === null || sameJson(current.get(key) ?? null, from)) {
+        throw new DefiniteError("conflict", "a read did not confirm that the value differs");
       }
+      throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
     },
     transact: async (steps, { signal }) => {
       // Secondaries have no transactions.

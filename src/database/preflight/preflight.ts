@@ -142,8 +142,7 @@ const WAIT_MS = 15_000;
 const GRACE_MS = 2000;
 const EXIT_MS = 150;
 /**
- * A store is accused only if it accepts no write for as long as it may take to recover from a
- * fault.
+ * A key or value has blocked a store if it then accepts no write for so long, without any fault.
  */
 const WEDGED_MS = 30_000;
 /** For an acknowledgement, after a write has been stored without one. */
@@ -902,10 +901,18 @@ class Preflight {
     }
     const wrong = await this.#retry(
       cas(WRONG_VALUE, FIRST_VALUE),
-      (one) => hasSucceeded(one) || isRefused(one),
+      (one) => hasSucceeded(one) || isMismatch(one.error),
     );
-    if (isMismatch(wrong.error)) return;
     const { reply } = wrong;
+    const isNotDone = reply !== null && matches(this.#rules("cas").notDone ?? [], reply, key);
+    if (isMismatch(wrong.error) || isNotDone) return;
+    if (wrong.error instanceof DefiniteError && wrong.error.error === "conflict") {
+      return this.#warn(
+        'refusals are not checked, because the client does not report "mismatch"',
+        wrong,
+      );
+    }
+
     // A bare "error" may also follow a write that has timed out.
     const isClear =
       this.#templates !== null &&

@@ -10,7 +10,7 @@ import { type Shape, type ShapeName, SHAPES } from "../../../checker/shapes.js";
 import type { Time } from "../../../nemesis/time.js";
 import { shorten } from "../../core/exchange-text.js";
 import { formatText, previewValue } from "../encoding.js";
-import { AbsentOrFailed, isMismatch, readValue } from "../templates/template-client.js";
+import { AbsentOrFailed, readValue } from "../templates/template-client.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
 import { isOk, isSuccess } from "../templates/template.js";
 import type { Attempt, Operate } from "./attempt.js";
@@ -181,10 +181,7 @@ async function tryShape(
     const write = await store.write((client, options) => client.write(name, held, options));
     if (write.value === undefined) return refuse("write", write);
   }
-  if (operations.includes("cas")) {
-    const cas = await store.write((client, options) => client.cas!(key, value, value, options));
-    if (cas.value === undefined && !isMismatch(cas.error)) return refuse("compare-and-set", cas);
-  }
+
   for (const [name, held] of entries) {
     const shows = (one: Attempt): boolean => one.value !== undefined && isSame(one.value, held);
     const isDone = (one: Attempt): boolean => (one.value ?? null) !== null;
@@ -199,6 +196,11 @@ async function tryShape(
       return refuse("read", read);
     }
     if (!shows(read)) return explainRead(shape, held, read, templates);
+  }
+  // A template may spell the key or value differently here. A refusal would then look like a lie.
+  if (operations.includes("cas")) {
+    const cas = await store.write((client, options) => client.cas!(key, value, value, options));
+    if (cas.value === undefined) return refuse("compare-and-set", cas);
   }
   if (operations.includes("dump")) {
     const dump: Operate = async (client, options) =>

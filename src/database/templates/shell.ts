@@ -33,7 +33,7 @@ export const listShellLimits = ({ read, write }: ShellTemplate): readonly string
   ...([read, write].every(({ run }) => /\{(?:host|port)\}/.test(run))
     ? []
     : [
-        "the client program chooses its node, so the verdict is about the store together with its client, and the node that a result names for an operation need not be the one that answered",
+        "the client program chooses its node, so the verdict is about the store together with its client, and says nothing about a single node",
       ]),
 ];
 

@@ -54,6 +54,8 @@ const REPLY_BYTES_MAX = 2 ** 20;
 /** For replies that may have all keys. */
 const LONG_REPLY_BYTES_MAX = 64 * 2 ** 20;
 const ERROR_LENGTH = 120;
+/** Refusals are compared with each other, so more of their text is kept. */
+const REFUSAL_LENGTH = 1000;
 
 interface Context extends ClientFiles {
   readonly findEndpoint: FindEndpoint;
@@ -113,12 +115,14 @@ export function createTemplateClient(
     ...(cas && {
       async cas(key: string, from: Json, to: Json, options: OperationOptions) {
         const reply = await send("cas", { key, from, to }, options);
-        if (matches(cas.mismatch ?? MISMATCH, reply, key)) {
-          throw new DefiniteError(
-            "mismatch",
-            describe(reply.code === undefined ? { ...reply, text: "" } : reply),
-          );
-        }
+        const isUsualRefusal =
+          (cas.mismatch === undefined && matches(MISMATCH, reply, key)) ||
+          (!isSuccess(reply.status) && isAbsent(read, reply, key));
+        const isRefusal =
+          matches(cas.mismatch ?? [], reply, key) ||
+          (isUsualRefusal && !matches(cas.notDone ?? [], reply, key));
+        if (isRefusal) throw new DefiniteError("mismatch", describe(reply, REFUSAL_LENGTH));
+
         requireOk(cas, reply, key);
         values.existing.add(key);
       },
@@ -147,9 +151,8 @@ export async function requestJson(
   return requireValue({ ...spec, absent: [] }, parseReply(reply), "");
 }
 
-const describe = (reply: Reply): string =>
-  `${reply.code === undefined ? "HTTP " : ""}${formatReply(reply, ERROR_LENGTH)}` ||
-  "an empty reply";
+const describe = (reply: Reply, length = ERROR_LENGTH): string =>
+  `${reply.code === undefined ? "HTTP " : ""}${formatReply(reply, length)}` || "an empty reply";
 
 function requireOk(spec: ReplyRules, reply: ParsedReply, key: string): void {
   if (matches(spec.notDone ?? [], reply, key)) {

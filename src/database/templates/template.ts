@@ -44,7 +44,10 @@ export interface ReplyRules {
    * With them, `absent` has no default.
    */
   readonly absentOrFailed?: readonly ReplyPattern[];
-  /** Replies that mean that the current value is not `from`. Default: 409 and 412. */
+  /**
+   * Replies to a compare-and-set that was refused. Default: 409 and 412. Those that look like the
+   * reply to one that cannot match say that the value was not `from`, which is checked.
+   */
   readonly mismatch?: readonly ReplyPattern[];
   /**
    * Replies that guarantee that the request had no effect, on any node, and never will. Default:

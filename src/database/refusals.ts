@@ -1,0 +1,174 @@
+/**
+ * Learns which replies to request templates say something about a key. Many stores answer 409 both
+ * for "the value is another one" and for "try again", and only the first may be checked.
+ */
+
+import { countEach } from "../../checker/base/lists.js";
+import type { Json } from "../../checker/history/event.js";
+import { isMismatchError, isErrorOf } from "../../checker/history/outcome.js";
+import type { DataCoverage } from "../../checker/run/run-record.js";
+import { type Completion, OWN_PREFIX, overrideClient } from "../core/client.js";
+import type { ClusterClients, StartContext } from "../core/database.js";
+import { PROBE_PREFIX } from "../run/prober.js";
+import type { Invocation } from "../workload/generator.js";
+import type { ChosenDatabase } from "./configure.js";
+import { findTemplates } from "./templates/protocols.js";
+
+/** The errors that are known to be claims about a key. */
+interface KnownRefusals {
+  /** The forms of the replies to a compare-and-set that cannot match. */
+  readonly cas: readonly RegExp[];
+  /** False: the store says that it found nothing also when it has deleted a key. */
+  readonly isDeleteTruthful: boolean;
+}
+
+const KEY = `${PROBE_PREFIX}Refusal`;
+/** Values that replies are unlikely to contain for another reason. */
+const HELD = 731_907;
+const EXPECTED = 964_237;
+const REPLACEMENT = 953_137;
+
+/**
+ * A reply is the true refusal once it has come this much more often than all others. A store that
+ * is busy at every fifth request misleads this once in a thousand times.
+ */
+const LEAD = 5;
+const ATTEMPTS_MAX = 30;
+
+/**
+ * Returns clients whose error "mismatch" can be relied on, and what the history must say about
+ * that. A client in code needs no learning, because it chooses that error itself.
+ */
+export async function confirmRefusals(
+  clients: ClusterClients,
+  { definition, locate }: ChosenDatabase,
+  { test, signal }: StartContext,
+): Promise<
+  { readonly clients: ClusterClients } & Pick<DataCoverage, "untested" | "refusalAdvice">
+> {
+  const templates = findTemplates(definition);
+  if (templates === null) {
+    const refusalAdvice =
+      'If the database meant "try again", the client must report "conflict" instead of "mismatch".';
+    return test.database.isBuiltIn ? { clients } : { clients, refusalAdvice };
+  }
+
+  const { cas, deleteRate } = test.workload.options;
+  const hasCas = templates.requests.cas !== undefined && cas !== false;
+  const kinds = [...(hasCas ? ["cas"] : []), ...(deleteRate ? ["delete"] : [])];
+  const known = await learnRefusals(clients, kinds, signal);
+  const unchecked = kinds.filter((kind) =>
+    kind === "cas" ? known.cas.length === 0 : !known.isDeleteTruthful,
+  );
+
+  const field = [templates.name, "cas"];
+  const place = [locate?.(field), field.join(".")].filter(Boolean).join(": ");
+  const change =
+    templates.requests.cas?.mismatch === undefined
+      ? 'add "notDone: [404, 409, 412]"'
+      : 'rename "mismatch" to "notDone"';
+  return {
+    clients: {
+      ...clients,
+      open(...args) {
+        const client = clients.open(...args);
+        return overrideClient(client, {
+          invoke: async (op, index) => dropUnknownClaim(known, op, await client.invoke(op, index)),
+        });
+      },
+    },
+    untested: unchecked.map((kind) => ({
+      what: `the refusals of ${kind}`,
+      why: "no reply is known to mean only that",
+    })),
+    refusalAdvice: `If the store gives the same reply for "try again", ${change} in ${place}.`,
+  };
+}
+
+/**
+ * Sends requests whose right answer is known to each node, one at a time. `kinds`: those to try.
+ */
+export async function learnRefusals(
+  clients: ClusterClients,
+  kinds: readonly string[],
+  signal?: AbortSignal,
+): Promise<KnownRefusals> {
+  const forms = new Set<string>();
+  let isDeleteTruthful = false;
+
+  // A node that passes requests on may wrap the reply of the leader in words of its own.
+  for (const [i, home] of clients.homes.entries()) {
+    if (kinds.length === 0 || signal?.aborted === true) break;
+
+    const client = clients.open(home, null);
+    const send = (f: string, key: string, value: Json) =>
+      client.invoke({ f, key, value, process: -1, time: 0 });
+    try {
+      if ((await send("write", KEY + i, HELD)).type !== "ok") continue;
+
+      for (const key of kinds.includes("cas") ? [KEY + i, `${KEY}Absent`] : []) {
+        const form = await findUsualForm(() => send("cas", key, [EXPECTED, REPLACEMENT]), forms);
+        if (form !== null) forms.add(form);
+      }
+      if (kinds.includes("delete") && !isDeleteTruthful) {
+        isDeleteTruthful = !isMismatchError((await send("write", KEY + i, null)).error);
+      }
+    } finally {
+      client.close();
+    }
+  }
+  return { cas: [...forms].map((form) => new RegExp(`^${form}$`)), isDeleteTruthful };
+}
+
+/** Repeats a request that must be refused. Null: no refusal stands out among its replies. */
+async function findUsualForm(
+  send: () => Promise<Completion>,
+  known: ReadonlySet<string>,
+): Promise<string | null> {
+  const seen: (string | null)[] = [];
+  while (seen.length < ATTEMPTS_MAX) {
+    const { error = "" } = await send();
+    if (isErrorOf(["timeout"], error)) break;
+
+    const form = isMismatchError(error) ? toForm(error) : null;
+    if (form !== null && known.has(form)) return form;
+
+    seen.push(form);
+    const count = countEach(seen).get(form)!;
+    if (count - (seen.length - count) >= LEAD) return form;
+  }
+  return null;
+}
+
+/** The parts of a reply, each with the pattern that stands for it. The first that fits counts. */
+const PARTS: readonly (readonly [part: string, pattern: string | null])[] = [
+  [String.raw`\w*${KEY}\w+`, String.raw`${OWN_PREFIX}.*`],
+  // Every value of a workload has a digit, or is one of these words, or is empty.
+  [`"?(?:${HELD}|${EXPECTED}|${REPLACEMENT})"?`, String.raw`(?:\D*\d.*|"?(?:[Nn]ull|[Ff]alse)?"?)`],
+  // A code is part of the meaning, and so is a number that is the whole reply.
+  [String.raw`(?:code|status|err|error|errno|exit|HTTP|^mismatch)[": =]+(?!${HELD})-?\d+`, null],
+  // Other numbers are versions, times, ids or the names of nodes.
+  [String.raw`[\w.-]*\d[\w.-]*`, String.raw`[\w.-]*\d[\w.-]*`],
+  [String.raw`\W`, null],
+];
+const ANY_PART = new RegExp(PARTS.map(([part]) => `(${part})`).join("|"), "gi");
+
+/** The source of a regular expression that matches this error for any key, value and version. */
+const toForm = (error: string): string =>
+  error.replaceAll(ANY_PART, (text, ...groups: readonly unknown[]) => {
+    const [, pattern] = PARTS[groups.findIndex((group) => group !== undefined)]!;
+    return pattern ?? text.replaceAll(/\W/g, "\\$&");
+  });
+
+/** A reply that is not a known refusal becomes a conflict, which claims nothing. */
+function dropUnknownClaim(
+  known: KnownRefusals,
+  { f }: Invocation,
+  completion: Completion,
+): Completion {
+  const { error = "" } = completion;
+  if (!isMismatchError(error)) return completion;
+
+  const isKnown = f === "cas" ? known.cas.some((form) => form.test(error)) : known.isDeleteTruthful;
+  return isKnown ? completion : { ...completion, error: error.replace("mismatch", "conflict") };
+}

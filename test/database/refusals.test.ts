@@ -1,0 +1,55 @@
+/** Which replies count as the same refusal as that of a compare-and-set that cannot match. */
+
+import { expect, test } from "vitest";
+import type { ClusterClients } from "../../src/core/database.js";
+import { learnRefusals } from "../../src/database/refusals.js";
+
+/** A store that accepts every write, and answers everything else with `reply`. */
+function learn(reply: (key: string) => string) {
+  const clients: ClusterClients = {
+    homes: ["n1"],
+    serving: "each",
+    replicas: null,
+    open: (node) => ({
+      nodeFor: () => node,
+      close: () => undefined,
+      invoke: async ({ key, value }) =>
+        typeof value === "number"
+          ? { type: "ok", value, node }
+          : { type: "fail", value, node, error: `mismatch: ${reply(`kvtestab1${key}`)}` },
+    }),
+  };
+  return learnRefusals(clients, ["cas", "delete"]);
+}
+
+test.each([
+  ["HTTP 409 differs", "HTTP 409 differs", "HTTP 409 busy"],
+  ["HTTP 412", "HTTP 412", "HTTP 409"],
+  ["HTTP 409 731907", 'HTTP 409 "a b 3"', 'HTTP 409 "busy"'],
+  [
+    'HTTP 409 {"code":101,"term":1}',
+    'HTTP 409 {"code":101,"term":27}',
+    'HTTP 409 {"code":300,"term":1}',
+  ],
+  ['HTTP 200 {"current":"731907"}', 'HTTP 200 {"current":null}', 'HTTP 200 {"current":"locked"}'],
+  [
+    "HTTP 409 n1: KEY is not 964237",
+    "HTTP 409 n3: kvtestab1ü k7 is not 4",
+    "HTTP 409 n1: kvtestab1k7 is not ready",
+  ],
+  ["0", "0", "-1"],
+])("the refusal %s stands for %s, but not for %s", async (learned, same, other) => {
+  const { cas } = await learn((key) => learned.replace("KEY", key));
+  const isKnown = (reply: string) => cas.some((form) => form.test(`mismatch: ${reply}`));
+  expect([isKnown(same), isKnown(other)]).toEqual([true, false]);
+});
+
+test("a store that is busy at first is asked until its true refusal stands out", async () => {
+  let requests = 0;
+  const { cas } = await learn(() => (++requests <= 4 ? "busy" : "differs"));
+  expect(cas.map((form) => form.test("mismatch: differs"))).toEqual([true]);
+});
+
+test('"not found" claims nothing if the store also says it of a key that exists', async () => {
+  expect((await learn(() => "HTTP 404")).isDeleteTruthful).toBe(false);
+});
