@@ -27,7 +27,8 @@ import type {
 } from "./performance-details.js";
 import { describePerformance } from "./performance-text.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "./run-record.js";
-import { classifyOperations, errorName, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
+import { classifyOperations, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
+import { errorName } from "./services.js";
 
 const WINDOWS = 60;
 

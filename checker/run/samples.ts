@@ -25,6 +25,7 @@ import {
 } from "./latency.js";
 import type { OperationKind, TimeRange } from "./performance-details.js";
 import { listTrials, markLoad, readRunRecord, readUnsent } from "./run-record.js";
+import { errorName, wasRejected } from "./services.js";
 import { effectsOfRow } from "./vacuity.js";
 
 /**
@@ -118,13 +119,6 @@ export const classifyOperations = memoize((history: History): Samples => {
     unsent,
   };
 });
-
-/** The error text up to the first colon or blank. */
-export const errorName = (error: string | undefined): string =>
-  /^[^\s:]*/.exec(error ?? "")?.[0] ?? "";
-
-/** The names of errors in kvtest, Jepsen and Maelstrom. */
-const REJECTION = /mismatch|precondition|not-?found|does-?not-?exist|empty/i;
 const ABORT = /conflict|abort|rollback|serializ|deadlock/i;
 const TIMEOUT = /time-?out|timed|no-quorum|partial/i;
 /** The clients of external databases pause for 200 ms before they report these errors. */
@@ -133,20 +127,6 @@ const PAUSE_MS = 200;
 /** A failure after this long counts as a timeout in the latency, whatever its error is called. */
 export const TIMEOUT_MIN_MS = 200;
 const CONNECTION_REFUSED = /^unreachable:.*refused/i;
-
-/** Whether the database answered that the condition of this operation did not hold. */
-export function wasRejected({ type, f, names, errors }: OperationColumns, row: number): boolean {
-  const error = errors.get(row) ?? "";
-  // A delete that found nothing was answered, although its effect is unknown.
-  if (type[row] !== FAIL) return type[row] === INFO && errorName(error) === "mismatch";
-
-  // A plain write has no condition that could be unmet.
-  const name = names[f[row]!]!;
-  if (name === "write" || name === "send") return false;
-
-  // Other tools give no reason when a compare-and-set fails or a lock is taken.
-  return error === "" ? name !== "read" : REJECTION.test(errorName(error));
-}
 
 function classifyResult(columns: OperationColumns, row: number, ms: number): number {
   const { type, completed, errors } = columns;

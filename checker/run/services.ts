@@ -4,6 +4,7 @@
  */
 
 import { isArray } from "../base/json.js";
+import { FAIL, INFO, type OperationColumns } from "../history/operation-columns.js";
 import type { Operation } from "../history/operation.js";
 import type { Baseline, FailedService } from "./run-record.js";
 
@@ -67,3 +68,24 @@ export const listSilentNodes = (
   services.length === 0
     ? []
     : serving.filter((node) => !services.some((service) => service.node === node));
+
+/** The error text up to the first colon or blank. */
+export const errorName = (error: string | undefined): string =>
+  /^[^\s:]*/.exec(error ?? "")?.[0] ?? "";
+
+/** The names of errors in kvtest, Jepsen and Maelstrom. */
+const REJECTION = /mismatch|precondition|not-?found|does-?not-?exist|empty/i;
+
+/** Whether the database answered that the condition of this operation did not hold. */
+export function wasRejected({ type, f, names, errors }: OperationColumns, row: number): boolean {
+  const error = errors.get(row) ?? "";
+  // A delete that found nothing was answered, although its effect is unknown.
+  if (type[row] !== FAIL) return type[row] === INFO && errorName(error) === "mismatch";
+
+  // A plain write has no condition that could be unmet.
+  const name = names[f[row]!]!;
+  if (name === "write" || name === "send") return false;
+
+  // Other tools give no reason when a compare-and-set fails or a lock is taken.
+  return error === "" ? name !== "read" : REJECTION.test(errorName(error));
+}

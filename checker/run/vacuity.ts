@@ -22,8 +22,7 @@ import { parseMicroOps } from "../workload/written-once.js";
 import { formatCount, formatList, formatNumber } from "../base/text.js";
 import { countEach, addTo } from "../base/lists.js";
 import type { RunPlan } from "./run-record.js";
-import { wasRejected } from "./samples.js";
-import { listKinds } from "./services.js";
+import { listKinds, wasRejected } from "./services.js";
 
 /** As in the plan of a run. */
 export interface VacuityOptions {

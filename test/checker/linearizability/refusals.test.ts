@@ -1,6 +1,6 @@
 /** Refused compare-and-sets and deletes, compared with a checker that tries every order. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";

@@ -1,6 +1,6 @@
 /** Locks with renewal and job queues, compared with checkers that look at every millisecond. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
 import type { HistoryEvent, Json } from "../../../checker/history/event.js";
