@@ -230,12 +230,13 @@ const verdict = (
   const isForbidden = (level: Level): boolean => broken.some((one) => implies(one, level));
   const weakest = not.toSorted((a, b) => Number(isForbidden(b)) - Number(isForbidden(a)));
   const explaining = { left: explainStepsMax(committed) };
-  for (const { part, level } of findContradictions(
+  for (const contradiction of findContradictions(
     observed,
     { decisions, weakest, broken },
     explaining,
   )) {
-    const { type, txns, explain } = describeContradiction(history, { part, level }, explaining);
+    const { level } = contradiction;
+    const { type, txns, explain } = describeContradiction(history, contradiction, explaining);
     const into = isForbidden(level) ? counts : tolerated;
     into[type] = (into[type] ?? 0) + 1;
     if (isForbidden(level)) candidates.push({ type, txns, explain });
@@ -310,6 +311,8 @@ interface Contradiction {
   readonly part: Committed;
   /** The weakest level that they contradict, or one of several. */
   readonly level: Level;
+  /** As in `Decision`. */
+  readonly likeliest?: Committed;
 }
 
 /** False if the budget does not suffice. */
@@ -347,10 +350,14 @@ const findContradictions = (
   const found: Contradiction[] = [];
   // For describing them.
   const reserve = budget.left / 2;
-  const add = (whole: Committed, txns: readonly number[], level: Level): void => {
+  const add = (
+    whole: Committed,
+    { txns, likeliest }: Extract<Decision, { kind: "violated" }>,
+    level: Level,
+  ): void => {
     // A proof that goes through many possible writers is too expensive to repeat.
     if (whole.alternatives !== null && txns.length > WRITERS_MAX) {
-      return void found.push({ part: restrict(whole, txns), level });
+      return void found.push({ part: restrict(whole, txns), level, likeliest });
     }
     const part = minimizePart(whole, txns, level, budget);
     const weaker = listLevels(whole.readStep !== null).find(
@@ -369,7 +376,7 @@ const findContradictions = (
       part.alternatives !== null && part.txns > WRITERS_MAX
         ? implies(level, other)
         : violates(part, level, budget);
-    if (budget.left > 0 && !found.some(isShown)) add(committed, decision.txns, level);
+    if (budget.left > 0 && !found.some(isShown)) add(committed, decision, level);
   }
   const explained = new Set(
     PROVED_BY_READS.flatMap((type) => findings.samples.get(type) ?? []).flatMap(txnsOf),
@@ -381,7 +388,7 @@ const findContradictions = (
       const rest = restrict(committed, others);
       const decision = decide(rest, level, budget.left - reserve, budget);
       if (decision.kind !== "violated") break;
-      add(rest, decision.txns, level);
+      add(rest, decision, level);
     }
   }
   return found;
@@ -394,14 +401,16 @@ const WRITERS_MAX = 40;
 
 const describeContradiction = (
   history: TxnHistory,
-  { part: whole, level }: Contradiction,
+  { part: whole, level, likeliest: given }: Contradiction,
   budget: RemainingSteps,
 ): Candidate => {
   const part = level === REPEATABLE_READ ? withoutMissedRows(whole) : whole;
   // Of several choices of writers, the likeliest is explained.
-  const likeliest = { ...part, alternatives: null };
+  const likeliest = given ?? { ...part, alternatives: null };
   const core =
-    part.alternatives === null ? part : minimizePart(likeliest, [...part.id.keys()], level, budget);
+    part.alternatives === null
+      ? part
+      : minimizePart(likeliest, [...likeliest.id.keys()], level, budget);
   // A derivation tries both orders of all versions, which only a minimal part can afford.
   const derivation = budget.left > 0 || core.txns <= WRITERS_MAX ? derive(core, level) : null;
   const txns = [...part.id, ...findWitnesses(history, core, derivation)];

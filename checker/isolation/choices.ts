@@ -19,6 +19,8 @@ import { minimalTransactions } from "./minimal.js";
 interface Conflict {
   readonly reads: ReadonlySet<number>;
   readonly txns: ReadonlySet<number>;
+  /** One of the violations that it rests on, with the writers that were chosen then. */
+  readonly example?: Committed;
 }
 
 /**
@@ -31,11 +33,14 @@ const WINDOW = 64;
 export const countPassSteps = ({ txns, readKey }: Committed): number =>
   15_000 + 200 * (txns + readKey.length);
 
-/** `decideChosen` decides a history without alternatives. */
+/**
+ * `decideChosen` decides a history without alternatives. `settled`: the number of transactions at
+ * the beginning whose choices are known to go together.
+ */
 export function searchChoices(
   whole: Committed,
   level: Level,
-  stepsMax: number,
+  { stepsMax, settled = 0 }: { readonly stepsMax: number; readonly settled?: number },
   decideChosen: (chosen: Committed, stepsMax: number) => Decision,
 ): Decision {
   const choices = new Choices(whole, level);
@@ -66,13 +71,16 @@ export function searchChoices(
         (part) => decidePart(part).kind === "violated",
       );
       const changed = choices.avoid(core);
-      if ("txns" in changed) return { kind: "violated", txns: ascending(changed.txns) };
+      if ("txns" in changed) {
+        return { kind: "violated", txns: ascending(changed.txns), likeliest: changed.example };
+      }
       members = ascending(new Set([...core, ...changed]));
       if (all.size < 4 * WINDOW) for (const txn of members) all.add(txn);
       else return null;
     }
   };
-  for (let first = 0; whole.txns > WINDOW && first < whole.txns; first += WINDOW / 2) {
+  const from = Math.max(0, settled - WINDOW / 2);
+  for (let first = from; whole.txns > WINDOW && first < whole.txns; first += WINDOW / 2) {
     const end = Math.min(first + WINDOW, whole.txns);
     const writers = chosen.readWriter
       .subarray(whole.readStart[first], whole.readStart[end])
@@ -104,6 +112,32 @@ const copyChoices = (committed: Committed): Committed => ({
  * right.
  */
 const latestChoices = memoize(copyChoices);
+
+/**
+ * Gives the reads of some transactions the writers that they have if these run in the given order.
+ * Later searches start from these choices. Returns the history with them.
+ */
+export function chooseByOrder(whole: Committed, order: readonly number[]): Committed {
+  const { readStart, readKey, writeStart, writeKey, writeVersion, versionWriter } = whole;
+  const chosen = latestChoices(whole);
+  const current = new Int32Array(whole.keys).fill(INITIAL_VERSION);
+  const toSet = memoize((versions: readonly number[]) => new Set(versions));
+
+  for (const txn of order) {
+    for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
+      const version = current[readKey[read]!]!;
+      const possible = whole.alternatives?.get(read);
+      // A wrong order must not change what a read returned, so that `replay` can reject it.
+      if (possible === undefined || !toSet(possible).has(version)) continue;
+      chosen.readVersion[read] = version;
+      chosen.readWriter[read] = version === INITIAL_VERSION ? -1 : versionWriter[version]!;
+    }
+    for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
+      current[writeKey[i]!] = writeVersion[i]!;
+    }
+  }
+  return copyChoices(chosen);
+}
 
 const ascending = (numbers: Iterable<number>): number[] => [...numbers].sort((a, b) => a - b);
 
@@ -149,7 +183,8 @@ class Choices {
           (readWriter[read]! < 0 || txns.has(readWriter[read]!)),
       );
     const touched: number[] = [];
-    for (let conflict: Conflict = { reads: new Set(reads), txns }; ; ) {
+    const example = restrict(this.chosen, core);
+    for (let conflict: Conflict = { reads: new Set(reads), txns, example }; ; ) {
       if (conflict.reads.size === 0) return conflict;
       const read = ascending(conflict.reads).at(-1)!;
       const { versions, ruledOut } = this.#findDomain(read);
@@ -168,6 +203,7 @@ class Choices {
           ...reasons.flatMap((one) => [...one.txns]),
           ...versions.flatMap((one) => this.#listWriter(one)),
         ]),
+        example: reasons.find((one) => one.example !== undefined)?.example,
       };
     }
     return touched.reverse().flatMap((read) => this.#chooseNext(read));

@@ -4,7 +4,7 @@
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
-import { countPassSteps, searchChoices } from "./choices.js";
+import { chooseByOrder, countPassSteps, searchChoices } from "./choices.js";
 import { findCommitOrder } from "./commit-order.js";
 import { type Committed, restrict, withoutMissedRows } from "./committed.js";
 import type { Decision } from "./decision.js";
@@ -18,6 +18,7 @@ import {
 } from "./levels.js";
 import { listOrder } from "./list-order.js";
 import { replay } from "./replay.js";
+import { createSerialSearch } from "./serial-search.js";
 import { findVisibilityOrder } from "./visibility.js";
 
 /**
@@ -38,7 +39,7 @@ export const decide = (
     return found.kind === "holds" ? { chosen: items, ...found } : found;
   }
   if (committed.alternatives !== null) {
-    return searchChoices(committed, level, workMax, (chosen, left) =>
+    return searchChoices(committed, level, { stepsMax: workMax }, (chosen, left) =>
       decide(chosen, level, left, budget),
     );
   }
@@ -60,6 +61,72 @@ export const decide = (
   if (found.kind === "order") return { kind: "holds", events: serialEvents(found.txns) };
   return found.kind === "contradiction" ? violated(found.txns) : { kind: "unknown" };
 };
+
+/** A step of the serial search takes about as long as this many steps of `decide`. */
+const SERIAL_STEP_COST = 25;
+
+/**
+ * Like `decide`, but with both searches where there are two: for strict serializability of
+ * registers. `decide` is slow if reads have many possible writers, and the serial search if many
+ * transactions overlap. They take turns with growing budgets, up to `stepsMax` for each, and the
+ * first proof wins.
+ */
+function decideInTurns(committed: Committed, level: Level, stepsMax: number): Decision {
+  if (level.name !== "strict-serializable" || committed.cumulative) {
+    return decide(committed, level, stepsMax);
+  }
+  const decideChosen = (chosen: Committed, left: number) => decide(chosen, level, left);
+  let steps = Math.min(countPassSteps(committed), stepsMax);
+
+  // The budget of one pass suffices for `decide` only if it has no writers to choose.
+  if (committed.alternatives === null) {
+    const decision = decideChosen(committed, steps);
+    if (decision.kind !== "unknown") return decision;
+  }
+
+  const { search, byStart } = createSerialSearch(committed);
+  for (; ; steps = Math.min(2 * steps, stepsMax)) {
+    const answer = search.run(steps / SERIAL_STEP_COST);
+    const order = search.order.map((position) => byStart[position]!);
+    const chosen = chooseByOrder(committed, order);
+    if (answer === "valid") {
+      // The transactions of unknown outcome that no read needs come last.
+      const all = Int32Array.from(new Set([...order, ...byStart]));
+      return { kind: "holds", events: serialEvents(all), chosen };
+    }
+
+    // This turn begins where the serial search is stuck, because a violation would be there. It is
+    // also taken after a refutation, because its proofs are shorter.
+    const settled = order.length;
+    const decision =
+      committed.alternatives === null
+        ? decideChosen(committed, steps)
+        : searchChoices(committed, level, { stepsMax: steps, settled }, decideChosen);
+    if (decision.kind !== "unknown") return decision;
+    if (answer === "invalid" && steps >= Math.min(SHORT_PROOF_STEPS, stepsMax)) {
+      const likeliest = findViolatedPart(chosen, settled, (part) => decideChosen(part, steps));
+      return { kind: "violated", txns: [...committed.id.keys()], likeliest };
+    }
+    if (steps >= stepsMax) return decision;
+  }
+}
+
+/** A short proof of a known violation is worth this many steps: a fraction of a second. */
+const SHORT_PROOF_STEPS = 1e7;
+
+/** The nearest transactions around `middle` that violate a level, as the whole history does. */
+function findViolatedPart(
+  whole: Committed,
+  middle: number,
+  decidePart: (part: Committed) => Decision,
+): Committed {
+  const all = [...whole.id.keys()];
+  for (let width = 1; width < whole.txns; width *= 2) {
+    const part = restrict(whole, all.slice(Math.max(0, middle - width), middle + width));
+    if (decidePart(part).kind === "violated") return part;
+  }
+  return whole;
+}
 
 /** Each transaction commits as soon as it has begun. */
 const serialEvents = (txns: Int32Array): Int32Array => {
@@ -95,7 +162,7 @@ export interface Questions {
   readonly passesMax: number;
   /**
    * Once these levels are decided, a long history is checked only for the levels below causal,
-   * which are cheap. Default: all levels.
+   * which are cheap unless writers have to be chosen. Default: all levels.
    */
   readonly wanted?: readonly Level[];
 }
@@ -146,10 +213,10 @@ export const decideAll = (
     const isAnswered = committed.txns > PART_MAX && !wanted.some(isOpen);
     const isSkipped = isCommitRule(next.rule)
       ? isAnswered || (!isNeeded(next) && ++passes > passesMax)
-      : isAnswered && next.rule === "causal";
+      : isAnswered && (next.rule === "causal" || committed.alternatives !== null);
     const decision: Decision = isSkipped
       ? { kind: "unknown" }
-      : decide(committed, next, stepsMax(next));
+      : decideInTurns(committed, next, stepsMax(next));
     settle(next, decision);
     if (
       decision.kind === "violated" &&

@@ -17,7 +17,7 @@ export type Decision =
     }
   /**
    * Transactions that no order explains, whatever else the history contains. Ascending, not
-   * minimal.
+   * minimal. `likeliest`: a part of them that shows the contradiction for one choice of writers.
    */
-  | { readonly kind: "violated"; readonly txns: readonly number[] }
+  | { readonly kind: "violated"; readonly txns: readonly number[]; readonly likeliest?: Committed }
   | { readonly kind: "unknown" };

@@ -51,6 +51,8 @@ export class Backtracking implements Searcher {
   /** Hash table of the nodes, with linear probing. ROOT marks a free place. */
   #table = new Int32Array(64);
   #node = ROOT;
+  /** The node that first reached `stuckAt`. */
+  #furthest = ROOT;
   /** The operation that was taken back last, or the head if the current node is new. */
   #resume: number;
   /** Hash of the set of placed operations. */
@@ -98,11 +100,12 @@ export class Backtracking implements Searcher {
     return this.stuckAt === NONE ? 0 : this.#input.end[this.stuckAt]!;
   }
 
-  /** The positions of the placed operations. If the answer is "valid", a linearization. */
+  /** The positions in the order that got furthest. If the answer is "valid", a linearization. */
   get order(): number[] {
     const nodes: Int32Array = this.#nodes.buffer;
     const order: number[] = [];
-    for (let node = this.#node; node !== ROOT; node = nodes[node + PARENT]!) {
+    const last = this.answer === "valid" ? this.#node : this.#furthest;
+    for (let node = last; node !== ROOT; node = nodes[node + PARENT]!) {
       order.push(nodes[node + OPERATION]!);
     }
     return order.reverse();
@@ -124,7 +127,7 @@ export class Backtracking implements Searcher {
    * none.
    */
   #advance(): boolean {
-    const { automaton, end, pruner = null } = this.#input;
+    const { automaton, end, pruner = null, mayComeNext } = this.#input;
     const n = this.#n;
     const next = this.#next;
     const state = this.#nodes.buffer[this.#node + STATE]!;
@@ -142,6 +145,7 @@ export class Backtracking implements Searcher {
     const due = event - n;
     if (this.stuckAt === NONE || end[due]! > end[this.stuckAt]!) {
       [this.stuckAt, this.stuckState] = [due, state];
+      this.#furthest = this.#node;
     }
     if (isNew && pruner?.allows(automaton.stateOf(state), due, end[due]!) === false) return false;
     for (let i = next[this.#resume]!; i < n; i = next[i]!) {
@@ -151,6 +155,7 @@ export class Backtracking implements Searcher {
       ) {
         continue;
       }
+      if (mayComeNext?.(i, this.#isPlaced, end[due]!) === false) continue;
       const after = automaton.next(state, automaton.classOf[i]!);
       if (after === NO_STEP) continue;
       if (end[i] === Number.POSITIVE_INFINITY && (after === state || after === LOST)) continue;

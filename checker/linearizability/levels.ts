@@ -31,6 +31,11 @@ export interface SearchInput {
   readonly seenUntil?: ArrayLike<number>;
   /** Absent: the search does not look ahead. */
   readonly pruner?: Pruner | null;
+  /**
+   * Looks ahead for `backtracking.ts`. False is a proof that no order continues with this operation
+   * after the placed ones, which include all that completed before the event `now`.
+   */
+  readonly mayComeNext?: (position: number, isPlaced: Uint8Array, now: number) => boolean;
 }
 
 /**
