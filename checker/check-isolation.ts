@@ -64,7 +64,7 @@ export interface IsolationOptions {
   readonly isBrief?: boolean;
 }
 
-const STEPS_MAX = 1e9;
+export const STEPS_MAX = 1e9;
 /**
  * For levels that say nothing about a claim, which should not take much longer than reading the
  * history.
@@ -128,6 +128,23 @@ export const checkIsolation = (
 };
 
 /**
+ * Returns a check of register transactions for strict serializability and no other level. It can be
+ * repeated with a larger budget.
+ */
+export function prepareStrictCheck(
+  history: TxnHistory,
+): (stepsMax: number) => Verdict<IsolationDetails> {
+  const { workload } = history;
+  const separated = separateWrites(history);
+  const observed = observe(separated);
+  const levels = levelOf("strict-serializable");
+  const empty = emptyDetails(history, ["strict-serializable"]);
+  if (history.problemCount > 0) throw new Error(describeProblems(history));
+  return (stepsMax) =>
+    verdict(separated.history, observed, levels, empty, { workload, stepsMax, levels });
+}
+
+/**
  * Without invocations and times, the order of a file says nothing about real time: it may list
  * session after session.
  */
@@ -187,10 +204,13 @@ const verdict = (
   observed: Observed,
   claimed: readonly Level[],
   empty: IsolationDetails,
-  { stepsMax: budget, isBrief = false }: IsolationOptions,
+  {
+    stepsMax: budget,
+    isBrief = false,
+    levels = levelsShownBy(history),
+  }: IsolationOptions & { readonly levels?: readonly Level[] },
 ): Verdict<IsolationDetails> => {
   const { committed, findings, writers, missedOwnWrites } = observed;
-  const levels = levelsShownBy(history);
   const stepsMax = budget ?? STEPS_MAX;
   // The same rule with a given order is often the fastest way to decide a claim.
   const provesClaim = (level: Level): boolean =>

@@ -1,5 +1,6 @@
 /** Chooses the check of each key of a history. */
 
+import { checkAsTransactions } from "./check-as-transactions.js";
 import type { Json } from "./history/event.js";
 import { copyOperation, type History, type Operation } from "./history/operation.js";
 import { columnsFrom, columnsOf } from "./history/operation-columns.js";
@@ -40,7 +41,7 @@ export function createKeyChecks(
     const own = modelOf(key);
     return (
       (name === "kv" ? checkAsRegister(own, operations) : null) ??
-      new ObjectKey(own, key, operations)
+      new ObjectKey(own, key, operations, checkAsTransactions)
     );
   };
   if (!isRegisterModel(model)) {
@@ -54,6 +55,7 @@ export function createKeyChecks(
         createScannedKv(operations, modelOf as (key: string) => Model, rows),
         operations,
         singles,
+        checkAsTransactions,
       );
     });
   }

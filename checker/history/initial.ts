@@ -78,7 +78,7 @@ function initialValues(
 }
 
 /** The same transactions, in which a read of the initial value returns nothing. */
-function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
+export function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
   const { txnType, mopKind, mopKey, mopTarget, elements, elementKey, keys } = history;
   const isWritten = findWritten(history);
   const names = Array.from({ length: keys }, (_, key) => nameKey(history.keyName(key)));

@@ -210,7 +210,13 @@ export function repeatsSteps(request: Json, answer: Json): boolean {
       const done = answer[i]!;
       const isOpen = value === null || isReadStep(f);
       const expected = isOpen ? [f, key] : [f, key, value];
-      return isArray(done) && canonical(done.slice(0, expected.length)) === canonical(expected);
+      return (
+        isArray(done) &&
+        expected.every(
+          (member, at) =>
+            member === done[at] || (at < done.length && canonical(member) === canonical(done[at]!)),
+        )
+      );
     })
   );
 }

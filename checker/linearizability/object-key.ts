@@ -24,6 +24,13 @@ import { checkText } from "./text-monitor.js";
 import { Portfolio } from "./portfolio.js";
 import { dropBeginning } from "./stretch.js";
 
+/** Another way to decide the same question, in about the time of so many steps of the model. */
+export type SecondCheck = (steps: number) => "valid" | "unknown" | Counterexample;
+export type CreateSecondCheck = (
+  model: Model<unknown>,
+  operations: readonly Operation[],
+) => SecondCheck | null;
+
 export class ObjectKey extends KeyCheck {
   readonly key: string | null;
   readonly operations: number;
@@ -38,13 +45,26 @@ export class ObjectKey extends KeyCheck {
   /** For a string: operations that were found to contradict each other without a search. */
   readonly #clash: readonly Operation[] | null = null;
   readonly #contradiction: KvContradiction | null = null;
+  readonly #createSecond: CreateSecondCheck | undefined;
+  /** Undefined before its first turn, and null if there is none. */
+  #second: SecondCheck | null | undefined;
+  /** The number of steps after which the second check has its next turn. */
+  #secondTurn: number;
+  #secondProof: Counterexample | null = null;
 
   /** `operations`: of this part, without failed ones and reads with an unknown outcome. */
-  constructor(model: Model<unknown>, key: string | null, operations: readonly Operation[]) {
+  constructor(
+    model: Model<unknown>,
+    key: string | null,
+    operations: readonly Operation[],
+    createSecond?: CreateSecondCheck,
+  ) {
     super();
     this.key = key;
     this.operations = operations.length;
     // A changed copy of a built-in model may have another step function.
+    this.#createSecond = builtInName(model) === null ? undefined : createSecond;
+    this.#secondTurn = TRY_STEPS_MAX + SECOND_SETUP_STEPS * operations.length;
     const prepared = builtInName(model) === null ? undefined : model.prepare?.(operations);
     this.#model = prepared?.model ?? model;
     const kept = (this.#all = this.#kept = prepared?.operations ?? operations);
@@ -77,7 +97,24 @@ export class ObjectKey extends KeyCheck {
       super.search(steps);
       if (this.answer === "invalid") this.#refuteStretch(this.steps);
       else if (this.isOpen && this.reached === reached) this.#refuteStretch(steps / 2);
+      if (this.answer === "unknown") this.#runSecondCheck();
     } while (this.isOpen && this.steps < until);
+  }
+
+  /**
+   * In its turn, the second check gets as much time as the search has had. Once the search is out
+   * of memory, it gets all of its budget.
+   */
+  #runSecondCheck(): void {
+    if (this.#second === null || (this.isOpen && this.steps < this.#secondTurn)) return;
+    this.#secondTurn = 2 * this.steps;
+    this.#second ??= this.#createSecond?.(this.#model, this.#all) ?? null;
+    const found = this.#second?.(this.isOpen ? this.steps : Infinity) ?? "unknown";
+    if (found === "unknown") return;
+
+    this.#secondProof = found === "valid" ? null : found;
+    this.answer = found === "valid" ? "valid" : "invalid";
+    this.isOpen = false;
   }
 
   #refuteStretch(stepsMax: number): void {
@@ -118,6 +155,7 @@ export class ObjectKey extends KeyCheck {
   }
 
   explain(budget: RemainingSteps): Counterexample {
+    if (this.#secondProof !== null) return this.#secondProof;
     const prefix = this.key === null ? "" : `key ${this.key}: `;
     if (this.#contradiction !== null) {
       const { operations, pattern, because } = this.#contradiction;
@@ -252,6 +290,8 @@ interface IllegalPart {
  * looked for.
  */
 const WIDTHS = [16, 64, 256];
+/** Preparing the second check takes at least as long as this many steps for each operation. */
+const SECOND_SETUP_STEPS = 2;
 /** A step of a model takes about as long as this many steps of a register. */
 const STEP_COST = 4;
 /** Limit for one attempt to remove operations: in steps, and in proportion to the last proof. */

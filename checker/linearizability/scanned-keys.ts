@@ -12,7 +12,7 @@ import type { Model } from "../model/model.js";
 import { findScanError, isScan, restrictScan, showsPhantom } from "../model/scan.js";
 import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
-import { ObjectKey } from "./object-key.js";
+import { type CreateSecondCheck, ObjectKey } from "./object-key.js";
 
 export class ScannedKeys extends ObjectKey {
   readonly #operations: readonly Operation[];
@@ -26,8 +26,9 @@ export class ScannedKeys extends ObjectKey {
     model: Model<unknown>,
     operations: readonly Operation[],
     singles: readonly KeyCheck[],
+    createSecond: CreateSecondCheck,
   ) {
-    super(model, null, operations);
+    super(model, null, operations, createSecond);
     this.#operations = operations;
     this.#impossible = operations.find((op) => isScan(op) && findScanError(op) !== null);
     this.#singles = singles;

@@ -36,6 +36,13 @@ export const isModelError = (error: unknown): error is Error =>
  */
 export type OperationEffect = "read" | "blind" | "update";
 
+/** A read or a write of one of several registers. */
+export interface RegisterStep {
+  readonly write: boolean;
+  readonly key: string;
+  readonly value: Json;
+}
+
 /**
  * The sequential specification of an object: its initial state and what each operation does.
  * `defineModel` creates one.
@@ -94,6 +101,13 @@ export interface Model<State = Json> {
   elements?(op: Operation): readonly string[];
   /** The operation reduced to the elements in `kept`; null if nothing is left. */
   restrict?(op: Operation, kept: ReadonlySet<string>): Operation | null;
+  /** For a built-in object that consists of registers. */
+  readonly registers?: {
+    /** The initial value of a key that is missing here is unknown. */
+    readonly initial: ReadonlyMap<string, Json>;
+    /** What an operation reads and writes; null if it does something else. */
+    listSteps(op: Operation): readonly RegisterStep[] | null;
+  };
   /** Describes why the model cannot interpret an operation; null if it can. */
   problem(op: Operation): string | null;
 }

@@ -11,33 +11,29 @@ import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { type Operation, copyOperation } from "../history/operation.js";
 import { describeOtherSteps, repeatsSteps } from "../history/transaction-columns.js";
-import { operationIdentity } from "./answer.js";
-import { INCONSISTENT, type Model } from "./model.js";
+import { isSameValue, operationIdentity } from "./answer.js";
+import { INCONSISTENT, type Model, type RegisterStep } from "./model.js";
 import { isPredicateStep, isReadStep, isWriteStep, MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
+import { memoize } from "../base/memoize.js";
 
 /** Values by key. A missing key was neither written nor read yet. */
 type State = { readonly [key: string]: Json };
-
-interface MicroOperation {
-  readonly write: boolean;
-  readonly key: string;
-  readonly value: Json;
-}
 
 export const createMultiRegister = (initial: State): Model<State> => ({
   name: "multi-register",
   init: initial,
   operations: MODEL_OPERATIONS["multi-register"],
   step(state, op) {
-    const after = new Map(Object.entries(state));
+    let after = state;
     for (const { write, key, value } of parseMicroOperations(op) ?? []) {
-      const held = after.get(key);
-      if (write || held === undefined) after.set(key, value);
-      else if (canonical(held) !== canonical(value)) return INCONSISTENT;
+      if (!Object.hasOwn(after, key)) after = sortKeys({ ...after, [key]: value });
+      else if (write) after = { ...after, [key]: value };
+      else if (!isSameValue(after[key]!, value)) return INCONSISTENT;
     }
-    return Object.fromEntries([...after].sort(([a], [b]) => (a < b ? -1 : 1)));
+    return after;
   },
+  registers: { initial: new Map(Object.entries(initial)), listSteps: parseMicroOperations },
   // A read can define an unknown initial value, so a transaction is a pure read only if all its
   // registers are known.
   effect: (op) => {
@@ -73,10 +69,10 @@ export const createMultiRegister = (initial: State): Model<State> => ({
  * The reads and writes of a transaction; only its writes if the outcome is unknown. null if the
  * value is malformed.
  */
-function parseMicroOperations(op: Operation): readonly MicroOperation[] | null {
+const parseMicroOperations = memoize((op: Operation): readonly RegisterStep[] | null => {
   const list = op.type === "ok" && op.result !== null ? op.result : op.value;
   if (list === null || !isArray(list)) return null;
-  const micros: MicroOperation[] = [];
+  const micros: RegisterStep[] = [];
   for (const member of list) {
     if (member === null || !isArray(member) || member.length !== 3) return null;
     const [f, key, value = null] = member;
@@ -87,6 +83,10 @@ function parseMicroOperations(op: Operation): readonly MicroOperation[] | null {
     }
   }
   return micros;
-}
+});
 
-const elementOf = ({ key, value }: MicroOperation): string => `${key} = ${canonical(value)}`;
+/** States are equal only if their keys are in the same order. */
+const sortKeys = (state: State): State =>
+  Object.fromEntries(Object.entries(state).sort(([a], [b]) => (a < b ? -1 : 1)));
+
+const elementOf = ({ key, value }: RegisterStep): string => `${key} = ${canonical(value)}`;

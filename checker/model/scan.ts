@@ -10,7 +10,7 @@ import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, type Operation } from "../history/operation.js";
 import { isSameValue, operationIdentity } from "./answer.js";
-import { INCONSISTENT, markBuiltIn, type Model } from "./model.js";
+import { INCONSISTENT, markBuiltIn, type Model, type RegisterStep } from "./model.js";
 import {
   findImpossibleRows,
   indexRows,
@@ -129,6 +129,23 @@ export function createScannedKv(
     if (isScan(op)) return restrictScan(op, kept);
     return kept.has(op.key!) ? op : null;
   };
+  const listSteps = (op: Operation): readonly RegisterStep[] | null => {
+    if (isScan(op)) {
+      const required = listRequired(op);
+      return (
+        required &&
+        required.map(({ number, value }) => ({ write: false, key: keys[number]!, value }))
+      );
+    }
+    const key = op.key!;
+    if (kv.effect(op) === "blind") {
+      return [{ write: true, key, value: op.f === "delete" ? null : op.value }];
+    }
+
+    // The empty text is also an answer for a missing key, so it stands for two values.
+    const isExactRead = answerOf(op.f) === "value" && op.result !== "";
+    return isExactRead ? [{ write: false, key, value: op.result }] : null;
+  };
   return markBuiltIn({
     name: "scanned kv",
     init,
@@ -145,6 +162,7 @@ export function createScannedKv(
       if (after === INCONSISTENT) return after;
       return after === state[number] ? state : state.with(number, after);
     },
+    registers: { initial: new Map(keys.map((key, number) => [key, init[number]!])), listSteps },
     show: (state) =>
       Object.fromEntries(
         keys.map((key, number) => [key, state[number]!]).filter(([, value]) => value !== null),
