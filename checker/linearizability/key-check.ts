@@ -19,7 +19,7 @@ export abstract class KeyCheck {
   /** The event up to which an order was found. Meaningful while the answer is unknown. */
   reached = 0;
   /**
-   * If the search found a violation: the position of the operation that no order could pass, and a
+   * The position of the operation that no order of the search has passed, and a
    * state there.
    */
   protected stuckAt = -1;

@@ -96,7 +96,7 @@ export class ObjectKey extends KeyCheck {
       const { reached } = this;
       super.search(steps);
       if (this.answer === "invalid") this.#refuteStretch(this.steps);
-      else if (this.isOpen && this.reached === reached) this.#refuteStretch(steps / 2);
+      else if (this.isOpen && this.reached === reached) this.#refuteStuck(steps / 2);
       if (this.answer === "unknown") this.#runSecondCheck();
     } while (this.isOpen && this.steps < until);
   }
@@ -117,6 +117,15 @@ export class ObjectKey extends KeyCheck {
     this.isOpen = false;
   }
 
+  #refuteStuck(stepsMax: number): void {
+    const stuck = this.#all[this.stuckAt];
+    const canAskModel = stuck !== undefined && builtInName(this.#model) !== null;
+    if (canAskModel && this.#model.rulesOut?.(stuck, this.#all) === true) {
+      this.answer = "invalid";
+      this.isOpen = false;
+    } else this.#refuteStretch(stepsMax);
+  }
+
   #refuteStretch(stepsMax: number): void {
     const limit = this.steps + stepsMax;
     const all = this.#all;
@@ -129,10 +138,10 @@ export class ObjectKey extends KeyCheck {
       const portfolio = new Portfolio(this.createInput(stretch, until));
       portfolio.run(limit - this.steps);
       this.steps += portfolio.steps;
-      if (portfolio.stuck === null) continue;
+      if (portfolio.answer !== "invalid") continue;
       this.#kept = stretch;
-      this.stuckAt = portfolio.stuck.position;
-      this.stuckState = portfolio.stuck.state;
+      this.stuckAt = portfolio.stuck!.position;
+      this.stuckState = portfolio.stuck!.state;
       this.answer = "invalid";
       this.isOpen = false;
       return;

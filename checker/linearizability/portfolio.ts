@@ -39,7 +39,7 @@ export class Portfolio {
   steps = 0;
   reached = 0;
   /**
-   * If the answer is "invalid": the operation that no order can pass, and a state in which an order
+   * The operation that no order has passed so far, and a state in which an order
    * ends there.
    */
   stuck: { readonly position: number; readonly state: unknown } | null = null;
@@ -86,9 +86,10 @@ export class Portfolio {
       const search = (member.search ??= member.create());
       const answer = search.run(Math.min(TURN_STEPS, until - this.steps, 100 + before));
       this.steps += search.steps - before;
-      if (member.proves !== "invalid") this.reached = Math.max(this.reached, search.reached);
+      const isFurther = member.proves !== "invalid" && search.reached > this.reached;
+      if (isFurther) this.reached = search.reached;
       if (member.proves === "both" || member.proves === answer) this.answer = answer;
-      if (this.answer === "invalid") {
+      if (isFurther || this.answer === "invalid") {
         this.stuck = {
           position: search.stuckAt,
           state: this.#input.automaton.stateOf(search.stuckState),

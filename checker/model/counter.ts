@@ -8,7 +8,7 @@
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import type { Operation } from "../history/operation.js";
+import { endOf, type Operation } from "../history/operation.js";
 import { parseInteger } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
@@ -65,6 +65,22 @@ export const createCounter = (initial: number): Model<CounterState> => ({
       ? operations.map((op) => (op.f === "read" ? op : { ...op, result: null }))
       : operations,
   }),
+  // A read includes every update that had completed, and at most those that had begun.
+  rulesOut(read, operations) {
+    if (read.f !== "read") return false;
+    let least = initial;
+    let most = initial;
+    for (const op of operations) {
+      if (op.f === "read" || op.invoked > endOf(read)) continue;
+      const amount = amountOf(op);
+      const isIncluded = endOf(op) < read.invoked;
+      if (isIncluded || amount < 0) least += amount;
+      if (isIncluded || amount > 0) most += amount;
+    }
+
+    const count = Number(read.result);
+    return count < least || count > most;
+  },
   problem(op) {
     const readValue = op.type === "ok" ? (op.result ?? 0) : 0;
     const value = op.f === "read" ? readValue : op.value;

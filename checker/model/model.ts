@@ -101,6 +101,11 @@ export interface Model<State = Json> {
   elements?(op: Operation): readonly string[];
   /** The operation reduced to the elements in `kept`; null if nothing is left. */
   restrict?(op: Operation, kept: ReadonlySet<string>): Operation | null;
+  /**
+   * Whether no order of the operations that began before `op` completed can explain its result.
+   * False if that is not certain.
+   */
+  rulesOut?(op: Operation, operations: readonly Operation[]): boolean;
   /** For a built-in object that consists of registers. */
   readonly registers?: {
     /** The initial value of a key that is missing here is unknown. */
