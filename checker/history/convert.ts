@@ -80,7 +80,17 @@ function* linesOf(history: History, format: OutputFormat): Generator<string, voi
 /** All events in order, numbered from 0. */
 function* eventsOf(history: History): Generator<HistoryEvent, void> {
   const faults = new Map<number, (FaultEvent | RunEvent)[]>();
-  for (const fault of [...history.faults, ...(history.run ?? [])]) {
+  const written = history.faults.map(({ index, time, process, type, f, phase, fault, value }) => ({
+    index,
+    time,
+    process,
+    type,
+    f,
+    phase,
+    fault,
+    value,
+  }));
+  for (const fault of [...written, ...(history.run ?? [])]) {
     addTo(faults, fault.index, fault);
   }
   const columns = columnsOf(history);

@@ -3,8 +3,9 @@
  *
  * kvtest records both. Jepsen records two info events for every nemesis operation, and only their
  * names show which belong together: `start-partition` and `stop-partition`, `kill` and `start`,
- * `pause` and `resume`. Operations without a counterpart, such as a clock change, last from their
- * first event to the second.
+ * `pause` and `resume`. Suites name their operations freely, and `stop-node` begins a fault. So any
+ * other operation is kept as it is, from its first event to the second, and marked as
+ * uninterpreted.
  */
 
 import type { FaultEvent, Json, RunEvent } from "./event.js";
@@ -40,55 +41,55 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
   const active = new Map<string, string>();
   let count = 0;
   const add = (
-    event: NemesisEvent,
-    phase: "begin" | "end",
-    kind: string,
-    fault: string,
-    value: Json,
+    { index, time }: NemesisEvent,
+    rest: Omit<FaultEvent, "index" | "time" | "process" | "type">,
   ): void => {
-    faults.push({
-      index: event.index,
-      time: event.time,
-      process: "nemesis",
-      type: "info",
-      f: kind,
-      phase,
-      fault,
-      value,
-    });
+    faults.push({ index, time, process: "nemesis", type: "info", ...rest });
   };
+
+  // `start` begins a fault in most suites, but in others it starts what was stopped or killed.
+  const startsFault =
+    events.find(({ f }) => f === "start" || f === "stop")?.f === "start" &&
+    !events.some(({ f }) => f === "kill");
+
   for (let i = 0; i < events.length; i++) {
     const event = events[i]!;
     const { f, phase, fault } = event;
     if (phase === "run") continue;
     if ((phase === "begin" || phase === "end") && typeof fault === "string") {
-      add(event, phase, f, fault, event.value);
+      add(event, { f, phase, fault, value: event.value });
       continue;
     }
     const next = events[i + 1];
     const done = next?.f === f && next.phase === null ? next : event;
     if (done !== event) i++;
-    const [, verb = "", what = ""] = /^(start|stop)-(.+)$/.exec(f) ?? [];
-    const ended = verb === "stop" ? [what] : (ENDS[f] ?? []).filter((kind) => active.has(kind));
-    if (ended.length > 0) {
-      for (const kind of ended) {
-        const id = active.get(kind);
-        if (id !== undefined) add(done, "end", kind, id, done.value);
-        active.delete(kind);
-      }
-      continue;
+    const { value } = done;
+
+    const [, verb, what = f] = START_OR_STOP.exec(f) ?? [];
+    const endable = verb === "stop" ? [what] : (ENDS[f] ?? []);
+    const ended = endable.filter((kind) => active.has(kind));
+    for (const kind of ended) {
+      add(done, { f: kind, phase: "end", fault: active.get(kind)!, value });
+      active.delete(kind);
     }
-    // A stop without a start only ensures that nothing is left.
-    if (f === "stop" || f === "heal") continue;
-    const kind = verb === "start" ? what : f;
-    const known = active.get(kind);
-    const id = known ?? `${kind}-${++count}`;
-    if (known === undefined) add(event, "begin", kind, id, done.value);
-    if (verb === "start" || LASTING.has(f)) active.set(kind, id);
-    else add(done, "end", kind, id, done.value);
+    const onlyEnds = verb === "stop" || f === "heal" || (f === "stop" && startsFault);
+    if (ended.length > 0 || onlyEnds || active.has(what)) continue;
+
+    const begin = { f: what, phase: "begin", fault: `${what}-${++count}`, value } as const;
+    const isLasting = f === "start" ? startsFault : verb === "start" || LASTING.has(f);
+    if (isLasting) {
+      add(event, begin);
+      active.set(what, begin.fault);
+    } else {
+      add(event, { ...begin, isUninterpreted: true });
+      add(done, { ...begin, phase: "end" });
+    }
   }
   return faults;
 }
 
 /** Faults that last until another operation ends them. */
 const LASTING: ReadonlySet<string> = new Set(Object.values(ENDS).flat());
+
+/** The start or the stop of something that is certainly a fault, such as `start-partition-ring`. */
+const START_OR_STOP = new RegExp(`^(start|stop)-((?:${[...LASTING].join("|")}|packet).*)$`);

@@ -93,6 +93,7 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
   const leaders =
     nodes.length === 0 ? [] : findLeaders(history, lost?.invoked ?? from, lost?.completed ?? from);
   return faults.flatMap((fault) => {
+    if (fault.begin.isUninterpreted) return [];
     const effect =
       fault.begin.index < to && endIndex(fault) > from
         ? (describeClientEffect(fault, clients) ?? describeEffect(fault, nodes, leaders))
@@ -130,6 +131,7 @@ export const isUntouched = ({ from, to, nodes }: Scene, { history, faults }: Rec
     (fault) =>
       fault.begin.index > to ||
       (endIndex(fault) < from &&
+        !fault.begin.isUninterpreted &&
         nodes.length > 0 &&
         listNodes(fault).length > 0 &&
         describeEffect(fault, nodes, findLeaders(history, 0, to)) === null),

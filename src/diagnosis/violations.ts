@@ -30,7 +30,8 @@ import {
   isEffective,
   isUntouched,
 } from "./causes.js";
-import { capitalize, formatKey, formatList, toShownOperation } from "./format.js";
+import { describeRecord } from "./fault-text.js";
+import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
 import { collectFaults } from "./spans.js";
 import { readCheckerDetails } from "./checker-details.js";
 import type { Proof } from "./messages.js";
@@ -389,6 +390,17 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
       simplest: withoutFaults,
     };
   }
+
+  // Nothing is known about the state in which such an operation left the cluster.
+  const logged = faults.findLast(
+    ({ begin }) => begin.isUninterpreted && begin.index < located[0]!.to,
+  );
+  if (logged !== undefined) {
+    const value = logged.done === null ? "" : ` (${truncate(describeRecord(logged.done), 60)})`;
+    const condition = `Earlier, the nemesis logged ${logged.kind}${value}; kvtest does not know what that did.`;
+    return { condition, simplest: located };
+  }
+
   const untouched = located.filter((one) => one.lost === undefined && isUntouched(one, context));
   if (untouched.length > 0) {
     return { condition: "It needs no fault: none had touched these nodes.", simplest: untouched };

@@ -151,6 +151,21 @@ test("an empty history.edn does not hide history.txt, and a fault that touched n
   expect(await report(fault + stale)).not.toMatch(/fault/i);
 });
 
+test.each([
+  ["stop-node", "start-node"],
+  ["start-node", "stop-node"],
+  ["stop", "start"],
+  ["wobble", "heal"],
+])("a violation between %s and %s shows the event, and claims no cause", async (first, second) => {
+  const log = (f: string): string => `:nemesis\t:info\t:${f}\t"n2"\n`.repeat(2);
+  const stale = txt("0 write 1", "0 write 2", "1 read nil -> 1");
+  const output = await check(
+    createStore("x", { "history.txt": `${log(first)}${stale}\n${log(second)}` }),
+  );
+  expect(output.replaceAll("\n", " ")).toContain(`the nemesis logged ${first} (n2)`);
+  expect(output).not.toMatch(/fault/i);
+});
+
 test("the kind of checker in the results says whether reads may be stale", async () => {
   const history = edn("0 add 3", "1 read nil -> []", "2 read nil -> [3]");
   expect(await check(createStore("x", { "history.edn": history }))).toMatch(/^INVALID/);
