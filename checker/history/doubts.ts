@@ -132,6 +132,16 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
   ];
 }
 
+/** A write without an invocation may have begun at any time, so it may explain a violation. */
+export const doubtUninvokedWrites = ([line]: readonly number[]): Doubt => ({
+  refuses: false,
+  lenient(history) {
+    if (line === undefined) return null;
+    const because = `there is a violation unless the write of line ${line} explains it, which has no invocation: add the invocation, or remove the line if nothing was sent`;
+    return { history, because, isOpen: true };
+  },
+});
+
 const hasRule = ({ mapping }: Mapper, f: string, text: string): boolean =>
   mapping.outcomes.some((rule) => rule.of === f && selects(rule.text, text));
 

@@ -86,6 +86,8 @@ export class HistoryBuilder {
   readonly unused = new Ints();
   /** The rows whose types rest on guesses. */
   readonly guessed: number[] = [];
+  /** The lines of skipped `info` events that may stand for writes. */
+  readonly uninvokedWrites: number[] = [];
   readonly #mapper: Mapper;
   readonly #values: Values;
   readonly #micro: MicroOperations;
@@ -201,7 +203,27 @@ export class HistoryBuilder {
     const slot = this.#slot(record);
     if (slot === -1) return;
     if (type === INVOKE) this.#invoke(record, event, slot);
-    else this.#complete(record, event, slot);
+    else if (type === INFO_WORD && !this.#isComplete && !this.#isInvoked(record, slot)) {
+      this.#skipInfo(record, slot);
+    } else this.#complete(record, event, slot);
+  }
+
+  /**
+   * Clients also log remarks as `info`, such as a reconnection, even while they wait for an answer.
+   */
+  #isInvoked({ f, isTransaction }: HistoryRecord, slot: number): boolean {
+    if (this.#doing.buffer[slot]! < 0) return false;
+    if (isTransaction || f === ABSENT || f === this.#invokedF[slot]) return true;
+    return this.table.names.names.includes(operationNamed(this.#values.text(f)));
+  }
+
+  #skipInfo({ f, isTransaction, line }: HistoryRecord, slot: number): void {
+    this.skip("info without an invocation");
+    const signature = f === ABSENT ? null : signatureOf(operationNamed(this.#values.text(f)));
+    const isRepeated = this.#doing.buffer[slot] === RETIRED && f === this.#invokedF[slot];
+    if ((isTransaction || signature?.writes === true) && !isRepeated) {
+      this.uninvokedWrites.push(line);
+    }
   }
 
   #takeDump(record: HistoryRecord, index: number): void {

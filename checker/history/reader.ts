@@ -17,6 +17,7 @@ import {
   doubtOutcomes,
   doubtResults,
   doubtTies,
+  doubtUninvokedWrites,
   doubtUnusedAnswers,
   doubtUnusedFields,
   doubtTextsOfNumbers,
@@ -297,6 +298,7 @@ export class HistoryReader {
               ? []
               : [doubtTies(calls.strictOrder)]),
             ...(this.#input.micro.hasDeletes ? [ABSENT_ROWS] : []),
+            doubtUninvokedWrites(operations.uninvokedWrites),
             doubtUnusedAnswers(mapper, history),
             ...doubtUnusedFields(mapper, history, operations.unused.view()),
           ],

@@ -192,3 +192,24 @@ test("the faults of another tool have an unknown effect", () => {
     "1 read and 1 write succeeded, 0 failed, 0 unknown; 2 operations ran during 1 fault (1 of unknown effect).",
   );
 });
+
+test("an info without an invocation is skipped with a note, and hides no violation", () => {
+  const remarks = events(
+    "7 info reconnect nil",
+    "8 invoke write 1",
+    "8 info reconnect nil",
+    "8 ok write 1",
+  );
+  const { verdict, notes } = checkHistory(`${remarks}\n${inTurn("read nil -> 1")}`);
+  expect(verdict.status).toBe("valid");
+  expect(notes).toContain("2 operations left out: info without an invocation");
+  expect(checkHistory(`${remarks}\n${inTurn("read nil -> nil")}`).verdict.status).toBe("invalid");
+});
+
+test("a read of a write that lacks its invocation accuses nobody", () => {
+  const { verdict } = checkHistory(
+    `${inTurn("write 1", "read nil -> 2")}\n${events("7 info write 2")}`,
+  );
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toContain("the write of line 5");
+});
