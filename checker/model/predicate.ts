@@ -161,11 +161,15 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
       (mayDescend && !(one(key) > sorted[0]!)) ||
       (isDescending !== true && !(one(key) < sorted.at(-1)!));
   });
+  // Reversed numbers may be a start and a count, which would explain a single row at the start.
+  const mayHaveCount =
+    isReversed && typeof from === "number" && limit === null && scan.descending === null;
+  const showsRange = keys.some((key) => !mayHaveCount || Number(key) !== from);
   // Stores differ in which of two reversed bounds they include, and some return nothing for them.
   const selects = (key: string): boolean =>
     returned.has(key)
       ? isInside(key) || (isReversed && bounds.includes(order(key)))
-      : keys.length > 0 && isInside(key) && !stops.some((isBeyond) => isBeyond(key));
+      : showsRange && isInside(key) && !stops.some((isBeyond) => isBeyond(key));
   return Object.assign(selects, { bounds, returned: keys });
 }
 
@@ -245,11 +249,16 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
       ` returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`,
     );
   }
+  if (scan !== null && suggestsCount(argument, scan, rows)) {
+    return describe(
+      " returned rows that suggest a start and a count instead of two bounds: record it as {from, limit} if it has a count, or as {from, to} if not",
+    );
+  }
   if (scan === null || hasReversedBounds(scan)) return null;
   const { from: low, to: high } = scan;
   if (high !== null && rows.some(([key]) => key === nameKey(high))) {
     return describe(
-      " returned its upper bound: if ranges include it, record the key after it as the bound",
+      " returned its upper bound: if ranges include it, record the key after it as the bound; if it is a count, record {from, limit}",
     );
   }
   if ((low === null) === (high === null) || rows.length === 0) return null;
@@ -261,6 +270,20 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
         " returned only rows on the other side of its bound: if it is descending, record it as {from, to, limit, descending} with the lower bound as from",
       )
     : null;
+}
+
+/** Whether the rows fit `[start, count]`, as in YCSB, and do not lie between the two numbers. */
+function suggestsCount(
+  argument: Json,
+  { from: start, to: count }: Scan,
+  rows: readonly Row[],
+): boolean {
+  const isPair = isArray(argument) && argument.length === 2;
+  if (!isPair || typeof start !== "number" || !isCount(count)) return false;
+
+  const keys = rows.map(([key]) => Number(key));
+  const fitsCount = keys.length <= count && keys.every((key) => key >= start);
+  return fitsCount && keys.some((key) => key > Math.max(start, count));
 }
 
 /**

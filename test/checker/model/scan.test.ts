@@ -115,6 +115,20 @@ describe("after puts of a, b, c and d", () => {
   });
 });
 
+test.each([
+  ["[10 3]", "{10 1 11 1 12 1}", "unknown"],
+  ["[12 3]", "{12 1}", "valid"],
+  ["[1 2]", "{10 1 11 1}", "unknown"],
+  ["[10 2]", "{10 1 11 1 12 1}", "invalid"],
+  ["[11 13]", "{10 1 11 1 12 1}", "invalid"],
+  ["{:from 10 :to 3}", "{10 1 11 1 12 1}", "invalid"],
+  ["{:from 10 :limit 3}", "{10 1 11 1 12 1}", "valid"],
+])("two numbers may be a start and a count: scan %s returning %s is %s", (range, rows, status) => {
+  const verdict = judge("put [10 1]", "put [11 1]", "put [12 1]", `scan ${range} -> ${rows}`);
+  expect(verdict.status).toBe(status);
+  expect(verdict.because.includes("{from, limit}")).toBe(status === "unknown");
+});
+
 test("a scan with a limit and without bounds may sort numbers by size or as texts", () => {
   const after = (rows: string) =>
     judge("put [8 1]", "put [9 1]", "put [10 1]", `scan [nil nil 1] -> ${rows}`).status;
