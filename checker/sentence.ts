@@ -53,3 +53,6 @@ export const joinSentences = (...sentences: readonly Sentence[]): Sentence =>
   sentences
     .filter(({ length }) => length > 0)
     .flatMap((sentence, i) => (i === 0 ? sentence : [" ", ...sentence]));
+
+/** For a finding that a write took effect twice, which need not be the fault of the database. */
+export const RETRY_HINT = "a client that retries a write can cause this";

@@ -120,7 +120,9 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
   const forgotten = findForgottenWrite(anomaly);
   if (forgotten !== null) return { what: finishSentence(forgotten), why: [], edges };
   // Two cycles are alternatives: which of them exists depends on the order of two writes.
-  const isOneCycle = new Set(edges.map(({ from }) => from)).size === edges.length;
+  const isOneCycle =
+    new Set(edges.map(({ from }) => from)).size === edges.length &&
+    edges.every(({ to }, i) => to === edges[(i + 1) % edges.length]!.from);
   const clauses =
     isOneCycle && edges.length <= CLAUSES_MAX
       ? edges.map((edge) => describeEdge(edge, nameOf))

@@ -4,12 +4,18 @@ import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
-import { showsPhantom } from "../model/scan.js";
+import { findScanPattern } from "../model/scan.js";
 import { shownOperation } from "./counterexample.js";
 import { describeDeadEnds } from "./dead-ends.js";
 import type { Context, Counterexample } from "../linearizability/details.js";
 import { findShortestCut, type ObjectCut, cutWeight, cutAtStart } from "./object-cut.js";
-import { explainCut, findKnownPattern, namePositions, sentenceOf } from "./object-explain.js";
+import {
+  explainCut,
+  findKnownPattern,
+  namePositions,
+  sentenceOf,
+  showsRepeatedAppend,
+} from "./object-explain.js";
 import { LOST } from "../linearizability/automaton.js";
 import type { ShrunkHistory } from "./object-shrink.js";
 import { describeState, toJson } from "./describe-state.js";
@@ -76,7 +82,7 @@ export function explainObject(finding: KeyViolation): Counterexample {
     key,
     because: `${prefix}${of}${reason.because}`,
     operations: inOrder([...causes, ...shown]).map(shownOperation),
-    pattern: isScanned && showsPhantom(operations) ? "phantom" : reason.pattern,
+    pattern: namePattern(finding, shown) ?? reason.pattern,
     ...(chosen === null || chosen.until === Number.POSITIVE_INFINITY
       ? {}
       : { until: chosen.until }),
@@ -90,6 +96,18 @@ export function explainObject(finding: KeyViolation): Counterexample {
       ? {}
       : describeDeadEnds(chosen.input, { ...chosen, names: namePositions(model, chosen) })),
   };
+}
+
+/** A more specific name than "no order"; null if there is none. */
+function namePattern({ model, history }: KeyViolation, shown: readonly Operation[]): string | null {
+  const name = builtInName(model);
+  if (name === "scanned kv") return findScanPattern(shown);
+
+  const read = shown.findLast((op) => model.effect(op) === "read");
+  const canAppend = (name === "kv" && model.init === null) || name === "list";
+  return canAppend && read !== undefined && showsRepeatedAppend(read, history)
+    ? "duplicate elements"
+    : null;
 }
 
 const isTextKey = ({ model, history }: KeyViolation): boolean =>

@@ -3,6 +3,9 @@
  * one sentence.
  */
 
+import { RETRY_HINT } from "../sentence.js";
+import { countEach } from "../base/lists.js";
+import { indexPieces, isPut } from "../model/kv.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type Operation } from "../history/operation.js";
@@ -34,6 +37,29 @@ export function findKnownPattern(
 ): Reason | null {
   const names = nameContainerOperations(builtInName(model));
   return names === null ? null : containerReason(operations, names);
+}
+
+/** Whether a read of a text or a list shows an appended value more often than anyone wrote it. */
+export function showsRepeatedAppend(read: Operation, history: readonly Operation[]): boolean {
+  const writes = history.filter((op) => !returnsValue(op.f) && op.invoked < endOf(read));
+  const pieces = isArray(read.result) ? read.result : splitText(read.result, writes);
+  const written = countEach(writes.map(({ value }) => canonical(value)));
+  const hasOnlyPieces = writes.every(
+    (op) => op.f === "append" || (isPut(op) && !isArray(op.value)),
+  );
+  return (
+    hasOnlyPieces &&
+    [...countEach(pieces.map((piece) => canonical(piece)))].some(
+      ([piece, count]) => count > (written.get(piece) ?? Infinity),
+    )
+  );
+}
+
+/** The written pieces of a text; none unless there is exactly one way to compose it. */
+function splitText(text: Json, writes: readonly Operation[]): readonly string[] {
+  if (typeof text !== "string") return [];
+  const pieces = indexPieces(writes)(text).map(({ start, end }) => text.slice(start, end));
+  return pieces.join("") === text ? pieces : [];
 }
 
 /** Explains a cut without a known pattern. */
@@ -116,7 +142,7 @@ function containerReason(
     if (twin !== undefined && sources.length === 1) {
       return {
         pattern: "taken twice",
-        because: `${phraseOf(op)} and ${phraseOf(twin)}, but it was added only once`,
+        because: `${phraseOf(op)} and ${phraseOf(twin)}, but it was added only once; ${RETRY_HINT}`,
       };
     }
   }

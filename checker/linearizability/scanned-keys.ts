@@ -9,7 +9,7 @@ import type { RemainingSteps } from "../base/minimize.js";
 import { formatShort, shownOperation } from "../counterexample/counterexample.js";
 import { clientOf, type Operation } from "../history/operation.js";
 import type { Model } from "../model/model.js";
-import { findScanError, isScan, restrictScan, showsPhantom } from "../model/scan.js";
+import { findScanError, findScanPattern, isScan, restrictScan } from "../model/scan.js";
 import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
 import { type CreateSecondCheck, ObjectKey } from "./object-key.js";
@@ -76,7 +76,7 @@ export class ScannedKeys extends ObjectKey {
       operations: operations.map((op) =>
         shownOperation(isScan(op) ? restrictScan(op, new Set([key])) : op),
       ),
-      pattern: showsPhantom(operations) ? "phantom" : example.pattern,
+      pattern: findScanPattern(operations) ?? example.pattern,
       only: [key],
     };
   }

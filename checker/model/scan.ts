@@ -8,7 +8,7 @@ import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import { copyOperation, type Operation } from "../history/operation.js";
+import { copyOperation, endOf, type Operation } from "../history/operation.js";
 import { isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, markBuiltIn, type Model, type RegisterStep } from "./model.js";
 import {
@@ -212,12 +212,22 @@ export function restrictScan(scan: Operation, kept: ReadonlySet<string>): Operat
     : copyOperation(scan, { result: isArray(scan.result) ? left : Object.fromEntries(left) });
 }
 
-/** Whether a scan lacks a row that one of the operations wrote, or has one that was deleted. */
-export const showsPhantom = (operations: readonly Operation[]): boolean =>
-  operations.filter(isScan).some((scan) => {
-    const returned = new Map(rowsOf(scan));
-    const changes = operations.filter(
-      (op) => !isScan(op) && signatureOf(op.f)?.writes === true && rangeOf(scan)(op.key!, true),
-    );
-    return changes.some(({ f, key }) => returned.has(key!) === (f === "delete"));
-  });
+/**
+ * The pattern of a counterexample whose last read is a scan that did not see the last change of a
+ * row: it lacks a row that was written, or has one that was deleted. Otherwise null.
+ */
+export function findScanPattern(operations: readonly Operation[]): string | null {
+  const isChange = ({ f }: Operation): boolean => signatureOf(f)?.writes === true;
+  const scan = operations.findLast((op) => !isChange(op));
+  if (scan === undefined || !isScan(scan)) return null;
+
+  const returned = new Map(rowsOf(scan));
+  const changes = operations.filter((op) => isChange(op) && op.invoked < endOf(scan));
+  for (const [key, { f, value }] of new Map(changes.map((op) => [op.key!, op]))) {
+    const isDeleted = f === "delete" || value === null;
+    if (rangeOf(scan)(key, true) && returned.has(key) === isDeleted) {
+      return isDeleted ? "deleted row" : "phantom";
+    }
+  }
+  return null;
+}

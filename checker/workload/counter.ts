@@ -6,6 +6,7 @@
  * Jepsen's counter checker, without failed additions and extended to both signs.
  */
 
+import { RETRY_HINT } from "../sentence.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
@@ -92,7 +93,8 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
       ? ""
       : `: the counter went down after client ${clientOf(earlier)} had read ${worst.low} (#${earlier.invoked})`;
   const client = clientOf(reads.find(({ invoked }) => invoked === worst.invoked)!);
-  const because = `${errors.length} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${client} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}`;
+  const hint = Number(worst.value) > worst.high ? `; ${RETRY_HINT}` : "";
+  const because = `${errors.length} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${client} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}${hint}`;
   const witness = errors
     .slice(0, SAMPLES_MAX)
     .flatMap(({ invoked, completed }) => [invoked, completed]);

@@ -3,6 +3,7 @@
  * order.
  */
 
+import { RETRY_HINT } from "../sentence.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
@@ -223,7 +224,7 @@ class LogCheck {
       byMessage.set(name, sameMessage);
       if (sameMessage.offset !== offset) {
         const what = `message ${format(message)} has offset ${sameMessage.offset} and offset ${offset}`;
-        this.#add("duplicate", what, [sameMessage.op, op]);
+        this.#add("duplicate", `${what}; ${RETRY_HINT}`, [sameMessage.op, op]);
       }
     }
   }

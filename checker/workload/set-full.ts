@@ -3,6 +3,7 @@
  * phantom.
  */
 
+import { RETRY_HINT } from "../sentence.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { quantile, sortNumbers } from "../quantile.js";
@@ -367,7 +368,7 @@ const describeElement = ({
     return `Client ${clientOf(phantom.op)} read ${value} (#${phantom.op.invoked}), which had not been added`;
   }
   if (twice !== null) {
-    return `Client ${clientOf(twice.op)} read ${value} more often than it was added (#${twice.op.invoked})`;
+    return `Client ${clientOf(twice.op)} read ${value} more often than it was added (#${twice.op.invoked}); ${RETRY_HINT}`;
   }
   const later = fate === "lost" ? ", nor did any later read" : "";
   return `Client ${clientOf(lastAbsent!.op)} did not read ${value} (#${lastAbsent?.op.invoked}) after client ${clientOf(known!.op)} had ${known?.op.f === "add" ? "added" : "read"} it (#${known?.op.invoked})${later}`;

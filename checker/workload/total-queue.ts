@@ -1,5 +1,6 @@
 /** Checks that every enqueued element is dequeued, and nothing else. The order does not matter. */
 
+import { RETRY_HINT } from "../sentence.js";
 import type { Json } from "../history/event.js";
 import { endOf, type History } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
@@ -70,6 +71,7 @@ export const checkTotalQueue = (
     return unknownVerdict(checker, "no element was dequeued", details);
   }
   const { lost, unexpected, duplicated } = found;
+  const hasForbiddenCopies = delivery !== "at-least-once" && duplicated.length > 0;
   const bad = [
     ...(delivery === "at-most-once" ? [] : describeElements(lost, `acknowledged ${noun}`, "lost")),
     ...describeElements(unexpected, noun, "never enqueued"),
@@ -86,7 +88,7 @@ export const checkTotalQueue = (
   return {
     status: "invalid",
     checker,
-    because: bad.join("; "),
+    because: [...bad, ...(hasForbiddenCopies ? [RETRY_HINT] : [])].join("; "),
     witness: collectWitness(collectProof(queue, found)),
     details,
   };

@@ -4,6 +4,7 @@
  */
 
 import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
+import { RETRY_HINT } from "../../checker/sentence.js";
 import { MODEL_MEANINGS } from "./meanings.js";
 
 type Words = readonly [title: string, definition: string];
@@ -67,7 +68,7 @@ const PATTERNS = new Map<string, Words>(
     "lost update": ["one update erased another", "two updates of the same version both succeed"],
     "duplicate elements": [
       "a write took effect twice",
-      "a list holds an element that was appended once more than once",
+      `a read shows several times what was appended once; ${RETRY_HINT}`,
     ],
     "incompatible order": [
       "clients saw different versions of a list",
@@ -104,6 +105,10 @@ const PATTERNS = new Map<string, Words>(
     phantom: [
       "a scan missed a row",
       "a read by predicate lacks a row that an earlier transaction inserted",
+    ],
+    "deleted row": [
+      "a scan returned a deleted row",
+      "it has a row that an earlier operation deleted",
     ],
     "wrong row": [
       "a scan returned the wrong rows",
