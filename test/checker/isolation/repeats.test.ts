@@ -2,11 +2,16 @@
 
 import { describe, expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json } from "../../../checker/history/event.js";
 import { withInitial } from "../../../checker/history/initial.js";
 import { transactionsOf } from "../../../checker/history/transactions.js";
 import type { ExplainedAnomaly } from "../../../checker/isolation/details.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
+import { observe } from "../../../checker/isolation/observed.js";
+import { separateWrites } from "../../../checker/isolation/repeats.js";
+import { createSerialSearch } from "../../../checker/isolation/serial-search.js";
+import { decide } from "../../../checker/isolation/decide.js";
 import { rounds } from "../../rounds.js";
 import { holdsByAxioms } from "./axioms.js";
 import { Draws } from "./random.js";
@@ -191,7 +196,7 @@ describe("everyday transactions:", () => {
  * Ten clients of a strictly serializable store with four values. `staleAt`: that transaction reads
  * an old state.
  */
-function recordLong(count: number, staleAt: number): TxnEvent[] {
+function recordLong(count: number, staleAt: number, keys = 20): TxnEvent[] {
   const draws = new Draws(SEED);
   const all: TxnEvent[] = [];
   const store = new Map<string, Json>();
@@ -218,8 +223,8 @@ function recordLong(count: number, staleAt: number): TxnEvent[] {
         { length: 1 + draws.below(3) },
         (): Mop =>
           draws.chance(0.5)
-            ? ["r", `k${draws.below(20)}`, null]
-            : ["w", `k${draws.below(20)}`, draws.below(4) || null],
+            ? ["r", `k${draws.below(keys)}`, null]
+            : ["w", `k${draws.below(keys)}`, draws.below(4) || null],
       );
       push(process, "invoke", mops);
       open.set(process, { mops, isDone: false });
@@ -245,4 +250,42 @@ test.each([
 ])("a long history with few values is decided: stale read at %i", (staleAt, status) => {
   const history = fromEvents(recordLong(1000, staleAt), workload);
   expect(check(history).status).toBe(status);
+});
+
+test.each([
+  [3, -1, "valid"],
+  [3, 1500, "invalid"],
+  [40, -1, "valid"],
+  [40, 1500, "invalid"],
+])("both ways to ask need few steps: %i keys, stale read at %i", (keys, staleAt, status) => {
+  const all = recordLong(2000, staleAt, keys);
+  const read = readEvents(all, workload);
+  if (!read.ok) throw new Error("the history was refused");
+  const asModel = checkLinearizable(read.history, { model: "multi-register", stepsMax: 1e5 });
+  const asLevel = checkIsolation(fromEvents(all, workload), {
+    workload,
+    stepsMax: 1e7,
+    isBrief: true,
+  });
+  expect([asModel.status, asLevel.status]).toEqual([status, status]);
+});
+
+test("the serial search agrees with the search for writers", () => {
+  const counts = { valid: 0, invalid: 0, unknown: 0 };
+  for (const [i, all] of [...smallEvents(workload, rounds(2000), SEED, 3)].entries()) {
+    const { committed } = observe(separateWrites(fromEvents(all, workload)));
+    const answer = createSerialSearch(committed).search.run(1e6);
+    const { kind } = decide(committed, LEVELS.at(-1)!, 1e9);
+    counts[answer]++;
+    expect(answer, `seed ${SEED}, history ${i}`).toBe(kind === "holds" ? "valid" : "invalid");
+  }
+  expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
+});
+
+test("a violation that only the serial search can afford is explained with a cycle", () => {
+  const writes = Array.from({ length: 60 }, (_, i) => `w x ${i % 2}`);
+  const history = fromEvents(events(serially(...writes, "r x 0")), workload);
+  const { status, because } = checkIsolation(history, { workload, stepsMax: 10_000 });
+  expect(status).toBe("invalid");
+  expect(because).toMatch(/read x = 0.*overwrote with 1/);
 });

@@ -1,6 +1,7 @@
 /** Range scans of a key-value store. */
 
 import { describe, expect, test } from "vitest";
+import { checkAsTransactions } from "../../../checker/check-as-transactions.js";
 import { checkHistory, loadHistory } from "../../../checker/check-history.js";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
@@ -8,6 +9,9 @@ import { canonical } from "../../../checker/history/canonical.js";
 import type { Json } from "../../../checker/history/event.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
 import { fromOperations } from "../../../checker/history/transactions.js";
+import { createKv } from "../../../checker/model/kv.js";
+import { createModel } from "../../../checker/model/models.js";
+import { createScannedKv } from "../../../checker/model/scan.js";
 import { chooseSeed, rounds } from "../../rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { draws } from "../staleness/draws.js";
@@ -376,6 +380,50 @@ test("transactions with scans are strict serializable exactly if some order expl
     expect(status, `seed ${seed}, round ${round}`).toBe(
       hasOrder(pairs, listSteps) ? "valid" : "invalid",
     );
+  }
+  expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
+});
+
+test("operations with scans are valid as transactions exactly if some order explains them", () => {
+  const seed = chooseSeed("scans as transactions");
+  const draw = draws(seed);
+  let valid = 0;
+  for (let round = 0; round < rounds(1000); round++) {
+    const drawn = drawOperations(draw, { length: 20, names: OF_ROWS, wrong: 0.3 });
+    const operations = drawn.filter(
+      ({ type, f }) => type === "ok" || f === "put" || f === "delete",
+    );
+    const found = checkAsTransactions(
+      createScannedKv(operations, () => createKv(null), []),
+      operations,
+    )!(1e6);
+    valid += Number(found === "valid");
+    expect(found, `seed ${seed}, round ${round}`).toEqual(
+      hasOrder(operations) ? "valid" : expect.any(Object),
+    );
+  }
+  expect(Math.min(valid, rounds(1000) - valid)).toBeGreaterThan(rounds(100));
+});
+
+test("a multi-register with unknown initial values gets no other answer as transactions", () => {
+  const seed = chooseSeed("multi-registers as transactions");
+  const draw = draws(seed);
+  const pick = (...items: Json[]): Json => items[Math.floor(draw() * items.length)]!;
+  const counts = { valid: 0, invalid: 0, unknown: 0 };
+  for (let round = 0; round < rounds(1000); round++) {
+    const other = pick(0, "1", "", [], [1], { a: 1 }, false);
+    const operations = drawOperations(draw, { length: 4, names: ["put"], wrong: 0 }).map((op) => {
+      const value = [0, 1].map(() => [pick("r", "w", "w"), pick("x", "y"), pick(null, 1, other)]);
+      return { ...op, f: "txn", key: null, value, result: value };
+    });
+    const model = createModel("multi-register", pick({}, { x: other }));
+    const found = checkAsTransactions(model, operations)?.(1e6) ?? "unknown";
+    const status = typeof found === "string" ? found : "invalid";
+    const history = { operations, faults: [], events: 1000 };
+    // A copy of a model gets only the plain search.
+    const plain = checkLinearizable(history, { model: { ...model }, explain: false });
+    counts[status]++;
+    expect([plain.status, "unknown"], `seed ${seed}, round ${round}`).toContain(status);
   }
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
 });
