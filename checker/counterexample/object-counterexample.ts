@@ -2,6 +2,7 @@
 
 import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
+import { findBounds } from "../model/counter.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
 import { findScanPattern } from "../model/scan.js";
@@ -104,10 +105,14 @@ function namePattern({ model, history }: KeyViolation, shown: readonly Operation
   if (name === "scanned kv") return findScanPattern(shown);
 
   const read = shown.findLast((op) => model.effect(op) === "read");
+  if (read === undefined) return null;
+  if (name === "counter") {
+    const { most } = findBounds(read, history, Number(model.init));
+    return Number(read.result) > most ? "excess count" : null;
+  }
+
   const canAppend = (name === "kv" && model.init === null) || name === "list";
-  return canAppend && read !== undefined && showsRepeatedAppend(read, history)
-    ? "duplicate elements"
-    : null;
+  return canAppend && showsRepeatedAppend(read, history) ? "duplicate elements" : null;
 }
 
 const isTextKey = ({ model, history }: KeyViolation): boolean =>
@@ -129,7 +134,7 @@ function explainStuck(
     key,
     because: `${prefix}${sentenceOf(operation)} (#${operation.invoked}), which no order of the ${before.length} operations up to there explains; ${furthest}`,
     operations: inOrder([...findCauses(finding, shown), ...shown]).map(shownOperation),
-    pattern: "no order",
+    pattern: namePattern(finding, [operation]) ?? "no order",
   };
 }
 

@@ -33,6 +33,21 @@ const numberIn = (result: Json): Json | undefined =>
 const returnsNumber = (op: Operation): boolean =>
   op.type === "ok" && typeof numberIn(op.result) === "number";
 
+/** A read includes every update that had completed, and at most those that had begun. */
+export function findBounds(read: Operation, operations: readonly Operation[], initial: number) {
+  let least = initial;
+  let most = initial;
+  for (const op of operations) {
+    if (op.f === "read" || op.invoked > endOf(read)) continue;
+    const amount = amountOf(op);
+    const isIncluded = endOf(op) < read.invoked;
+    if (isIncluded || amount < 0) least += amount;
+    if (isIncluded || amount > 0) most += amount;
+  }
+
+  return { least, most };
+}
+
 export const createCounter = (initial: number): Model<CounterState> => ({
   name: "counter",
   init: initial,
@@ -65,19 +80,9 @@ export const createCounter = (initial: number): Model<CounterState> => ({
       ? operations.map((op) => (op.f === "read" ? op : { ...op, result: null }))
       : operations,
   }),
-  // A read includes every update that had completed, and at most those that had begun.
   rulesOut(read, operations) {
     if (read.f !== "read") return false;
-    let least = initial;
-    let most = initial;
-    for (const op of operations) {
-      if (op.f === "read" || op.invoked > endOf(read)) continue;
-      const amount = amountOf(op);
-      const isIncluded = endOf(op) < read.invoked;
-      if (isIncluded || amount < 0) least += amount;
-      if (isIncluded || amount > 0) most += amount;
-    }
-
+    const { least, most } = findBounds(read, operations, initial);
     const count = Number(read.result);
     return count < least || count > most;
   },

@@ -70,6 +70,10 @@ const PATTERNS = new Map<string, Words>(
       "a write took effect twice",
       `a read shows several times what was appended once; ${RETRY_HINT}`,
     ],
+    "excess count": [
+      "a counter was too high",
+      `a read returns more than the updates so far add up to; ${RETRY_HINT}`,
+    ],
     "incompatible order": [
       "clients saw different versions of a list",
       "neither of two reads begins with the other",

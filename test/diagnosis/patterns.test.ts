@@ -68,6 +68,7 @@ test.each([
   ["append 1; append 2; read nil -> ", "[1 1 2]", "[2]", {}],
   ["enqueue 1; dequeue nil -> 1; dequeue nil -> ", "1", "2", {}],
   ["add 1; read nil -> ", "[1 1]", "[1 2]", { workload: { name: "set-full" } }],
+  ["add 1; read nil -> ", "2", "0", {}],
   ["add 1; read nil -> ", "2", "0", { workload: { name: "counter" } }],
 ])(
   "only a write that took effect twice is put down to a retry: %s%s",
