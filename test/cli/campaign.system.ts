@@ -60,9 +60,10 @@ test("a killed shard continues from its file, and the merged campaign contains e
   ];
   const file = join(dir, "results/results-1-of-2.jsonl");
   const killed = campaign(...shard(1));
-  const lines = (): number =>
-    existsSync(file) ? readFileSync(file, "utf8").split("\n").length - 1 : 0;
-  await until("a block is finished", lines, (found) => found >= 3);
+  const read = (): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
+  await until("a block with a violation is finished", read, (text) =>
+    /"invalid":[1-9].*\n/.test(text),
+  );
   killed.kill("SIGKILL");
   await killed;
   await until(
