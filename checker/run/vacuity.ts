@@ -15,7 +15,7 @@ import {
 import { WRITE } from "../history/transaction-columns.js";
 import { NULL, OK_WORD } from "../history/values.js";
 import { declares, type Model } from "../model/model.js";
-import { isReadStep, type Signature, signatureOf } from "../model/signatures.js";
+import { isReadStep, type Signature, signatureOf, answerOf } from "../model/signatures.js";
 import { overlapsAny, faultIntervals, mergeIntervals, type Interval } from "./fault-times.js";
 import type { Verdict } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
@@ -209,6 +209,13 @@ const explainMissingEffects = (
 /** Numbers of operations. `rejected`: the answer was that their condition did not hold. */
 export type Outcomes = Record<"ok" | "rejected" | "fail" | "info", number>;
 
+/** A failure without a reason is an answer only if the operation can be answered with a no. */
+function isRejection(columns: OperationColumns, row: number): boolean {
+  const answer = answerOf(columns.names[columns.f[row]!]!);
+  const hasReason = columns.errors.has(row) || ["condition", "element", "flag"].includes(answer);
+  return hasReason && wasRejected(columns, row);
+}
+
 function countOutcomes(columns: OperationColumns, isCounted = (_row: number) => true): Outcomes {
   const outcomes = { ok: 0, rejected: 0, fail: 0, info: 0 };
   for (let row = 0; row < columns.count; row++) {
@@ -216,7 +223,7 @@ function countOutcomes(columns: OperationColumns, isCounted = (_row: number) => 
 
     const type = columns.type[row]!;
     if (type === OK) outcomes.ok++;
-    else outcomes[wasRejected(columns, row) ? "rejected" : TYPES[type]!]++;
+    else outcomes[isRejection(columns, row) ? "rejected" : TYPES[type]!]++;
   }
   return outcomes;
 }
@@ -236,7 +243,7 @@ function explainUnansweredKinds(history: History): readonly string[] {
   const { count, type, f, names, errors } = columns;
   // The rejection of a transaction does not say which of its steps were executed.
   const isAnswered = (row: number): boolean =>
-    type[row] === OK || (names[f[row]!] !== "txn" && wasRejected(columns, row));
+    type[row] === OK || (names[f[row]!] !== "txn" && isRejection(columns, row));
   // Other tools may leave out what a failed operation asked for, so only its name counts.
   const listKindsOf = (row: number): readonly string[] =>
     history.run === undefined ? [names[f[row]!]!] : listKinds(columns.operation(row));

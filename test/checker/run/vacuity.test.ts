@@ -255,3 +255,8 @@ test("a history in which almost everything failed is no test", () => {
   expect(judge(100).because).toBe("only 2 of 102 operations succeeded.");
   expect(judge(30).status).toBe("valid");
 });
+
+test("a transaction that fails without a reason was not answered", () => {
+  const aborted = fail(0, { f: "txn", value: [["w", "x", 1]], error: null });
+  expect(checkVacuity(history([...SERVED, aborted])).because).toBe("no txn was answered (1 sent).");
+});
