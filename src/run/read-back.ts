@@ -17,6 +17,7 @@ import {
   chooseRecoveryPatience,
   waitFor,
   announceWait,
+  findRecoveryLimit,
 } from "./wait-for.js";
 
 /**
@@ -137,7 +138,9 @@ async function runReads(
         else failing.set(event.process % count, event);
       },
     );
-    if (!isDone) recordLost(run, await findLostServices(run, [...failing.values()]), waitedMs);
+    if (!isDone && waitedMs >= Math.floor(findRecoveryLimit(run))) {
+      recordLost(run, await findLostServices(run, [...failing.values()]), waitedMs);
+    }
     return isDone && failing.size === 0;
   } finally {
     stopAnnouncing();
@@ -237,8 +240,12 @@ async function runWhileProgressing(
   const signal = AbortSignal.any([run.signal, stalled.signal]);
   let hasEnded = false;
   let hasProgressed = false;
+  let mayAccuse = true;
   tracker.onCompletion = (event) => {
     hasProgressed ||= event.type === "ok";
+    // Minutes of waiting are for a kind of operation that has worked, and is not being refused.
+    const hasNeverWorked = tracker.inTrials.findFailure({ node: null, kind: event.f }) !== null;
+    mayAccuse = !hasNeverWorked && !isMismatchError(event.error);
     onCompletion(event);
   };
   const working = interpret({ threads, history, time, generator, signal, openMax }).finally(
@@ -251,15 +258,11 @@ async function runWhileProgressing(
     return seen;
   };
   try {
-    // A database that has never worked cannot be accused of having stopped.
-    return await waitFor(
-      run,
-      () =>
-        tracker.succeeded.operations === 0
-          ? chooseProgressPatience(run)
-          : chooseRecoveryPatience(run, true),
-      look,
-    );
+    const choosePatience = (): number =>
+      mayAccuse && tracker.succeeded.operations > 0
+        ? chooseRecoveryPatience(run, true)
+        : chooseProgressPatience(run);
+    return await waitFor(run, choosePatience, look);
   } finally {
     stalled.abort();
     await working.finally(() => (tracker.onCompletion = null));
