@@ -20,6 +20,9 @@ import {
 import { type Extent, findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "lock";
+
+/** The kind of the findings about refusals. They are reported only if there is no other. */
+export const WRONGLY_REFUSED = "wrongly refused";
 /**
  * Share of a lease that allows for clocks that run at different speeds or round, and for timers
  * that are late.
@@ -286,7 +289,7 @@ const findEarlyLosses = (lock: readonly Holder[], noun = "lock"): readonly Findi
 
     const sinceMs = Math.round((earlyLoss.completedTime! - last.invokedTime) / 1e6);
     const because = `${nameClient(holder)} got the answer that it had lost ${nameLock(holder, noun)}, although only ${sinceMs} ms of its lease of ${leaseMs} ms had passed`;
-    return { kind: "lost early", because, proof: [last, earlyLoss] };
+    return { kind: WRONGLY_REFUSED, because, proof: [last, earlyLoss] };
   });
 
 /**
@@ -319,7 +322,7 @@ function findRefusalsOfFreeLock(
       const holder = latest.at(-1)!;
       const because = `client ${clientOf(op)} got the answer that ${nameLock(holder)} was taken, although ${nameClient(holder)} had released it and nobody had got it since`;
       findings.push({
-        kind: "refused while free",
+        kind: WRONGLY_REFUSED,
         because,
         proof: [holder.acquire, holder.release!, op],
       });

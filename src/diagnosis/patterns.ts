@@ -136,7 +136,7 @@ const PATTERNS = new Map<string, Words>(
     ],
     "wrong refusal": [
       "requests were refused for an untrue reason",
-      "a compare-and-set or a delete is refused although its condition held",
+      "a request is refused although its condition held",
     ],
     "stale read": [
       "reads returned old values",

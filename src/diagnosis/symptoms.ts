@@ -5,6 +5,7 @@
 
 import { isArray, sameJson } from "../../checker/base/json.js";
 import { addTo, countEach, countWhile } from "../../checker/base/lists.js";
+import { WRONGLY_REFUSED } from "../../checker/workload/lock.js";
 import { parseMicroOps } from "../../checker/workload/written-once.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
 import {
@@ -39,7 +40,7 @@ import {
 } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { Verdict } from "../../checker/verdict.js";
-import { completionOf } from "../../checker/workload/evidence.js";
+import { completionOf, type FindingDetails } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { hasStopped, type Recording, type Scene, type Cause } from "./causes.js";
 import { toShownOperation, truncate } from "./format.js";
@@ -701,7 +702,9 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   } else if (verdict.role === "limit") generalPattern = `the limit "${checker}" was missed`;
   else generalPattern = `the check "${checker}" failed`;
 
-  const pattern = findPattern(checker) ?? generalPattern;
+  const { counts } = (verdict.details ?? {}) as Partial<FindingDetails>;
+  const isWrongRefusal = counts?.[WRONGLY_REFUSED] !== undefined;
+  const pattern = isWrongRefusal ? "wrong refusal" : (findPattern(checker) ?? generalPattern);
   const show = (): Example => ({
     ...drawOperations(
       finishSentence([because]),

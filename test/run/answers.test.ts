@@ -49,3 +49,7 @@ test.each(["bank", "long-fork"])(
     expect((await judge(workload, "commit")).lostWrites?.count).toBeGreaterThan(0);
   },
 );
+
+test("a free lock that is refused is not called a lock with two holders", async () => {
+  expect((await judge("lock", '"taken"')).because).toMatch(/^Requests were refused for an untrue/);
+});

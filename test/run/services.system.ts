@@ -180,12 +180,12 @@ test.each([
   expect(summary).toMatch(expected);
 });
 
-test("lock: a service that ignores releases does not pass", async () => {
+test("lock: a service that ignores releases is caught", async () => {
   const { summary } = await run(createLockService("ignores releases"), {
     ...LOCK,
     timeLimit: "2s",
   });
-  expect(summary).toMatch(/^unknown: .*no release freed its lock/);
+  expect(summary).toMatch(/^invalid: .*was taken, although .* had released it/);
 });
 
 test("lock: the summary of a pass has the grants and refusals", async () => {

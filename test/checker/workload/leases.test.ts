@@ -236,6 +236,14 @@ test('"taken" is a violation only if no order of the requests explains it', () =
   expect(found).toBeGreaterThan(20);
 });
 
+test("releases that never free their lock are no pass, even if the refusals claim nothing", () => {
+  const holders = [1, 201, 401, 601, 801].flatMap((ms) => [
+    [call("acquire", ms), call("release", ms + 10)],
+    [call("acquire", ms + 20, ms + 21, "fail")],
+  ]);
+  expect(judgeLock(holders).because).toMatch(/^no release freed its lock/);
+});
+
 const TAKE = { leaseMs: 100, redeliveryMs: 200 };
 const pollEmpty = (times: readonly number[]): readonly Call[] =>
   times.map((ms) => ({ ...call("take", ms), value: { owner: -ms, ...TAKE } }));
