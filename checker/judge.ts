@@ -10,6 +10,7 @@ import { isObject } from "./base/json.js";
 import { countWhile } from "./base/lists.js";
 import { checkStrongest } from "./consistency/strongest.js";
 import { checkConvergence, checkDurability } from "./run/convergence.js";
+import type { FaultEvent } from "./history/event.js";
 import { cutHistory, type History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
@@ -38,7 +39,7 @@ import {
 import { errorMessage } from "./base/text.js";
 import { checkCompletion, checkRecovery, type CompletionDetails } from "./run/completion.js";
 import { countLostWrites, describeLostWrites } from "./run/lost-writes.js";
-import { readRunRecord } from "./run/run-record.js";
+import { readRunRecord, type RecordedTrial } from "./run/run-record.js";
 import { checkRobustness, checkSurvival, hasAllowedExits } from "./run/survival.js";
 
 export { checkerForWorkload };
@@ -98,8 +99,9 @@ export interface JudgeOptions {
    */
   readonly convergesIfReadable?: boolean;
   /**
-   * Kinds of faults that destroy synced data, and that the database does not promise to survive.
-   * After one of them, a violation of `claims` gives `unknown`. Default: none.
+   * Kinds of faults that destroy synced data, and that the database does not promise to survive. A
+   * violation of `claims` gives `unknown` unless it was proven before the first of them. Default:
+   * none.
    */
   readonly unpromised?: readonly ("damage" | "wipe")[];
   /**
@@ -247,15 +249,23 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   const required = listRequired(history, options, of).filter((claim) => !replaced.includes(claim));
   // The count of lost writes is among the details of convergence.
   const needed = required.includes("durable") ? [...required, "converges"] : required;
+  const destruction = findDestruction(history, options);
   const answered = Object.keys(checkers)
     .filter(
       (name) =>
         informational === undefined || informational.includes(name) || needed.includes(name),
     )
     .flatMap((name) => (replaced.includes(name) ? [] : (of(name) ?? [])))
-    .map((verdict) =>
-      required.includes(verdict.checker) ? locateViolation(verdict, history, options) : verdict,
-    );
+    .map((verdict) => {
+      if (!required.includes(verdict.checker) || verdict.status === "valid") return verdict;
+
+      // Neither a destructive fault nor an undecided end erases what was proven before it.
+      const isProof = verdict.status === "invalid" && destruction === undefined;
+      const earlier = isProof
+        ? null
+        : findProofBefore(destruction?.index ?? Infinity, verdict, { history, options });
+      return locateViolation(earlier ?? verdict, history, options);
+    });
   // A claim without a checker must not pass silently.
   const unanswered = required
     .filter((claim) => !answered.some(({ checker }) => checker === claim))
@@ -266,8 +276,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
       ),
     );
   const { excused, excuse } = excuseDestruction(
-    history,
-    options,
+    destruction,
     answered.filter(({ checker }) => required.includes(checker)),
   );
   const builtIn = [...answered, ...unanswered, ...excuse];
@@ -350,18 +359,12 @@ const undecided = (checker: string, because: string): Verdict<null> => ({
  * longer count. `excuse` says so.
  */
 function excuseDestruction(
-  history: History,
-  options: JudgeOptions,
+  destroyed: FaultEvent | undefined,
   required: readonly Verdict<unknown>[],
 ) {
-  const destroyed = findDestruction(history, options);
-  // The witness of a crash is its event.
-  const isEarlier = (verdict: Verdict<unknown>): boolean =>
-    isEvidence(verdict) && verdict.witness.some((index) => index < destroyed!.index);
-  const excused =
-    destroyed === undefined
-      ? []
-      : required.filter((one) => one.status === "invalid" && !isEarlier(one));
+  const excused = required.filter(
+    ({ status, provenBefore }) => status === "invalid" && provenBefore === undefined,
+  );
   if (destroyed === undefined || excused.length === 0) return { excused: [], excuse: [] };
   const because =
     `fault ${destroyed.fault} (${destroyed.f}) changed files, which the database does not promise to survive; ` +
@@ -426,6 +429,60 @@ function locateViolation(
   return isNextInvalid ? { ...verdict, heldForTrials } : verdict;
 }
 
+const needsFinalReads = (checker: string): boolean =>
+  CHECKERS_OF_FINAL_STATE.some((name) => name === checker);
+
+/**
+ * The violation that the events before `end` prove, whatever follows; null if they prove none.
+ * `verdict`: what its checker says about the whole history.
+ */
+export function findProofBefore(
+  end: number,
+  verdict: Verdict<unknown>,
+  { history, options }: { readonly history: History; readonly options: JudgeOptions },
+): Verdict<unknown> | null {
+  const { checker, status, witness } = verdict;
+  // A failed recovery ends the run, so it precedes nothing.
+  if (checker === "recovered") return null;
+  // The witness of a crash is its event.
+  if (isEvidence(verdict)) {
+    const isEarlier = status === "invalid" && witness.some((index) => index < end);
+    return isEarlier ? { ...verdict, provenBefore: end } : null;
+  }
+  // A share of all operations cannot be judged by some of them.
+  if (checker === "available") return null;
+
+  const checkBefore = (event: number, budget: JudgeOptions): Verdict<unknown> | null => {
+    const found = rememberVerdicts(cutHistory(history, event), budget)(checker);
+    return found && { ...found, provenBefore: event };
+  };
+  if (end < history.events && !needsFinalReads(checker)) {
+    const found = checkBefore(end, { ...options, knownVerdicts: {} });
+    if (found?.status === "invalid") return found;
+  }
+
+  // Fewer trials may be easier to decide, and they end with a read-back.
+  const quick = narrowOptions(options, options.claims);
+  const ends = listTrialEnds(history, checker).filter((event) => event < end);
+  const held = countWhile(ends.length, (i) => checkBefore(ends[i]!, quick)?.status === "valid");
+  const found = held < ends.length ? checkBefore(ends[held]!, quick) : null;
+  return found?.status === "invalid" ? found : null;
+}
+
+/** The ends of those trials after which the checker can judge the history so far. */
+function listTrialEnds(history: History, checker: string): readonly number[] {
+  const record = readRunRecord(history);
+  if (record === null) return [];
+
+  const hasFinalReads = ({ from, to }: RecordedTrial): boolean => {
+    const outcome = record.waits.findLast(({ index }) => from < index && index < to)?.outcome;
+    return record.readsBack === true && (outcome === "agreed" || outcome === "stalled");
+  };
+  return record.trials
+    .filter((trial) => !needsFinalReads(checker) || hasFinalReads(trial))
+    .map(({ to }) => to);
+}
+
 /**
  * The first violation that the beginning of a run proves, whatever follows; null if a quick check
  * finds none. `isSettled`: it ends with a read-back of replicas at rest. Otherwise the checkers
@@ -437,8 +494,6 @@ export function findEarlyViolation(
   isSettled: boolean,
 ): Verdict<unknown> | null {
   const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
-  const needsFinalReads = (claim: string): boolean =>
-    CHECKERS_OF_FINAL_STATE.some((name) => name === claim);
   const claims = options.claims.filter(
     (claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)),
   );

@@ -36,6 +36,11 @@ export interface Verdict<Details = Json> {
    */
   readonly heldForTrials?: number;
   /**
+   * Of an invalid verdict: the events before this one prove it, and the later ones were excused or
+   * undecided. Absent: it is about the whole history.
+   */
+  readonly provenBefore?: number;
+  /**
    * The acknowledged writes that this checker found missing. Absent: it does not measure that, or
    * could not.
    */

@@ -79,20 +79,34 @@ export const DUMP = "dump";
 export const isDump = ({ f }: { readonly f: string }): boolean => f === DUMP;
 
 /**
- * The events before the one with this index, without the operations that `isKept` rejects. None may
- * be open at that event.
+ * The events before the one with this index, without the operations that `isKept` rejects. An
+ * operation that is open at that event has an unknown outcome.
  */
 export const cutHistory = (
   history: History,
   to: number,
   isKept: (op: Operation) => boolean = () => true,
 ): History => ({
-  operations: history.operations.filter((op) => op.invoked < to && isKept(op)),
+  operations: history.operations
+    .filter((op) => op.invoked < to && isKept(op))
+    .map((op) => reopenAt(op, to)),
   faults: history.faults.filter(({ index }) => index < to),
-  dumps: history.dumps?.filter(({ invoked }) => invoked < to),
+  dumps: history.dumps?.filter(({ invoked }) => invoked < to).map((op) => reopenAt(op, to)),
   run: history.run?.filter(({ index }) => index < to),
   events: Math.min(to, history.events),
 });
+
+function reopenAt(op: Operation, event: number): Operation {
+  if (op.completed === null || op.completed < event) return op;
+  return copyOperation(op, {
+    type: "info",
+    result: null,
+    completed: null,
+    completedTime: null,
+    error: null,
+    siblings: null,
+  });
+}
 
 /** The number by which sentences, pictures and lanes name the client of an operation. */
 export const clientOf = (op: Pick<Operation, "process" | "client">): number =>

@@ -169,13 +169,30 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     ...(isRequired("linearizable") ? listCounterexamples(misses, evidence) : []),
     ...(isRequired("isolation") ? listAnomalies(evidence) : []),
     ...(isRequired("survived") ? listCrashes(evidence) : []),
-  ].flatMap((one) =>
-    one.occurrences.length === 0 ? [] : { ...one, isRequired: isRequired(one.checker) },
-  );
+  ].flatMap((one) => separateUnproven({ ...one, isRequired: isRequired(one.checker) }, verdict));
   const isExplained = (checker: string): boolean =>
-    found.some((one) => one.checker === checker || (one.checker === reader && checker === "fresh"));
+    found.some(
+      (one) =>
+        one.isRequired &&
+        (one.checker === checker || (one.checker === reader && checker === "fresh")),
+    );
   const others = refuted.filter(({ checker }) => isRequired(checker) && !isExplained(checker));
   return [...found, ...others.map((one) => describeVerdict(one, evidence))];
+}
+
+/**
+ * If only the beginning of the history proves the violation, the later occurrences are no defects:
+ * a wipe may have caused them. Symptoms without occurrences are dropped.
+ */
+function separateUnproven(symptom: Symptom, { verdicts }: RunVerdict): readonly Symptom[] {
+  const { provenBefore = Infinity } =
+    verdicts.find(({ checker }) => checker === symptom.checker) ?? {};
+  const proven = symptom.occurrences.filter(({ to }) => to <= provenBefore);
+  const later = symptom.occurrences.filter(({ to }) => to > provenBefore);
+  return [
+    { ...symptom, occurrences: proven },
+    { ...symptom, occurrences: later, isRequired: false },
+  ].filter(({ occurrences }) => occurrences.length > 0);
 }
 
 type Candidate = Omit<Symptom, "isRequired">;

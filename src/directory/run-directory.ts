@@ -174,6 +174,7 @@ const storedVerdict = z.object({
       witness: z.array(z.int().nonnegative()),
       details: z.unknown(),
       lastSeen: z.array(z.int().nonnegative()).exactOptional(),
+      provenBefore: z.int().nonnegative().exactOptional(),
       heldForTrials: z.int().nonnegative().exactOptional(),
       role: z.enum(["evidence", "limit"]).exactOptional(),
     }),

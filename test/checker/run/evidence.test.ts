@@ -286,6 +286,25 @@ test.each<[string, readonly Line[]]>([
   expect(judge({ during: [...lines, ...STALE] }, UNPROMISED)).toMatch(/^invalid: not linearizable/);
 });
 
+test("a stale read stays a violation if files are damaged later", () => {
+  expect(judge({ during: [...STALE, ...inject("damage"), ...STALE] }, UNPROMISED)).toMatch(
+    /^invalid: not linearizable/,
+  );
+});
+
+test("an operation that is open when the damage begins proves nothing, and may explain a read", () => {
+  const around = ([invocation, completion]: readonly Line[], before: readonly Line[] = []) => [
+    { ...invocation, process: 1 },
+    ...before,
+    ...inject("damage"),
+    { ...completion, process: 1 },
+  ];
+
+  expect(judge({ during: around(STALE) }, UNPROMISED)).toMatch(/^unknown/);
+  const explained = around(call("n1", "write", 7), call("n1", "read", 7));
+  expect(judge({ during: [...explained, ...STALE] }, UNPROMISED)).toMatch(/^unknown/);
+});
+
 test("damage excuses neither an earlier crash nor what a checker of the user finds", () => {
   expect(judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)).toMatch(
     /^invalid: n2 exited by itself/,
