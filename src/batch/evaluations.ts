@@ -9,6 +9,7 @@ import type { JudgedHistory } from "../run/result.js";
 import { findHistory, readConfig, readVerdict } from "../directory/run-directory.js";
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
+import { judgeWithoutLimits } from "../check/limits.js";
 
 /** `checkers`: those whose verdicts the evaluation needs. */
 const EVALUATIONS = {
@@ -44,8 +45,8 @@ export const shortenError = (text: string): string =>
   text.split("\n").slice(0, 3).join(" ").slice(0, 300);
 
 /**
- * Runs a test; without `options`, in memory. Null: the run was interrupted, and nothing is left of
- * it.
+ * Runs a test; without `options`, in memory. Null: the run was interrupted before it had
+ * proven a violation, and nothing is left of it.
  */
 export async function evaluateTest(
   planned: PlannedTest,
@@ -65,8 +66,8 @@ export async function evaluateTest(
   const observer = {
     clientError: (_: string, message: string) => void (thrown ??= shortenError(message)),
   };
-  const { dir, interrupted } = await runTest(planned, { ...options, observer });
-  if (interrupted) {
+  const { dir, interrupted, verdict } = await runTest(planned, { ...options, observer });
+  if (interrupted && judgeWithoutLimits(verdict) !== "invalid") {
     rmSync(dir, { recursive: true, force: true });
     return null;
   }

@@ -6,7 +6,7 @@ import type { ConvergenceDetails } from "../../checker/run/convergence-details.j
 import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
 import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
-import { findDetails, toValidity } from "../../checker/verdict.js";
+import { findDetails, toValidity, type Validity, worstValidity } from "../../checker/verdict.js";
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
 
@@ -233,3 +233,11 @@ function describeValue(limit: Limit, value: number, prefix = ""): string {
   };
   return `${describeMetric(limit)}: ${prefix}${format[METRICS[limit.metric]](value).replaceAll("\u00a0", " ")}`;
 }
+
+/**
+ * A missed limit is a measurement, which a busy machine or a short run may explain, and no proof.
+ */
+export const judgeWithoutLimits = ({ verdicts, claims }: RunVerdict): Validity =>
+  worstValidity(
+    verdicts.filter(({ checker, role }) => claims.includes(checker) && role !== "limit"),
+  );

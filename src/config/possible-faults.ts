@@ -23,7 +23,7 @@ import { PLANNED_KINDS } from "../plan/situations.js";
 /**
  * A hazard is a whole kind, or those of its faults in which a parameter has one of these values.
  */
-const HAZARDOUS: {
+export const HAZARDOUS: {
   readonly [hazard in Hazard]: {
     readonly kind: FaultKind;
     readonly param?: string;

@@ -269,3 +269,11 @@ test.each([
     );
   },
 );
+
+test("a violation counts although another run of the same shard has none", () => {
+  const clean = shardOf([{ expected: "valid", invalid: 0 }]);
+  const refuted = shardOf([{ expected: "valid", invalid: 1 }]);
+  expect(formatCampaign(reportCampaign([clean, refuted]))).toMatch(/^INVALID/);
+  expect(formatCampaign(reportCampaign([refuted, clean]))).toMatch(/^INVALID/);
+  expect(formatCampaign(reportCampaign([clean, clean]))).toMatch(/^UNKNOWN/);
+});

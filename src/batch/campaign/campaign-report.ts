@@ -158,11 +158,17 @@ function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
     .flatMap((group): readonly Campaign[] => {
       const [first] = group.toSorted((a, b) => (a.header.startedAt < b.header.startedAt ? -1 : 1));
       if (first === undefined) return [];
-      // The first file of each shard counts.
-      const byShard = new Map(group.toReversed().map((file) => [file.header.shard.index, file]));
+      // Of a shard that was run twice, a file with violations counts, or else the first one.
+      const ranked = group.toSorted((a, b) => countViolations(b) - countViolations(a));
+      const byShard = new Map(ranked.toReversed().map((file) => [file.header.shard.index, file]));
       return [{ header: first.header, files: group, byShard }];
     })
     .toSorted((a, b) => (a.header.startedAt < b.header.startedAt ? -1 : 1));
+}
+
+function countViolations({ header, blocks, known }: ShardFile): number {
+  const mustPass = blocks.filter(({ test }) => header.tests[test]?.expected === "valid");
+  return sumOf(mustPass, "invalid") + known.filter(({ status }) => status === "invalid").length;
 }
 
 function findProblems(

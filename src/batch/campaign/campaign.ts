@@ -577,6 +577,7 @@ function listFindings(
   // of its own.
   const found = drawn && result?.stall ? [result.stall] : (result?.violations ?? []);
   if (unpromised.length === 0) return found;
+  if (result !== null && result.beforeHazards.length > 0) return result.beforeHazards;
   return found.map((one) => ({
     ...one,
     checker: UNPROMISED,

@@ -8,7 +8,7 @@ import { isArray, isObject, type Json } from "../../../checker/base/json.js";
 import { countEach } from "../../../checker/base/lists.js";
 import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
-import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
+import { findProofBefore, isEvidence, type RunVerdict } from "../../../checker/judge.js";
 import type { CompletionDetails } from "../../../checker/run/completion.js";
 import { listLeaderships } from "../../../checker/run/leaders.js";
 import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
@@ -16,6 +16,8 @@ import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
 import { diagnose } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
+import { createJudgeOptions } from "../../check/judge-options.js";
+import { HAZARDOUS } from "../../config/possible-faults.js";
 
 export const violation = z.object({
   /** The checker that found it. */
@@ -106,6 +108,8 @@ export interface RunOutcome {
   readonly because: string;
   /** One for each distinct defect. */
   readonly violations: readonly FoundViolation[];
+  /** Those that were proven before the first fault of a kind that a database may not survive. */
+  readonly beforeHazards: readonly FoundViolation[];
   /**
    * The database did not serve its clients again after the faults; null: it did, or the run is
    * invalid.
@@ -123,7 +127,6 @@ const PICTURE_COLUMNS = 80;
 
 export function summarizeOutcome({ config, history, verdict }: JudgedHistory): RunOutcome {
   const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
-  const { violations = [] } = verdict.status === "invalid" ? diagnose({ history, verdict }) : {};
   const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
   const incomplete = claimed.find(
     // Those of this checker.
@@ -131,14 +134,10 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
       checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
   );
   const trials = listTrials(history);
-  const findTrial = (checker: string): number => {
-    const { witness = [] } = claimed.find((one) => one.checker === checker) ?? {};
-    const index = witness.length === 0 ? Infinity : witness.reduce((a, b) => Math.max(a, b));
-    return Math.max(
-      0,
-      trials.findLastIndex(({ from }) => from <= index),
-    );
-  };
+  const violations = describeViolations(history, verdict);
+  const hazard = history.faults.find(({ f }) =>
+    Object.values(HAZARDOUS).some(({ kind }) => kind === f),
+  );
   return {
     stall:
       incomplete === undefined || verdict.status !== "unknown"
@@ -156,14 +155,45 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
     vacuous:
       verdict.status === "unknown" && coverage?.status === "unknown" ? coverage.because : null,
     because: verdict.because,
-    violations: violations.map(({ violation, picture }) => ({
-      checker: violation.checker,
-      title: violation.title,
-      cause: `${describeExample(violation)} ${describeRest(violation)}`,
-      picture: [...drawPicture(picture, PICTURE_COLUMNS)],
-      trial: findTrial(violation.checker),
-    })),
+    violations,
+    beforeHazards:
+      hazard === undefined
+        ? violations
+        : findViolationsBefore(hazard.index, { config, history, verdict }),
   };
+}
+
+function describeViolations(history: History, verdict: RunVerdict): readonly FoundViolation[] {
+  if (verdict.status !== "invalid") return [];
+
+  const findTrial = (checker: string): number => {
+    const { witness = [] } = verdict.verdicts.find((one) => one.checker === checker) ?? {};
+    const index = witness.length === 0 ? Infinity : witness.reduce((a, b) => Math.max(a, b));
+    return Math.max(
+      0,
+      listTrials(history).findLastIndex(({ from }) => from <= index),
+    );
+  };
+  return diagnose({ history, verdict }).violations.map(({ violation, picture }) => ({
+    checker: violation.checker,
+    title: violation.title,
+    cause: `${describeExample(violation)} ${describeRest(violation)}`,
+    picture: [...drawPicture(picture, PICTURE_COLUMNS)],
+    trial: findTrial(violation.checker),
+  }));
+}
+
+function findViolationsBefore(
+  end: number,
+  { config, history, verdict }: JudgedHistory,
+): readonly FoundViolation[] {
+  // The code of a user's checker is not at hand, so it cannot judge a part of the history.
+  const builtIn = verdict.claims.filter((claim) => config.checkers?.includes(claim) !== true);
+  const options = createJudgeOptions(config, { allowVacuous: false });
+  const proofs = verdict.verdicts
+    .filter(({ checker, status }) => status === "invalid" && builtIn.includes(checker))
+    .flatMap((one) => findProofBefore(end, one, { history, options }) ?? []);
+  return describeViolations(history, { ...verdict, verdicts: proofs });
 }
 
 const fieldOf = (value: Json | undefined, name: string): Json | undefined =>

@@ -4,6 +4,7 @@ import { basename, resolve } from "node:path";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
 import type { RunVerdict } from "../../../checker/judge.js";
 import { type Validity, worstValidity } from "../../../checker/verdict.js";
+import { judgeWithoutLimits } from "../../check/limits.js";
 import { withOptions } from "../../config/loaded-test.js";
 import { requirePlan } from "../../config/plan.js";
 import type { SuiteTest } from "../../config/suite.js";
@@ -213,7 +214,7 @@ async function runAttempt(
 function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   const status = worstValidity(runs.map(({ verdict }) => verdict));
   const worst = runs.filter(({ verdict }) => verdict.status === status);
-  const { dir, config, verdict } = worst[0]!;
+  const { dir, verdict } = worst[0]!;
   const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
   const violations = worst
     .flatMap((run) => run.violations)
@@ -227,20 +228,12 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   return {
     dir,
     otherDirs: runs.map((run) => run.dir).filter((other) => other !== dir),
-    verdict: withoutLimits(verdict, config.limits),
+    verdict: judgeWithoutLimits(verdict),
     ...decideOutcome(test, { status, because }),
     details: [...formatTrialTable(table), ...formatFindings(violations, DETAIL_COLUMNS, true)],
     outline: { ...outlines[0]!, allowed, untested: outlines.flatMap(({ untested }) => untested) },
   };
 }
-
-const withoutLimits = (
-  { verdicts, claims }: RunVerdict,
-  limits: readonly string[] = [],
-): Validity =>
-  worstValidity(
-    verdicts.filter(({ checker }) => claims.includes(checker) && !limits.includes(checker)),
-  );
 
 /** Compares the verdict with the expected one. */
 export function decideOutcome(
