@@ -71,6 +71,8 @@ export interface ClusterOptions {
   readonly clients?: readonly string[];
   /** Default: all nodes are in one data centre. */
   readonly datacenters?: DatacenterConfig;
+  /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
+  readonly cancelStart?: AbortSignal;
 }
 
 export class Cluster implements TestCluster {
@@ -179,12 +181,15 @@ export class Cluster implements TestCluster {
     });
     const cluster = new Cluster(nodes, network, hosts, program, dir);
     onCreated(cluster);
-    try {
+    const form = async (): Promise<void> => {
       await cluster.#startInOrder();
       await Promise.all(nodes.map((node) => node.setUp()));
       await cluster.#awaitFormed();
       await program.prepare?.();
       await Promise.all(hardware.map(async ([, opened]) => opened.formed?.()));
+    };
+    try {
+      await Promise.race([form(), failWhenCancelled(options.cancelStart)]);
     } catch (error) {
       if (error instanceof NodeStartError) {
         error.ports = Object.fromEntries(
@@ -459,6 +464,11 @@ export class Cluster implements TestCluster {
   }
 }
 
+async function failWhenCancelled(signal = new AbortController().signal): Promise<never> {
+  if (!signal.aborted) await once(signal, "abort");
+  throw new NodeStartError("the start of the cluster was cancelled");
+}
+
 /** The host of each node. */
 export function listHosts({ nodes, dir, journal, hosts }: ClusterOptions): readonly Host[] {
   if (hosts !== undefined) return hosts;
@@ -503,6 +513,7 @@ export const describePlacement = ({
   needs,
   hosts,
   recordMessages,
+  cancelStart,
 }: StartContext): ClusterOptions => ({
   nodes: test.nodes,
   network: test.network,
@@ -514,4 +525,5 @@ export const describePlacement = ({
   // `connectHosts` opened them.
   hosts: hosts as readonly RemoteHost[] | undefined,
   recordMessages,
+  cancelStart,
 });

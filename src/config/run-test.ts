@@ -145,6 +145,8 @@ export async function runTest(
         allowVacuous,
         observer,
         hosts,
+        // A cluster that shares its trials takes none before it is ready, so it needs no verdict.
+        cancelStart: pickTrial === undefined ? undefined : signal,
         signal: AbortSignal.any([signal, ...(hosts ?? []).map(({ lost }) => lost)]),
       },
     );

@@ -238,6 +238,8 @@ export interface StartContext {
   readonly signal?: AbortSignal;
   /** For callers that run the preflight of a definition themselves. */
   readonly skipsPreflight?: boolean;
+  /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
+  readonly cancelStart?: AbortSignal;
 }
 
 export interface StartedDatabase {

@@ -212,8 +212,11 @@ async function startUnharmed(
 ): Promise<StartedDatabase> {
   const canRestart = chosen.definition.attach === undefined && context.hosts === undefined;
   for (let earlier: EarlierHarm = { harmful: [], exits: null }; ; ) {
+    // The harm to an earlier cluster must reach the verdict, so a later start is never cancelled.
     const cluster =
-      (earlier.exits === null ? running : undefined) ?? (await openCluster(chosen, context));
+      earlier.exits === null
+        ? (running ?? (await openCluster(chosen, context)))
+        : await openCluster(chosen, { ...context, cancelStart: undefined });
     const reconnect = (next: StartContext) => startUnharmed(chosen, next, cluster);
     const { harm, ...started } = await connectClients(cluster, chosen, context, earlier).catch(
       async (error: unknown) => {

@@ -23,6 +23,8 @@ export interface RunOptions {
   readonly allowVacuous: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
+  /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
+  readonly cancelStart?: AbortSignal;
   /**
    * Which link messages to keep: those around a violation (default), all (the latest 131,072), or
    * none.

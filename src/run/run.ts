@@ -9,6 +9,7 @@ import { judgeHistory, listModelMistakes } from "../../checker/judge.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
+import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { StartedDatabase, RunnableTest } from "../core/database.js";
 import type { RecordedMessage } from "../core/message.js";
@@ -74,6 +75,7 @@ export async function run(
       onExchange,
       observer,
       signal,
+      cancelStart: options.cancelStart,
     });
     observer.cluster(started.cluster);
     const { journal, dir: clusterDir } = session;
@@ -85,6 +87,8 @@ export async function run(
     readActivity = activity?.finish();
   } catch (error) {
     await session.stop();
+    const wasCancelled = options.cancelStart?.aborted === true && error instanceof NodeStartError;
+    if (wasCancelled) rmSync(dir, { recursive: true, force: true });
     throw error;
   }
   if (keeper === undefined) await session.stop();
@@ -165,10 +169,13 @@ async function record(
     },
   });
   // A check holds up the clients and so adds to their latency. Only --fail-fast is worth that
-  // during a trial.
+  // during a trial. It goes by the clock, because the history hardly grows while the run waits for
+  // a broken database. In a simulation, neither checks nor waits take any time.
   const checkSoon = (): void => {
-    check(GROWTH.duringTrials, false);
-    cancelCheck = time.after(CHECK_MS, checkSoon);
+    const beganMs = time.nowMs();
+    check(config.simulated === true ? GROWTH.inSimulations : 1, false);
+    const tookMs = time.nowMs() - beganMs;
+    cancelCheck = time.after(Math.max(CHECK_MS, tookMs / CHECK_SHARE), checkSoon);
   };
   let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;
   const stopActivity = activity?.start(recording.clusterDir, () => history.now());
@@ -198,8 +205,10 @@ async function record(
 }
 
 const CHECK_MS = 1000;
+/** The checks of --fail-fast take at most this share of the time. */
+const CHECK_SHARE = 0.1;
 /** By which factor the history must have grown before it is checked again. */
-const GROWTH = { duringTrials: 1.1, betweenTrials: 1.5 };
+const GROWTH = { inSimulations: 1.1, betweenTrials: 1.5 };
 
 /** A full disk must not keep the run from reverting its faults and ending in order. */
 function saveTrials(dir: string, trials: readonly Trial[], observer: RunObserver): void {

@@ -156,6 +156,9 @@ class SharedTest {
     const startMs = performance.now() - this.clusters[0]!.startedMs;
     const countAffordable = watchMachine(this.clusters);
     return setInterval(() => {
+      // A cluster that started after the others were stopped would run all remaining trials.
+      if (this.clusters[0]!.stop.signal.aborted || this.#options.signal?.aborted === true) return;
+
       const { open, meanMs } = this.#queue.progress;
       // A cluster is worth starting only if there is at least as much work for it as its start
       // takes.
