@@ -7,11 +7,13 @@
 import type { IOType } from "node:child_process";
 import { errorMessage } from "../../checker/base/text.js";
 import { Guardian } from "../cluster/guardian.js";
+import { keepProof } from "../config/keep-proof.js";
 import type { PlannedTest } from "../config/loaded-test.js";
 import { hasOwnCode } from "../config/plan.js";
 import { chooseNetwork, requireResources } from "../config/requirements.js";
 import type { RunTestOptions } from "../config/run-test-options.js";
 import { type Controls, packTest, TestWorker, type WorkerJob } from "../config/worker.js";
+import type { RunObserver } from "../core/observer.js";
 import type { RunResult } from "../run/result.js";
 import {
   type EndedRun,
@@ -86,12 +88,18 @@ export class Runner {
   }
 
   /** Like `runTest`. */
-  async run(
+  run(
     test: PlannedTest,
     { signal, observer, pickTrial, ...options }: RunTestOptions,
   ): Promise<RunResult> {
     // A job without an evaluation returns the result of `runTest`.
-    return (await this.#send(test, { options }, { signal, observer, pickTrial })) as RunResult;
+    const send = (watching: RunObserver) =>
+      this.#send(
+        test,
+        { options },
+        { signal, observer: watching, pickTrial },
+      ) as Promise<RunResult>;
+    return keepProof(test, { observer }, send);
   }
 
   /**

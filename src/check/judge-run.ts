@@ -22,8 +22,9 @@ import { RUN_FILES } from "../directory/files.js";
 import { hashFile } from "../directory/fingerprint.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
+import { judgeWithoutLimits } from "./limits.js";
 import { readNodeLogs } from "../directory/node-logs.js";
-import type { StoredVerdict } from "../directory/run-directory.js";
+import { readConfig, type StoredVerdict } from "../directory/run-directory.js";
 import { type RecordedActivity, traceViolation } from "../directory/trace.js";
 
 export interface RecordedRun {
@@ -32,6 +33,8 @@ export interface RecordedRun {
   readonly messages: readonly RecordedMessage[];
   /** Of an external database. */
   readonly readActivity?: () => RecordedActivity;
+  /** Its history may then end in the middle of a line. Default: no. */
+  readonly hasFailed?: boolean;
 }
 
 /** Which messages to keep: those around a violation, all, or none. */
@@ -54,11 +57,11 @@ export interface JudgedRun extends Diagnosis {
 }
 
 export async function judgeRun(
-  { dir, config, messages, readActivity }: RecordedRun,
+  { dir, config, messages, readActivity, hasFailed = false }: RecordedRun,
   options: JudgeRunOptions,
 ): Promise<JudgedRun> {
   const file = join(dir, RUN_FILES.history);
-  const read = await readHistoryFile(file, { allowTruncatedTail: false });
+  const read = await readHistoryFile(file, { allowTruncatedTail: hasFailed });
   if (!read.ok) {
     const text = read.problems
       .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`))
@@ -137,6 +140,26 @@ export async function judgeRun(
     }
   }
   return { verdict, violations, table, logs };
+}
+
+/** Judges what a failed run has left. Null: that proves no violation, and nothing is written. */
+export async function judgeFailedRun(
+  dir: string,
+  options: JudgeRunOptions,
+): Promise<(JudgedRun & Pick<RecordedRun, "config">) | null> {
+  const stored = readConfig(dir);
+  const read = await readHistoryFile(join(dir, RUN_FILES.history), { allowTruncatedTail: true });
+  if (!stored.ok || !read.ok) return null;
+
+  // A checker of the user may take the end of the history for the end of the run.
+  const config = stored.value;
+  const verdict = judgeHistory(
+    read.history,
+    createJudgeOptions(config, { ...options, checkers: [] }),
+  );
+  if (judgeWithoutLimits(verdict) !== "invalid") return null;
+
+  return { config, ...(await judgeRun({ dir, config, messages: [], hasFailed: true }, options)) };
 }
 
 /**

@@ -9,6 +9,7 @@ import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import type { CheckOptions } from "../check/judge-options.js";
 import type { RunResult, JudgedHistory } from "../run/result.js";
+import { keepProof } from "./keep-proof.js";
 import { loadTest } from "./load.js";
 import { type PlannedTest, withOptions } from "./loaded-test.js";
 import { HOST_OPTIONS, formatOptions } from "./options.js";
@@ -77,14 +78,22 @@ export async function runTest(
     ]);
   }
   const planned = "loaded" in test ? test : await loadAndPlan(test);
-  const allowVacuous = planned.loaded.options["allowVacuous"] === true;
   if (options.out === null) {
     const { runInMemory } = await loadRunner();
     return runInMemory(
       { ...planned, plan: createPlan(planned) },
-      { allowVacuous, informational: options.informational },
+      { allowVacuous: allowsVacuous(planned), informational: options.informational },
     );
   }
+  const result = await keepProof(planned, options, (observer) =>
+    runWithDirectory(planned, { ...options, observer }),
+  );
+  return { ...result, rerun: formatRerun(planned) };
+}
+
+const allowsVacuous = ({ loaded }: PlannedTest): boolean => loaded.options["allowVacuous"] === true;
+
+async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): Promise<RunResult> {
   const {
     out = "runs",
     signal = new AbortController().signal,
@@ -117,7 +126,7 @@ export async function runTest(
     const job = { test: packTest(planned), options: { ...rest, out, command } };
     // A job without an evaluation returns the result of this function.
     const result = (await worker.run(job, { signal, observer, pickTrial })) as RunResult;
-    return { ...result, warnings, rerun: formatRerun(planned) };
+    return { ...result, warnings };
   }
   const { run } = await loadRunner();
   const { hosts: names, via } = readOptions(HOST_OPTIONS, planned.loaded.options, []);
@@ -142,7 +151,7 @@ export async function runTest(
         ...rest,
         out,
         command,
-        allowVacuous,
+        allowVacuous: allowsVacuous(planned),
         observer,
         hosts,
         // A cluster that shares its trials takes none before it is ready, so it needs no verdict.
@@ -150,7 +159,7 @@ export async function runTest(
         signal: AbortSignal.any([signal, ...(hosts ?? []).map(({ lost }) => lost)]),
       },
     );
-    return { ...result, warnings, rerun: formatRerun(planned) };
+    return { ...result, warnings };
   } finally {
     // After an early error there is no cluster that closes them.
     await Promise.all((hosts ?? []).map((host) => host.close()));

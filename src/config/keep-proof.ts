@@ -1,0 +1,42 @@
+/** Keeps the violation of a run that fails later, so that no retry can replace it by a pass. */
+
+import { errorMessage } from "../../checker/base/text.js";
+import { completeObserver, type RunObserver } from "../core/observer.js";
+import { UsageError } from "../core/usage-error.js";
+import type { RunResult } from "../run/result.js";
+import type { PlannedTest } from "./loaded-test.js";
+import type { RunTestOptions } from "./run-test-options.js";
+
+/**
+ * Resolves like `run`. If that rejects, for example because its process was killed, the history so
+ * far is checked.
+ * @throws the error of `run`, unless the history proves a violation
+ */
+export async function keepProof(
+  { checkers }: PlannedTest,
+  options: Pick<RunTestOptions, "observer" | "keeper">,
+  run: (observer: RunObserver) => Promise<RunResult>,
+): Promise<RunResult> {
+  const observer = completeObserver(options.observer);
+  let dir = null as string | null;
+  const phase: RunObserver["phase"] = (name, detail) => {
+    if (name === "start") dir = detail;
+    observer.phase(name, detail);
+  };
+
+  try {
+    return await run({ ...observer, phase });
+  } catch (error) {
+    // A test with a mistake proves nothing about the database.
+    if (dir === null || error instanceof UsageError) throw error;
+
+    const { judgeFailedRun } = await import("../check/judge-run.js");
+    const judged = await judgeFailedRun(dir, { allowVacuous: false, checkers, observer });
+    if (judged === null) throw error;
+
+    const warning = `the run failed after it had found a violation: ${errorMessage(error)}`;
+    observer.warning(warning);
+    await options.keeper?.release(dir);
+    return { ...judged, dir, interrupted: true, warnings: [warning] };
+  }
+}

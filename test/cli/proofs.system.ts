@@ -1,0 +1,77 @@
+/** Nothing that happens after a violation takes it back. */
+
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { checkHistory } from "../../checker/index.js";
+import { findFreePorts } from "../../src/cluster/free-ports.js";
+import { kvtest, listProcesses, until } from "./kvtest.js";
+import { createQuirkyProject } from "./suite-project.js";
+
+const WIPE = [
+  "run",
+  "--db",
+  "kvtest.config.yaml",
+  "--time-limit",
+  "3",
+  "--faults",
+  "at 2s wipe n1 for 100ms",
+];
+const ENDLESS = "tests: [{ name: endless, unknown: retry, retries: 1, run: { time-limit: 20m } }]";
+
+async function awaitViolation(runs: string): Promise<void> {
+  const file = join(runs, "latest/history.jsonl");
+  const readLines = () =>
+    existsSync(file) ? readFileSync(file, "utf8").replace(/[^\n]*$/, "") : "";
+  await until(
+    "the history has a violation",
+    readLines,
+    (text) => text.includes('"ok"') && checkHistory(text).verdict.status === "invalid",
+  );
+}
+
+test("a wipe excuses the data that it destroys, but no earlier violation", async () => {
+  const correct = await kvtest(WIPE, createQuirkyProject(""));
+  expect(correct.exitCode, correct.stdout + correct.stderr).toBe(2);
+
+  const broken = await kvtest(WIPE, createQuirkyProject("ignores-updates"));
+  expect(broken.exitCode, broken.stdout).toBe(1);
+  expect(broken.stdout).toMatch(/needs\s+no\s+fault/);
+});
+
+test("a run whose process dies after a violation fails its test, and is not retried", async () => {
+  const dir = createQuirkyProject("ignores-updates", { rest: ENDLESS });
+  const running = kvtest(["ci", "--json"], dir);
+  await awaitViolation(join(dir, "runs"));
+  const worker = listProcesses(dir).find((line) => line.includes("src/worker.js"))!;
+  process.kill(Number.parseInt(worker), "SIGKILL");
+
+  const { exitCode, stdout } = await running;
+  expect(exitCode).toBe(1);
+  expect(JSON.parse(stdout)).toMatchObject({ results: [{ attempts: [{ verdict: "invalid" }] }] });
+});
+
+test.each([
+  ["ci", "out"],
+  ["campaign kvtest.config.yaml --runs 1", "out/runs"],
+])("kvtest %s keeps the violation of a run that is interrupted", async (command, runs) => {
+  const dir = createQuirkyProject("ignores-updates", { rest: ENDLESS });
+  const running = kvtest([...command.split(" "), "--out", "out"], dir);
+  await awaitViolation(join(dir, runs));
+  running.kill("SIGTERM");
+
+  expect((await running).exitCode).toBe(1);
+});
+
+test("--fail-fast does not wait for a cluster that is still starting", async () => {
+  const [port] = await findFreePorts(1);
+  const dir = createQuirkyProject(`ignores-updates, lock=${port}`, {
+    fields: "readyWithinMs: 600000",
+    rest: "run: { nemesis: pause, trials: all }",
+  });
+
+  const { exitCode, stderr } = await kvtest(["ci", "--jobs", "2", "--fail-fast"], dir);
+  expect(exitCode, stderr).toBe(1);
+  expect(readdirSync(join(dir, "runs")).filter((name) => name.includes("quirky"))).toHaveLength(1);
+  expect(listProcesses(dir)).toEqual([]);
+}, 300_000);
