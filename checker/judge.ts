@@ -38,6 +38,7 @@ import {
 } from "./workload/workload.js";
 import { errorMessage } from "./base/text.js";
 import { checkCompletion, checkRecovery, type CompletionDetails } from "./run/completion.js";
+import { checkLogs } from "./run/logs.js";
 import { countLostWrites, describeLostWrites } from "./run/lost-writes.js";
 import { readRunRecord, type RecordedTrial } from "./run/run-record.js";
 import { checkRobustness, checkSurvival, hasAllowedExits } from "./run/survival.js";
@@ -183,6 +184,10 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
   survived: (history) => {
     const record = readRunRecord(history);
     return record === null ? null : checkSurvival(history, record);
+  },
+  logs: (history) => {
+    const record = readRunRecord(history);
+    return record === null ? null : checkLogs(record);
   },
   recovered: (history) => {
     const record = readRunRecord(history);
@@ -338,7 +343,7 @@ function listRequired(
   const { endedEarly = false } = (of("completed")?.details ?? {}) as Partial<CompletionDetails>;
   return [
     ...new Set([...claims, ...(isAdded ? ["converges"] : [])]),
-    ...["intact", "robust", "survived", "recovered", "completed"].filter(
+    ...["intact", "robust", "survived", "logs", "recovered", "completed"].filter(
       (name) => of(name) !== null,
     ),
     // Of a history without operations everything holds, which says nothing.
@@ -501,7 +506,7 @@ export function findEarlyViolation(
   const isFinding = ({ checker, status }: Verdict<unknown>): boolean =>
     status === "invalid" &&
     judged.claims.includes(checker) &&
-    claims.some((claim) => claim === checker);
+    (checker === "logs" || claims.some((claim) => claim === checker));
   return judged.verdicts.find(isFinding) ?? null;
 }
 
@@ -564,7 +569,9 @@ function reportObservations({
 function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
   const status = worstValidity(deciding);
   if (status === "valid") {
-    const held = deciding.filter((verdict) => !isEvidence(verdict) || hasAllowedExits(verdict));
+    const held = deciding.filter(
+      (verdict) => !isEvidence(verdict) || hasAllowedExits(verdict) || verdict.checker === "logs",
+    );
     const covered = deciding.find(({ checker }) => checker === "completed")?.because ?? "";
     const confirmed = joinSentences(held.map(({ because }) => because));
     return covered === "" ? confirmed : `${confirmed.replace(/\.$/, "")}. ${covered}`;

@@ -26,6 +26,7 @@ export type RunEventValues = {
   readonly start: RunPlan;
   readonly baseline: Baseline;
   readonly exit: NodeExit;
+  readonly logged: LoggedFailure;
   readonly unsent: readonly UnsentEntry[];
   readonly trial: TrialStart;
   /**
@@ -210,6 +211,13 @@ export type NodeExit = {
   readonly allowed: string | null;
 };
 
+/** A line in which a node reports its own failure. `isForbidden`: its definition says so. */
+export type LoggedFailure = {
+  readonly node: string;
+  readonly text: string;
+  readonly isForbidden: boolean;
+};
+
 /**
  * How the wait for the replicas ended. agreed: they are equal. stalled: new writes were
  * acknowledged, and nothing else changed for `waitedMs`; those in `behind` did not get all of them.
@@ -260,6 +268,7 @@ export interface RunRecord extends RunPlan {
   /** Null: the history records none. */
   readonly baseline: Baseline | null;
   readonly exits: readonly Recorded<NodeExit>[];
+  readonly logged: readonly Recorded<LoggedFailure>[];
   /** At least one: a history that records none is one trial. */
   readonly trials: readonly RecordedTrial[];
   readonly unrecovered: Recorded<LostService> | null;
@@ -320,6 +329,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     harmful: parseRemarks(plan["harmful"]),
     refusalAdvice: textsOf([plan["refusalAdvice"] ?? null])[0],
     exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
+    logged: all("logged").flatMap(parseLogged),
     trials,
     unrecovered: unrecovered
       ? {
@@ -482,6 +492,12 @@ export function parseExit(value: Json): NodeExit {
     log: textsOf(log),
     allowed: typeof allowed === "string" ? allowed : null,
   };
+}
+
+function parseLogged({ index, time, value }: RunEvent): Recorded<LoggedFailure> | [] {
+  const { node, text, isForbidden } = fieldsOf(value);
+  if (typeof node !== "string" || typeof text !== "string") return [];
+  return { index, time, node, text, isForbidden: isForbidden === true };
 }
 
 const fieldsOf = (value: Json | undefined): { readonly [name: string]: Json | undefined } =>

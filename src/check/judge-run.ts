@@ -49,10 +49,7 @@ export interface JudgeRunOptions extends CheckOptions {
 export interface JudgedRun extends Diagnosis {
   /** If it is invalid, `because` describes the defects. */
   readonly verdict: RunVerdict;
-  /**
-   * What the report shows of the logs. For a real database only the lines that report a panic or
-   * corruption.
-   */
+  /** Of a Maelstrom test: the latest lines that the nodes wrote to standard error. */
   readonly logs: readonly NodeLog[];
 }
 

@@ -6,7 +6,7 @@
 import { join, relative, resolve } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
 import { formatList } from "../../checker/base/text.js";
-import type { TestResult } from "../batch/ci/run-suite.js";
+import { listLogged, type TestResult } from "../batch/ci/run-suite.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
 import { abbreviateUntested, type Outline } from "../diagnosis/outline.js";
@@ -27,7 +27,8 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     outline === undefined
       ? name
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
-  const head = `${mark} ${escapeInvisible(headline)}`;
+  const logged = listLogged(attempts).map((text) => INDENT + escapeInvisible(text));
+  const head = [`${mark} ${escapeInvisible(headline)}`, ...logged].join("\n");
   // A suite may accept an unknown verdict, but it is still no pass of the database.
   if (outcome === "pass" && !flaky && outline?.reason === "" && !isVerbose) return head;
   const fill = (text: string): readonly string[] =>

@@ -18,6 +18,7 @@ import {
 import {
   abbreviateList,
   abbreviateUntested,
+  describeLogged,
   type Diagnosed,
   outlineVerdict,
 } from "../diagnosis/outline.js";
@@ -38,6 +39,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     !isValid &&
     (lostWrites?.count ?? 0) > 0 &&
     violations.every(({ violation }) => violation.pattern !== "lost write");
+  const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
   const statistics = findDetails(verdicts, "statistics") as PerformanceDetails | null;
   const counts = verdicts.find(({ checker }) => checker === "not-vacuous")?.because ?? "";
   const describeExpected = ({ name, meaning, found }: (typeof expected)[number]): string =>
@@ -56,6 +58,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
       "allowed",
       allowed.length === 0 ? "" : `${formatList(allowed)}: seen, but not forbidden by this test`,
     ),
+    ...field("logs", isLogShown ? "" : (describeLogged(verdict) ?? "")),
     ...field("settings", config?.database.description.join("; ") ?? ""),
     ...field("trials", isValid ? abbreviateList(table?.rows.map(({ trial }) => trial) ?? []) : ""),
     ...field("load", isValid ? counts : outcomes),

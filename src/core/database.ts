@@ -71,6 +71,8 @@ export interface ConfiguredDatabase {
   readonly campaign: Tolerance;
   /** Whether a cluster that it has started can serve several runs. Default: no. */
   readonly canReconnect?: boolean;
+  /** Regular expressions for the lines of a log that fail the run. Default: none. */
+  readonly failOnLog?: readonly string[];
   /** What its settings rule out, also under these kinds of faults. */
   guarantees(faults: readonly string[]): Guarantees;
   /** What only this database has against the test. */

@@ -123,11 +123,17 @@ function configure(
     support: describeDefinitionSupport(written, placed),
     promises: describePromises(written, placed.nodes),
     defaults,
+    failOnLog: written.failOnLog,
     campaign: written.campaign ?? {},
     guarantees: () => ({ meanings, ...listPromises(chosen) }),
     async prepare(say) {
       const refuse = (problems: readonly string[]) =>
         new UsageError("this machine cannot run the test:", problems);
+      if (attach !== undefined && written.failOnLog !== undefined) {
+        throw refuse([
+          "failOnLog: kvtest cannot read the logs of a cluster that is already running (remove the field, or let kvtest start the nodes)",
+        ]);
+      }
       for (const note of written.notes ?? []) say(note);
       // Another test may have changed PATH since the last call.
       programs = null;

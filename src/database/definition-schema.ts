@@ -366,6 +366,7 @@ export const databaseDefinition = z
         log: z.string().min(1).exactOptional(),
       } satisfies FieldsOf<NonNullable<DatabaseDefinition["mayExit"]>>)
       .exactOptional(),
+    failOnLog: z.array(z.string().min(1).superRefine(checkPattern)).exactOptional(),
     formed: code.exactOptional(),
     prepare: code.exactOptional(),
     url: code.exactOptional(),
@@ -455,4 +456,12 @@ export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition>
     ({ path, message }) => `${path.join(".") || "default export"}: ${message}`,
   );
   return { ok: false, problems };
+}
+
+function checkPattern(pattern: string, context: z.RefinementCtx): void {
+  try {
+    RegExp(pattern);
+  } catch {
+    context.addIssue(`${JSON.stringify(pattern)}: expected a regular expression, such as "panic:"`);
+  }
 }

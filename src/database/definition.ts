@@ -222,6 +222,11 @@ export interface DatabaseDefinition<F extends string = never>
    * PASSWORD and TOKEN.
    */
   readonly secrets?: readonly string[];
+  /**
+   * Regular expressions, such as ["panic:"]. A line in the log of a node that matches one fails the
+   * run. Default: panics and failed assertions are reported, but do not change the verdict.
+   */
+  readonly failOnLog?: readonly string[];
   /** Command that prints the version for the report. */
   readonly version?: readonly string[];
   /**

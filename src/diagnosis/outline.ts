@@ -88,6 +88,12 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
   };
 }
 
+/**
+ * The failure that a node has logged, whether it decides the verdict or not. Null: there is none.
+ */
+export const describeLogged = ({ verdicts }: RunVerdict): string | null =>
+  verdicts.find(({ checker }) => checker === "logs")?.because ?? null;
+
 /** Missing evidence explains why other checks could not decide, unless those have failed. */
 function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title" | "reason"> {
   const open = verdicts.filter(

@@ -41,6 +41,7 @@ const PATTERNS = new Map<string, Words>(
       "a node did not start again",
       "it was stopped, and cannot resume from its own files",
     ],
+    "logged failure": ["a node logged a failure", "a line of its log matches failOnLog"],
     "no service": [
       "the database did not recover",
       "all faults are over, and it no longer serves what it served before",

@@ -169,6 +169,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     ...(isRequired("linearizable") ? listCounterexamples(misses, evidence) : []),
     ...(isRequired("isolation") ? listAnomalies(evidence) : []),
     ...(isRequired("survived") ? listCrashes(evidence) : []),
+    ...(isRequired("logs") ? listForbiddenLines(evidence) : []),
   ].flatMap((one) => separateUnproven({ ...one, isRequired: isRequired(one.checker) }, verdict));
   const isExplained = (checker: string): boolean =>
     found.some(
@@ -527,6 +528,34 @@ const listCrashes = ({ details }: Evidence): readonly Candidate[] =>
     ...one,
     isComplete: details.survived?.crashes.length === details.survived?.crashCount,
   }));
+
+function listForbiddenLines({ history }: Evidence): readonly Candidate[] {
+  const { logged = [] } = readRunRecord(history) ?? {};
+  const end = history.run?.findLast(({ f }) => f === "end")?.index ?? Infinity;
+
+  const occurrences = logged
+    .filter(({ isForbidden }) => isForbidden)
+    .map(({ node, text, index, time }): Occurrence => {
+      const show = (): Example => ({
+        what: [nodePhrase(node), ` logged "${text}".`],
+        why: [`Its log is logs/${node}.log.`],
+        operations: [],
+        time,
+        picture: { kind: "log", node, lines: [text] },
+      });
+      // A line that was found only after the run, as on a remote host, belongs to no trial.
+      return {
+        from: index,
+        to: index,
+        at: index < end ? index : null,
+        nodes: [],
+        key: null,
+        count: 1,
+        show,
+      };
+    });
+  return [{ checker: "logs", pattern: "logged failure", isComplete: false, occurrences }];
+}
 
 /* Replicas */
 

@@ -37,6 +37,7 @@ const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
   durable: KEPT,
   converges: AGREEMENT,
   survived: "nodes survive",
+  logs: "clean logs",
   recovered: "recovers",
 };
 

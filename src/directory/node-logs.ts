@@ -10,27 +10,17 @@ import { openRegularFile } from "./run-directory.js";
 
 const END_BYTES = 8192;
 const SEARCHED_BYTES = 64 * 2 ** 20;
-const FAILURES_MAX = 20;
-const LINE_MAX = 500;
 
 /**
- * A database reports its own failure. PostgreSQL also warns that something "might be corrupted"
- * when nothing is.
- */
-const FAILURE =
-  /\bpanic(?:ked)?\b|\bcorruption\b|(?<!might be )\bcorrupted\b|segmentation fault|\bassert(?:ion)?\b.*\bfailed\b|core dumped/i;
-
-/**
- * Maelstrom tests: the latest lines that each node wrote to standard error. Other databases than
- * the reference store: the lines that report a panic or corruption. Nodes without any are left out.
+ * Of a Maelstrom test: the latest lines that each node wrote to standard error, if it wrote any.
  */
 export function readNodeLogs(
   dir: string,
   config: Pick<RunConfig, "nodes" | "database"> | null,
 ): readonly NodeLog[] {
-  if (config === null || config.database.logs === "none") return [];
+  if (config?.database.logs !== "end") return [];
   return listLogs(dir, config.nodes).flatMap(({ node, file }) => {
-    const log = config.database.logs === "failures" ? findFailures(file) : readEnd(file, END_BYTES);
+    const log = readEnd(file, END_BYTES);
     return log.text === "" ? [] : [{ node, ...log }];
   });
 }
@@ -62,20 +52,16 @@ export function listLogs(
     .filter(({ file }) => readStatus(file)?.isFile() === true);
 }
 
-function findFailures(file: string): Omit<NodeLog, "node"> {
-  const lines = readEnd(file, SEARCHED_BYTES)
-    .text.split("\n")
-    .filter((line) => FAILURE.test(line))
-    .slice(0, FAILURES_MAX);
-  return { text: lines.map((line) => line.slice(0, LINE_MAX)).join("\n"), isComplete: false };
-}
-
-/** At most the first `SEARCHED_BYTES`. */
-export function readLogStart(file: string): Buffer {
-  const { fd: descriptor, bytes } = openRegularFile(file);
+/** At most `SEARCHED_BYTES` from the offset on, or from the start if the log has become shorter. */
+export function readLogFrom(file: string, offset: number): { start: number; bytes: Buffer } {
+  const { fd: descriptor, bytes: size } = openRegularFile(file);
   try {
-    const buffer = Buffer.alloc(Math.min(bytes, SEARCHED_BYTES));
-    return buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, 0));
+    const start = offset <= size ? offset : 0;
+    const buffer = Buffer.alloc(Math.min(size - start, SEARCHED_BYTES));
+    return {
+      start,
+      bytes: buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, start)),
+    };
   } finally {
     closeSync(descriptor);
   }

@@ -15,7 +15,7 @@ import { formatExchange } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
 import { findKey, type Trace, type TraceLine } from "../diagnosis/trace.js";
 import type { Violation } from "../diagnosis/violations.js";
-import { listLogs, readLogStart } from "./node-logs.js";
+import { listLogs, readLogFrom } from "./node-logs.js";
 
 const INTERVAL_MS = 20;
 /** Later ones are not kept. */
@@ -80,7 +80,7 @@ export class ActivityRecorder {
     const logs = [...this.#sizes].map(([{ node, file }, sizes]) => ({
       node,
       sizes,
-      content: readLogStart(file),
+      content: readLogFrom(file, 0).bytes,
     }));
     const listLines = ({ node, sizes, content }: (typeof logs)[number]): readonly TraceLine[] => {
       const lines: TraceLine[] = [];

@@ -40,6 +40,7 @@ import {
   levelName,
   proofOf,
 } from "../diagnosis/violations.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -96,6 +97,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
           : COMMON_FAULTS.filter((kind) => !faults.some((fault) => fault.kind === kind)),
       setup: config === null ? [["History", title]] : describeSetup(config),
       logs: input.logs ?? [],
+      logged: (readRunRecord(history)?.logged ?? []).map(({ node, text }) => `${node}: ${text}`),
       service: describeAvailability(performance),
       outages: {
         read: performance.read?.outages ?? null,
@@ -279,6 +281,7 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
   recovered: "Recovery",
   "not-vacuous": "Faults took effect",
   survived: "Nodes survived",
+  logs: "No forbidden line in the logs",
   completed: "Tested to the end",
   expected: "Something was expected",
   statistics: "Performance",

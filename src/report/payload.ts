@@ -47,6 +47,8 @@ export interface Payload {
   readonly setup: readonly (readonly [name: string, value: string])[];
   /** What the nodes of a Maelstrom test wrote to standard error. */
   readonly logs: readonly NodeLog[];
+  /** The lines in which nodes reported their own failure, each after the name of its node. */
+  readonly logged: readonly string[];
   /** How available reads and writes were, in words; empty: not measured. */
   readonly service: string;
   /** Periods in which no client was served. */

@@ -19,7 +19,7 @@ export interface ReportInput {
   /** Messages recorded on the links. Absent if none were recorded. */
   readonly messages?: readonly RecordedMessage[];
   /**
-   * Maelstrom tests: standard error of the nodes. Real databases: reports of panics and corruption.
+   * Maelstrom tests: standard error of the nodes.
    */
   readonly logs?: readonly NodeLog[];
   /** External databases: requests, replies and log lines around the violations. */

@@ -39,7 +39,7 @@ export const describeHeadline = ({ violations, summary }: Payload): string =>
     : (violations[0]?.violation.title ?? summary.title);
 
 export const renderVerdict = (payload: Payload, chosen: number): Html => {
-  const { status, violations, undecided, summary, service } = payload;
+  const { status, violations, undecided, summary, service, logged } = payload;
   const renderCause = ({ what, why }: Pick<Summary, "what" | "why">): Html =>
     html`<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
   const findings = violations.map(
@@ -52,8 +52,15 @@ ${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.cir
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${describeHeadline(payload)}</span></h1>
 ${violations.length === 0 ? renderCause(summary) : html`<ol class="findings">${findings}</ol>`}
 ${undecided.map((text) => html`<p class="meaning">${text}</p>`)}
+${renderLogged(logged)}
 ${service === "" ? EMPTY_HTML : html`<p class="service">${service} <button type="button" class="link" data-plots>Latency plots</button></p>`}`;
 };
+
+function renderLogged(lines: readonly string[]): Html {
+  if (lines.length === 0) return EMPTY_HTML;
+  return html`<p class="service"><b>The nodes logged ${countText(lines.length, "failure")}.</b> Only lines that match <code>failOnLog</code> in the definition fail a run.</p>
+<pre class="failures" tabindex="0">${lines.join("\n")}</pre>`;
+}
 
 const renderTrialTable = (table: TrialTable): Html => {
   const [heading = [], ...rows] = listTableCells(table);
@@ -87,7 +94,7 @@ export const describeExample = (
       faults.length > FAULTS_MAX ? `the first ${FAULTS_MAX} of ${faults.length} faults` : "",
     ];
   }
-  if (picture.kind === "log") return [`Last output of ${picture.node}`, ""];
+  if (picture.kind === "log") return [`Output of ${picture.node}`, ""];
   if (picture.kind === "replicas") return ["Replicas at the end", ""];
   const isOrder = picture.kind === "intervals" && picture.order !== undefined;
   return [

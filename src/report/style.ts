@@ -71,6 +71,7 @@ h1 .glyph{width:28px;height:28px}
 h1 span span{font-weight:700}
 .cause{font-size:18px;line-height:27px;letter-spacing:-.008em;margin-top:6px;max-width:54em;text-wrap:pretty}
 .service{font-size:14px;margin-top:8px}
+.failures{max-height:7em;overflow:auto;margin:4px 0 0}
 .why,.meaning{color:var(--dim)}
 .meaning{font-size:14px;margin-top:4px;max-width:70em}
 .findings h2{margin-top:12px;font-size:16px}

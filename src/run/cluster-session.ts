@@ -70,6 +70,7 @@ export class ClusterSession {
       await this.#started?.cluster.stop();
     } finally {
       this.#journalFile?.close();
+      this.#journalFile = null;
       if (this.#test.database.logs !== "none") hideSecretsInLogs(this.dir);
     }
   }

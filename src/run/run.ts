@@ -27,11 +27,14 @@ import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
 import { HistoryWriter } from "../directory/history-writer.js";
 import { type CheckOptions, createJudgeOptions } from "../check/judge-options.js";
 import { judgeRun } from "../check/judge-run.js";
+import { describeLogged } from "../diagnosis/outline.js";
+import { LogWatch } from "./log-watch.js";
 import { MessageCapture } from "./message-capture.js";
 import type { RunResult, JudgedHistory } from "./result.js";
 import type { RunInput } from "./run-context.js";
 import type { RunOptions } from "./run-options.js";
 import { runPlan } from "./run-plan.js";
+import { checkDisk } from "./watches.js";
 import { ActivityRecorder, type RecordedActivity } from "../directory/trace.js";
 import { updateIndex } from "../directory/update-index.js";
 
@@ -79,31 +82,30 @@ export async function run(
     });
     observer.cluster(started.cluster);
     const { journal, dir: clusterDir } = session;
+    const release = async (): Promise<void> => {
+      readActivity = activity?.finish();
+      if (keeper === undefined) await session.stop();
+      else session.detach(dir);
+    };
     messages = await record(
-      { ...started, dir, clusterDir, config, journal, activity },
+      { ...started, dir, clusterDir, config, journal, activity, release },
       runnable,
       options,
     );
-    readActivity = activity?.finish();
   } catch (error) {
     await session.stop();
     const wasCancelled = options.cancelStart?.aborted === true && error instanceof NodeStartError;
     if (wasCancelled) rmSync(dir, { recursive: true, force: true });
     throw error;
   }
-  if (keeper === undefined) await session.stop();
-  else session.detach(dir);
   observer.phase("check", dir);
   const judged = await judgeRun(
     { dir, config, messages, readActivity },
     { ...options, checkers: runnable.checkers },
   );
-  const isClean = judged.verdict.status === "valid" && judged.logs.length === 0;
+  const isClean = judged.verdict.status === "valid" && describeLogged(judged.verdict) === null;
   if (!isClean) await keeper?.release(dir);
   if (info.logs === "failures") {
-    for (const { node, text } of judged.logs) {
-      observer.warning(`${node} logged a failure: ${text.split("\n")[0]}`);
-    }
     const left =
       judged.verdict.status === "valid" ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
     if (left !== null) observer.warning(left);
@@ -126,6 +128,8 @@ interface Recording extends StartedDatabase {
   readonly config: RunConfig;
   readonly journal: UndoJournal;
   readonly activity: ActivityRecorder | null;
+  /** Stops the cluster, or leaves it to the next run. */
+  readonly release: () => Promise<void>;
 }
 
 /** Runs the plan and writes the history. Returns the messages that the links recorded. */
@@ -179,7 +183,26 @@ async function record(
   };
   let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;
   const stopActivity = activity?.start(recording.clusterDir, () => history.now());
-  const progress = setInterval(() => observer.progress(history.counts), PROGRESS_MS).unref();
+  const logs = new LogWatch({
+    dir: recording.clusterDir,
+    nodes: config.database.logs === "failures" ? config.nodes : [],
+    forbidden: runnable.database.failOnLog ?? [],
+  });
+  const recordLogs = (isLast: boolean): void => {
+    for (const failure of logs.findNew({ isLast })) {
+      if (failure.isForbidden) checkDisk({ ...runnable, dir, history }, [failure.text]);
+      history.record("logged", failure);
+    }
+  };
+  const progress = setInterval(() => {
+    observer.progress(history.counts);
+    try {
+      // The clock of the history starts with its first event, after the baseline.
+      if (history.events > 0) recordLogs(false);
+    } catch {
+      // The last search reads everything again, and fails the run if it cannot.
+    }
+  }, PROGRESS_MS).unref();
   try {
     const running = runPlan({
       ...runnable,
@@ -192,16 +215,22 @@ async function record(
       onTrials: (trials) => saveTrials(dir, trials, observer),
       onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),
     });
-    await (cluster.drive?.(running) ?? running);
+    await (cluster.drive?.(running) ?? running).finally(() => {
+      cancelCheck();
+      clearInterval(progress);
+      stopActivity?.();
+    });
     const { earlier = [], shared = [] } = cluster.inspectFiles?.() ?? {};
     if (earlier.length + shared.length > 0) history.record("files", { earlier, shared });
+    const messages = options.messages === "none" ? [] : await capture.all(() => history.now());
+
+    // The logs of remote hosts arrive only when their nodes are stopped.
+    await recording.release();
+    recordLogs(true);
+    return messages;
   } finally {
-    cancelCheck();
-    clearInterval(progress);
-    stopActivity?.();
     history.close();
   }
-  return options.messages === "none" ? [] : capture.all(() => history.now());
 }
 
 const CHECK_MS = 1000;

@@ -43,7 +43,7 @@ function recordExit(run: Run, exit: NodeExit): void {
  * failure is recorded that either would explain. `output`: what the nodes have logged or replied.
  */
 export function checkDisk(
-  { dir, test, history, plan }: Run,
+  { dir, test, history, plan }: Pick<Run, "dir" | "test" | "history" | "plan">,
   output: readonly string[] = [],
 ): boolean {
   if (dir === undefined || test.simulated === true) return false;

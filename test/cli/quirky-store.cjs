@@ -9,6 +9,8 @@ const data = new Map();
 // A wipe needs a file to remove.
 writeFileSync(`${dir}/state`, "started");
 
+if (quirks.includes("panics")) console.error("panic: index out of range [recovered]");
+
 async function serve(request, response) {
   const body = await text(request).catch(() => null);
   const isIgnored =

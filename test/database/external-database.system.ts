@@ -89,10 +89,11 @@ export default { ...ledger({ checks: "on" }), start: ${start} };`;
     "1",
     "--json",
   ];
-  const { stdout, stderr } = await kvtest(flags, dir);
+  const { stdout } = await kvtest(flags, dir);
   const result = JSON.parse(stdout) as Result;
-  expect(result).toMatchObject({ logs: [{ node: "n1", text: "panic: lost a page" }] });
-  expect(stderr).toContain("kvtest: n1 logged a failure: panic: lost a page");
+  expect(result).toMatchObject({
+    because: expect.stringContaining('n1 logged "panic: lost a page"'),
+  });
   expect(existsSync(join(dir, result.dir, "data"))).toBe(true);
 });
 

@@ -12,7 +12,7 @@ import { freshDir, kvtestHere, program } from "../cli/kvtest.js";
 
 const TALKATIVE = `export default {
   name: "talkative",
-  start: { command: "node", args: ["-e", 'console.log("panic: \\\\x1b]0;title " + process.env.DB_PASSWORD); require("net").createServer().listen({port})'] },
+  start: { command: "node", args: ["-e", 'console.log("panic: \\\\x07 \\\\x1b[2Jtitle " + process.env.DB_PASSWORD); require("net").createServer().listen({port})'] },
   preflight: false,
   client: () => ({
     read: async () => { throw new Error("cannot log in with " + process.env.DB_PASSWORD); },
@@ -30,7 +30,7 @@ test("passwords in errors and logs are not stored, and control characters do not
     all: true,
     reject: false,
   });
-  expect(all).toContain(String.raw`panic: \u001b]0;title ***`);
+  expect(all).toContain(String.raw`panic: \u0007 title ***`);
   const grep = async (text: string) =>
     (await execa("grep", ["-rlF", text, "runs"], { cwd: dir, reject: false })).stdout;
   expect(await grep("cannot log in with ***")).toContain("history.jsonl");
@@ -50,12 +50,10 @@ test("a log that is a link, a named pipe or behind a link is not read", () => {
     isBuiltIn: false,
     settings: {},
     description: [],
-    logs: "failures",
+    logs: "end",
   } as const;
   const config = { nodes: ["n1", "n2", "n3"], database };
-  expect(readNodeLogs(dir, config)).toEqual([
-    { node: "n1", text: "panic: own", isComplete: false },
-  ]);
+  expect(readNodeLogs(dir, config)).toEqual([{ node: "n1", text: "panic: own", isComplete: true }]);
   expect(readNodeLogs(linked, config)).toEqual([]);
 });
 

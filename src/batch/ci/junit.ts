@@ -1,7 +1,7 @@
 /** Formats the results as JUnit XML for CI servers. */
 
 import { escapeInvisible } from "../../diagnosis/format.js";
-import type { Attempt, TestResult } from "./run-suite.js";
+import { type Attempt, listLogged, type TestResult } from "./run-suite.js";
 
 /**
  * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.
@@ -59,11 +59,13 @@ function formatTestCase(
         `${dir === null ? "" : `${[dir, ...otherDirs].join(", ")} (seed ${seed}): `}${because}\nreproduce: ${command}`,
     ),
   ].join("\n");
+  const logged = listLogged(attempts).join("\n");
   return [
     `    <testcase classname="${escapeAttribute(suite)}" name="${escapeAttribute(name)}" time="${formatSeconds(attempts)}">`,
     ...last,
     ...earlier,
     `      <system-out>${escapeText(out)}</system-out>`,
+    ...(logged === "" ? [] : [`      <system-err>${escapeText(logged)}</system-err>`]),
     "    </testcase>",
   ].join("\n");
 }

@@ -12,7 +12,7 @@ import type { RunObserver } from "../../core/observer.js";
 import { hideInCommand, hideSecrets } from "../../core/secrets.js";
 import { UsageError } from "../../core/usage-error.js";
 import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
-import { type Outline, outlineVerdict } from "../../diagnosis/outline.js";
+import { describeLogged, type Outline, outlineVerdict } from "../../diagnosis/outline.js";
 import { joinTables } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import type { RunResult } from "../../run/result.js";
@@ -36,6 +36,8 @@ export interface Attempt {
   readonly because: string;
   /** The table of its trials, and its defects with their pictures, as lines. */
   readonly details: readonly string[];
+  /** The failures that nodes have logged, in a sentence for each cluster that has any. */
+  readonly logged: readonly string[];
   /** Absent when the run failed. */
   readonly outline?: Outline;
   readonly tookMs: number;
@@ -54,6 +56,11 @@ export interface TestResult {
   /** All attempts, at least one. Only the last one can be conclusive. */
   readonly attempts: readonly Attempt[];
 }
+
+/** A retry that passes does not take back what the nodes of an earlier attempt have logged. */
+export const listLogged = (attempts: readonly Attempt[]): readonly string[] => [
+  ...new Set(attempts.flatMap(({ logged }) => logged)),
+];
 
 interface SuiteObserver {
   begin(test: SuiteTest, index: number, attempt: number): void;
@@ -98,6 +105,7 @@ export function describeFailure(
     command: hideInCommand(command),
     verdict: "unknown",
     details: [],
+    logged: [],
     tookMs: 0,
   } as const;
   return {
@@ -188,14 +196,19 @@ async function runAttempt(
       options.onProgress(progress, clusters);
     };
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
+    const ended: RunResult[] = [];
+    const onRun = (run: RunResult): void => void ended.push(run);
     const runs = canShareTrials(planned)
-      ? await shareTrials(runner, planned, { ...common, jobs, isWanted, onProgress })
+      ? await shareTrials(runner, planned, { ...common, jobs, isWanted, onProgress, onRun })
       : [await runner.run(planned, common)];
     const joined = joinRuns(test, runs);
     updateLatestLink(out, basename(joined.dir));
     return {
       ...joined,
       details: [...joined.details, ...unfinished],
+      logged: [
+        ...new Set([...runs, ...ended].flatMap(({ verdict }) => describeLogged(verdict) ?? [])),
+      ],
       seed,
       command,
       tookMs: took(),

@@ -23,6 +23,8 @@ export interface Sharing {
   /** Whether a trial belongs to this shard. */
   readonly isWanted: (trial: Trial) => boolean;
   readonly onProgress: (progress: TrialProgress, clusters: number) => void;
+  /** Gets the run of each cluster, also of one whose trials are repeated. */
+  readonly onRun: (run: RunResult) => void;
 }
 
 /**
@@ -109,7 +111,7 @@ class SharedTest {
    * clusters; null: that is fixed.
    */
   async runCluster(grow: ((count: number) => void) | null): Promise<Cluster> {
-    const { jobs: _jobs, isWanted: _isWanted, onProgress, ...options } = this.#options;
+    const { jobs: _jobs, isWanted: _isWanted, onProgress, onRun, ...options } = this.#options;
     const stop = new AbortController();
     const cluster: Cluster = {
       stop,
@@ -137,6 +139,7 @@ class SharedTest {
         signal: stop.signal,
         pickTrial,
       });
+      onRun(cluster.result);
     } catch (error) {
       cluster.error = error;
     }

@@ -18,7 +18,7 @@ import {
 } from "../../report/runs-page.js";
 import { createDirectory, formatRunId, writeFileAtomically } from "../../directory/create-run.js";
 import { updateIndex } from "../../directory/update-index.js";
-import type { TestOutcome, TestResult } from "./run-suite.js";
+import { listLogged, type TestOutcome, type TestResult } from "./run-suite.js";
 
 export interface FinishedSuite {
   /** As the user named it. */
@@ -174,6 +174,7 @@ function renderEvidence({ name, because, attempts }: TestResult, id: string): Ht
     name,
     null,
     html`<p>${isClean ? `It held: ${outline.title}.` : because}</p>
+${listLogged(attempts).map((text) => html`<p>${text}</p>`)}
 ${untested.size === 0 ? null : html`<p>Not tested: ${[...untested].join("; ")}.</p>`}
 <p>${renderLink(last.dir, "Open the report")}</p>
 ${last.details.length === 0 ? null : html`<details><summary>${isClean ? "Trials" : "Trials and counterexamples"}</summary>${renderDiagram(last.details)}</details>`}

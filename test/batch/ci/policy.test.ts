@@ -49,6 +49,7 @@ const attempt = (over: Partial<Attempt>): Attempt => ({
   outcome: "pass",
   because: "fine",
   details: [],
+  logged: [],
   tookMs: 1500,
   ...over,
 });

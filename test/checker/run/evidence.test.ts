@@ -305,6 +305,18 @@ test("an operation that is open when the damage begins proves nothing, and may e
   expect(judge({ during: [...explained, ...STALE] }, UNPROMISED)).toMatch(/^unknown/);
 });
 
+test("a logged failure is reported, and fails the run if it is forbidden and nothing explains it", () => {
+  const log = (isForbidden: boolean) => note("logged", { node: "n2", text: "panic", isForbidden });
+  const judgeLines = (...lines: readonly (readonly Line[])[]) =>
+    judge({ during: [...COMPLETE.during, ...lines.flat()] }, UNPROMISED);
+
+  expect(judgeLines(log(false))).toMatch(/^valid: .*n2 logged "panic"\./);
+  expect(judgeLines(log(false), log(true))).toBe('invalid: n2 logged "panic" (and 1 more line).');
+  expect(judgeLines(log(true), inject("damage"))).toMatch(/^invalid/);
+  expect(judgeLines(log(false), inject("damage"), log(true))).toMatch(/^unknown/);
+  expect(judgeLines(note("unwritable", "the disk was full"), log(true))).toMatch(/^unknown/);
+});
+
 test("damage excuses neither an earlier crash nor what a checker of the user finds", () => {
   expect(judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)).toMatch(
     /^invalid: n2 exited by itself/,
