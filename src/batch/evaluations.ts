@@ -10,6 +10,7 @@ import { findHistory, readConfig, readVerdict } from "../directory/run-directory
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
 import { judgeWithoutLimits } from "../check/limits.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /** `checkers`: those whose verdicts the evaluation needs. */
 const EVALUATIONS = {
@@ -42,7 +43,7 @@ export interface EndedRun<Result> {
 }
 
 export const shortenError = (text: string): string =>
-  text.split("\n").slice(0, 3).join(" ").slice(0, 300);
+  hideSecrets(text).split("\n").slice(0, 3).join(" ").slice(0, 300);
 
 /**
  * Runs a test; without `options`, in memory. Null: the run was interrupted before it had

@@ -11,7 +11,7 @@ import { dirname } from "node:path";
 import type * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { readInput } from "../core/inputs.js";
-import { hideInJson } from "../core/secrets.js";
+import { hideInOptions } from "../core/secrets.js";
 
 /**
  * Returns a function that appends a line. Half a line, as a killed process may have left, is
@@ -24,7 +24,7 @@ export function openResults(file: string): (line: object) => void {
   if (length < bytes.length) truncateSync(file, length);
   let { sum } = splitLine(bytes.toString("utf8", 0, length).split("\n").at(-2) ?? "");
   return (line) => {
-    const json = JSON.stringify(hideInJson(line));
+    const json = JSON.stringify(hideInOptions(line));
     sum = checksum(sum, json);
     appendFileSync(file, `${json.slice(0, -1)},"sum":"${sum}"}\n`);
   };

@@ -3,6 +3,7 @@
 import type { Checker, JudgeOptions } from "../../checker/judge.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
+import { hideSecrets, replaceTexts } from "../core/secrets.js";
 
 export interface CheckOptions {
   readonly allowVacuous: boolean;
@@ -23,7 +24,10 @@ export function createJudgeOptions(
   return {
     workload: workload.check ?? undefined,
     claims,
-    checkers: [...listRecordedCheckers(config, checkers), ...limits.map(createLimitChecker)],
+    checkers: [
+      ...listRecordedCheckers(config, checkers.map(hideInResults)),
+      ...limits.map(createLimitChecker),
+    ],
     isRun: true,
     latestWriteWins: config.database.latestWriteWins,
     unpromised: config.unpromised,
@@ -36,6 +40,22 @@ export function createJudgeOptions(
     informational: workload.check === null ? ["statistics"] : usualCheckers,
   };
 }
+
+/** What the checker of a user returns or throws is foreign text. */
+const hideInResults = (checker: Checker): Checker => ({
+  name: checker.name,
+  check(history, found) {
+    try {
+      const hide = (text: string, field: string): string =>
+        field === "status" || field === "role" ? text : hideSecrets(text);
+      return replaceTexts(checker.check(history, found), hide);
+    } catch (error) {
+      if (!(error instanceof Error)) throw hideSecrets(String(error));
+      const { message, stack = "" } = error;
+      throw Object.assign(error, { message: hideSecrets(message), stack: hideSecrets(stack) });
+    }
+  },
+});
 
 /** The checkers that the test names. One whose code is not there cannot pass. */
 export const listRecordedCheckers = (

@@ -47,6 +47,7 @@ import { describeNextStep } from "./pages.js";
 import { relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
+import { hideInOptions } from "../core/secrets.js";
 
 interface Flags extends Given {
   readonly for?: string;
@@ -342,7 +343,7 @@ async function readSettings(
     const order = checklist === null ? [] : orderChecklist(checklist, seed);
     const databaseName = database.name === REFERENCE ? "the reference store" : database.name;
     return {
-      name: axes.length > 0 ? formatSetting(own) : databaseName,
+      name: axes.length > 0 ? formatSetting(hideInOptions(own)) : databaseName,
       expected: "valid",
       simulated: simulated === true,
       drawn: true,

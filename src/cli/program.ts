@@ -1,7 +1,7 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
 import { Command, CommanderError } from "commander";
-import { hideValues } from "../core/secrets.js";
+import { hideValues, hideInMessage } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { forgetInputs } from "../core/inputs.js";
 import { isForeignError } from "../database/foreign-code.js";
@@ -45,8 +45,10 @@ function reportFailure(error: unknown): number {
   // Commander has printed its errors already; its own 0 is for --help and --version.
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
   const { exitCode, text } = describeFailure(error);
+  // A crash may come from the code of the user or of a library.
+  const shown = exitCode === EXIT.crash ? hideValues(text) : hideInMessage(text);
   // Names and values from files may contain control characters.
-  process.stderr.write(`kvtest: ${escapeInvisible(hideValues(text))}\n`);
+  process.stderr.write(`kvtest: ${escapeInvisible(shown)}\n`);
   return exitCode;
 }
 

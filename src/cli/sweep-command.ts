@@ -5,7 +5,7 @@ import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount, formatList, toKebabCase } from "../../checker/base/text.js";
-import { HIDDEN, hideInJson } from "../core/secrets.js";
+import { HIDDEN } from "../core/secrets.js";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { isBuiltIn } from "../config/load.js";
 import {
@@ -193,9 +193,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     mayRepeat: prepared.mayRepeat,
     databases: prepared.databases,
   };
-  const report = hideInJson(
-    await runAll(plan, prepared.tests, control).finally(() => shutdown.release()),
-  );
+  const report = await runAll(plan, prepared.tests, control).finally(() => shutdown.release());
   writeJson(join(dir, SWEEP_FILES.summary), report);
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
   if (flags.resume === undefined) updateIndex(flags.out, { warning: warn });

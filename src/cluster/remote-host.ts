@@ -15,6 +15,7 @@ import { createInterface } from "node:readline";
 import { text as readAll } from "node:stream/consumers";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
+import { hideSecrets } from "../core/secrets.js";
 import { HostError } from "../core/usage-error.js";
 import type { AgentCall, AgentReply, HostAgent, HostDescription } from "./host-agent.js";
 import type { Host, NodeRunner } from "./local-host.js";
@@ -368,7 +369,7 @@ function explainEnd(stderr: string): string {
   if (/node: (?:command )?not found/.test(stderr)) {
     return "Node.js was not found in the PATH of non-interactive shells";
   }
-  const lines = stderr.trim().split("\n");
+  const lines = hideSecrets(stderr).trim().split("\n");
   // Node.js prints an error before its stack trace.
   return (
     (lines.find((line) => line.includes("Error: ")) ?? lines.at(-1)) || "the connection was closed"

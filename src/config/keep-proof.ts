@@ -6,6 +6,7 @@ import { UsageError } from "../core/usage-error.js";
 import type { RunResult } from "../run/result.js";
 import type { PlannedTest } from "./loaded-test.js";
 import type { RunTestOptions } from "./run-test-options.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /**
  * Resolves like `run`. If that rejects, for example because its process was killed, the history so
@@ -34,7 +35,7 @@ export async function keepProof(
     const judged = await judgeFailedRun(dir, { allowVacuous: false, checkers, observer });
     if (judged === null) throw error;
 
-    const warning = `the run failed after it had found a violation: ${errorMessage(error)}`;
+    const warning = `the run failed after it had found a violation: ${hideSecrets(errorMessage(error))}`;
     observer.warning(warning);
     await options.keeper?.release(dir);
     return { ...judged, dir, interrupted: true, warnings: [warning] };

@@ -7,6 +7,7 @@ import { errorMessage } from "../../checker/base/text.js";
 import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
 import { importUserModule } from "../core/user-module.js";
 import { readInput } from "../core/inputs.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /** In the order of precedence. */
 export const SUITE_FILES = [
@@ -86,7 +87,7 @@ async function readModule(file: string): Promise<ReadSuccess | ReadFailure> {
     const data = await importUserModule(file);
     return { data, lineOf: () => null };
   } catch (error) {
-    const message = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    const message = hideSecrets(String(error));
     return { problems: [message] };
   }
 }

@@ -4,7 +4,7 @@ import { openHosts, describeClock } from "../cluster/open-hosts.js";
 import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.js";
 import { type RunObserver, completeObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { hideValues } from "../core/secrets.js";
+import { hideInMessage } from "../core/secrets.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import type { CheckOptions } from "../check/judge-options.js";
@@ -106,7 +106,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
   const observer: RunObserver = {
     ...completeObserver(given),
     warning: (whole) => {
-      const text = hideValues(whole);
+      const text = hideInMessage(whole);
       warnings.push(text);
       given?.warning?.(text);
     },

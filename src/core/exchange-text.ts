@@ -20,7 +20,7 @@ export function formatExchange({
   reply,
   error,
 }: Exchange): readonly [string, string] {
-  const answer = reply === null ? `no reply: ${error}` : formatReply(reply);
+  const answer = reply === null ? `no reply: ${hideSecrets(String(error))}` : formatReply(reply);
   return [
     `${node} < ${shorten(`${request.method} ${request.path} ${request.body}`)}`,
     `${node} > ${answer}`.trimEnd(),

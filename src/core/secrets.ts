@@ -2,8 +2,9 @@
  * Keeps secrets out of results, because people share those.
  *
  * A value is secret by its origin: whoever reads a variable, a header or a request template passes
- * it to `addSecrets`. Data is hidden before it is written (`hideInJson`), and pages are made from
- * hidden data.
+ * it to `addSecrets`. Foreign text, such as a log or a reply, is hidden where it enters.
+ * Verdicts and pages are made from hidden text, and are never searched again: a variable may well
+ * hold one of kvtest's own words.
  */
 
 import { quoteArgument } from "./quote-argument.js";
@@ -37,11 +38,10 @@ const ORDINARY = /^(?:[a-z]{1,15}|[A-Z]{1,15}|[\d.]{1,10})$/;
 /** By value: whether its name says that it is secret, and not only its origin. */
 const secrets = new Map<string, boolean>();
 const declared = new Set<string>();
-/** From the start: words that verdicts have. */
-const shown = new Set([
-  "linearizable serializable sequential consistency eventual leader follower primary replica quorum localhost",
-]);
-let compiled: { readonly all: RegExp; readonly named: RegExp } | null = null;
+const shown = new Set<string>();
+/** Values that are suspect only because the environment has them, such as the name of a CI job. */
+const inherited = new Set<string>();
+let compiled: Readonly<Record<"all" | "given" | "named", RegExp>> | null = null;
 
 export const isSecretName = (name: string): boolean =>
   SECRET_VARIABLE.test(name) || declared.has(name);
@@ -78,6 +78,7 @@ export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "
     for (const form of forms.map((one) => one.trim())) {
       if (form.length >= LENGTH_MIN && !form.includes(HIDDEN)) {
         secrets.set(form, isNamed || secrets.get(form) === true);
+        inherited.delete(form);
       }
     }
   };
@@ -107,6 +108,7 @@ export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "
 const escapeForUrl = (text: string): string => encodeURIComponent(Buffer.from(text).toString());
 
 addSecrets(process.env);
+for (const value of secrets.keys()) inherited.add(value);
 showValues(process.argv);
 
 function compile(): NonNullable<typeof compiled> {
@@ -127,6 +129,7 @@ function compile(): NonNullable<typeof compiled> {
   const isShown = (value: string): boolean => [...shown].some((one) => one.includes(value));
   return {
     all: toPattern((value, isNamed) => isNamed || !isShown(value)),
+    given: toPattern((value, isNamed) => isNamed || (!isShown(value) && !inherited.has(value))),
     named: toPattern((_, isNamed) => isNamed),
   };
 }
@@ -134,6 +137,15 @@ function compile(): NonNullable<typeof compiled> {
 /** Hides the values that were added. */
 export const hideValues = (text: string): string =>
   text.replace((compiled ??= compile()).all, HIDDEN);
+
+/**
+ * For an error or a warning of kvtest, which may quote the user's own files. The output of other
+ * programs in it must have been hidden already.
+ */
+export const hideInMessage = (text: string): string =>
+  text.replace((compiled ??= compile()).given, HIDDEN);
+
+const hideNamed = (text: string): string => text.replace((compiled ??= compile()).named, HIDDEN);
 
 const hideByPattern = (text: string): string =>
   [
@@ -155,10 +167,7 @@ export function hideInCommand(command: string): string {
     const word = quoted.replace(/'([^']*)'|\\(.)/g, "$1$2");
     previous = word;
     // A database may be its own password.
-    const known =
-      flag === "--db" || flag === "--database"
-        ? word
-        : word.replace((compiled ??= compile()).named, HIDDEN);
+    const known = flag === "--db" || flag === "--database" ? word : hideNamed(word);
     const hideSetting = (setting: string, name: string): string =>
       isSecretName(name) ? `${name}=${HIDDEN}` : setting;
     const hidden =
@@ -173,25 +182,22 @@ export function hideInCommand(command: string): string {
   });
 }
 
-/** Fields that kvtest fills with names, and reads again. */
-const NAMES = new Set(
-  [
-    "id name kind type f phase process fault node nodes key status outcome checker claims dir file",
-    "version commit sha256 startedAt keyPrefix image db dbBin dbImage axes",
-  ].flatMap((line) => line.split(" ")),
-);
+/** Hides the secrets in what the user has typed: the commands and settings within plain data. */
+export const hideInOptions = <T>(data: T): T =>
+  replaceTexts(data, (text, field) => {
+    if (field === "command") return hideInCommand(text);
+    const isSetting = field.startsWith("set ");
+    if (isSetting && isSecretName(field.slice("set ".length))) return HIDDEN;
+    return isSetting || field === "via" || field === "hosts"
+      ? hideByPattern(hideNamed(text))
+      : text;
+  });
 
-/**
- * A copy of plain data without secrets in its texts. It has the same form, so it can be read again.
- */
-export function hideInJson<T>(data: T): T {
-  const hide = (value: unknown, field: string): unknown => {
-    if (typeof value === "string") {
-      if (field === "command") return hideInCommand(value);
-      if (field.startsWith("set ") && isSecretName(field.slice("set ".length))) return HIDDEN;
-      return NAMES.has(field) ? value : hideSecrets(value);
-    }
-    if (Array.isArray(value)) return value.map((one) => hide(one, field));
+/** A copy of plain data with other texts. `field`: the name of the nearest field around a text. */
+export function replaceTexts<T>(data: T, replace: (text: string, field: string) => string): T {
+  const copy = (value: unknown, field: string): unknown => {
+    if (typeof value === "string") return replace(value, field);
+    if (Array.isArray(value)) return value.map((one) => copy(one, field));
     if (
       typeof value !== "object" ||
       value === null ||
@@ -199,8 +205,8 @@ export function hideInJson<T>(data: T): T {
     ) {
       return value;
     }
-    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, hide(one, name)]));
+    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, copy(one, name)]));
   };
   // Only texts have changed.
-  return hide(data, "") as T;
+  return copy(data, "") as T;
 }

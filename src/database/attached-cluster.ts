@@ -204,7 +204,7 @@ export async function removeOwnKeys(
       );
       return null;
     } catch (error) {
-      why = errorMessage(error);
+      why = hideSecrets(errorMessage(error));
     }
   }
   return `the keys that begin with ${prefix} stay in the database: ${why}`;

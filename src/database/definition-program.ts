@@ -15,7 +15,7 @@ import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
 import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import { addSecrets } from "../core/secrets.js";
+import { addSecrets, hideSecrets } from "../core/secrets.js";
 import { runAfterStart } from "./after-start.js";
 import {
   type DatabaseDefinition,
@@ -285,7 +285,7 @@ export async function explainNotReady(
     let problem = "no answer";
     const ask = () =>
       ready(address).catch((error: unknown) => {
-        problem = errorMessage(error);
+        problem = hideSecrets(errorMessage(error));
         return false;
       });
     return (await answersTrue(ask, timeoutMs)) ? null : problem;

@@ -4,6 +4,7 @@ import type { Json } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import { PROBE_PREFIX } from "../run/prober.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /** A store of texts returns 5 as "5". */
 export const formatText = (value: Json): string =>
@@ -13,7 +14,7 @@ const SHOWN_LENGTH = 40;
 
 /** The beginning of a value, and the length of a long one. */
 export function previewValue(value: Json): string {
-  const text = JSON.stringify(value);
+  const text = hideSecrets(JSON.stringify(value));
   if (text.length <= SHOWN_LENGTH) return text;
   return `${text.slice(0, SHOWN_LENGTH / 4)}… (${formatCount(formatText(value).length, "character")})`;
 }

@@ -15,7 +15,7 @@ import {
 import { join, relative } from "node:path";
 import type { RecordedMessage } from "../core/message.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { hideInCommand, hideInJson } from "../core/secrets.js";
+import { hideInCommand } from "../core/secrets.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { requireNoInput } from "../core/inputs.js";
 import { RUN_FILES } from "./files.js";
@@ -102,9 +102,8 @@ export function writeOutput(file: string, text: string | Iterable<string>): void
 
 const formatJson = (value: unknown): string => `${JSON.stringify(value, null, 2)}\n`;
 
-/** Without secrets. */
 export const writeJson = (file: string, value: unknown): void =>
-  writeFileAtomically(file, formatJson(hideInJson(value)));
+  writeFileAtomically(file, formatJson(value));
 
 export const writeMessages = (dir: string, messages: readonly RecordedMessage[]): void =>
   writeFileAtomically(

@@ -14,9 +14,9 @@ import { lineOf } from "../../checker/history/write.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { Invocation } from "../workload/generator.js";
 import { type Completion, UNKNOWN_NODE } from "../core/client.js";
-import { hideInJson, hideValues } from "../core/secrets.js";
 import { UsageError } from "../core/usage-error.js";
 import type { RunEventValues } from "../../checker/run/run-record.js";
+import { hideInEvent } from "./hide-in-event.js";
 
 const FLUSH_BYTES = 64 * 1024;
 const FLUSH_MS = 20;
@@ -235,22 +235,9 @@ export class HistoryWriter {
     if (this.#closed) throw new Error("the history writer is closed");
     if (event.process !== "nemesis") this.counts[event.type]++;
     else if (event.f !== "unsent" && event.f !== "late") this.epoch++;
-    if (this.#fd !== null) this.#write(`${formatLine(event)}\n`);
+    if (this.#fd !== null) this.#write(`${lineOf(hideInEvent(event))}\n`);
     for (const listener of this.#listeners) listener(event);
   }
-}
-
-/** Without secrets. Most events have only numbers, and take the quick way. */
-function formatLine(event: HistoryEvent): string {
-  const isPlain = event.process !== "nemesis" && event.error === undefined;
-  const line = lineOf(event);
-  if (
-    isPlain &&
-    (typeof event.value === "number" || event.value === null || hideValues(line) === line)
-  ) {
-    return line;
-  }
-  return lineOf(hideInJson(event));
 }
 
 const withExtras = (event: OpEvent, { error, siblings }: Completion): OpEvent => ({

@@ -9,6 +9,7 @@ import { MESSAGE_EXAMPLE } from "./message.js";
 import type { MessageStream } from "./message-stream.js";
 import type { ExitStatus } from "../cluster/local-host.js";
 import { errorMessage } from "../../checker/base/text.js";
+import { hideSecrets } from "../core/secrets.js";
 
 export interface NodeProblem {
   readonly kind:
@@ -48,7 +49,7 @@ export function formatProblem({ node, what, quotes, hint }: NodeProblem): string
     .filter(([, lines]) => lines.length > 0)
     .flatMap(([heading, lines]) => [
       `  ${heading}:`,
-      ...lines.map((line) => `    ${truncateLine(line)}`),
+      ...lines.map((line) => `    ${truncateLine(hideSecrets(line))}`),
     ]);
   return [`${node} ${what}`, ...quoted, ...(hint === null ? [] : [`  ${hint}`])].join("\n");
 }

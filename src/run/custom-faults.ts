@@ -3,6 +3,7 @@
 import { errorMessage } from "../../checker/base/text.js";
 import type { CustomFault, System } from "../../nemesis/index.js";
 import type { TestCluster } from "../core/test-cluster.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /** The system of the cluster, with these faults in addition. */
 export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFault[]): System {
@@ -20,7 +21,7 @@ export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFau
       const { effective, evidence, undo } = await fault.inject({ nodes, addressOf, system });
       const proof = {
         effective: Object.is(effective, true),
-        evidence: evidence ?? `as reported by ${fault.name}`,
+        evidence: hideSecrets(evidence ?? "") || `as reported by ${fault.name}`,
       };
       let failure: string | null = "its undo did not return";
       return {

@@ -22,6 +22,7 @@ import { ClientThreads } from "./interpreter.js";
 import { Pacer } from "./pacer.js";
 import { Prober, type ProbeKind } from "./prober.js";
 import { RunTracker } from "./run-tracker.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /** What the caller of `runPlan` provides. */
 export interface RunInput extends RunnableTest, StartedDatabase {
@@ -132,7 +133,7 @@ export async function connectClients({ threads }: ConnectedRun): Promise<void> {
     result.status === "rejected" ? [errorMessage(result.reason)] : [],
   );
   if (errors.length === results.length) {
-    throw new NodeStartError(`no client can connect: ${errors[0]}`);
+    throw new NodeStartError(`no client can connect: ${hideSecrets(errors[0]!)}`);
   }
 }
 

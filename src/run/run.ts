@@ -14,7 +14,6 @@ import { OWN_PREFIX } from "../core/client.js";
 import type { StartedDatabase, RunnableTest } from "../core/database.js";
 import type { RecordedMessage } from "../core/message.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
-import { hideValues } from "../core/secrets.js";
 import type { RunConfig, TestSpec } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
@@ -146,7 +145,7 @@ async function record(
   const capture = new MessageCapture(cluster.messageLog ?? NO_MESSAGES);
   const announce = (because: string): void => {
     const goesOn = failFast ? "" : " The run goes on to look for other defects; Ctrl-C ends it.";
-    observer.violation(hideValues(`${sentenceText(finishSentence([because]))}${goesOn}`));
+    observer.violation(`${sentenceText(finishSentence([because]))}${goesOn}`);
     if (failFast) refuted.abort();
   };
   for (const { what, why } of [...(data?.harmful ?? []), ...(data?.changed ?? [])].slice(0, 1)) {

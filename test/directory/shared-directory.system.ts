@@ -6,7 +6,7 @@ import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { readNodeLogs } from "../../src/directory/node-logs.js";
 import { freshDir, kvtestHere, program } from "../cli/kvtest.js";
 
@@ -23,7 +23,18 @@ const TALKATIVE = `export default {
 test("passwords in errors and logs are not stored, and control characters do not reach the terminal", async () => {
   const dir = freshDir();
   writeFileSync(join(dir, "db.mjs"), TALKATIVE);
-  const args = [program, "run", "--db", "db.mjs", "--nodes", "1", "--time-limit", "1"];
+  const args = [
+    program,
+    "run",
+    "--db",
+    "db.mjs",
+    "--nodes",
+    "1",
+    "--time-limit",
+    "1",
+    "--recovery-timeout",
+    "1s",
+  ];
   const { all } = await execa(process.execPath, args, {
     cwd: dir,
     env: { DB_PASSWORD: "canary-in-env" },
@@ -35,6 +46,28 @@ test("passwords in errors and logs are not stored, and control characters do not
     (await execa("grep", ["-rlF", text, "runs"], { cwd: dir, reject: false })).stdout;
   expect(await grep("cannot log in with ***")).toContain("history.jsonl");
   expect(await grep("canary-in")).toBe("");
+});
+
+test.each([
+  ["run --mode raft --workload list-append --nemesis kill", 0],
+  ["sweep --mode raft --workload list-append --nemesis none --runs 1", 0],
+  ["run --workload unheard-of", 254],
+])("variables that hold words of kvtest change no result of kvtest %s", async (command, code) => {
+  const cwd = freshDir();
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const env = { GITHUB_JOB: "strict-serializable", A: "not-leader", B: "no fault", C: "long-fork" };
+  const args = [program, ...`${command} --simulate --seed 1 --time-limit 4`.split(" ")];
+
+  const { all, exitCode } = await execa(process.execPath, args, {
+    cwd,
+    env,
+    all: true,
+    reject: false,
+  });
+  const masked = await execa("grep", ["-rlF", "***", "--include=*.json*"], { cwd, reject: false });
+  expect(exitCode, all).toBe(code);
+  expect(all).not.toContain("***");
+  expect(masked.stdout).toBe("");
 });
 
 test("a log that is a link, a named pipe or behind a link is not read", () => {

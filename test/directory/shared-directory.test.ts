@@ -4,7 +4,8 @@
 
 import { expect, test } from "vitest";
 import { repeatCommand } from "../../src/cli/run-command.js";
-import { addSecrets, hideInCommand, hideInJson, hideSecrets } from "../../src/core/secrets.js";
+import { addSecrets, hideInCommand, hideInOptions, hideSecrets } from "../../src/core/secrets.js";
+import { hideInEvent } from "../../src/directory/hide-in-event.js";
 
 test.each([
   [
@@ -53,5 +54,32 @@ test("a variable is hidden in every form, unless it is a path, an address or an 
   };
   addSecrets({ ...ordinary, E: 'a "b"/c+d' });
   const texts = ['a "b"/c+d', String.raw`a \"b\"/c+d`, "a%20%22b%22%2Fc%2Bd"];
-  expect(hideInJson({ ordinary, texts })).toEqual({ ordinary, texts: ["***", "***", "***"] });
+  expect(texts.map(hideSecrets)).toEqual(["***", "***", "***"]);
+  expect(Object.values(ordinary).map(hideSecrets)).toEqual(Object.values(ordinary));
+});
+
+test("a secret is hidden in the foreign parts of events and options, and not in the names of kvtest", () => {
+  const word = "own-or-foreign";
+  addSecrets({ TOKEN: word });
+  const event = { index: 0, time: 0, type: "info", f: "txn" } as const;
+  const op = (text: string) => ({
+    ...event,
+    process: 0,
+    key: null,
+    value: [[word, 1, text]],
+    error: `${word}: ${text}`,
+    siblings: [text],
+  });
+  const fact = (text: string) =>
+    ({
+      ...event,
+      process: "nemesis",
+      phase: "run",
+      value: { state: word, log: [text], evidence: `${word} failed: ${text}` },
+    }) as const;
+  const options = (text: string) => ({ expect: word, "set LEVEL": text, via: `ssh ${text}` });
+
+  expect(hideInEvent(op(word))).toEqual(op("***"));
+  expect(hideInEvent(fact(word))).toEqual(fact("***"));
+  expect(hideInOptions(options(word))).toEqual(options("***"));
 });

@@ -12,7 +12,7 @@ import { readRecordedTest } from "../../config/recorded.js";
 import { formatLikeCommand } from "../../config/run-test.js";
 import type { Hazard } from "../../core/database.js";
 import { quoteArgument } from "../../core/quote-argument.js";
-import { hideInJson } from "../../core/secrets.js";
+import { hideInOptions, hideInCommand } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
 import {
   type CampaignBudget,
@@ -105,7 +105,7 @@ export async function runShard(
   const earlier = existsSync(file) ? readShardFile(file) : null;
   if (earlier !== null) {
     if ("problem" in earlier) return earlier;
-    const difference = findDifference(earlier.header, hideInJson(complete));
+    const difference = findDifference(earlier.header, hideInOptions(complete));
     if (difference !== null) {
       return { problem: `${file} belongs to another campaign: ${difference}` };
     }
@@ -494,7 +494,7 @@ class ShardRun {
       error:
         failed === undefined
           ? null
-          : `${failed.error}${progress.test.drawn ? `, in ${failed.command}` : ""}`,
+          : `${failed.error}${progress.test.drawn ? `, in ${hideInCommand(failed.command)}` : ""}`,
       costMs: Math.round(ended.reduce((sum, { costMs }) => sum + costMs, 0)),
       exercised: sumExercised(outcomes.map(({ exercised }) => exercised)),
       passed: ended.flatMap(({ listed, result }) =>

@@ -15,6 +15,7 @@ import type { MeasuredRun } from "./figures.js";
 import { judgeProperties, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
+import { hideInOptions } from "../../core/secrets.js";
 
 /** Means over the runs. */
 export interface MeanLatency {
@@ -132,7 +133,7 @@ export function summarizeSweep(
   const trials = compareTrials(groups.map(runsOf));
   const settings = groups.map((group, i): SettingSummary => {
     const own = runsOf(group);
-    const setting = select(group[0]!, keys);
+    const setting = hideInOptions(select(group[0]!, keys));
     const { meanings = {}, assumes = null } = described[group[0]!]!.guarantees;
     const planned = group.length * plan.repeat;
     const read = summarizeKind(own, "read");
@@ -165,7 +166,7 @@ export function summarizeSweep(
   const planned = plan.settings.length * plan.repeat;
   return {
     format: 4,
-    plan,
+    plan: hideInOptions(plan),
     database: [...new Set(described.map(({ database }) => database))].join("; "),
     status: worstValidity([
       ...runs,

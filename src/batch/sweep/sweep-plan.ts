@@ -12,6 +12,7 @@ import { REFERENCE } from "../../reference/reference.js";
 import { createDirectory, formatRunId, writeJson } from "../../directory/create-run.js";
 import { readResults } from "../results-file.js";
 import { type Setting, formatArguments } from "./settings.js";
+import { hideInOptions } from "../../core/secrets.js";
 
 export const SWEEP_FILES = {
   plan: "plan.json",
@@ -101,7 +102,7 @@ export function createSweep(
 }
 
 export const writePlan = (dir: string, plan: SweepPlan): void =>
-  writeJson(join(dir, SWEEP_FILES.plan), plan);
+  writeJson(join(dir, SWEEP_FILES.plan), hideInOptions(plan));
 
 /** Returns a problem if the folder does not contain a sweep. */
 export function readPlan(dir: string): SweepPlan | { readonly problem: string } {

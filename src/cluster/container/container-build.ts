@@ -13,6 +13,7 @@ import { locateCache } from "./container-image.js";
 import * as root from "./container-root.js";
 import { type Build, type BuildStep, locateDockerfile, type Stage } from "./dockerfile.js";
 import { ProgramError } from "../installed-program.js";
+import { hideSecrets } from "../../core/secrets.js";
 
 /** A file, folder or link, and its place in a layer. */
 export interface Copy {
@@ -182,7 +183,9 @@ export async function buildOnMachine(
     const lines = output.trim().split("\n");
     const problem = `${file}, line ${step.line} failed with the programs of this machine${offline === null ? "" : ` and without a network (${offline})`}`;
     if (COMPILER.test(script)) {
-      throw new ProgramError([`${problem}: ${shown}`, ...lines.slice(-10)].join("\n    "));
+      throw new ProgramError(
+        [`${problem}: ${shown}`, ...lines.slice(-10).map(hideSecrets)].join("\n    "),
+      );
     }
     return `${problem}, and was skipped: ${lines.at(-1)}`;
   };

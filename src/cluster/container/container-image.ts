@@ -19,6 +19,7 @@ import { explainNoSandbox } from "../../../nemesis/host/sandbox.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import { listProgramFolders, ProgramError } from "../installed-program.js";
 import { type Build, type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
+import { hideSecrets } from "../../core/secrets.js";
 
 export interface ContainerImage extends ImageConfig {
   /** As the user named it. */
@@ -237,7 +238,7 @@ function requireEngines(name: string): readonly string[] {
 /** The line that says why a program failed. */
 function quoteError(error: unknown): string {
   const printed = error instanceof Error && "stderr" in error ? String(error.stderr).trim() : "";
-  const lines = (printed || errorMessage(error)).split("\n");
+  const lines = hideSecrets(printed || errorMessage(error)).split("\n");
   return lines.find((line) => /^(?:Error|ERROR|tar:)/.test(line)) ?? lines.at(-1) ?? "";
 }
 

@@ -1131,7 +1131,7 @@ class Preflight {
     try {
       return { node, ...outcome, reply: last && parseReply(last), lines };
     } catch (error) {
-      return { node, ...outcome, reply: null, lines: [...lines, errorMessage(error)] };
+      return { node, ...outcome, reply: null, lines: [...lines, shorten(errorMessage(error))] };
     }
   }
 
