@@ -14,10 +14,11 @@ import { integer, parseValue } from "../option.js";
 import { writeOutput } from "../directory/create-run.js";
 import type { Shard } from "../batch/campaign/campaign-file.js";
 import { readShard } from "../batch/campaign/campaign-shard.js";
-import { canShareTrials } from "../batch/ci/share-trials.js";
+import { judgeSuite } from "../batch/ci/policy.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
 import {
+  canShareTrials,
   describeFailure,
   runSuite,
   type SelectedTest,
@@ -25,7 +26,7 @@ import {
 } from "../batch/ci/run-suite.js";
 import { writeSuitePage } from "../batch/ci/suite-page.js";
 import { formatSuiteNotes, formatTestResult } from "./ci-text.js";
-import { EXIT, UsageError, warn } from "./exit.js";
+import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeTrials } from "./progress-text.js";
@@ -211,7 +212,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       { warning: warn },
     );
     report(results, { flags, suite, interrupted, seed, skipped, page });
-    return exitOf(results, shutdown.signal.aborted);
+    return exitCodeOf(judgeSuite(results, interrupted));
   } finally {
     status.close();
     shutdown.release();
@@ -319,13 +320,6 @@ function seedOf(text: string | undefined): number {
   throw new UsageError("cannot run this suite:", [
     `--seed ${text}: expected an integer from 0 to ${2 ** 32 - 1}`,
   ]);
-}
-
-function exitOf(results: readonly TestResult[], isInterrupted: boolean): number {
-  if (results.some(({ outcome }) => outcome === "fail")) return EXIT.invalid;
-  return isInterrupted || results.some(({ outcome }) => outcome === "unknown")
-    ? EXIT.unknown
-    : EXIT.valid;
 }
 
 interface Reporting {

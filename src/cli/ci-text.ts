@@ -6,7 +6,8 @@
 import { join, relative, resolve } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
 import { formatList } from "../../checker/base/text.js";
-import { listLogged, type TestResult } from "../batch/ci/run-suite.js";
+import { listLogged } from "../batch/ci/policy.js";
+import type { TestResult } from "../batch/ci/run-suite.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
 import { abbreviateUntested, type Outline } from "../diagnosis/outline.js";

@@ -11,14 +11,8 @@ import {
 import { type Content, type Html, html } from "../../report/chart/html.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
-import {
-  type CampaignReport,
-  judgeCampaign,
-  listOpenQuestions,
-  listRepeated,
-  type TestReport,
-  type ViolationReport,
-} from "./campaign-report.js";
+import { type CampaignReport, type TestReport, type ViolationReport } from "./campaign-report.js";
+import { judgeCampaign, listOpenQuestions, listRepeated } from "./judge-campaign.js";
 import type { WorkloadCoverage } from "./checklist.js";
 import {
   NONE,

@@ -1,9 +1,8 @@
 /** Combines the files of all shards of a campaign. Pure. */
 
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
-import { formatList, formatPercent } from "../../diagnosis/format.js";
+import { formatList } from "../../diagnosis/format.js";
 import { formatCount } from "../../../checker/base/text.js";
-import type { Validity } from "../../../checker/verdict.js";
 import { findDifference, isSameFailure } from "./campaign.js";
 import { measureCoverage, type WorkloadCoverage } from "./checklist.js";
 import { type Exercised, NO_RECOVERY, sumExercised, UNPROMISED } from "./run-outcome.js";
@@ -353,64 +352,4 @@ export function listKnownFailures({
     })),
     ...found,
   ];
-}
-
-/** Known failures that ended like this, in tests that do not document a bug. */
-export const listRepeated = (
-  { known, tests }: CampaignReport,
-  status: Validity,
-): readonly RecheckedFailure[] =>
-  known.filter(
-    (one) =>
-      one.status === status &&
-      tests.some(({ name, expected }) => name === one.test && expected === "valid"),
-  );
-
-/** Whether a test that should be valid was not, with a new seed or with that of a known failure. */
-export const hasViolation = (report: CampaignReport): boolean =>
-  report.tests.some(({ expected, invalid }) => expected === "valid" && invalid > 0) ||
-  listRepeated(report, "invalid").length > 0;
-
-/** What the runs leave open, in words. */
-export const listOpenQuestions = (report: CampaignReport): readonly string[] => [
-  ...report.tests
-    .filter(({ runs, vacuous, unknown }) => (vacuous + unknown) / runs > report.unknownMax)
-    .map(
-      ({ name, runs, vacuous, unknown }) =>
-        `${name}: ${vacuous + unknown} of ${formatCount(runs, "run")} proved nothing (--allow-unknown accepts ${report.unknownMax === 0 ? "none" : formatPercent(report.unknownMax)})`,
-    ),
-  ...report.tests
-    .filter(
-      ({ stalls }) => stalls !== null && (stalls.violated > 1 || stalls.repeated?.recurred !== 0),
-    )
-    .map(
-      ({ name }) =>
-        `${name}: the database did not recover after the faults, and that was no exception`,
-    ),
-  // A single run may do without them, but if they never work, the nodes may have another way to
-  // talk.
-  ...report.tests
-    .filter(
-      ({ drawn, exercised: { faults, idle } }) =>
-        drawn && "partition" in idle && !("partition" in faults),
-    )
-    .map(({ name }) => `${name}: no partition had an effect`),
-  ...listRepeated(report, "unknown").map(
-    ({ test, seed }) => `${test}: the known failure with seed ${seed} ended without a verdict`,
-  ),
-];
-
-/**
- * valid: the campaign is complete, and its runs confirm what each test expects. invalid: a run
- * refutes that.
- */
-export function judgeCampaign(report: CampaignReport): Validity {
-  if (hasViolation(report)) return "invalid";
-  const isOpen = report.tests.some(
-    ({ expected, judged, invalid, failed }) =>
-      judged === 0 || failed > 0 || (expected === "invalid" && invalid === 0),
-  );
-  return isOpen || report.problems.length > 0 || listOpenQuestions(report).length > 0
-    ? "unknown"
-    : "valid";
 }

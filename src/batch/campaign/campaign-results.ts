@@ -10,12 +10,8 @@ import {
   readShardFile,
   type ShardFile,
 } from "./campaign-file.js";
-import {
-  type CampaignReport,
-  hasViolation,
-  listOpenQuestions,
-  reportCampaign,
-} from "./campaign-report.js";
+import { type CampaignReport, reportCampaign } from "./campaign-report.js";
+import { hasViolation, listOpenQuestions } from "./judge-campaign.js";
 import { findChangeSince } from "./program-state.js";
 import { UsageError } from "../../core/usage-error.js";
 import { readInput } from "../../core/inputs.js";

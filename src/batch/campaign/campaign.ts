@@ -33,7 +33,8 @@ import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { NO_RECOVERY, type RunOutcome, sumExercised, UNPROMISED } from "./run-outcome.js";
 import { findShortestSeries } from "../shrink/fewer-trials.js";
 import type { EndedRun } from "../evaluations.js";
-import { type Runner, type RunRequest, runSideBySide, withRunner } from "../runner.js";
+import { type Runner, type RunRequest, withRunner } from "../runner.js";
+import { runSideBySide } from "../side-by-side.js";
 
 export interface CampaignTest {
   readonly name: string;

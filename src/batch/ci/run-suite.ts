@@ -2,11 +2,12 @@
 
 import { basename, resolve } from "node:path";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
-import type { RunVerdict } from "../../../checker/judge.js";
-import { type Validity, worstValidity } from "../../../checker/verdict.js";
+import type { Validity } from "../../../checker/verdict.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
-import { withOptions } from "../../config/loaded-test.js";
+import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { requirePlan } from "../../config/plan.js";
+import { chooseNetwork } from "../../config/requirements.js";
+import type { RunTestOptions } from "../../config/run-test-options.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
 import { hideInCommand, hideSecrets } from "../../core/secrets.js";
@@ -15,9 +16,11 @@ import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text
 import { describeLogged, type Outline, outlineVerdict } from "../../diagnosis/outline.js";
 import { joinTables } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
+import { REFERENCE } from "../../reference/reference.js";
 import type { RunResult } from "../../run/result.js";
 import { type Runner, withRunner } from "../runner.js";
-import { canShareTrials, type Sharing, shareTrials } from "./share-trials.js";
+import { countsIfInterrupted, decideOutcome, selectDeciding, shouldRetry } from "./policy.js";
+import { type Sharing, shareTrials } from "./share-trials.js";
 
 /** unknown: inconclusive, and the suite does not accept that as passed. */
 export type TestOutcome = "pass" | "fail" | "unknown";
@@ -56,11 +59,6 @@ export interface TestResult {
   /** All attempts, at least one. Only the last one can be conclusive. */
   readonly attempts: readonly Attempt[];
 }
-
-/** A retry that passes does not take back what the nodes of an earlier attempt have logged. */
-export const listLogged = (attempts: readonly Attempt[]): readonly string[] => [
-  ...new Set(attempts.flatMap(({ logged }) => logged)),
-];
 
 interface SuiteObserver {
   begin(test: SuiteTest, index: number, attempt: number): void;
@@ -140,13 +138,7 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
       if (!shouldRetry(test, attempts)) break;
     }
     const last = attempts.at(-1);
-    // Of an interrupted test, only a proven violation counts.
-    if (
-      last === undefined ||
-      (options.signal.aborted && (last.verdict !== "invalid" || last.outcome !== "fail"))
-    ) {
-      break;
-    }
+    if (last === undefined || (options.signal.aborted && !countsIfInterrupted(last))) break;
     const { outcome, because } = last;
     const flaky = outcome === "pass" && attempts.length > 1;
     const { name, expected } = test;
@@ -198,9 +190,16 @@ async function runAttempt(
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
     const ended: RunResult[] = [];
     const onRun = (run: RunResult): void => void ended.push(run);
+    const run = (given: RunTestOptions) => runner.run(planned, given);
     const runs = canShareTrials(planned)
-      ? await shareTrials(runner, planned, { ...common, jobs, isWanted, onProgress, onRun })
-      : [await runner.run(planned, common)];
+      ? await shareTrials(run, {
+          ...common,
+          jobs: await limitJobs(planned, jobs),
+          isWanted,
+          onProgress,
+          onRun,
+        })
+      : [await run(common)];
     const joined = joinRuns(test, runs);
     updateLatestLink(out, basename(joined.dir));
     return {
@@ -225,8 +224,7 @@ async function runAttempt(
 
 /** The worst verdict decides. A defect that several clusters have found is described once. */
 function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
-  const status = worstValidity(runs.map(({ verdict }) => verdict));
-  const worst = runs.filter(({ verdict }) => verdict.status === status);
+  const worst = selectDeciding(runs);
   const { dir, verdict } = worst[0]!;
   const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
   const violations = worst
@@ -242,36 +240,26 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
     dir,
     otherDirs: runs.map((run) => run.dir).filter((other) => other !== dir),
     verdict: judgeWithoutLimits(verdict),
-    ...decideOutcome(test, { status, because }),
+    ...decideOutcome(test, { status: verdict.status, because }),
     details: [...formatTrialTable(table), ...formatFindings(violations, DETAIL_COLUMNS, true)],
     outline: { ...outlines[0]!, allowed, untested: outlines.flatMap(({ untested }) => untested) },
   };
 }
 
-/** Compares the verdict with the expected one. */
-export function decideOutcome(
-  test: Pick<SuiteTest, "expected" | "unknown">,
-  { status, because }: Pick<RunVerdict, "status" | "because">,
-): { readonly outcome: TestOutcome; readonly because: string } {
-  if (status === "unknown") {
-    return { outcome: test.unknown === "pass" ? "pass" : "unknown", because };
-  }
-  if (test.expected === "valid") return { outcome: status === "valid" ? "pass" : "fail", because };
-  return status === "invalid"
-    ? { outcome: "pass", because: `invalid, as expected: ${because}` }
-    : { outcome: "fail", because: `the suite expects a violation, but none was found: ${because}` };
-}
-
 /**
- * Whether to repeat the test. A proven violation is final. An unknown verdict may be decided by
- * another run, and a limit may have been missed because the machine was busy.
+ * A simulation is quick and must repeat itself exactly, and a limit is a statement about the whole
+ * run.
  */
-export function shouldRetry(
-  test: Pick<SuiteTest, "retries" | "unknown" | "expected">,
-  attempts: readonly Attempt[],
-): boolean {
-  const last = attempts.at(-1);
-  if (last === undefined || last.outcome === "pass" || attempts.length > test.retries) return false;
-  if (last.outcome === "unknown") return test.unknown === "retry";
-  return test.expected === "valid" && last.dir !== null && last.verdict !== "invalid";
+export const canShareTrials = ({ test }: PlannedTest): boolean =>
+  test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;
+
+/** Null: as many as the machine has room for. */
+async function limitJobs({ test }: PlannedTest, jobs: number | null): Promise<number | null> {
+  if (test.database.isAttached === true || test.network === "hosts") return 1;
+  // Without namespaces, two clusters of an unknown store might find each other, or use the same
+  // files.
+  const isContained =
+    test.database.name === REFERENCE ||
+    (await chooseNetwork(test, null, () => undefined)) === "outside";
+  return jobs ?? (isContained ? null : 1);
 }

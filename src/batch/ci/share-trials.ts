@@ -7,14 +7,11 @@
 import { rmSync } from "node:fs";
 import { availableParallelism, cpus, freemem } from "node:os";
 import { errorMessage } from "../../../checker/base/text.js";
-import type { PlannedTest } from "../../config/loaded-test.js";
-import { chooseNetwork } from "../../config/requirements.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import { hideSecrets } from "../../core/secrets.js";
 import { sumDurations, type Trial } from "../../core/trial.js";
-import { REFERENCE } from "../../reference/reference.js";
 import type { RunResult } from "../../run/result.js";
-import { type Runner, runSideBySide } from "../runner.js";
+import { runSideBySide } from "../side-by-side.js";
 import { type TrialProgress, TrialQueue } from "./trial-queue.js";
 
 export interface Sharing {
@@ -27,12 +24,8 @@ export interface Sharing {
   readonly onRun: (run: RunResult) => void;
 }
 
-/**
- * A simulation is quick and must repeat itself exactly, and a limit is a statement about the whole
- * run.
- */
-export const canShareTrials = ({ test }: PlannedTest): boolean =>
-  test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;
+/** Runs the test on a new cluster. */
+type RunOnCluster = (options: RunTestOptions) => Promise<RunResult>;
 
 /**
  * Resolves with the runs that together decide the test; there is at least one. Clusters may disturb
@@ -43,12 +36,11 @@ export const canShareTrials = ({ test }: PlannedTest): boolean =>
  * the one that failed
  */
 export async function shareTrials(
-  runner: Runner,
-  test: PlannedTest,
+  run: RunOnCluster,
   options: RunTestOptions & Sharing,
 ): Promise<readonly RunResult[]> {
-  const shared = new SharedTest(runner, test, options);
-  const jobs = await limitJobs(test, options.jobs);
+  const shared = new SharedTest(run, options);
+  const { jobs } = options;
   await runSideBySide(
     jobs ?? 1,
     async (grow) => void (await shared.runCluster(jobs === null ? grow : null)),
@@ -62,17 +54,6 @@ export async function shareTrials(
     : counted.find(({ result }) => result === null);
   if (failed !== undefined) throw failed.error;
   return counted.flatMap(({ result }) => result ?? []);
-}
-
-/** Null: as many as the machine has room for. */
-async function limitJobs({ test }: PlannedTest, jobs: number | null): Promise<number | null> {
-  if (test.database.isAttached === true || test.network === "hosts") return 1;
-  // Without namespaces, two clusters of an unknown store might find each other, or use the same
-  // files.
-  const isContained =
-    test.database.name === REFERENCE ||
-    (await chooseNetwork(test, null, () => undefined)) === "outside";
-  return jobs ?? (isContained ? null : 1);
 }
 
 interface Cluster {
@@ -94,14 +75,12 @@ const GROWTH_INTERVAL_MS = 1000;
 
 class SharedTest {
   readonly clusters: Cluster[] = [];
-  readonly #runner: Runner;
-  readonly #test: PlannedTest;
+  readonly #run: RunOnCluster;
   readonly #options: RunTestOptions & Sharing;
   readonly #queue: TrialQueue<Cluster>;
 
-  constructor(runner: Runner, test: PlannedTest, options: RunTestOptions & Sharing) {
-    this.#runner = runner;
-    this.#test = test;
+  constructor(run: RunOnCluster, options: RunTestOptions & Sharing) {
+    this.#run = run;
     this.#options = options;
     this.#queue = new TrialQueue(options.isWanted);
   }
@@ -134,7 +113,7 @@ class SharedTest {
       return index;
     };
     try {
-      cluster.result = await this.#runner.run(this.#test, {
+      cluster.result = await this.#run({
         ...options,
         signal: stop.signal,
         pickTrial,

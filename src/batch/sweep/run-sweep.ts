@@ -13,7 +13,8 @@ import {
   formatTaskCommand,
 } from "./sweep-plan.js";
 import { openResults } from "../results-file.js";
-import { type RunRequest, runSideBySide, withRunner } from "../runner.js";
+import { type RunRequest, withRunner } from "../runner.js";
+import { runSideBySide } from "../side-by-side.js";
 
 export interface RunSweepOptions {
   readonly dir: string;

@@ -1,0 +1,60 @@
+/** Decides what the verdicts of runs mean for their test, and for the suite. Pure. */
+
+import type { RunVerdict } from "../../../checker/judge.js";
+import { toValidity, type Validity, worstValidity } from "../../../checker/verdict.js";
+import type { SuiteTest } from "../../config/suite.js";
+import type { Attempt, TestOutcome } from "./run-suite.js";
+
+/** Of the runs that have shared the trials of a test, those with the worst verdict decide it. */
+export function selectDeciding<Run extends { readonly verdict: Pick<RunVerdict, "status"> }>(
+  runs: readonly Run[],
+): readonly Run[] {
+  const status = worstValidity(runs.map(({ verdict }) => verdict));
+  return runs.filter(({ verdict }) => verdict.status === status);
+}
+
+/** Compares the verdict with the expected one. */
+export function decideOutcome(
+  test: Pick<SuiteTest, "expected" | "unknown">,
+  { status, because }: Pick<RunVerdict, "status" | "because">,
+): { readonly outcome: TestOutcome; readonly because: string } {
+  if (status === "unknown") {
+    return { outcome: test.unknown === "pass" ? "pass" : "unknown", because };
+  }
+  if (test.expected === "valid") return { outcome: status === "valid" ? "pass" : "fail", because };
+  return status === "invalid"
+    ? { outcome: "pass", because: `invalid, as expected: ${because}` }
+    : { outcome: "fail", because: `the suite expects a violation, but none was found: ${because}` };
+}
+
+/**
+ * Whether to repeat the test. A proven violation is final. An unknown verdict may be decided by
+ * another run, and a limit may have been missed because the machine was busy.
+ */
+export function shouldRetry(
+  test: Pick<SuiteTest, "retries" | "unknown" | "expected">,
+  attempts: readonly Attempt[],
+): boolean {
+  const last = attempts.at(-1);
+  if (last === undefined || last.outcome === "pass" || attempts.length > test.retries) return false;
+  if (last.outcome === "unknown") return test.unknown === "retry";
+  return test.expected === "valid" && last.dir !== null && last.verdict !== "invalid";
+}
+
+/** Of an interrupted test, only a proven violation counts. */
+export const countsIfInterrupted = ({ verdict, outcome }: Attempt): boolean =>
+  verdict === "invalid" && outcome === "fail";
+
+export const judgeSuite = (
+  results: readonly { readonly outcome: TestOutcome }[],
+  isInterrupted: boolean,
+): Validity =>
+  toValidity({
+    isViolated: results.some(({ outcome }) => outcome === "fail"),
+    isUndecided: isInterrupted || results.some(({ outcome }) => outcome === "unknown"),
+  });
+
+/** A retry that passes does not take back what the nodes of an earlier attempt have logged. */
+export const listLogged = (attempts: readonly Attempt[]): readonly string[] => [
+  ...new Set(attempts.flatMap(({ logged }) => logged)),
+];
