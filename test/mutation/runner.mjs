@@ -1,0 +1,88 @@
+/**
+ * Runs the tests of the verdict for Stryker. Its own runner starts vitest and loads all modules
+ * again for each mutant, which takes far longer than these tests. This one loads them once.
+ */
+
+import { resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { build } from "esbuild";
+
+/** They use no process, no file and no hook. The quickest come first. */
+const TEST_FILES = [
+  "checker/history/outcome",
+  "checker/judge",
+  "checker/run/evidence",
+  "checker/run/vacuity",
+  "batch/campaign-page",
+  "batch/ci/policy",
+  "batch/ci/trial-queue",
+];
+
+async function loadTests() {
+  const outfile = resolve("dist/test/mutation/tests.mjs");
+  const imports = TEST_FILES.map((file) => `import "./test/${file}.test.ts";`);
+  await build({
+    stdin: { contents: [...imports, 'export { tests } from "vitest";'].join("\n"), resolveDir: "." },
+    alias: { vitest: "./test/mutation/collect-tests.mjs" },
+    bundle: true,
+    packages: "external",
+    platform: "node",
+    format: "esm",
+    sourcemap: true,
+    outfile,
+  });
+  process.setSourceMapsEnabled(true);
+  const { tests } = await import(pathToFileURL(outfile).href);
+  return tests;
+}
+
+/** The mutated code asks this object which mutant is active, and counts its coverage there. */
+const stryker = (globalThis.__stryker__ ??= {});
+
+async function runTest({ id, name, body }) {
+  const beganMs = performance.now();
+  const outcome = await Promise.resolve().then(body).then(
+    () => ({ status: SUCCESS }),
+    (error) => ({ status: FAILED, failureMessage: String(error) }),
+  );
+  return { id, name, ...outcome, timeSpentMs: performance.now() - beganMs };
+}
+
+/** Stryker's `TestStatus`. */
+const SUCCESS = 0;
+const FAILED = 1;
+
+class BundledRunner {
+  #tests = [];
+
+  capabilities() {
+    return { reloadEnvironment: false };
+  }
+
+  async init() {
+    this.#tests = await loadTests();
+  }
+
+  async dryRun() {
+    const tests = [];
+    for (const test of this.#tests) {
+      stryker.currentTestId = test.id;
+      tests.push(await runTest(test));
+    }
+    return { status: "complete", tests, mutantCoverage: stryker.mutantCoverage };
+  }
+
+  async mutantRun({ activeMutant, testFilter, hitLimit }) {
+    // A mutant that is reached more often than `hitLimit` throws, which ends an endless loop.
+    Object.assign(stryker, { activeMutant: activeMutant.id, hitCount: 0, hitLimit });
+    const covering = this.#tests.filter(({ id }) => testFilter?.includes(id) ?? true);
+
+    for (const [i, test] of covering.entries()) {
+      const { status, failureMessage } = await runTest(test);
+      if (status === FAILED) return { status: "killed", killedBy: [test.id], failureMessage, nrOfTests: i + 1 };
+    }
+    return { status: "survived", nrOfTests: covering.length };
+  }
+}
+
+export const strykerPlugins = [{ kind: "TestRunner", name: "bundled", injectableClass: BundledRunner }];
