@@ -43,7 +43,8 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     observer.phase("recover", "");
 
     // The cluster reports each node that does not start again as an exit.
-    const down = (await cluster.restartNodes?.(signal, findRecoveryLimit(run))) ?? [];
+    const decided = AbortSignal.any([signal, run.refuted ?? signal]);
+    const down = (await cluster.restartNodes?.(decided, findRecoveryLimit(run))) ?? [];
     if (down.length > 0) return false;
 
     // Probes begin only when the clients are served, so that they do not keep an overloaded
