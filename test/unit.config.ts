@@ -1,6 +1,5 @@
 /**
- * Pure code only: no processes, no files. Mutation testing runs these tests, and system and soak
- * runs repeat them with all rounds.
+ * Pure code only: no processes, no files. System and soak runs repeat these tests with all rounds.
  */
 
 import { defineConfig } from "vitest/config";

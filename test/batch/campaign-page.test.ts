@@ -7,6 +7,7 @@ import type {
 import { formatCampaign, renderCampaign } from "../../src/batch/campaign/campaign-page.js";
 import { listKnownFailures, reportCampaign } from "../../src/batch/campaign/campaign-report.js";
 import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
+import { judgeCampaign } from "../../src/batch/campaign/judge-campaign.js";
 
 /** A shard with ten runs of each test, `invalid` of which found a violation. */
 function shardOf(
@@ -263,6 +264,9 @@ test.each([
         },
       ]),
     );
+    const blocks = shard.blocks.map((block) => ({ ...block, ...counts, failures }));
+    const unrepeated = { ...reportCampaign([{ ...shard, blocks }]), unknownMax: 1 };
+    expect(judgeCampaign(unrepeated)).toBe("unknown");
     expect(text.split(" ")[0]).toBe(status);
     expect(text).toContain(
       `recurred in ${recurred} of 3 repetitions with other seeds\n      kvtest run --seed 1`,
@@ -276,4 +280,23 @@ test("a violation counts although another run of the same shard has none", () =>
   expect(formatCampaign(reportCampaign([clean, refuted]))).toMatch(/^INVALID/);
   expect(formatCampaign(reportCampaign([refuted, clean]))).toMatch(/^INVALID/);
   expect(formatCampaign(reportCampaign([clean, clean]))).toMatch(/^UNKNOWN/);
+});
+
+test("a known failure that recurs fails the campaign, unless its test documents a bug", () => {
+  const shard = shardOf([
+    { expected: "valid", invalid: 0 },
+    { expected: "invalid", invalid: 1 },
+  ]);
+  const judgeKnown = (name: string) => {
+    const known = [
+      { test: name, seed: 9, commit: null, status: "invalid" } as ShardFile["known"][0],
+    ];
+    return judgeCampaign(reportCampaign([{ ...shard, known }]));
+  };
+  expect([judgeKnown("t0"), judgeKnown("t1")]).toEqual(["invalid", "valid"]);
+});
+
+test("a campaign without a run does not pass", () => {
+  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  expect(judgeCampaign(reportCampaign([{ ...shard, blocks: [] }]))).toBe("unknown");
 });

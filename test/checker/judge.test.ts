@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
-import { judgeHistory, nameViolatedProperty } from "../../checker/judge.js";
+import { judgeHistory, listModelMistakes, nameViolatedProperty } from "../../checker/judge.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { defineModel } from "../../checker/model/user.js";
+import { findDetails } from "../../checker/verdict.js";
 import { inTurn } from "./history/in-turn.js";
 
 test("a checker that throws makes the verdict unknown and keeps its stack trace", () => {
@@ -26,11 +27,12 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
     allowVacuous: true,
     convergenceTimeoutMs: 0,
   } as const;
-  const { status, verdicts } = judgeHistory(history, {
+  const judged = judgeHistory(history, {
     ...options,
     model: broken,
     informational: [],
   });
+  const { status, verdicts } = judged;
   expect(status).toBe("unknown");
   expect(verdicts).toMatchObject([
     {
@@ -39,6 +41,16 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
       details: { stack: expect.stringContaining("judge.test.ts") },
     },
   ]);
+
+  // A mistake of the model ends the command as invalid input, and limits get no figures from it.
+  expect(listModelMistakes(judged)).toEqual([expect.stringContaining("division by zero")]);
+  expect(listModelMistakes({ ...judged, status: "invalid" })).toEqual([]);
+  expect(findDetails(verdicts, "linearizable")).toBeNull();
+
+  const undecided = judgeHistory(history, { claims: ["bank"] });
+  expect(listModelMistakes(undecided)).toEqual([]);
+  expect(findDetails(undecided.verdicts, "bank")).toBeNull();
+  expect(findDetails(undecided.verdicts, "other")).toBeNull();
 });
 
 test("a violation names only the claims that are violated", () => {

@@ -10,20 +10,29 @@ import { build } from "esbuild";
 /** They use no process, no file and no hook. The quickest come first. */
 const TEST_FILES = [
   "checker/history/outcome",
-  "checker/judge",
-  "checker/run/evidence",
   "checker/run/vacuity",
+  "checker/run/rules",
+  "checker/run/proofs",
+  "checker/run/evidence",
+  "checker/judge",
   "batch/campaign-page",
   "batch/ci/policy",
   "batch/ci/trial-queue",
+  "batch/ci/share-trials",
+  "run/trial-evidence",
 ];
 
 async function loadTests() {
   const outfile = resolve("dist/test/mutation/tests.mjs");
   const imports = TEST_FILES.map((file) => `import "./test/${file}.test.ts";`);
   await build({
-    stdin: { contents: [...imports, 'export { tests } from "vitest";'].join("\n"), resolveDir: "." },
+    stdin: {
+      contents: [...imports, 'export { tests } from "vitest";'].join("\n"),
+      resolveDir: ".",
+    },
     alias: { vitest: "./test/mutation/collect-tests.mjs" },
+    // Stryker enters its mutated copy only after esbuild has been imported.
+    absWorkingDir: process.cwd(),
     bundle: true,
     packages: "external",
     platform: "node",
@@ -41,10 +50,12 @@ const stryker = (globalThis.__stryker__ ??= {});
 
 async function runTest({ id, name, body }) {
   const beganMs = performance.now();
-  const outcome = await Promise.resolve().then(body).then(
-    () => ({ status: SUCCESS }),
-    (error) => ({ status: FAILED, failureMessage: String(error) }),
-  );
+  const outcome = await Promise.resolve()
+    .then(body)
+    .then(
+      () => ({ status: SUCCESS }),
+      (error) => ({ status: FAILED, failureMessage: String(error) }),
+    );
   return { id, name, ...outcome, timeSpentMs: performance.now() - beganMs };
 }
 
@@ -56,7 +67,8 @@ class BundledRunner {
   #tests = [];
 
   capabilities() {
-    return { reloadEnvironment: false };
+    // With `ignoreStatic`, no mutant needs a new process.
+    return { reloadEnvironment: true };
   }
 
   async init() {
@@ -69,6 +81,7 @@ class BundledRunner {
       stryker.currentTestId = test.id;
       tests.push(await runTest(test));
     }
+    if (stryker.mutantCoverage === undefined) throw new Error("the tests reach no mutated code");
     return { status: "complete", tests, mutantCoverage: stryker.mutantCoverage };
   }
 
@@ -79,10 +92,14 @@ class BundledRunner {
 
     for (const [i, test] of covering.entries()) {
       const { status, failureMessage } = await runTest(test);
-      if (status === FAILED) return { status: "killed", killedBy: [test.id], failureMessage, nrOfTests: i + 1 };
+      if (status === FAILED) {
+        return { status: "killed", killedBy: [test.id], failureMessage, nrOfTests: i + 1 };
+      }
     }
     return { status: "survived", nrOfTests: covering.length };
   }
 }
 
-export const strykerPlugins = [{ kind: "TestRunner", name: "bundled", injectableClass: BundledRunner }];
+export const strykerPlugins = [
+  { kind: "TestRunner", name: "bundled", injectableClass: BundledRunner },
+];

@@ -1,7 +1,8 @@
 /** Keeps Stryker to the code that decides a verdict. */
 
 /** Functions and fields that only put a verdict into words, or choose the number of clusters. */
-const UNDECISIVE = /^(?:(?:describe|name|quote)[A-Z].*|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
+const UNDECISIVE =
+  /^(?:(?:describe|name|quote)[A-Z].*|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
 
 /** Of the run loop, only these functions record evidence: who was hit, and what is a failover. */
 const EVIDENCE = ["assignRoles", "watchWrites"];

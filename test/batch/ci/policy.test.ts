@@ -2,7 +2,13 @@ import { describe, expect, test } from "vitest";
 import type { SuiteTest } from "../../../src/config/suite.js";
 import { formatAnnotations, formatSummary } from "../../../src/batch/ci/github.js";
 import { formatJunit } from "../../../src/batch/ci/junit.js";
-import { decideOutcome, shouldRetry } from "../../../src/batch/ci/policy.js";
+import {
+  countsIfInterrupted,
+  decideOutcome,
+  judgeSuite,
+  selectDeciding,
+  shouldRetry,
+} from "../../../src/batch/ci/policy.js";
 import type { Attempt, TestResult } from "../../../src/batch/ci/run-suite.js";
 
 type Policy = Pick<SuiteTest, "expected" | "unknown" | "retries">;
@@ -66,6 +72,38 @@ test("a proven violation is not retried; an unknown verdict and a missed limit c
   expect(shouldRetry(retry, [unknown, unknown, unknown])).toBe(false);
   expect(shouldRetry(ordinary, [slow])).toBe(true);
   expect(shouldRetry({ ...ordinary, retries: 0 }, [slow])).toBe(false);
+  expect(shouldRetry({ ...ordinary, expected: "invalid" }, [slow])).toBe(false);
+});
+
+test("the worst verdict of all clusters decides, whichever cluster has it", () => {
+  const [valid, unknown, invalid] = (["valid", "unknown", "invalid"] as const).map((status) => ({
+    verdict: { status },
+  }));
+  expect(selectDeciding([valid!, invalid!, unknown!])).toEqual([invalid]);
+  expect(selectDeciding([valid!, unknown!, valid!])).toEqual([unknown]);
+});
+
+test("of an interrupted test, only a violation counts that the suite does not expect", () => {
+  expect(countsIfInterrupted(attempt({ verdict: "invalid", outcome: "fail" }))).toBe(true);
+  expect(countsIfInterrupted(attempt({ verdict: "unknown", outcome: "fail" }))).toBe(false);
+  expect(countsIfInterrupted(attempt({ verdict: "invalid", outcome: "pass" }))).toBe(false);
+});
+
+test.each([
+  ["pass", "valid", "unknown"],
+  ["unknown", "unknown", "unknown"],
+  ["fail", "invalid", "invalid"],
+] as const)(
+  "a suite with a pass and the outcome %s is %s, and %s if interrupted",
+  (outcome, whole, cut) => {
+    const outcomes = [{ outcome: "pass" as const }, { outcome }];
+    expect([judgeSuite(outcomes, false), judgeSuite(outcomes, true)]).toEqual([whole, cut]);
+  },
+);
+
+test("JUnit XML has the failure that a node logged in an attempt before the pass", () => {
+  const attempts = [attempt({ outcome: "unknown", logged: ["n1 panicked"] }), attempt({})];
+  expect(formatJunit("suite", [result({ attempts })])).toContain("<system-err>n1 panicked<");
 });
 
 const NASTY = `</testsuite>]]>&"'|\n\u0000%: <img src=x onerror=alert(1)>`;

@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { ERRORS, type ErrorName, completionTypeOf } from "../../../checker/history/outcome.js";
+import {
+  ERRORS,
+  type ErrorName,
+  completionTypeOf,
+  isMismatchError,
+  isRefusal,
+} from "../../../checker/history/outcome.js";
 
 const names = Object.keys(ERRORS) as ErrorName[];
 
@@ -38,4 +44,14 @@ test("a read without a reply is fail, since it has no effect", () => {
       "fail",
     ]);
   }
+});
+
+test.each([
+  ["mismatch", true, true],
+  ["conflict: try again", true, false],
+  ["key-does-not-exist: k", false, true],
+  ["error: mismatch", false, false],
+  ["mismatched", false, false],
+])("only the name of the error %s says whether it is a refusal", (error, refusal, mismatch) => {
+  expect([isRefusal(error), isMismatchError(error)]).toEqual([refusal, mismatch]);
 });

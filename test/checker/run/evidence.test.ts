@@ -2,62 +2,18 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
-import { readHistory } from "../../../checker/history/reader.js";
-import { judgeHistory, type JudgeOptions } from "../../../checker/judge.js";
-
-type Line = { readonly [field: string]: Json };
-
-const call = (node: string, f: string, value: Json, type = "ok"): readonly Line[] => [
-  { process: 0, type: "invoke", f, key: "k", value: f === "read" ? null : value, node },
-  {
-    process: 0,
-    type,
-    f,
-    key: "k",
-    value,
-    node,
-    ...(type === "ok" ? {} : { error: "crash: HTTP 500" }),
-  },
-];
-const note = (f: string, value: Json = null): readonly Line[] => [
-  { process: "nemesis", type: "info", f, phase: "run", value },
-];
-const fault = (id: string, phase: string, f = "kill"): readonly Line[] => [
-  { process: "nemesis", type: "info", f, phase, fault: id, value: { effective: true } },
-];
-const exit = (more: Line = {}): readonly Line[] =>
-  note("exit", {
-    node: "n2",
-    state: "running",
-    status: "exit code 2",
-    log: ["panic: oops"],
-    allowed: null,
-    ...more,
-  });
-
-const COMPLETE = {
-  start: note("start", { faults: ["f1"], serving: ["n1", "n2"], seesExits: true }),
-  early: [...call("n1", "write", 1), ...call("n2", "read", 1)],
-  begin: fault("f1", "begin"),
-  during: call("n1", "read", 1),
-  heal: fault("f1", "end"),
-  final: note("final"),
-  write: call("n1", "write", 2),
-  readN1: call("n1", "read", 2),
-  readN2: call("n2", "read", 2),
-  reads: note("final-reads"),
-  end: note("end", { interrupted: false }),
-};
-
-function judge(changes: Partial<typeof COMPLETE>, options: Partial<JudgeOptions> = {}) {
-  const lines = Object.values({ ...COMPLETE, ...changes }).flat();
-  const read = readHistory(
-    lines.map((line, index) => JSON.stringify({ index, time: index * 1e8, ...line })).join("\n"),
-  );
-  if (!read.ok) throw new Error(JSON.stringify(read.problems));
-  const { status, because } = judgeHistory(read.history, { claims: ["linearizable"], ...options });
-  return `${status}: ${because}`;
-}
+import {
+  call,
+  COMPLETE,
+  exit,
+  fault,
+  inject,
+  judge,
+  type Line,
+  note,
+  STALE,
+  UNPROMISED,
+} from "./complete-run.js";
 
 test("a complete history is valid", () => {
   expect(judge({})).toMatch(/^valid/);
@@ -253,18 +209,12 @@ test("a node that got the signal which ended the run is not blamed", () => {
 });
 
 test("if nothing is expected, the verdict is unknown and says what was observed", () => {
-  expect(judge({ during: call("n1", "read", null) }, { claims: [] })).toMatch(
+  expect(
+    judge({ during: call("n1", "read", null) }, { claims: [], informational: undefined }),
+  ).toMatch(
     /^unknown: .*promises nothing.*Observed: not linearizable, stale reads; lost writes: not measured/,
   );
 });
-
-/** A fault with these values in its two events. */
-const inject = (f: string, begin: Line = {}, end: Line = { effective: true }): readonly Line[] => [
-  { ...fault("f2", "begin", f)[0], value: begin },
-  { ...fault("f2", "end", f)[0], value: end },
-];
-const STALE = call("n1", "read", null);
-const UNPROMISED = { unpromised: ["damage"], allowVacuous: true } as const;
 
 test("a violation after damage that the database does not promise to survive is unknown, and never valid", () => {
   const during = [...inject("damage", { damage: { kind: "flip" } }), ...STALE];

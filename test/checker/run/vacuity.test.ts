@@ -260,3 +260,40 @@ test("a transaction that fails without a reason was not answered", () => {
   const aborted = fail(0, { f: "txn", value: [["w", "x", 1]], error: null });
   expect(checkVacuity(history([...SERVED, aborted])).because).toBe("no txn was answered (1 sent).");
 });
+
+test.each([
+  [{ ok: 2, fail: 19, info: 19 }, "valid"],
+  [{ ok: 2, fail: 19, info: 20 }, "unknown"],
+  [{ ok: 2, fail: 19, info: 20, rejected: 38 }, "unknown"],
+  [{ ok: 2, fail: 19, info: 20, rejected: 39 }, "valid"],
+  [{ ok: 50, fail: 951 }, "unknown"],
+  [{ ok: 50, fail: 951, faultAfter: 50 }, "valid"],
+  [{ ok: 49, fail: 951, faultAfter: 49 }, "unknown"],
+])("a history with the outcomes %j is %s", (counts, status) => {
+  const { ok, fail, info, rejected, faultAfter } = {
+    info: 0,
+    rejected: 0,
+    faultAfter: 1e4,
+    ...counts,
+  };
+  const lines = [
+    w(0, 0, 1),
+    ...Array<Line>(ok - 1).fill(r(0, 0, 1)),
+    ...Array<Line>(fail).fill(r(0, 0, 1, { type: "fail" })),
+    ...Array<Line>(info).fill(w(0, 0, 1, { type: "info" })),
+    ...Array<Line>(rejected).fill(cas(0, 0, 2, 3, { type: "fail" })),
+  ].map((line, i) => ({ ...line, from: 3 * i + 1, to: 3 * i + 2 }));
+  expect(checkVacuity(history(lines, [fault(3 * faultAfter, "begin")])).status).toBe(status);
+});
+
+test("a write that never ends overlaps a later crash, and is not known to have failed", () => {
+  const crash = [fault(1, "begin", null, "f1", "kill"), fault(2, "end", effect, "f1", "kill")];
+  const lines = [w(0, null, 1), w(3, 4, 1), r(5, 6, 1)];
+  expect(checkVacuity(history(lines, crash), { plannedFaults: [] }).status).toBe("valid");
+});
+
+test("the rejection of a transaction answers none of its steps", () => {
+  const value = [["append", 1, 1]];
+  const rejected: Line = { from: 4, to: 5, f: "txn", value, type: "fail", error: "mismatch" };
+  expect(checkVacuity(history([w(0, 1, 1), r(2, 3, 1), rejected])).status).toBe("unknown");
+});

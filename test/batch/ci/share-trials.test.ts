@@ -1,0 +1,97 @@
+/** How the verdicts of several clusters become that of one test. */
+
+import { expect, test } from "vitest";
+import type { Validity } from "../../../checker/verdict.js";
+import { shareTrials } from "../../../src/batch/ci/share-trials.js";
+import type { RunTestOptions } from "../../../src/config/run-test-options.js";
+import type { RunResult } from "../../../src/run/result.js";
+
+const TRIALS = ["a", "b", "c"].map((name) => ({ name, steps: [] }));
+
+/** "slow": it starts after all others have ended, and is valid unless it was stopped. */
+type Fate = Validity | "slow" | "crashes" | "never starts";
+
+/**
+ * Returns the runs that count, each as its verdict and its trials. Only valid ones take several.
+ */
+async function share(
+  fates: readonly Fate[],
+  options: RunTestOptions & { jobs?: number | null } = {},
+) {
+  const waiting = [...fates];
+  const runOnCluster = async ({ pickTrial, signal }: RunTestOptions): Promise<RunResult> => {
+    const fate = waiting.shift()!;
+    if (fate === "never starts") throw new Error(fate);
+    if (fate === "slow") await new Promise(setImmediate);
+    signal!.throwIfAborted();
+
+    const ending = fate === "slow" ? "valid" : fate;
+    let taken = "";
+    while (!signal!.aborted && (ending === "valid" || taken === "")) {
+      const index = await pickTrial!(TRIALS);
+      if (index === null) break;
+      taken += TRIALS[index]!.name;
+    }
+    if (ending === "crashes") throw new Error(ending);
+
+    const status = signal!.aborted && ending === "valid" ? "unknown" : ending;
+    // Nothing else of a result is read.
+    return { dir: "no-such-run", verdict: { status, because: taken } } as RunResult;
+  };
+
+  const sharing = { jobs: 2, isWanted: () => true, onProgress() {}, onRun() {} };
+  const runs = await shareTrials(runOnCluster, { ...sharing, ...options });
+  return runs.map(({ verdict }) => `${verdict.status} ${verdict.because}`.trim()).join(", ");
+}
+
+test.each<[string, readonly Fate[], string]>([
+  ["valid clusters run each trial once", ["valid", "valid"], "valid ac, valid b"],
+  ["the violation of the second cluster counts", ["valid", "invalid"], "valid ac, invalid b"],
+  ["an undecided cluster erases no violation", ["unknown", "invalid"], "unknown a, invalid b"],
+  ["a cluster that crashes erases no violation", ["crashes", "invalid"], "invalid b"],
+  [
+    "the trials of an undecided cluster run again",
+    ["valid", "unknown", "invalid"],
+    "valid ac, invalid b",
+  ],
+  [
+    "trials that are undecided twice stay so",
+    ["valid", "crashes", "unknown"],
+    "valid ac, unknown b",
+  ],
+  ["a cluster that never starts is not missed", ["valid", "never starts"], "valid abc"],
+  ["a cluster that comes too late does not count", ["valid", "slow"], "valid abc"],
+  [
+    "if no cluster starts, one is tried alone",
+    ["never starts", "never starts", "valid"],
+    "valid abc",
+  ],
+  ["after a violation the other trials still run", ["invalid", "slow"], "invalid a, valid bc"],
+])("%s", async (_, fates, counted) => {
+  expect(await share(fates)).toBe(counted);
+});
+
+test("a cluster without trials does not hide that those of another one are undecided", async () => {
+  const fates = ["valid", "never starts", "unknown", "invalid"] as const;
+  expect(await share(fates, { jobs: 3 })).toBe("valid ac, invalid b");
+});
+
+test("a violation counts even if its cluster got no trial", async () => {
+  expect(await share(["valid", "valid", "valid", "invalid"], { jobs: 4 })).toMatch(/, invalid$/);
+});
+
+test("a test fails to run if the repetition of its trials crashes too", async () => {
+  await expect(share(["valid", "unknown", "crashes"])).rejects.toEqual(new Error("crashes"));
+});
+
+test("nothing is repeated after a single cluster or an interruption", async () => {
+  expect(await share(["unknown", "valid"], { jobs: null })).toBe("unknown a");
+  expect(await share(["valid", "unknown", "valid"], { signal: AbortSignal.abort() })).toBe(
+    "valid ac, unknown b",
+  );
+});
+
+test("with failFast, a violation stops a cluster that is starting, and no other verdict does", async () => {
+  expect(await share(["invalid", "slow"], { failFast: true })).toBe("invalid a");
+  expect(await share(["unknown", "slow", "valid"], { failFast: true })).toBe("valid bc, valid a");
+});

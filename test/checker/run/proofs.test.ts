@@ -1,0 +1,148 @@
+/** What the beginning of a run proves, whatever follows. */
+
+import { expect, test } from "vitest";
+import { findEarlyViolation, judgeHistory, type JudgeOptions } from "../../../checker/judge.js";
+import {
+  call,
+  COMPLETE,
+  exit,
+  inject,
+  judge,
+  type Line,
+  note,
+  STALE,
+  toHistory,
+  UNPROMISED,
+} from "./complete-run.js";
+
+const SET = { claims: ["set"], workload: { name: "set" }, informational: [] } as const;
+const start = (readsBack = true) => note("start", { readsBack });
+
+/** A trial that adds an element to a set, and reads these elements back. */
+const addAndRead = (
+  element: number,
+  read: readonly number[],
+  outcome: string | null = "agreed",
+) => [
+  ...note("trial"),
+  ...call("n1", "add", element),
+  ...note("read-back"),
+  ...(outcome === null ? [] : note("replicas", { outcome })),
+  ...call("n1", "read", read),
+];
+const KEPT = addAndRead(1, [1]);
+const DAMAGED = [
+  ...note("trial"),
+  ...inject("damage"),
+  ...addAndRead(9, []).slice(1),
+  ...addAndRead(10, []),
+];
+
+test.each<[string, readonly Line[], string]>([
+  ["kept its elements", [...start(), ...KEPT, ...addAndRead(2, [1, 2])], "unknown"],
+  ["had lost an element", [...start(), ...KEPT, ...addAndRead(2, [1])], "invalid"],
+  ["had stalled without an element", [...start(), ...addAndRead(2, [], "stalled")], "invalid"],
+  ["was still catching up", [...start(), ...KEPT, ...addAndRead(2, [1], "changing")], "unknown"],
+  ["was not compared", [...start(), ...KEPT, ...addAndRead(2, [1], null)], "unknown"],
+  ["was not read back", [...start(false), ...addAndRead(2, [])], "unknown"],
+])(
+  "a set that %s before its files were damaged gets the verdict of that time",
+  (_, before, status) => {
+    expect(judgeHistory(toHistory(before, DAMAGED), { ...SET, ...UNPROMISED }).status).toBe(status);
+  },
+);
+
+test("a violation says after how many trials the property still held", () => {
+  const countHeld = (...trials: readonly (readonly Line[])[]) =>
+    judgeHistory(toHistory(start(), ...trials), SET).verdicts[0]!.heldForTrials;
+  expect(countHeld(KEPT, addAndRead(2, [1]), addAndRead(3, [1]))).toBe(1);
+  expect(countHeld(KEPT, addAndRead(2, [1, 2]), addAndRead(3, [1]))).toBe(2);
+  expect(countHeld(KEPT)).toBeUndefined();
+});
+
+test("the violation of a trial counts although the whole history is undecided", () => {
+  const linearizable = {
+    checker: "linearizable",
+    status: "unknown",
+    because: "",
+    witness: [],
+    details: null,
+  } as const;
+  const judgeAfter = (reads: readonly Line[]) =>
+    judge(
+      { early: [...note("trial"), ...COMPLETE.early, ...reads, ...note("trial")] },
+      { knownVerdicts: { linearizable } },
+    );
+  expect(judgeAfter(STALE)).toMatch(/^invalid: not linearizable/);
+  expect(judgeAfter([])).toMatch(/^unknown/);
+});
+
+test("damage excuses a later crash and a low availability, and does not keep a run from passing", () => {
+  const damage = inject("damage");
+  expect(judge({ during: damage }, UNPROMISED)).toMatch(/^valid/);
+  expect(judge({ during: [...damage, ...exit()] }, UNPROMISED)).toMatch(/^unknown/);
+  expect(judge({ during: [...exit(), ...damage, ...exit()] }, UNPROMISED)).toMatch(/^invalid/);
+  expect(judge({ during: [...damage, ...exit()] }, { ...UNPROMISED, claims: [] })).toMatch(
+    /^invalid/,
+  );
+
+  const during = [...call("n1", "read", null, "fail"), ...damage];
+  expect(judge({ during }, { ...UNPROMISED, claims: ["available"], availability: 1 })).toMatch(
+    /^unknown/,
+  );
+});
+
+test("a wipe excuses later violations although another fault did nothing", () => {
+  const begin = COMPLETE.begin.map((line) => ({ ...line, value: { nothing: "failed" } }));
+  const during = [...inject("wipe"), ...STALE];
+  expect(judge({ begin, during }, { unpromised: ["damage", "wipe"] })).toMatch(/^unknown/);
+});
+
+test("a check during the run finds only what no later event can excuse", () => {
+  const find = (lines: readonly Line[], options: JudgeOptions, isSettled = false) =>
+    findEarlyViolation(toHistory(lines), options, isSettled)?.checker ?? null;
+  const findInRegister = (lines: readonly Line[]) =>
+    find([...start(), ...COMPLETE.early, ...lines], {
+      ...UNPROMISED,
+      claims: ["linearizable", "converges", "available"],
+      availability: 1,
+    });
+
+  expect(findInRegister(STALE)).toBe("linearizable");
+  expect(findInRegister(note("logged", { node: "n1", text: "", isForbidden: true }))).toBe("logs");
+  expect(findInRegister([...inject("damage"), ...STALE])).toBeNull();
+  expect(findInRegister([...call("n1", "read", null, "fail"), ...exit()])).toBeNull();
+
+  const lost = addAndRead(1, []);
+  expect(find([...start(), ...lost], SET, true)).toBe("set");
+  expect(find([...start(), ...lost], SET, false)).toBeNull();
+  expect(find([...start(false), ...lost], SET, true)).toBeNull();
+});
+
+test("before a damage, only what is claimed counts", () => {
+  const sequential = {
+    ...UNPROMISED,
+    claims: ["consistency"],
+    consistency: ["sequential"],
+    informational: ["linearizable"],
+  } as const;
+  const ofOtherClient = STALE.map((line) => ({ ...line, process: 1 }));
+  expect(judge({ during: [...STALE, ...inject("damage")] }, sequential)).toMatch(/^invalid/);
+  expect(judge({ during: [...ofOtherClient, ...inject("damage")] }, sequential)).toMatch(/^valid/);
+});
+
+test("a claim that holds of the whole history is not checked again for its trials", () => {
+  const history = toHistory(start(), addAndRead(1, []), addAndRead(2, [1, 2]));
+  expect(judgeHistory(history, SET).verdicts[0]).toMatchObject({ status: "valid" });
+});
+
+test("damage excuses the failed recovery after it, but not a node that was killed before", () => {
+  const unrecovered = {
+    start: [...COMPLETE.start, ...note("baseline", {})],
+    during: [...call("n1", "read", null, "fail"), ...inject("damage"), ...note("unrecovered", {})],
+  };
+  expect(judge(unrecovered, UNPROMISED)).toMatch(/^unknown/);
+
+  const during = [...exit({ status: "signal SIGKILL" }), ...inject("damage")];
+  expect(judge({ during }, UNPROMISED)).toMatch(/^invalid/);
+});
