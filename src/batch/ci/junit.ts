@@ -1,8 +1,8 @@
 /** Formats the results as JUnit XML for CI servers. */
 
 import { escapeInvisible } from "../../diagnosis/format.js";
-import { listLogged } from "./policy.js";
-import type { Attempt, TestResult } from "./run-suite.js";
+import { type Attempt, listLogged } from "./policy.js";
+import type { TestResult } from "./run-suite.js";
 
 /**
  * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.

@@ -3,7 +3,31 @@
 import type { RunVerdict } from "../../../checker/judge.js";
 import { toValidity, type Validity, worstValidity } from "../../../checker/verdict.js";
 import type { SuiteTest } from "../../config/suite.js";
-import type { Attempt, TestOutcome } from "./run-suite.js";
+import type { Outline } from "../../diagnosis/outline.js";
+
+/** unknown: inconclusive, and the suite does not accept that as passed. */
+export type TestOutcome = "pass" | "fail" | "unknown";
+
+export interface Attempt {
+  /** The run directory with the worst verdict; null when the run failed. */
+  readonly dir: string | null;
+  /** Those of the other clusters that have run some of the trials. */
+  readonly otherDirs: readonly string[];
+  readonly seed: number;
+  /** Repeats this attempt. */
+  readonly command: string;
+  /** The verdict without the limits. */
+  readonly verdict: Validity;
+  readonly outcome: TestOutcome;
+  readonly because: string;
+  /** The table of its trials, and its defects with their pictures, as lines. */
+  readonly details: readonly string[];
+  /** The failures that nodes have logged, in a sentence for each cluster that has any. */
+  readonly logged: readonly string[];
+  /** Absent when the run failed. */
+  readonly outline?: Outline;
+  readonly tookMs: number;
+}
 
 /** Of the runs that have shared the trials of a test, those with the worst verdict decide it. */
 export function selectDeciding<Run extends { readonly verdict: Pick<RunVerdict, "status"> }>(

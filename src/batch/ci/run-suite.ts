@@ -2,7 +2,6 @@
 
 import { basename, resolve } from "node:path";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
-import type { Validity } from "../../../checker/verdict.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { requirePlan } from "../../config/plan.js";
@@ -13,38 +12,21 @@ import type { RunObserver } from "../../core/observer.js";
 import { hideInCommand, hideSecrets } from "../../core/secrets.js";
 import { UsageError } from "../../core/usage-error.js";
 import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
-import { describeLogged, type Outline, outlineVerdict } from "../../diagnosis/outline.js";
+import { describeLogged, outlineVerdict } from "../../diagnosis/outline.js";
 import { joinTables } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import { REFERENCE } from "../../reference/reference.js";
 import type { RunResult } from "../../run/result.js";
 import { type Runner, withRunner } from "../runner.js";
-import { countsIfInterrupted, decideOutcome, selectDeciding, shouldRetry } from "./policy.js";
+import {
+  type Attempt,
+  countsIfInterrupted,
+  decideOutcome,
+  selectDeciding,
+  shouldRetry,
+  type TestOutcome,
+} from "./policy.js";
 import { type Sharing, shareTrials } from "./share-trials.js";
-
-/** unknown: inconclusive, and the suite does not accept that as passed. */
-export type TestOutcome = "pass" | "fail" | "unknown";
-
-export interface Attempt {
-  /** The run directory with the worst verdict; null when the run failed. */
-  readonly dir: string | null;
-  /** Those of the other clusters that have run some of the trials. */
-  readonly otherDirs: readonly string[];
-  readonly seed: number;
-  /** Repeats this attempt. */
-  readonly command: string;
-  /** The verdict without the limits. */
-  readonly verdict: Validity;
-  readonly outcome: TestOutcome;
-  readonly because: string;
-  /** The table of its trials, and its defects with their pictures, as lines. */
-  readonly details: readonly string[];
-  /** The failures that nodes have logged, in a sentence for each cluster that has any. */
-  readonly logged: readonly string[];
-  /** Absent when the run failed. */
-  readonly outline?: Outline;
-  readonly tookMs: number;
-}
 
 export interface TestResult {
   readonly name: string;

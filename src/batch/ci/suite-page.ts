@@ -18,8 +18,8 @@ import {
 } from "../../report/runs-page.js";
 import { createDirectory, formatRunId, writeFileAtomically } from "../../directory/create-run.js";
 import { updateIndex } from "../../directory/update-index.js";
-import { listLogged } from "./policy.js";
-import type { TestOutcome, TestResult } from "./run-suite.js";
+import { type TestOutcome, listLogged } from "./policy.js";
+import type { TestResult } from "./run-suite.js";
 
 export interface FinishedSuite {
   /** As the user named it. */

@@ -3,13 +3,14 @@ import type { SuiteTest } from "../../../src/config/suite.js";
 import { formatAnnotations, formatSummary } from "../../../src/batch/ci/github.js";
 import { formatJunit } from "../../../src/batch/ci/junit.js";
 import {
+  type Attempt,
   countsIfInterrupted,
   decideOutcome,
   judgeSuite,
   selectDeciding,
   shouldRetry,
 } from "../../../src/batch/ci/policy.js";
-import type { Attempt, TestResult } from "../../../src/batch/ci/run-suite.js";
+import type { TestResult } from "../../../src/batch/ci/run-suite.js";
 
 type Policy = Pick<SuiteTest, "expected" | "unknown" | "retries">;
 const ordinary: Policy = { expected: "valid", unknown: "fail", retries: 2 };
