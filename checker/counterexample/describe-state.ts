@@ -67,7 +67,7 @@ function registers(state: Json): string {
     return `the registers hold ${formatShort(state)}`;
   }
   const held = Object.entries(state).map(([key, value]) => `${key} = ${canonical(value ?? null)}`);
-  return held.length === 0 ? "the registers are unknown" : `the registers hold ${formatList(held)}`;
+  return held.length === 0 ? "the registers are empty" : `the registers hold ${formatList(held)}`;
 }
 
 /** Converts a state of any model to JSON; null if that is not possible. */

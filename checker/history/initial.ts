@@ -2,6 +2,7 @@
 
 import { isObject, type JsonObject } from "../base/json.js";
 import { isPut } from "../model/kv.js";
+import { parseMicroOperations } from "../model/multi-register.js";
 import { nameKey } from "../model/predicate.js";
 import type { Json } from "./event.js";
 import { endOf, type History } from "./operation.js";
@@ -18,7 +19,7 @@ import {
   withUnknownOutcome,
 } from "./operation-columns.js";
 import { answerOf } from "../model/signatures.js";
-import { transactionsOf } from "./transactions.js";
+import { fromRegisterSteps, transactionsOf } from "./transactions.js";
 import { NULL } from "./values.js";
 import { NOTHING, READ, type TxnHistory, WRITE } from "./transaction-columns.js";
 
@@ -58,13 +59,26 @@ export function findInitialRows(columns: OperationColumns): JsonObject | null {
 /** The same history with other initial values. */
 export function withInitial(history: History, initial: Initial): History {
   const columns = columnsOf(history);
-  const transactions = transactionsOf(history);
-  const changed =
-    transactions?.workload === "rw-register"
-      ? { transactions: readingNothing(transactions, initial) }
-      : { initial: initialValues(initial, columns.keys, () => observedInitial(history)) };
-  return historyOf({ ...columns, ...changed }, history);
+  const found = findTransactions(history);
+  if (found?.workload !== "rw-register") {
+    const values = initialValues(initial, columns.keys, () => observedInitial(history));
+    return historyOf({ ...columns, initial: values }, history);
+  }
+
+  // The multi-register takes the values by key, and the isolation checker changed transactions.
+  const values = initialValues(initial, nameKeys(found), () => findUnwritten(found));
+  const transactions = transactionsOf(history) && readingNothing(found, initial);
+  return historyOf({ ...columns, initial: values, transactions }, history);
 }
+
+/** Also those with the steps `read` and `write`, which only the multi-register accepts. */
+function findTransactions(history: History): TxnHistory | null {
+  if (!columnsOf(history).names.includes("txn")) return null;
+  return transactionsOf(history) ?? fromRegisterSteps(history.operations, parseMicroOperations);
+}
+
+const nameKeys = (history: TxnHistory): string[] =>
+  Array.from({ length: history.keys }, (_, key) => nameKey(history.keyName(key)));
 
 /** By key. Keys without an initial value are left out. */
 function initialValues(
@@ -81,7 +95,7 @@ function initialValues(
 export function readingNothing(history: TxnHistory, initial: Initial): TxnHistory {
   const { txnType, mopKind, mopKey, mopTarget, elements, elementKey, keys } = history;
   const isWritten = findWritten(history);
-  const names = Array.from({ length: keys }, (_, key) => nameKey(history.keyName(key)));
+  const names = nameKeys(history);
   const values = initialValues(initial, names, () => findUnwritten(history));
   // A read by predicate must also return the rows that no transaction names.
   const named = new Set(names);
@@ -142,14 +156,31 @@ function findWritten({ mopKind, mopTarget, elements }: TxnHistory): Uint8Array {
 }
 
 /**
- * For each key, the first value that was read but never written. Keys without such a value are left
- * out.
+ * For each key, the first value that was read but never written, or a zero that was read before its
+ * first write began. Keys without such a value are left out.
  */
 function findUnwritten(history: TxnHistory): ReadonlyMap<string, Json> {
+  const { elements, mopKind, mopTarget, txnType, txnBegun, txnCompleted } = history;
+  const firstWrite = new Float64Array(elements).fill(Infinity);
+  const firstRead = firstWrite.slice();
+  for (const [txn, start] of history.mopStart.entries()) {
+    for (let mop = start; mop < start + history.mopCount[txn]!; mop++) {
+      const element = mopTarget[mop]!;
+      if (mopKind[mop] === WRITE) {
+        firstWrite[element] = Math.min(firstWrite[element]!, txnBegun[txn]!);
+      } else if (mopKind[mop] === READ && txnType[txn] === OK && element !== NOTHING) {
+        firstRead[element] = Math.min(firstRead[element]!, txnCompleted[txn]!);
+      }
+    }
+  }
+
   const found = new Map<string, Json>();
-  for (const [element, isWritten] of findWritten(history).entries()) {
-    const key = isWritten === 1 ? null : nameKey(history.keyName(history.elementKey[element]!));
-    if (key !== null && !found.has(key)) found.set(key, history.elementValue(element));
+  for (const [element, writtenAt] of firstWrite.entries()) {
+    const isEarlyZero =
+      firstRead[element]! < writtenAt && ZEROS.has(canonical(history.elementValue(element)));
+    if (writtenAt !== Infinity && !isEarlyZero) continue;
+    const key = nameKey(history.keyName(history.elementKey[element]!));
+    if (!found.has(key)) found.set(key, history.elementValue(element));
   }
   return found;
 }
@@ -269,7 +300,7 @@ const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}
 export const doubtInitial = (proof: readonly number[]): Doubt => ({
   refuses: false,
   lenient(history, judge) {
-    const transactions = transactionsOf(history);
+    const transactions = findTransactions(history);
     if (transactions?.workload === "list-append") return null;
     const observations: readonly Observation[] =
       transactions === null

@@ -1,7 +1,7 @@
 /** The transactions of a history. */
 
 import type { Json } from "./event.js";
-import type { History, Operation } from "./operation.js";
+import { copyOperation, type History, type Operation } from "./operation.js";
 import { columnsFrom, columnsOf } from "./operation-columns.js";
 import { MicroOperations } from "./micro-operations.js";
 import { TransactionBuilder } from "./transaction-builder.js";
@@ -13,6 +13,7 @@ import {
 } from "./transaction-columns.js";
 import { Values } from "./values.js";
 import { isArray } from "../base/json.js";
+import type { RegisterStep } from "../model/model.js";
 import { ISOLATION_STEPS } from "../model/signatures.js";
 import { memoize } from "../base/memoize.js";
 
@@ -74,4 +75,20 @@ export function fromOperations(
     builder.add(line);
   }
   return builder.finish(columnsFrom(transactions));
+}
+
+/** Each operation as a transaction on registers; null if one does more than read and write them. */
+export function fromRegisterSteps(
+  operations: readonly Operation[],
+  listSteps: (op: Operation) => readonly RegisterStep[] | null,
+): TxnHistory | null {
+  const transactions: Operation[] = [];
+  for (const op of operations) {
+    const result = listSteps(op)?.map(({ write, key, value }) => [write ? "w" : "r", key, value]);
+    if (result === undefined) return null;
+    if (result.length > 0) {
+      transactions.push(copyOperation(op, { f: "txn", key: null, value: null, result }));
+    }
+  }
+  return fromOperations(transactions, "rw-register");
 }

@@ -48,7 +48,10 @@ export function choose(history: History, choice: ModelChoice): Chosen {
       because: `the initial value ${JSON.stringify(wrong)} is not a number`,
     };
   }
-  const model = typeof name === "string" ? createModel(nameOf(name), choice.initial) : name;
+
+  const rows = [...columnsOf(history).initial].filter(([key]) => key !== null);
+  const { initial = name === "multi-register" ? Object.fromEntries(rows) : undefined } = choice;
+  const model = typeof name === "string" ? createModel(nameOf(name), initial) : name;
   const problem = problemOf(history, model);
   return problem === null
     ? { kind: "model", model }

@@ -108,7 +108,7 @@ export interface Model<State = Json> {
   rulesOut?(op: Operation, operations: readonly Operation[]): boolean;
   /** For a built-in object that consists of registers. */
   readonly registers?: {
-    /** The initial value of a key that is missing here is unknown. */
+    /** The initial value of a key that is missing here is null. */
     readonly initial: ReadonlyMap<string, Json>;
     /** What an operation reads and writes; null if it does something else. */
     listSteps(op: Operation): readonly RegisterStep[] | null;

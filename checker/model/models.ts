@@ -19,7 +19,7 @@ export const MODEL_NAMES = Object.keys(MODEL_OPERATIONS) as readonly ModelName[]
 /**
  * Creates a built-in model. `initial` is the initial value of a register or kv (default null),
  * counter or semaphore (default 0) or multi-register (an object with a value per key; default
- * unknown).
+ * null for each).
  * @throws TypeError if `initial` has the wrong type for the model
  */
 export const createModel = (name: ModelName, initial?: Json): Model<unknown> =>

@@ -2,9 +2,6 @@
  * Several registers that one `txn` operation reads and writes atomically. Its value is a list of
  * [f, key, value], where f is read (or r) or write (or w); the completion repeats the list with the
  * values read.
- *
- * If the initial value of a register is unknown, the first read defines it. A history is therefore
- * never reported as a violation if some initial values explain it.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -17,7 +14,7 @@ import { isPredicateStep, isReadStep, isWriteStep, MODEL_OPERATIONS } from "./si
 import { isArray } from "../base/json.js";
 import { memoize } from "../base/memoize.js";
 
-/** Values by key. A missing key was neither written nor read yet. */
+/** Values by key. A missing key holds null. */
 type State = { readonly [key: string]: Json };
 
 export const createMultiRegister = (initial: State): Model<State> => ({
@@ -27,19 +24,15 @@ export const createMultiRegister = (initial: State): Model<State> => ({
   step(state, op) {
     let after = state;
     for (const { write, key, value } of parseMicroOperations(op) ?? []) {
-      if (!Object.hasOwn(after, key)) after = sortKeys({ ...after, [key]: value });
-      else if (write) after = { ...after, [key]: value };
-      else if (!isSameValue(after[key]!, value)) return INCONSISTENT;
+      const isPresent = Object.hasOwn(after, key);
+      if (write) {
+        after = isPresent ? { ...after, [key]: value } : sortKeys({ ...after, [key]: value });
+      } else if (!isSameValue(isPresent ? after[key]! : null, value)) return INCONSISTENT;
     }
     return after;
   },
   registers: { initial: new Map(Object.entries(initial)), listSteps: parseMicroOperations },
-  // A read can define an unknown initial value, so a transaction is a pure read only if all its
-  // registers are known.
-  effect: (op) => {
-    const micros = parseMicroOperations(op) ?? [];
-    return micros.every(({ write, key }) => !write && key in initial) ? "read" : "update";
-  },
+  effect: (op) => ((parseMicroOperations(op) ?? []).some(({ write }) => write) ? "update" : "read"),
   identity: operationIdentity,
   partition: () => () => null,
   // Read-only transactions can be removed, and so can all writes and reads of one value of a
@@ -69,7 +62,7 @@ export const createMultiRegister = (initial: State): Model<State> => ({
  * The reads and writes of a transaction; only its writes if the outcome is unknown. null if the
  * value is malformed.
  */
-const parseMicroOperations = memoize((op: Operation): readonly RegisterStep[] | null => {
+export const parseMicroOperations = memoize((op: Operation): readonly RegisterStep[] | null => {
   const list = op.type === "ok" && op.result !== null ? op.result : op.value;
   if (list === null || !isArray(list)) return null;
   const micros: RegisterStep[] = [];

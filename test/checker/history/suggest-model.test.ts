@@ -212,7 +212,7 @@ test.each([
         "txn",
         null,
         [
-          ["r", "x", 5],
+          ["r", "x", null],
           ["w", "y", 1],
         ],
       ],
@@ -220,7 +220,7 @@ test.each([
         "txn",
         null,
         [
-          ["read", "x", 5],
+          ["read", "x", null],
           ["read", "y", 1],
         ],
       ],

@@ -10,8 +10,7 @@ import { rounds } from "../../rounds.js";
 
 const seed = Number(process.env["SEED"] ?? 77);
 const ROUNDS = rounds(600);
-const initialOf = (name: ModelName, round: number) =>
-  name === "multi-register" && round % 2 === 0 ? { x: 0, y: 0 } : undefined;
+const initialOf = (name: ModelName) => (name === "multi-register" ? { x: 0, y: 0 } : undefined);
 
 const CONTAINERS: ReadonlySet<string> = new Set([
   "queue",
@@ -52,7 +51,7 @@ describe("counterexamples are proofs, minimal, and small:", () => {
     const draw = drawsOf(seed);
     const sizes: number[] = [];
     for (let round = 0; round < ROUNDS; round++) {
-      const initial = initialOf(name, round);
+      const initial = initialOf(name);
       const history = pairEvents(eventsOf(name, draw, round));
       const verdict = checkLinearizable(history, {
         model: name,

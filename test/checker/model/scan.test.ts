@@ -405,7 +405,7 @@ test("operations with scans are valid as transactions exactly if some order expl
   expect(Math.min(valid, rounds(1000) - valid)).toBeGreaterThan(rounds(100));
 });
 
-test("a multi-register with unknown initial values gets no other answer as transactions", () => {
+test("a multi-register gets no other answer as transactions", () => {
   const seed = chooseSeed("multi-registers as transactions");
   const draw = draws(seed);
   const pick = (...items: Json[]): Json => items[Math.floor(draw() * items.length)]!;
