@@ -14,6 +14,7 @@ import {
   nameAnomaly,
 } from "../../checker/counterexample/describe-anomaly.js";
 import { clientOf, endOf, type History, type Operation } from "../../checker/history/operation.js";
+import { columnsOf } from "../../checker/history/operation-columns.js";
 import type {
   ExplainedAnomaly,
   ShownEdge,
@@ -308,15 +309,19 @@ function listLosses(
     return { ...locate([write]), to: history.events, gap, key: write.key, lost: write, show };
   });
   if (atEnd.length > 0) return atEnd;
-  // A run that was cut short has not given a node that lags the time to catch up.
-  const isComplete = readRunRecord(history)?.hasFinalReads ?? true;
+
+  const finalReads = [...columnsOf(history).finalReads].flatMap(
+    (event) => findOperation(history, event) ?? [],
+  );
+  const listFinalReads = ({ key, invoked }: Operation): readonly Operation[] =>
+    finalReads.filter((op) => op.type === "ok" && op.key === key && op.invoked >= invoked);
   // Without the final state, several reads must agree. After a crash, a newer write may hide the
   // loss.
   const isLost = ({ fate, reads, read, write }: Miss, others: readonly Miss[]): boolean =>
     (fate === "missing" &&
-      isComplete &&
       verdict.lostWrites === null &&
-      reads + others.length > 2) ||
+      reads + others.length > 2 &&
+      rulesOutLag(history, write, [read, ...listFinalReads(read)])) ||
     (others.every((other) => other.fate !== "kept") &&
       [write.node, ...findLeaders(history, read.invoked, read.invoked)].includes(read.node) &&
       faults.some(
@@ -331,6 +336,17 @@ function listLosses(
     const miss = own.find((one) => isLost(one, own));
     return miss === undefined ? [] : locateLoss(miss, "No later read returned that write.");
   });
+}
+
+/**
+ * Whether reads that miss a write show more than a node that lags. Before final reads, the nodes
+ * had time to catch up. Without the record of a run, the node that acknowledged the write counts
+ * too.
+ */
+function rulesOutLag(history: History, write: Operation, reads: readonly Operation[]): boolean {
+  const isConclusive = ({ invoked, node }: Operation): boolean =>
+    columnsOf(history).finalReads.has(invoked) || (node !== null && node === write.node);
+  return readRunRecord(history)?.hasFinalReads ?? reads.some(isConclusive);
 }
 
 /** Those that say more than that a read missed a write. */
@@ -484,6 +500,9 @@ function findLostAppend(
     );
   const later = reads.filter(({ op }) => endOf(op) > read.invoked);
   if (later.length < 2 || later.some(({ hasIt }) => hasIt)) return null;
+  const missing = later.map(({ op }) => op).filter(({ invoked }) => invoked > endOf(write));
+  if (history.run === undefined && !rulesOutLag(history, write, missing)) return null;
+
   const seen = reads
     .filter(({ op, hasIt }) => hasIt && op.invoked < read.invoked)
     .map(({ op }) => op);
