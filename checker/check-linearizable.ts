@@ -12,6 +12,7 @@
  */
 
 import type { History } from "./history/operation.js";
+import { columnsOf, withChanges } from "./history/operation-columns.js";
 import type { Verdict } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
@@ -58,6 +59,17 @@ export function checkLinearizable(
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const chosen = choose(history, options);
   if (chosen.kind === "none") {
+    // Scans change nothing, so a violation without them stands whatever they mean. If one is
+    // ambiguous, the others may be misread too.
+    if (
+      chosen.name === "kv" &&
+      typeof options.model !== "object" &&
+      columnsOf(history).names.includes("scan")
+    ) {
+      const withoutScans = withChanges(history, ({ f }) => (f === "scan" ? null : {}));
+      const verdict = checkLinearizable(withoutScans, { ...options, model: "kv" });
+      if (verdict.status === "invalid") return verdict;
+    }
     return mergeResults({ model: chosen.name, results: [], stepsMax, problem: chosen.because });
   }
   const { model } = chosen;

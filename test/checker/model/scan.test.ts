@@ -133,6 +133,12 @@ test.each([
   expect(verdict.because.includes("{from, limit}")).toBe(status === "unknown");
 });
 
+test("an ambiguous scan hides no violation of the other operations", () => {
+  const before = ["put [10 1]", "put [11 1]", "scan [10 2] -> {10 1 11 1}", "put [10 2]"];
+  expect(judge(...before, "get [10 nil] -> [10 1]").status).toBe("invalid");
+  expect(judge(...before, "get [10 nil] -> [10 2]").status).toBe("unknown");
+});
+
 test("a scan with a limit and without bounds may sort numbers by size or as texts", () => {
   const after = (rows: string) =>
     judge("put [8 1]", "put [9 1]", "put [10 1]", `scan [nil nil 1] -> ${rows}`).status;
