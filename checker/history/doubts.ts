@@ -26,6 +26,8 @@ import { isEmptyWord, proposeOutcome } from "./proposals.js";
 import { suggestModel } from "./suggest-model.js";
 import { FALSE, isNumberText, NULL, TRUE } from "./values.js";
 import { addTo } from "../base/lists.js";
+import { isGet, isPut } from "../model/kv.js";
+import { nameKey } from "../model/predicate.js";
 import { casPair } from "../model/register.js";
 import { isArray, sameJson } from "../base/json.js";
 import type { Verdict } from "../verdict.js";
@@ -132,15 +134,51 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
   ];
 }
 
-/** A write without an invocation may have begun at any time, so it may explain a violation. */
-export const doubtUninvokedWrites = ([line]: readonly number[]): Doubt => ({
+export interface UninvokedWrite extends Pick<Operation, "f" | "key" | "value"> {
+  readonly line: number;
+}
+
+/**
+ * A write without an invocation may have begun at any time. A violation stands if it remains
+ * without the operations that may have seen that write. These are known only for registers and
+ * keys.
+ */
+export const doubtUninvokedWrites = (writes: readonly UninvokedWrite[]): Doubt => ({
   refuses: false,
   lenient(history) {
-    if (line === undefined) return null;
-    const because = `there is a violation unless the write of line ${line} explains it, which has no invocation: add the invocation, or remove the line if nothing was sent`;
-    return { history, because, isOpen: true };
+    if (writes.length === 0) return null;
+    const because = `the write of line ${writes[0]!.line} has no invocation, so it may explain a violation: add the invocation, or remove the line if nothing was sent`;
+    if (!["register", "cas-register", "kv"].includes(suggestModel(history) ?? "")) {
+      return { history, because, isOpen: true };
+    }
+
+    const excused = new Set(writes.flatMap((write) => listAffected(history, write)));
+    return { history: withChanges(history, (op) => (excused.has(op) ? null : {})), because };
   },
 });
+
+/** The operations whose answers may depend on the write. */
+function listAffected(history: History, write: UninvokedWrite): readonly Operation[] {
+  let { key, value } = write;
+  if (key === null && columnsOf(history).keys.length > 0 && isArray(value) && value.length === 2) {
+    key = nameKey(value[0]!);
+    value = value[1]!;
+  }
+
+  const isKnown = ["write", "put"].includes(write.f) && typeof value !== "object" && value !== "";
+  const differs = (seen: Json): boolean =>
+    isKnown && (seen === null || (typeof seen !== "object" && nameKey(seen) !== nameKey(value)));
+  const isIndependent = (op: Operation): boolean => {
+    if (isGet(op)) return differs(op.result);
+    if (op.f === "cas") return op.type !== "fail" && differs(casPair(op)?.[0] ?? null);
+    return isPut(op);
+  };
+
+  // An update that built on the write may have passed it on to any other operation on the key.
+  const ofKey = history.operations.filter((op) => key === null || (op.key ?? key) === key);
+  const observers = ofKey.filter((op) => !isIndependent(op));
+  return observers.every((op) => isGet(op) || op.type === "fail") ? observers : ofKey;
+}
 
 const hasRule = ({ mapping }: Mapper, f: string, text: string): boolean =>
   mapping.outcomes.some((rule) => rule.of === f && selects(rule.text, text));

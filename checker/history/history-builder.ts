@@ -9,6 +9,7 @@
  */
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
+import type { UninvokedWrite } from "./doubts.js";
 import type { EventType, Json } from "./event.js";
 import type { HistoryRecord } from "./history-record.js";
 import { Problems } from "./problems.js";
@@ -86,8 +87,8 @@ export class HistoryBuilder {
   readonly unused = new Ints();
   /** The rows whose types rest on guesses. */
   readonly guessed: number[] = [];
-  /** The lines of skipped `info` events that may stand for writes. */
-  readonly uninvokedWrites: number[] = [];
+  /** The skipped `info` events that may stand for writes. */
+  readonly uninvokedWrites: UninvokedWrite[] = [];
   readonly #mapper: Mapper;
   readonly #values: Values;
   readonly #micro: MicroOperations;
@@ -217,12 +218,17 @@ export class HistoryBuilder {
     return this.table.names.names.includes(operationNamed(this.#values.text(f)));
   }
 
-  #skipInfo({ f, isTransaction, line }: HistoryRecord, slot: number): void {
+  #skipInfo({ f, key, value, isTransaction, line }: HistoryRecord, slot: number): void {
     this.skip("info without an invocation");
-    const signature = f === ABSENT ? null : signatureOf(operationNamed(this.#values.text(f)));
+    const name = f === ABSENT ? "" : operationNamed(this.#values.text(f));
     const isRepeated = this.#doing.buffer[slot] === RETIRED && f === this.#invokedF[slot];
-    if ((isTransaction || signature?.writes === true) && !isRepeated) {
-      this.uninvokedWrites.push(line);
+    if ((isTransaction || signatureOf(name)?.writes === true) && !isRepeated) {
+      this.uninvokedWrites.push({
+        line,
+        f: name,
+        key: key === ABSENT || key === NULL ? null : this.#values.text(key),
+        value: value === ABSENT || isTransaction ? null : this.#values.value(value),
+      });
     }
   }
 

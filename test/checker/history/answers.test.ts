@@ -213,3 +213,16 @@ test("a read of a write that lacks its invocation accuses nobody", () => {
   expect(verdict.status).toBe("unknown");
   expect(verdict.because).toContain("the write of line 5");
 });
+
+test.each([
+  ["write 1; write 2; read nil -> 1", "write 9", "invalid"],
+  ["write 1; write 2; read nil -> 1", "write 1", "unknown"],
+  ["write 1; write 2; read nil -> 1", "cas [2 1]", "unknown"],
+  ["write 1; read nil -> 9; write 2; read nil -> 1", "write 9", "invalid"],
+  ["write 1; cas [9 3]; read nil -> 3", "write 9", "unknown"],
+  ["write [1 1]; write [1 2]; read [1 nil] -> [1 1]", "write [2 1]", "invalid"],
+  ["write [1 1]; write [1 2]; read [1 nil] -> [1 1]", "write [1 1]", "unknown"],
+  ["put [1 1]; get [1 nil] -> [1 nil]", "delete [1 nil]", "unknown"],
+])("%s, with a %s that lacks its invocation, is %s", (picture, write, status) => {
+  expect(verdictOf(`${inTurn(...picture.split("; "))}\n${events(`7 info ${write}`)}`)).toBe(status);
+});
