@@ -80,17 +80,7 @@ function* linesOf(history: History, format: OutputFormat): Generator<string, voi
 /** All events in order, numbered from 0. */
 function* eventsOf(history: History): Generator<HistoryEvent, void> {
   const faults = new Map<number, (FaultEvent | RunEvent)[]>();
-  const written = history.faults.map(({ index, time, process, type, f, phase, fault, value }) => ({
-    index,
-    time,
-    process,
-    type,
-    f,
-    phase,
-    fault,
-    value,
-  }));
-  for (const fault of [...written, ...(history.run ?? [])]) {
+  for (const fault of [...history.faults, ...(history.run ?? [])]) {
     addTo(faults, fault.index, fault);
   }
   const columns = columnsOf(history);
@@ -215,7 +205,7 @@ function ednLineOf(event: HistoryEvent): string {
     `:index ${index}, :time ${time}, :process ${isOpEvent(event) ? process : ":nemesis"}, :type :${type}, :f ${keyword(f)}`,
     `:value ${f === "txn" && isArray(value) ? `[${value.map(microOperation).join(" ")}]` : ednOf(value)}`,
   ];
-  for (const [name, member] of Object.entries(rest)) {
+  for (const [name, member] of "isUninterpreted" in rest ? [] : Object.entries(rest)) {
     if (member !== null) members.push(`:${name === "final" ? "final?" : name} ${ednOf(member)}`);
   }
   return `{${members.join(", ")}}`;

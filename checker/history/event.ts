@@ -58,7 +58,7 @@ export interface FaultEvent {
   readonly phase: "begin" | "end";
   /** Id of the planned fault in faults.json. */
   readonly fault: string;
-  /** On a begin: this operation of another tool may have begun a fault, ended one, or neither. */
+  /** This operation of another tool may have begun a fault, ended one, or neither. */
   readonly isUninterpreted?: true;
   readonly value: Json;
 }

@@ -82,7 +82,7 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
       active.set(what, begin.fault);
     } else {
       add(event, { ...begin, isUninterpreted: true });
-      add(done, { ...begin, phase: "end" });
+      add(done, { ...begin, isUninterpreted: true, phase: "end" });
     }
   }
   return faults;

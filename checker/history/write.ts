@@ -16,7 +16,9 @@ export function lineOf(event: HistoryEvent): string {
   const head = `{"index":${event.index},"time":${event.time},"process":`;
   if (!isOpEvent(event)) {
     const fault = event.phase === "run" ? "" : `"fault":${JSON.stringify(event.fault)},`;
-    return `${head}"nemesis","type":"info","f":${JSON.stringify(event.f)},"phase":"${event.phase}",${fault}"value":${JSON.stringify(event.value)}}`;
+    // Without a phase, the reader takes it for the operation of another tool again.
+    const meaning = "isUninterpreted" in event ? "" : `"phase":"${event.phase}",${fault}`;
+    return `${head}"nemesis","type":"info","f":${JSON.stringify(event.f)},${meaning}"value":${JSON.stringify(event.value)}}`;
   }
   let line = `${head}${event.process},"type":"${event.type}","f":${quote(event.f)}`;
   if (event.key !== null) line += `,"key":${quote(event.key)}`;

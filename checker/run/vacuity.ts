@@ -84,7 +84,7 @@ export const checkVacuity = (
     status: reasons.length === 0 ? "valid" : "unknown",
     because:
       reasons.length === 0
-        ? describeCounts({ ...counts, outcomes }, faults, both)
+        ? `${describeCounts({ ...counts, outcomes }, both)}; ${describeFaults(counts, faults, history)}.`
         : `${reasons.join("; ")}.`,
     role: "evidence",
     witness: [],
@@ -351,17 +351,10 @@ const collectReasons = (counts: Counts, faults: readonly FaultFacts[]): string[]
 
 const nameOf = ({ id, f }: FaultFacts): string => `fault ${id}${f === null ? "" : ` (${f})`}`;
 
-const describeCounts = (
-  {
-    okReads,
-    okWrites,
-    began,
-    effective,
-    overlapped,
-    outcomes,
-  }: Counts & Pick<VacuityDetails, "outcomes">,
+const describeFaults = (
+  { began, effective, overlapped }: Counts,
   facts: readonly FaultFacts[],
-  both: number,
+  history: History,
 ): string => {
   const idle = facts.filter((fault) => fault.effective === false).length;
   const unknown = facts.filter((fault) => fault.effective === null).length;
@@ -370,21 +363,31 @@ const describeCounts = (
     ...(idle === 0 ? [] : [`${idle} had no effect`]),
     ...(unknown === 0 ? [] : [`${unknown} of unknown effect`]),
   ];
-  const faults =
-    began === 0
-      ? "there was no fault"
-      : `${formatCount(overlapped, "operation")} ran during ${formatCount(began, "fault")} (${effects.join(", ")})`;
+  const during = `${formatCount(overlapped, "operation")} ran during ${formatCount(began, "fault")} (${effects.join(", ")})`;
+
+  const logged = new Set(history.faults.filter((one) => one.isUninterpreted).map(({ f }) => f));
+  if (logged.size === 0) return began === 0 ? "there was no fault" : during;
+  const others = `the nemesis logged ${formatList([...logged])}, which kvtest does not interpret`;
+  return began === 0 ? others : `${during}; ${others}`;
+};
+
+const describeCounts = (
+  { okReads, okWrites, outcomes }: Counts & Pick<VacuityDetails, "outcomes">,
+  both: number,
+): string => {
   const operations = [
     ...(okReads > both ? [formatCount(okReads - both, "read")] : []),
     ...(okWrites > both ? [formatCount(okWrites - both, "write")] : []),
     ...(both > 0 ? [formatCount(both, "read-write operation")] : []),
   ];
-  return `${describeOutcomes(outcomes, formatList(operations))}; ${faults}.`;
+  return describeOutcomes(outcomes, formatList(operations));
 };
+
+const listKnownFaults = ({ faults }: History) => faults.filter((one) => !one.isUninterpreted);
 
 /** In event indexes, so that overlaps follow from the order of events and not from the clock. */
 const faultEventIntervals = (history: History) =>
-  faultIntervals(history.faults, Number.POSITIVE_INFINITY, ({ index }) => index);
+  faultIntervals(listKnownFaults(history), Number.POSITIVE_INFINITY, ({ index }) => index);
 
 const countOverlapping = (history: History, spans: readonly Interval[]): number => {
   if (spans.length === 0) return 0;
@@ -401,7 +404,7 @@ const countOverlapping = (history: History, spans: readonly Interval[]): number 
 /** Planned faults in their order, then faults that were not planned. */
 export const summarizeFaults = (history: History, planned: readonly string[]): FaultFacts[] => {
   const spans = faultEventIntervals(history);
-  const ids = new Set([...planned, ...history.faults.map(({ fault }) => fault)]);
+  const ids = new Set([...planned, ...listKnownFaults(history).map(({ fault }) => fault)]);
   return [...ids].map((id) => {
     const begin = history.faults.find(({ fault, phase }) => fault === id && phase === "begin");
     const end = history.faults.findLast(({ fault, phase }) => fault === id && phase === "end");

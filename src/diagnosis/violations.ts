@@ -392,12 +392,15 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
   }
 
   // Nothing is known about the state in which such an operation left the cluster.
-  const logged = faults.findLast(
-    ({ begin }) => begin.isUninterpreted && begin.index < located[0]!.to,
-  );
-  if (logged !== undefined) {
-    const value = logged.done === null ? "" : ` (${truncate(describeRecord(logged.done), 60)})`;
-    const condition = `Earlier, the nemesis logged ${logged.kind}${value}; kvtest does not know what that did.`;
+  const earlier = faults.filter(({ begin }) => begin.index < located[0]!.to);
+  if (earlier.some(({ begin }) => begin.isUninterpreted)) {
+    const latestOfKind = new Map(earlier.map((fault) => [fault.kind, fault]));
+    const logged = earlier
+      .filter((fault) => fault === latestOfKind.get(fault.kind))
+      .map(({ kind, done }) =>
+        done === null ? kind : `${kind} (${truncate(describeRecord(done), 60)})`,
+      );
+    const condition = `Earlier, the nemesis logged ${formatList(logged)}; kvtest does not know in what state that left the cluster.`;
     return { condition, simplest: located };
   }
 

@@ -424,6 +424,7 @@ const describeHeld = (
 
 const throughFaults = (recorded: readonly RecordedFault[]): string => {
   if (recorded.length === 0) return ", without any fault";
+  if (recorded.some(({ begin }) => begin.isUninterpreted)) return "";
   const effective = recorded.filter((fault) => tookEffect(fault) === true).length;
   const all = recorded.length === 1 ? " that took effect" : " that all took effect";
   const some = recorded.some((fault) => tookEffect(fault) === false)

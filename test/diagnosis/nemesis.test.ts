@@ -1,0 +1,37 @@
+/** Operations of another tool's nemesis whose meaning kvtest does not know. */
+
+import { expect, test } from "vitest";
+import { checkHistory, loadHistory } from "../../checker/check-history.js";
+import { writeHistory } from "../../checker/history/convert.js";
+import { checkVacuity } from "../../checker/run/vacuity.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
+import { events, inTurn } from "../checker/history/in-turn.js";
+
+const staleReadAfter = (...names: readonly string[]): string =>
+  [
+    ...names.map((f) => events(`:nemesis info ${f} nil`, `:nemesis info ${f} nil`)),
+    inTurn("write 1", "write 2", "read nil -> 1"),
+  ].join("\n");
+
+test("they are not counted as faults", () => {
+  const count = (...names: readonly string[]): string =>
+    checkVacuity(loadHistory(staleReadAfter(...names)).history).because;
+  expect(count("stop-node", "start-node")).toContain(
+    "unknown; the nemesis logged stop-node and start-node",
+  );
+  expect(count("kill", "wobble")).toContain("3 operations ran during 1 fault");
+});
+
+test("a violation names all that the nemesis did before it", () => {
+  const { violations } = diagnose(checkHistory(staleReadAfter("start-partition", "heal-network")));
+  expect(violations[0]!.violation.circumstances).toContain("logged partition and heal-network");
+});
+
+test.each(["jsonl", "json", "edn"] as const)("they stay uninterpreted in %s", (format) => {
+  const { history } = loadHistory(staleReadAfter("pause", "stop-node", "stop", "start", "resume"));
+  const converted = loadHistory([...writeHistory(history, format)].join("")).history;
+  const [before, after] = [history, converted].map(({ faults }) =>
+    faults.map(({ f, phase, isUninterpreted }) => [f, phase, isUninterpreted]),
+  );
+  expect(after).toEqual(before);
+});
