@@ -89,7 +89,7 @@ export function checkLinearizable(
   const results = checks.map((check) => ({
     ...check.result,
     ...(options.order === true && check.answer === "valid" && { order: check.findOrder(stepsMax) }),
-    counterexample: explained.has(check) && budget.left > 0 ? check.explain(budget) : null,
+    counterexample: explained.has(check) && budget.left > 0 ? check.explain(budget, history) : null,
   }));
   return mergeResults({
     model: model.name,

@@ -39,6 +39,8 @@ interface KeyViolation {
   readonly model: Model<unknown>;
   /** All operations of the key. */
   readonly history: readonly Operation[];
+  /** The failed operations of the key, which a broken database may have applied. */
+  readonly failed: readonly Operation[];
   readonly shrunk: ShrunkHistory;
   readonly until: number;
   /**
@@ -100,7 +102,10 @@ export function explainObject(finding: KeyViolation): Counterexample {
 }
 
 /** A more specific name than "no order"; null if there is none. */
-function namePattern({ model, history }: KeyViolation, shown: readonly Operation[]): string | null {
+function namePattern(
+  { model, history, failed }: KeyViolation,
+  shown: readonly Operation[],
+): string | null {
   const name = builtInName(model);
   if (name === "scanned kv") return findScanPattern(shown);
 
@@ -112,7 +117,9 @@ function namePattern({ model, history }: KeyViolation, shown: readonly Operation
   }
 
   const canAppend = (name === "kv" && model.init === null) || name === "list";
-  return canAppend && showsRepeatedAppend(read, history) ? "duplicate elements" : null;
+  return canAppend && showsRepeatedAppend(read, [...history, ...failed])
+    ? "duplicate elements"
+    : null;
 }
 
 const isTextKey = ({ model, history }: KeyViolation): boolean =>

@@ -2,6 +2,7 @@
 
 import type { RemainingSteps } from "../base/minimize.js";
 import { Backtracking } from "./backtracking.js";
+import type { History } from "../history/operation.js";
 import type { Counterexample } from "./details.js";
 import type { SearchInput } from "./levels.js";
 import { Portfolio } from "./portfolio.js";
@@ -31,7 +32,7 @@ export abstract class KeyCheck {
   /**
    * Returns an illegal part, which is minimal unless the budget runs out. Only for invalid keys.
    */
-  abstract explain(budget: RemainingSteps): Counterexample;
+  abstract explain(budget: RemainingSteps, history: History): Counterexample;
 
   /** Uses about `stepsMax` steps. @throws ModelError */
   search(stepsMax: number): void {

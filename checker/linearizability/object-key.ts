@@ -4,7 +4,7 @@
 
 import { countWhile } from "../base/lists.js";
 import type { RemainingSteps } from "../base/minimize.js";
-import { endOf, type Operation } from "../history/operation.js";
+import { endOf, type History, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
 import { ModelAutomaton } from "./automaton.js";
@@ -163,7 +163,7 @@ export class ObjectKey extends KeyCheck {
     };
   }
 
-  explain(budget: RemainingSteps): Counterexample {
+  explain(budget: RemainingSteps, history: History): Counterexample {
     if (this.#secondProof !== null) return this.#secondProof;
     const prefix = this.key === null ? "" : `key ${this.key}: `;
     if (this.#contradiction !== null) {
@@ -235,6 +235,7 @@ export class ObjectKey extends KeyCheck {
       prefix,
       model: this.#model,
       history: this.#all,
+      failed: history.operations.filter(({ type, key }) => type === "fail" && key === this.key),
       shrunk,
       until,
       stuck:

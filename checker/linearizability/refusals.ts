@@ -80,10 +80,12 @@ export class RefusingKey extends ObjectKey {
     this.isOpen = false;
   }
 
-  override explain(budget: Parameters<KeyCheck["explain"]>[0]): Counterexample {
-    if (this.#withoutRefusals.answer === "invalid") return this.#withoutRefusals.explain(budget);
+  override explain(budget: Parameters<KeyCheck["explain"]>[0], history: History): Counterexample {
+    if (this.#withoutRefusals.answer === "invalid") {
+      return this.#withoutRefusals.explain(budget, history);
+    }
 
-    const example = super.explain(budget);
+    const example = super.explain(budget, history);
     const refusals = example.operations.flatMap(({ invoked }) => this.#refusals.get(invoked) ?? []);
     if (refusals.length === 0) return example;
 

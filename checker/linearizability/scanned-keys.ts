@@ -7,7 +7,7 @@
 
 import type { RemainingSteps } from "../base/minimize.js";
 import { formatShort, shownOperation } from "../counterexample/counterexample.js";
-import { clientOf, type Operation } from "../history/operation.js";
+import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { Model } from "../model/model.js";
 import { findScanError, findScanPattern, isScan, restrictScan } from "../model/scan.js";
 import type { Counterexample } from "./details.js";
@@ -57,11 +57,11 @@ export class ScannedKeys extends ObjectKey {
     this.isOpen = false;
   }
 
-  override explain(budget: RemainingSteps): Counterexample {
+  override explain(budget: RemainingSteps, history: History): Counterexample {
     if (this.#impossible !== undefined) return explainImpossibleScan(this.#impossible);
     const single = this.#singles.find(({ answer }) => answer === "invalid");
-    if (single === undefined) return super.explain(budget);
-    const example = single.explain(budget);
+    if (single === undefined) return super.explain(budget, history);
+    const example = single.explain(budget, history);
     const key = single.key!;
     const named = new Set(example.operations.map(({ invoked }) => invoked));
     const operations = this.#operations.filter(({ invoked }) => named.has(invoked));
