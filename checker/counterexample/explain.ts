@@ -174,7 +174,8 @@ function newThenOld({ history, positions, sources }: RegisterPart): Reason | nul
   }
   // The writes overlap, so neither value is the older one.
   if (!writesOf(j).every((at) => end[at]! < start[i]!)) return null;
-  const because = `${both}, although the write of ${formatShort(second.result)} had completed before both reads`;
+  const change = second.result === null ? "delete" : `write of ${formatShort(second.result)}`;
+  const because = `${both}, although the ${change} had completed before both reads`;
   return { pattern: "conflicting reads", because };
 }
 
@@ -214,6 +215,7 @@ function noOrder({ history, positions, part, until }: RegisterPart): Reason {
 
 /** "client 1's write of 7", "client 2's read of 7", "client 3's cas from 7 to 8" */
 function phraseOf(op: Operation): string {
+  if (op.f === "write" && op.value === null) return `client ${clientOf(op)}'s delete`;
   const argument =
     op.f === "cas"
       ? `from ${formatShort(valueRead(op))} to ${formatShort(valueWritten(op))}`

@@ -5,6 +5,7 @@
 
 import { RETRY_HINT } from "../sentence.js";
 import { countEach } from "../base/lists.js";
+import { formatList } from "../base/text.js";
 import { indexPieces, isPut } from "../model/kv.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -172,9 +173,13 @@ function overtaken(puts: readonly Operation[], takes: readonly Operation[]): Rea
   return null;
 }
 
+/** Some tools copy the result of a read or a take into its invocation. */
+const hasArgument = ({ f, value, result }: Operation): boolean =>
+  f !== "txn" && value !== null && !(returnsValue(f) && canonical(value) === canonical(result));
+
 /** "client 1's enqueue of 7", "client 2's dequeue" */
 function nameOf(op: Operation): string {
-  const argument = op.f === "txn" || op.value === null ? "" : ` of ${formatShort(op.value)}`;
+  const argument = hasArgument(op) ? ` of ${formatShort(op.value)}` : "";
   return `client ${clientOf(op)}'s ${op.f}${argument}`;
 }
 
@@ -184,9 +189,9 @@ function nameOf(op: Operation): string {
  */
 function phraseOf(op: Operation): string {
   if (op.type !== "ok") return `${nameOf(op)} (outcome unknown)`;
-  if (op.f === "txn") return `${nameOf(op)} (${describeMicroOps(op.result ?? op.value)})`;
+  if (op.f === "txn") return `${nameOf(op)} ${describeMicroOps(op.result ?? op.value)}`;
   const silent =
-    op.value !== null && (op.result === null || canonical(op.result) === canonical(op.value));
+    hasArgument(op) && (op.result === null || canonical(op.result) === canonical(op.value));
   return silent ? nameOf(op) : `${nameOf(op)} returned ${formatShort(op.result)}`;
 }
 
@@ -202,14 +207,13 @@ export function sentenceOf(op: Operation): string {
 /** Whether null is an answer: there was no value. */
 const mayReturnNull = ({ f }: Operation): boolean => returnsValue(f) || signatureOf(f) === null;
 
-/** "x read 1, y set to 2" */
+/** "read x = 1 and wrote y = 2" */
 function describeMicroOps(value: Json): string {
   if (!isArray(value)) return formatShort(value);
-  return value
-    .map((micro) => {
-      const [f, key, of] = isArray(micro) ? micro : [];
-      const name = typeof key === "string" ? key : formatShort(key ?? null);
-      return `${name} ${isWriteStep(f) ? "set to" : "read"} ${formatShort(of ?? null)}`;
-    })
-    .join(", ");
+  const steps = value.map((micro) => {
+    const [f, key, of] = isArray(micro) ? micro : [];
+    const name = typeof key === "string" ? key : formatShort(key ?? null);
+    return `${isWriteStep(f) ? "wrote" : "read"} ${name} = ${formatShort(of ?? null)}`;
+  });
+  return formatList(steps);
 }

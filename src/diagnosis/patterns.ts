@@ -109,7 +109,7 @@ const PATTERNS = new Map<string, Words>(
     ],
     phantom: [
       "a scan missed a row",
-      "a read by predicate lacks a row that an earlier transaction inserted",
+      "a read of several rows lacks one that had been inserted before",
     ],
     "deleted row": [
       "a scan returned a deleted row",

@@ -94,6 +94,6 @@ test("transactions are explained by the contradicting registers only", () => {
       ],
     ],
   ]);
-  expect(because).toContain("client 1's txn (x read 1)");
+  expect(because).toContain("client 1's txn read x = 1");
   expect(shown).toBeLessThanOrEqual(3);
 });
