@@ -260,8 +260,8 @@ export function explainPattern(pattern: string): {
   return { title, definition };
 }
 
-const ORDER = [...PATTERNS.keys()];
+export const PATTERN_NAMES = [...PATTERNS.keys()];
 
 /** 0 is the most harmful. */
 export const rankHarm = (pattern: string): number =>
-  PATTERNS.has(pattern) ? ORDER.indexOf(pattern) : ORDER.length;
+  PATTERNS.has(pattern) ? PATTERN_NAMES.indexOf(pattern) : PATTERN_NAMES.length;

@@ -2,21 +2,26 @@
 
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
+import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
+import { readCheckerDetails } from "../../src/diagnosis/checker-details.js";
 import { describeExample, describeRest } from "../../src/diagnosis/diagnosis-text.js";
+import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
 
 /** Operations in turn, separated by semicolons. One that begins with a client is a single event. */
-function findViolation(picture: string, options = {}) {
+function listViolations(picture: string, options = {}) {
   const lines = picture.split("; ").map((one) => (/^\d/.test(one) ? events(one) : inTurn(one)));
-  return diagnose(checkHistory(lines.join("\n"), options)).violations[0]!.violation;
+  return diagnose(checkHistory(lines.join("\n"), options)).violations.map((one) => one.violation);
 }
+
+const findViolation = (picture: string, options = {}) => listViolations(picture, options)[0]!;
 
 const SCAN = "scan [:a :z] ->";
 const overlap = (a: string, b: string): string =>
   `1 invoke ${a}; 2 invoke ${b}; 1 ok ${a}; 2 ok ${b}`;
 
-test.each([
+const OPPOSITES = [
   ["phantom", `put [:a 1]; ${SCAN} {}`],
   ["deleted row", `put [:a 1]; delete [:a nil]; ${SCAN} {:a 1}`],
   ["phantom", `put [:a 1]; delete [:a nil]; put [:a 2]; ${SCAN} {}`],
@@ -58,7 +63,9 @@ test.each([
   ["value never added", "enqueue 1; dequeue nil -> 2"],
   ["overtaken in the queue", "enqueue 1; enqueue 2; dequeue nil -> 2"],
   ["taken before it was added", "dequeue nil -> 1; enqueue 1"],
-])("the pattern is %s: %s", (pattern, picture) => {
+] as const;
+
+test.each(OPPOSITES)("the pattern is %s: %s", (pattern, picture) => {
   expect(findViolation(picture).pattern).toBe(pattern);
 });
 
@@ -81,3 +88,177 @@ test.each([
     expect(explain(other)).not.toContain("retries");
   },
 );
+
+test.each([
+  ["enqueue 1; dequeue 1; dequeue 1", "dequeue returned 1 and client 0's dequeue returned 1, but"],
+  ["txn [[:write :y 1]]; txn [[:read :y nil]]", "but client 0's txn read y = nil."],
+  [`put [:a 1]; delete [:a nil]; ${SCAN} {:a 1}`, "after client 0's delete had"],
+  [`put [:a 1]; ${SCAN} {}`, "lacks one that had been inserted before"],
+])("the sentences name the operations as they were: %s", (picture, words) => {
+  const violation = findViolation(picture);
+  expect(describeExample(violation) + describeRest(violation)).toContain(words);
+});
+
+const named = (name: string) => ({ workload: { name } });
+const failed = (operation: string): string => `1 invoke ${operation}; 1 fail ${operation}`;
+const together = (...operations: readonly string[]): string =>
+  ["invoke", "ok"]
+    .flatMap((type) => operations.map((one, i) => `${i + 1} ${type} ${one}`))
+    .join("; ");
+const lease = (owner: number): string => `{:owner ${owner} :leaseMs 100 :redeliveryMs 100}`;
+
+/** A picture with a `?`, what shows the pattern in that place, and what does not. */
+const TWINS: readonly (readonly [string, string, string, string, object?])[] = [
+  ["wrong refusal", "write 1; cas ?", "[1 2] -> false", "[3 2]"],
+  ["missing initial value", "read nil -> ?", "nil", "2", { initial: { kind: "value", value: 1 } }],
+  ["duplicate elements", `append "a"; ${failed("append ?")}; get nil -> "aa"`, '"b"', '"a"'],
+  ["duplicate elements", `append 1; ${failed("append ?")}; read nil -> [1 1]`, "2", "1"],
+  ["excess count", "add 1; read nil -> ?", "2", "0"],
+  ["no order", "add 1; read nil -> ?", "0", "2"],
+
+  ["garbage read", "txn [[:append :x 1]]; txn [[:r :x ?]]", "[1 2]", "[]"],
+  [
+    "dirty update",
+    `${failed("txn [[:append :x 1]]")}; txn [[:append :x 2]]; txn [[:r :x ?]]`,
+    "[1 2]",
+    "[2 1]",
+  ],
+  [
+    "dirty write",
+    `${overlap("txn [[:append :x 1] [:append :y 1]]", "txn [[:append :x 2] [:append :y 2]]")}; txn [[:r :x [1 2]] [:r :y ?]]`,
+    "[2 1]",
+    "[1]",
+  ],
+  [
+    "incompatible order",
+    "txn [[:append :x 1]]; txn [[:append :x 2]]; txn [[:r :x [1 2]]]; txn [[:r :x ?]]",
+    "[2 1]",
+    "[1]",
+  ],
+  [
+    "reordered transactions",
+    "txn [[:append :x 1]]; txn [[:append :x 2]]; txn [[:r :x ?]]",
+    "[2 1]",
+    "[1]",
+  ],
+  [
+    "predicate write skew",
+    overlap("txn [[:scan [:a :z] {}] [:w :a 1]]", "txn [[:scan [:a :z] ?] [:w :b 1]]"),
+    "{}",
+    "{:a 1}",
+  ],
+  [
+    "long fork",
+    together(
+      "txn [[:w :x 1]]",
+      "txn [[:w :y 1]]",
+      "txn [[:r :x 1] [:r :y nil]]",
+      "txn [[:r :x ?] [:r :y 1]]",
+    ),
+    "nil",
+    "1",
+  ],
+
+  [
+    "wrong total",
+    "read nil -> {0 5 1 5}; read nil -> {0 4 1 ?}",
+    "5",
+    "6",
+    { workload: { name: "bank", total: 10 } },
+  ],
+  ["wrong count", "add 1; read nil -> ?", "0", "1", named("counter")],
+  ["wrong elements", "add 1; read nil -> ?", "[]", "[1]", named("set")],
+  [
+    "wrong messages",
+    "send [[:send 0 1]] -> [[:send 0 [0 1]]]; poll [[:poll]] -> [[:poll {0 [[0 ?]]}]]",
+    "2",
+    "1",
+    named("kafka"),
+  ],
+  [
+    "wrong changes",
+    'write 1 :key "k"; watch {:subscriber 0} -> {:stream "new" :changes [?]}',
+    '["k" 1] ["k" 1]',
+    '["k" 1]',
+    named("watch"),
+  ],
+  ["queue out of order", "enqueue 1; enqueue 2; dequeue nil -> ?", "2", "1", named("queue")],
+  ["duplicate id", "generate nil -> 1; generate nil -> ?", "1", "2", named("unique-ids")],
+  [
+    "broken mutual exclusion",
+    `acquire ${lease(1)} -> 2; ? ${lease(1)}; acquire ${lease(2)} -> 3`,
+    "renew",
+    "release",
+    named("lock"),
+  ],
+  [
+    "mishandled job",
+    `enqueue 1; enqueue 2; take ${lease(1)} -> 1; take ${lease(2)} -> ?`,
+    "1",
+    "2",
+    named("jobs"),
+  ],
+  [
+    "causal reverse",
+    "txn [[:w :x 1]]; txn [[:w :y 1]]; txn [?]",
+    "[:r :x nil] [:r :y 1]",
+    "[:r :x 1] [:r :y nil]",
+    named("causal-reverse"),
+  ],
+  [
+    "non-monotonic value",
+    "txn [[:add :x 1]]; txn [[:r :x 1] [:r :y 0]]; txn [[:r :x ?] [:r :y 1]]",
+    "0",
+    "1",
+    named("monotonic"),
+  ],
+  ["wrong reply", "echo 1 -> ?", "2", "1", named("echo")],
+  [
+    "protocol violation",
+    '1 invoke write 1; 1 info write 1 :error "?"',
+    "malformed-reply",
+    "timeout",
+    { claims: ["protocol"] },
+  ],
+  [
+    "too many failures",
+    "read nil; 1 invoke write 1; 1 ? write 1",
+    "info",
+    "ok",
+    { availability: 1 },
+  ],
+];
+
+test.for(TWINS)("%s is found in %s with %s, and not with %s", (row) => {
+  const [pattern, picture, shown, other, options] = row;
+  const listPatterns = (part: string): readonly string[] =>
+    listViolations(picture.replaceAll("?", part), options).map((one) => one.pattern);
+  expect(listPatterns(shown)).toContain(pattern);
+  expect(listPatterns(other)).not.toContain(pattern);
+});
+
+test("a cycle that does not show what its type says is only a dependency cycle", () => {
+  const picture = overlap("txn [[:w :x 1] [:w :y 1]]", "txn [[:r :x nil] [:r :y 1]]");
+  const { verdict } = checkHistory(events(...picture.split("; ")));
+  const anomaly = readCheckerDetails(verdict).isolation!.anomalies[0]!;
+  expect(nameAnomaly(anomaly)).toBe("read skew");
+  expect(nameAnomaly({ ...anomaly, type: "G2-item" })).toBe("dependency cycle");
+});
+
+/** These need nodes, or the record of a run. */
+const TESTED_ELSEWHERE = {
+  "changed data": "test/database/preflight.test.ts",
+  "harmful data": "test/run/broken-stores.ts",
+  "lost write": "test/diagnosis/losses.test.ts",
+  "diverged replicas": "test/report/recount.test.ts",
+  crash: "test/checker/run/evidence.test.ts",
+  "no restart": "test/checker/run/evidence.test.ts",
+  "no service": "test/checker/run/evidence.test.ts",
+  "split brain": "test/diagnosis/violations.test.ts",
+};
+
+test("every pattern has a case", () => {
+  const tested = new Set([...OPPOSITES, ...TWINS].map(([pattern]) => pattern));
+  tested.add("dependency cycle");
+  expect(PATTERN_NAMES.filter((name) => !tested.has(name))).toEqual(Object.keys(TESTED_ELSEWHERE));
+});
