@@ -204,7 +204,12 @@ export class HistoryBuilder {
     const slot = this.#slot(record);
     if (slot === -1) return;
     if (type === INVOKE) this.#invoke(record, event, slot);
-    else if (type === INFO_WORD && !this.#isComplete && !this.#isInvoked(record, slot)) {
+    else if (
+      type === INFO_WORD &&
+      !record.isGuess &&
+      !this.#isComplete &&
+      !this.#isInvoked(record, slot)
+    ) {
       this.#skipInfo(record, slot);
     } else this.#complete(record, event, slot);
   }
