@@ -166,8 +166,9 @@ export function hideInCommand(command: string): string {
     const flag = previous;
     const word = quoted.replace(/'([^']*)'|\\(.)/g, "$1$2");
     previous = word;
-    // A database may be its own password.
-    const known = flag === "--db" || flag === "--database" ? word : hideNamed(word);
+    // A password may be the name of the database, or of kvtest itself.
+    const isProgram = word === "kvtest" && (flag === "" || flag === "npx");
+    const known = isProgram || flag === "--db" || flag === "--database" ? word : hideNamed(word);
     const hideSetting = (setting: string, name: string): string =>
       isSecretName(name) ? `${name}=${HIDDEN}` : setting;
     const hidden =
