@@ -106,7 +106,13 @@ export async function learnRefusals(
     try {
       if ((await send("write", KEY + i, HELD)).type !== "ok") continue;
 
-      for (const key of kinds.includes("cas") ? [KEY + i, `${KEY}Absent`] : []) {
+      // A node that refuses even a cas that must match is busy, and cannot show its true refusal.
+      let hasSwapped = false;
+      for (let n = 0; n < LEAD && kinds.includes("cas") && !hasSwapped; n++) {
+        hasSwapped = (await send("cas", KEY + i, [HELD, HELD])).type === "ok";
+      }
+
+      for (const key of hasSwapped ? [KEY + i, `${KEY}Absent`] : []) {
         const form = await findUsualForm(() => send("cas", key, [EXPECTED, REPLACEMENT]), forms);
         if (form !== null) forms.add(form);
       }

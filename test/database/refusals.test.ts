@@ -4,8 +4,11 @@ import { expect, test } from "vitest";
 import type { ClusterClients } from "../../src/core/database.js";
 import { learnRefusals } from "../../src/database/refusals.js";
 
-/** A store that accepts every write, and answers everything else with `reply`. */
-function learn(reply: (key: string) => string) {
+/**
+ * A store that accepts every write and, if it `swaps`, a cas that matches. It answers everything
+ * else with `reply`.
+ */
+function learn(reply: (key: string) => string, swaps = true) {
   const clients: ClusterClients = {
     homes: ["n1"],
     serving: "each",
@@ -14,7 +17,7 @@ function learn(reply: (key: string) => string) {
       nodeFor: () => node,
       close: () => undefined,
       invoke: async ({ key, value }) =>
-        typeof value === "number"
+        typeof value === "number" || (swaps && Array.isArray(value) && value[0] === value[1])
           ? { type: "ok", value, node }
           : { type: "fail", value, node, error: `mismatch: ${reply(`kvtestab1${key}`)}` },
     }),
@@ -52,4 +55,8 @@ test("a store that is busy at first is asked until its true refusal stands out",
 
 test('"not found" claims nothing if the store also says it of a key that exists', async () => {
   expect((await learn(() => "HTTP 404")).isDeleteTruthful).toBe(false);
+});
+
+test("nothing is learned from a node that also refuses a cas that must match", async () => {
+  expect((await learn(() => "busy", false)).cas).toEqual([]);
 });
