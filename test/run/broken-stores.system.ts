@@ -90,8 +90,8 @@ describe.concurrent("without a dump, and although later writes use the same slot
   test("a node that no write reaches has diverged", async () => {
     const env = { DEFECT: "never-joins" };
     const [open, limited] = await Promise.all([
-      runTest("run: { time-limit: 2s }, expect: [converges]", env),
-      runTest("run: { time-limit: 2s }, expect: [converges within 2s]", env),
+      runTest("run: { time-limit: 2s, recovery-timeout: 30s }, expect: [converges]", env),
+      runTest("run: { time-limit: 2s, recovery-timeout: 30s }, expect: [converges within 2s]", env),
     ]);
     expect([open.exitCode, limited.exitCode], open.output + limited.output).toEqual([1, 1]);
     expect(open.output).toContain("also missed new writes");
@@ -126,7 +126,11 @@ test.concurrent("a node may take the time to recover for a restart, even if its 
 
 describe.concurrent("if clients use only one node", () => {
   const run = (defect: string) =>
-    runTest("run: { time-limit: 2s }", { DEFECT: defect }, "clientNodes: [n1]");
+    runTest(
+      "run: { time-limit: 2s, recovery-timeout: 30s }",
+      { DEFECT: defect },
+      "clientNodes: [n1]",
+    );
 
   test("the others need not answer reads", async () => {
     const { exitCode, output } = await run("only-one-serves");
