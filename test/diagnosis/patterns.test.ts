@@ -252,6 +252,7 @@ const TESTED_ELSEWHERE = {
   "lost write": "test/diagnosis/losses.test.ts",
   "diverged replicas": "test/report/recount.test.ts",
   crash: "test/checker/run/evidence.test.ts",
+  "logged failure": "test/cli/logged-failures.system.ts",
   "no restart": "test/checker/run/evidence.test.ts",
   "no service": "test/checker/run/evidence.test.ts",
   "split brain": "test/diagnosis/violations.test.ts",
@@ -260,5 +261,7 @@ const TESTED_ELSEWHERE = {
 test("every pattern has a case", () => {
   const tested = new Set([...OPPOSITES, ...TWINS].map(([pattern]) => pattern));
   tested.add("dependency cycle");
-  expect(PATTERN_NAMES.filter((name) => !tested.has(name))).toEqual(Object.keys(TESTED_ELSEWHERE));
+  expect(PATTERN_NAMES.filter((name) => !tested.has(name)).sort()).toEqual(
+    Object.keys(TESTED_ELSEWHERE).sort(),
+  );
 });

@@ -34,7 +34,7 @@ test("an invalid history is reported with its lines and exit code 254", async ()
     truncated: '{"process":0,"type":"invoke","f":"read","key":"a","value":null}\n{"process":0,"ty',
     twice:
       '{"process":0,"type":"invoke","f":"read","key":"a","value":null}\n{"process":0,"type":"invoke","f":"read","key":"a","value":null}\n',
-    unknown: '{"process":0,"type":"maybe","f":"read","key":"a","value":null}\n',
+    unknown: '{"process":0,"type":"perhaps","f":"read","key":"a","value":null}\n',
     binary: "\u0000\u0001\u0002",
   };
   for (const [name, text] of Object.entries(lines)) {
