@@ -115,12 +115,23 @@ export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
   readonly f: string;
 }
 
+/**
+ * From the end of a fault until the last of the requests that all failed. `node` null: any node.
+ */
+export interface SlowService extends TimeRange {
+  readonly node: string | null;
+  readonly kind: string;
+  readonly isWrite: boolean;
+}
+
 /** The result of `measurePerformance`. */
 export interface PerformanceDetails extends ByKind<KindFigures> {
   /** From the first operation, or the end of start-up, until the time of the last trial is over. */
   readonly span: TimeRange | null;
   /** In the order of their beginnings. */
   readonly faults: readonly FaultFigures[];
+  /** The service that was the last to return after a fault. Absent: none failed after one. */
+  readonly slowest?: SlowService;
   /** For how long in the span the machine was too busy to run kvtest. */
   readonly lateMs: number;
   /** Number of operations by error name. */

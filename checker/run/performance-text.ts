@@ -55,7 +55,19 @@ const NAMES = { read: "Reads", write: "Writes" } as const;
  * `Writes were unavailable for 4.2 s of 15 s, at most 3.0 s at a time (leader isolated). Reads
  * ...`. Empty if nothing was measured.
  */
-export function describeAvailability(details: PerformanceDetails): string {
+export const describeAvailability = (details: PerformanceDetails): string =>
+  (describeOutages(details) + describeSlowest(details)).trim();
+
+/** A service that returned later than the fault had lasted, and than any outage of the cluster. */
+function describeSlowest({ slowest, faults, read, write }: PerformanceDetails): string {
+  if (slowest === undefined) return "";
+  const { node, kind, isWrite, fromMs, toMs } = slowest;
+  const faultMs = fromMs - (faults.find((one) => one.toMs === fromMs)?.fromMs ?? fromMs);
+  if (toMs - fromMs <= Math.max(faultMs, (isWrite ? write : read)?.longestOutageMs ?? 0)) return "";
+  return ` After the end of a fault, ${node ?? "the cluster"} served no ${kind} for ${formatDuration(toMs - fromMs)}.`;
+}
+
+function describeOutages(details: PerformanceDetails): string {
   if (details.read?.longestOutageMs === 0 && details.write?.longestOutageMs === 0) {
     return "Reads and writes were always available.";
   }

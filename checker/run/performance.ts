@@ -22,6 +22,7 @@ import type {
   PerformanceDetails,
   PlaceFigures,
   Service,
+  SlowService,
   TimeRange,
   TrialFigures,
 } from "./performance-details.js";
@@ -29,6 +30,7 @@ import { describePerformance } from "./performance-text.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "./run-record.js";
 import { classifyOperations, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
 import { errorName } from "./services.js";
+import { listSlowServices } from "./slow-services.js";
 
 const WINDOWS = 60;
 
@@ -67,6 +69,7 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
         write: write?.measureFault(fault) ?? null,
       }),
     ),
+    slowest: listSlowServices(history)[0],
     lateMs: span === null ? 0 : measureLateness(readRunRecord(history)?.late ?? [], span),
     errors: countErrors(history, [...rows.read, ...rows.write]),
   };
@@ -132,6 +135,7 @@ class Selection {
   readonly #kind: OperationKind;
   readonly #rows: readonly number[];
   readonly #isOwn: (row: number) => boolean;
+  readonly #isOwnService: (service: SlowService) => boolean;
   /**
    * By trial, until its clients stopped: the operations of the selection, and others that kept them
    * from being sent.
@@ -159,6 +163,8 @@ class Selection {
       return Number((writes === 1) === (kind === "write") && name === (f ?? name));
     });
     this.#isOwn = (row) => isOwn[row] === 1;
+    this.#isOwnService = (one) =>
+      one.isWrite === (kind === "write") && one.kind === (f ?? one.kind);
     this.#trials = listTrials(history).map((trial) => {
       const from = countBelow(columns.invoked, trial.from);
       const to = countBelow(columns.invoked, trial.stopped);
@@ -266,6 +272,9 @@ class Selection {
     const waiting = [
       ...gaps,
       ...this.#clientGaps.filter((gap) => !gap.isOpen && isOverlapping(gap)),
+      ...listSlowServices(this.#history).filter(
+        (one) => one.fromMs === fault.toMs && this.#isOwnService(one),
+      ),
     ];
     const servedMs = waiting.reduce((ms, { toMs }) => Math.max(ms, toMs), fault.toMs);
     const calmUntilMs = Math.max(
@@ -275,10 +284,13 @@ class Selection {
     if (servedMs > calmUntilMs) {
       return { outageMs, recoveryMs: calmUntilMs - fault.toMs, isCut: true };
     }
-    return {
-      outageMs,
-      recoveryMs: gaps.some(({ isOpen }) => isOpen) ? null : servedMs - fault.toMs,
-    };
+
+    // The clients stop as soon as a probe is served, so it may be the only sign of the recovery.
+    const wasProbed = readRunRecord(this.#history)?.probes.some(
+      ({ kind, error, time }) => kind === this.#kind && error === "" && time / 1e6 > fault.toMs,
+    );
+    const isOpen = gaps.some((gap) => gap.isOpen) && wasProbed !== true;
+    return { outageMs, recoveryMs: isOpen ? null : servedMs - fault.toMs };
   }
 
   #measureTrial(trial: RecordedTrial, rows: readonly number[]): TrialFigures {

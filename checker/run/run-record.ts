@@ -42,6 +42,10 @@ export type RunEventValues = {
    */
   readonly reverted: null;
   readonly unrecovered: LostService;
+  /**
+   * During that wait, a probe has asked for a service that had failed. `error` is "" if it got it.
+   */
+  readonly probe: FailedService;
   /** The clients have stopped, and keys are read back. */
   readonly "read-back": null;
   /** The database reports another leader. Null: none. */
@@ -272,6 +276,7 @@ export interface RunRecord extends RunPlan {
   /** At least one: a history that records none is one trial. */
   readonly trials: readonly RecordedTrial[];
   readonly unrecovered: Recorded<LostService> | null;
+  readonly probes: readonly Recorded<FailedService>[];
   readonly late: readonly Recorded<{ readonly ms: number }>[];
   /** The first such event; null: there is none. */
   readonly unwritable: Recorded<{ readonly why: string }> | null;
@@ -340,6 +345,9 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
           waitedMs: toNumber(waitedMs),
         }
       : null,
+    probes: all("probe").flatMap(({ index, time, value }) =>
+      parseServices([value]).map((service) => ({ index, time, ...service })),
+    ),
     late: all("late").map(({ index, time, value }) => ({
       index,
       time,

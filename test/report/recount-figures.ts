@@ -166,7 +166,70 @@ function readRun(events: readonly Event[]) {
     periods,
     span,
     faults,
+    slow: recountSlowServices(
+      events,
+      all,
+      faults.map(({ range }) => range),
+    ),
   };
+}
+
+/** Each request that failed after a fault, before any of its kind was served at its node. */
+function recountSlowServices(
+  events: readonly Event[],
+  calls: readonly Call[],
+  faults: readonly Range[],
+) {
+  const valueOf = (name: string) => events.find(({ f }) => f === name)!.value;
+  const { serving } = valueOf("start") as { serving: string[] };
+  const { services } = valueOf("baseline") as { services: { node: string; kind: string }[] };
+  const probes = events
+    .filter(({ f }) => f === "probe")
+    .map(({ value, time }) => ({
+      ...(value as { node: string; kind: string; error: string }),
+      ms: time / 1e6,
+    }));
+  const requests = [
+    ...[...services.map((one) => ({ ...one, error: "", ms: -1 })), ...probes].map((one) => ({
+      ...one,
+      isWrite: one.kind !== "read",
+    })),
+    ...calls
+      .filter(({ result }) => result !== "mismatch" && result !== "conflict")
+      .flatMap(({ invocation: { f, value }, completion: { node }, from, error, kind }) => {
+        const steps = f === "txn" ? (value as string[][]).map(([step]) => step!) : [f];
+        const names =
+          f === "write" && value === null
+            ? ["delete"]
+            : steps.map((step) => ({ r: "read", w: "write" })[step] ?? step);
+        return names.map((name) => ({
+          node,
+          kind: name,
+          error,
+          ms: from,
+          isWrite: kind === "write",
+        }));
+      }),
+  ];
+  const served = requests.filter(({ error }) => error === "");
+  const [before, ...calm] = pieces([-1, Infinity], faults, false);
+
+  const slow = calm.flatMap(([fromMs, nextMs]) =>
+    requests
+      .filter(({ error, ms }) => error !== "" && fromMs <= ms && ms < nextMs)
+      .flatMap(({ node: asked, kind, isWrite, ms }) => {
+        const ofKind = served.filter((one) => one.kind === kind);
+        const nodes = serving.filter((name) =>
+          ofKind.some((one) => one.node === name && one.ms < before![1]),
+        );
+        const node = nodes.length > 1 ? nodes.find((name) => name === asked) : null;
+        const isBack = ofKind.some(
+          (one) => (node ?? one.node) === one.node && fromMs <= one.ms && one.ms < ms,
+        );
+        return node === undefined || isBack ? [] : { node, kind, isWrite, fromMs, toMs: ms };
+      }),
+  );
+  return slow.sort((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs));
 }
 
 type Run = ReturnType<typeof readRun>;
@@ -386,6 +449,9 @@ function recountKind(run: Run, kind: Kind) {
       run.faults.find(({ range }) => range[0] >= end && range[0] > begin)?.range[0] ?? Infinity;
     const served = Math.max(
       end,
+      ...run.slow.flatMap((one) =>
+        one.fromMs === end && one.isWrite === (kind === "write") ? one.toMs : [],
+      ),
       ...rangesOf([...own, ...overlapping(ofClients).filter(({ isOpen }) => !isOpen)]).map(
         ([, to]) => to,
       ),
@@ -493,6 +559,12 @@ export function recountFigures(dir: string): readonly string[] {
         read: kinds.read.impacts[i],
         write: kinds.write.impacts[i],
       })),
+      // Of services that were equally slow, any may be named.
+      slowest: run.slow[0] && {
+        ...(detailsOf("statistics") as { slowest: object }).slowest,
+        fromMs: run.slow[0].fromMs,
+        toMs: run.slow[0].toMs,
+      },
       lateMs: 0,
       errors: Object.fromEntries(
         errors.map((name) => [name, errors.filter((error) => error === name).length]),

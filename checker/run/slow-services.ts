@@ -1,0 +1,74 @@
+/**
+ * Finds the services that still failed after the end of a fault. One node that refuses one kind of
+ * operation causes no outage of the cluster, so the other measurements do not show it.
+ */
+
+import { addTo, countBelow } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
+import type { History } from "../history/operation.js";
+import { columnsOf } from "../history/operation-columns.js";
+import { faultIntervals, mergeIntervals } from "./fault-times.js";
+import { SERVED } from "./latency.js";
+import type { SlowService } from "./performance-details.js";
+import { readRunRecord, type Service } from "./run-record.js";
+import { classifyOperations } from "./samples.js";
+import { listKinds } from "./services.js";
+
+interface Request extends Service {
+  readonly isWrite: boolean;
+  readonly sentMs: number;
+  readonly isServed: boolean;
+}
+
+/** The slowest comes first. A history that kvtest did not record has none. */
+export const listSlowServices = memoize((history: History): readonly SlowService[] => {
+  const serving = readRunRecord(history)?.serving;
+  const faults = mergeIntervals(faultIntervals(history.faults, Infinity, ({ time }) => time / 1e6));
+  if (serving === undefined || faults.length === 0) return [];
+
+  const slow: SlowService[] = [];
+  for (const [kind, all] of groupRequests(history)) {
+    const nodes = serving.filter((node) =>
+      all.some((one) => one.node === node && one.isServed && one.sentMs < faults[0]!.from),
+    );
+
+    // To be the only node that serves a kind is a role, which another node may have taken over.
+    for (const node of nodes.length > 1 ? nodes : [null]) {
+      const requests = all.filter((one) => node === null || one.node === node);
+      const times = requests.sort((a, b) => a.sentMs - b.sentMs).map(({ sentMs }) => sentMs);
+
+      for (const [i, { to: fromMs }] of faults.entries()) {
+        const nextFaultMs = faults[i + 1]?.from ?? Infinity;
+        const after = requests.slice(countBelow(times, fromMs), countBelow(times, nextFaultMs));
+        const firstServed = after.findIndex(({ isServed }) => isServed);
+        const failed = after[(firstServed < 0 ? after.length : firstServed) - 1];
+        if (failed) slow.push({ node, kind, isWrite: failed.isWrite, fromMs, toMs: failed.sentMs });
+      }
+    }
+  }
+  return slow.sort((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs));
+});
+
+/** The requests of clients and probes, by kind. A rejection is neither a success nor a failure. */
+function groupRequests(history: History): ReadonlyMap<string, readonly Request[]> {
+  const { baseline, probes } = readRunRecord(history)!;
+  const { startMs, outcome, isWrite, isRejected } = classifyOperations(history);
+  const columns = columnsOf(history);
+  const byKind = new Map<string, Request[]>();
+
+  const first = (baseline?.services ?? []).map((one) => ({ ...one, time: -1, error: "" }));
+  for (const { node, kind, time, error } of [...first, ...probes]) {
+    const result = { sentMs: time / 1e6, isServed: error === "" };
+    addTo(byKind, kind, { node, kind, isWrite: kind !== "read", ...result });
+  }
+
+  for (let row = 0; row < columns.count; row++) {
+    if (isRejected[row] === 1) continue;
+    const op = columns.operation(row);
+    const result = { sentMs: startMs[row]!, isServed: outcome[row] === SERVED };
+    for (const kind of listKinds(op)) {
+      addTo(byKind, kind, { node: op.node, kind, isWrite: isWrite[row] === 1, ...result });
+    }
+  }
+  return byKind;
+}
