@@ -28,8 +28,10 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     outline === undefined
       ? name
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
-  const logged = listLogged(attempts).map((text) => INDENT + escapeInvisible(text));
-  const head = [`${mark} ${escapeInvisible(headline)}`, ...logged].join("\n");
+  const facts = [outline?.outcomes || [], listLogged(attempts)]
+    .flat()
+    .map((text) => INDENT + escapeInvisible(text));
+  const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");
   // A suite may accept an unknown verdict, but it is still no pass of the database.
   if (outcome === "pass" && !flaky && outline?.reason === "" && !isVerbose) return head;
   const fill = (text: string): readonly string[] =>

@@ -73,7 +73,6 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     status === "valid"
       ? expected.map(({ name }) => name)
       : violations.map(({ violation }) => violation.title);
-  const counted = (findDetails(verdicts, "not-vacuous") as VacuityDetails | null)?.outcomes;
 
   return {
     subject: config && formatSubject(describeSubject(config)),
@@ -84,8 +83,20 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     expected,
     allowed: status === "valid" ? listAllowed(verdict) : [],
     untested: status === "valid" ? listUntested(verdict) : [],
-    outcomes: counted === undefined ? "" : describeOutcomes(counted),
+    outcomes: describeLoad([verdict]),
   };
+}
+
+/** The outcomes of the operations of these runs together; empty if one has not counted them. */
+export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): string {
+  const total = { ok: 0, rejected: 0, fail: 0, info: 0 };
+  for (const { verdicts } of runs) {
+    const counted = (findDetails(verdicts, "not-vacuous") as VacuityDetails | null)?.outcomes;
+    if (counted === undefined) return "";
+
+    for (const kind of ["ok", "rejected", "fail", "info"] as const) total[kind] += counted[kind];
+  }
+  return describeOutcomes(total);
 }
 
 /**

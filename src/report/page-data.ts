@@ -41,6 +41,7 @@ import {
   proofOf,
 } from "../diagnosis/violations.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
+import { describeLoad } from "../diagnosis/outline.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -372,10 +373,13 @@ const summarize = (input: ReportInput, context: SummaryContext): Summary => {
     required.find((one) => !isEvidence(one));
   const held = main === undefined ? "No property was required" : describeHeld(main, context);
   const nextStep = findNextStep(verdict);
+  const load = describeLoad([verdict]);
+  const counts = load === "" ? [] : [` ${load}.`];
+
   if (nextStep === null) {
     return {
       title: main === undefined ? "" : propertyOf(main, context),
-      what: [`${held}${throughFaults(context.recorded)}.`],
+      what: [`${held}${throughFaults(context.recorded)}.`, ...counts],
       why: describeRest(context),
     };
   }
@@ -386,14 +390,17 @@ const summarize = (input: ReportInput, context: SummaryContext): Summary => {
     const reason = missing.map(({ because }) => because.replace(/\.$/, "")).join("; ");
     return {
       title: "inconclusive test",
-      what: [main?.status === "valid" ? `${held}, but ${reason}.` : `${capitalize(reason)}.`],
+      what: [
+        main?.status === "valid" ? `${held}, but ${reason}.` : `${capitalize(reason)}.`,
+        ...counts,
+      ],
       why,
     };
   }
   const [first] = undecided;
   return {
     title: "undecided",
-    what: first === undefined ? ["No check has decided."] : finishSentence([first.because]),
+    what: [...finishSentence([first?.because ?? "No check has decided"]), ...counts],
     why,
   };
 };

@@ -25,16 +25,19 @@ tests:
       "1 passed, 1 failed, 1 skipped (seed 1)",
     );
     expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
-      /tests="3" failures="1" errors="0" skipped="1"[^]*"leader"><skipped/,
+      /tests="3" failures="1" errors="0" skipped="1"[^]*load: .* 0 failed, 0 unknown[^]*"leader"><skipped/,
     );
   });
 
-  test("prints one line for a test that passes, and explains its words once", async () => {
+  test("prints two lines for a test that passes, and explains its words once", async () => {
     const run = async (...args: readonly string[]): Promise<string> =>
       (await kvtestHere(["ci", "--quiet", "--seed", "1", "--only", "leader", ...args], dir)).stdout;
     expect(
-      (await run()).replace(/\d+T\d+Z-suite[-\d]*/, "ID"),
+      (await run())
+        .replace(/\d+T\d+Z-suite[-\d]*/, "ID")
+        .replace(/[\d,]+ (operations|rejected)/g, "N $1"),
     ).toBe(`pass     leader (kvtest's own reference store, leader mode, 3 nodes): linearizable
+         N operations succeeded, N rejected, 0 failed, 0 unknown
 
   glossary   linearizable: the data behaves like a single copy, so no read misses a write that has
              completed or been read
@@ -57,6 +60,8 @@ tests:
     const reports = [...page.matchAll(/href="(\.\.[^"]+)">report/g)].map(([, link]) =>
       readFileSync(join(dir, file, "..", link!), "utf8"),
     );
+    expect(page).toMatch(/<p>[\d,]+ operations succeeded, .*0 failed, 0 unknown/);
+    expect(reports[1]).toMatch(/without any fault\. [\d,]+ operations succeeded, /);
     expect(reports.map((report) => /<title>(\w+)/.exec(report)?.[1])).toEqual(["invalid", "valid"]);
     for (const text of [page, readFileSync(join(dir, "runs/index.html"), "utf8")]) {
       expect(text).toContain("1 failed, 1 passed, 1 not finished");

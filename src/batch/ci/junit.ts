@@ -50,11 +50,11 @@ function formatTestCase(
     last = [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
   }
 
+  const { outcomes = "", untested = [] } = attempts.at(-1)?.outline ?? {};
   const out = [
     ...(expect.length === 0 ? [] : [`expected: ${expect.join("; ")}`]),
-    ...(attempts.at(-1)?.outline?.untested ?? []).map(
-      ({ what, why }) => `not tested: ${what.join(", ")} (${why})`,
-    ),
+    ...(outcomes === "" ? [] : [`load: ${outcomes}`]),
+    ...untested.map(({ what, why }) => `not tested: ${what.join(", ")} (${why})`),
     ...attempts.map(
       ({ dir, otherDirs, seed, because, command }) =>
         `${dir === null ? "" : `${[dir, ...otherDirs].join(", ")} (seed ${seed}): `}${because}\nreproduce: ${command}`,

@@ -12,7 +12,7 @@ import type { RunObserver } from "../../core/observer.js";
 import { hideInCommand, hideSecrets } from "../../core/secrets.js";
 import { UsageError } from "../../core/usage-error.js";
 import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
-import { describeLogged, outlineVerdict } from "../../diagnosis/outline.js";
+import { describeLoad, describeLogged, outlineVerdict } from "../../diagnosis/outline.js";
 import { joinTables } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import { REFERENCE } from "../../reference/reference.js";
@@ -224,7 +224,12 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
     verdict: judgeWithoutLimits(verdict),
     ...decideOutcome(test, { status: verdict.status, because }),
     details: [...formatTrialTable(table), ...formatFindings(violations, DETAIL_COLUMNS, true)],
-    outline: { ...outlines[0]!, allowed, untested: outlines.flatMap(({ untested }) => untested) },
+    outline: {
+      ...outlines[0]!,
+      allowed,
+      untested: outlines.flatMap(({ untested }) => untested),
+      outcomes: describeLoad(runs.map((run) => run.verdict)),
+    },
   };
 }
 

@@ -175,6 +175,7 @@ function renderEvidence({ name, because, attempts }: TestResult, id: string): Ht
     name,
     null,
     html`<p>${isClean ? `It held: ${outline.title}.` : because}</p>
+${outline?.outcomes ? html`<p>${outline.outcomes}.</p>` : null}
 ${listLogged(attempts).map((text) => html`<p>${text}</p>`)}
 ${untested.size === 0 ? null : html`<p>Not tested: ${[...untested].join("; ")}.</p>`}
 <p>${renderLink(last.dir, "Open the report")}</p>
