@@ -6,6 +6,7 @@
 import { isArray } from "../base/json.js";
 import { FAIL, INFO, type OperationColumns } from "../history/operation-columns.js";
 import type { Operation } from "../history/operation.js";
+import { NULL } from "../history/values.js";
 import type { Baseline, FailedService } from "./run-record.js";
 
 /** The kinds that stand for every operation, and for every one that changes data. */
@@ -77,14 +78,18 @@ export const errorName = (error: string | undefined): string =>
 const REJECTION = /mismatch|precondition|not-?found|does-?not-?exist|empty/i;
 
 /** Whether the database answered that the condition of this operation did not hold. */
-export function wasRejected({ type, f, names, errors }: OperationColumns, row: number): boolean {
+export function wasRejected(
+  { type, f, names, value, errors }: OperationColumns,
+  row: number,
+): boolean {
   const error = errors.get(row) ?? "";
   // A delete that found nothing was answered, although its effect is unknown.
   if (type[row] !== FAIL) return type[row] === INFO && errorName(error) === "mismatch";
 
-  // A plain write has no condition that could be unmet.
+  // A write has no condition that could be unmet, unless it is a delete.
   const name = names[f[row]!]!;
-  if (name === "write" || name === "send") return false;
+  if (name === "write") return value[row] === NULL && errorName(error) === "mismatch";
+  if (name === "send") return false;
 
   // Other tools give no reason when a compare-and-set fails or a lock is taken.
   return error === "" ? name !== "read" : REJECTION.test(errorName(error));

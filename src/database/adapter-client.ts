@@ -164,9 +164,9 @@ export class AdapterClient implements Client {
       if (error instanceof ClientMistake && operation !== undefined) throw error;
       const name = toErrorName(error);
       // A delete found nothing. A stale node may have ignored it, or may pass it on to nodes that
-      // have the key.
+      // have the key. A node that knows the latest write has had nothing to do.
       if (name === "mismatch" && steps === null && op.f === "write" && op.value === null) {
-        const type = this.#options.isFresh === true ? "ok" : "info";
+        const type = this.#options.isFresh === true ? "fail" : "info";
         return { type, value: null, node: home, error: describeError(error) };
       }
       // A late reply on this client could be taken for the reply to the next operation.

@@ -176,5 +176,9 @@ function dropUnknownClaim(
   if (!isMismatchError(error)) return completion;
 
   const isKnown = f === "cas" ? known.cas.some((form) => form.test(error)) : known.isDeleteTruthful;
-  return isKnown ? completion : { ...completion, error: error.replace("mismatch", "conflict") };
+  if (isKnown) return completion;
+
+  // Whether or not such a delete has found the key, it is gone now.
+  const type = f === "write" && completion.type === "fail" ? "ok" : completion.type;
+  return { ...completion, type, error: error.replace("mismatch", "conflict") };
 }

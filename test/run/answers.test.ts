@@ -53,3 +53,12 @@ test.each(["bank", "long-fork"])(
 test("a free lock that is refused is not called a lock with two holders", async () => {
   expect((await judge("lock", '"taken"')).because).toMatch(/^Requests were refused for an untrue/);
 });
+
+test.each([
+  ['"not found" for a delete', ["wrong refusal"]],
+  // The value is gone although no request claims to have removed it, exactly as after a loss.
+  ['"not found" after a delete', ["lost write"]],
+])("a store that wrongly says %s is accused of %j only", async (lie, patterns) => {
+  const { violations } = await runService(createLyingStore(lie), { timeLimit: "5", rate: "100" });
+  expect(violations.map(({ violation }) => violation.pattern)).toEqual(patterns);
+});

@@ -64,9 +64,9 @@ export function createLyingStore(lie: string | null) {
         }),
       delete: (key) =>
         call(() => {
-          if (get(key) === null) throw mismatch();
+          if (get(key) === null || lies('"not found" for a delete')) throw mismatch();
           if (!lies("success of a delete")) put(key, null);
-          if (lies('"not found" for a delete')) throw mismatch();
+          if (lies('"not found" after a delete')) throw mismatch();
         }),
       cas: (key, from, to) =>
         call(() => {
