@@ -4,6 +4,7 @@
  */
 
 import { countEach } from "../../checker/base/lists.js";
+import { formatList } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
 import { isMismatchError, isErrorOf } from "../../checker/history/outcome.js";
 import type { DataCoverage } from "../../checker/run/run-record.js";
@@ -18,6 +19,8 @@ import { findTemplates } from "./templates/protocols.js";
 interface KnownRefusals {
   /** The forms of the replies to a compare-and-set that cannot match. */
   readonly cas: readonly RegExp[];
+  /** The nodes that did not show their refusal, for a key with a value or for one without. */
+  readonly unlearned: readonly string[];
   /** False: the store says that it found nothing also when it has deleted a key. */
   readonly isDeleteTruthful: boolean;
 }
@@ -57,9 +60,6 @@ export async function confirmRefusals(
   const hasCas = templates.requests.cas !== undefined && cas !== false;
   const kinds = [...(hasCas ? ["cas"] : []), ...(deleteRate ? ["delete"] : [])];
   const known = await learnRefusals(clients, kinds, signal);
-  const unchecked = kinds.filter((kind) =>
-    kind === "cas" ? known.cas.length === 0 : !known.isDeleteTruthful,
-  );
 
   const field = [templates.name, "cas"];
   const place = [locate?.(field), field.join(".")].filter(Boolean).join(": ");
@@ -77,11 +77,21 @@ export async function confirmRefusals(
         });
       },
     },
-    untested: unchecked.map((kind) => ({
-      what: `the refusals of ${kind}`,
-      why: "no reply is known to mean only that",
-    })),
+    untested: kinds.flatMap((kind) => describeUnchecked(kind, known) ?? []),
     refusalAdvice: `If the store gives the same reply for "try again", ${change} in ${place}.`,
+  };
+}
+
+/** Null: all refusals of this kind of operation are checked. */
+function describeUnchecked(kind: string, { cas, unlearned, isDeleteTruthful }: KnownRefusals) {
+  if (kind === "cas" ? cas.length === 0 : !isDeleteTruthful) {
+    return { what: `the refusals of ${kind}`, why: "no reply is known to mean only that" };
+  }
+  if (kind !== "cas" || unlearned.length === 0) return null;
+
+  return {
+    what: `some refusals of cas at ${formatList(unlearned)}`,
+    why: "their form could not be learned before the faults",
   };
 }
 
@@ -94,6 +104,7 @@ export async function learnRefusals(
   signal?: AbortSignal,
 ): Promise<KnownRefusals> {
   const forms = new Set<string>();
+  const unlearned = new Set(clients.homes);
   let isDeleteTruthful = false;
 
   // A node that passes requests on may wrap the reply of the leader in words of its own.
@@ -112,18 +123,24 @@ export async function learnRefusals(
         hasSwapped = (await send("cas", KEY + i, [HELD, HELD])).type === "ok";
       }
 
+      if (hasSwapped) unlearned.delete(home);
       for (const key of hasSwapped ? [KEY + i, `${KEY}Absent`] : []) {
         const form = await findUsualForm(() => send("cas", key, [EXPECTED, REPLACEMENT]), forms);
-        if (form !== null) forms.add(form);
+        if (form === null) unlearned.add(home);
+        else forms.add(form);
       }
       if (kinds.includes("delete") && !isDeleteTruthful) {
-        isDeleteTruthful = !isMismatchError((await send("write", KEY + i, null)).error);
+        isDeleteTruthful = (await send("write", KEY + i, null)).type === "ok";
       }
     } finally {
       client.close();
     }
   }
-  return { cas: [...forms].map((form) => new RegExp(`^${form}$`)), isDeleteTruthful };
+  return {
+    cas: [...forms].map((form) => new RegExp(`^${form}$`)),
+    unlearned: [...unlearned],
+    isDeleteTruthful,
+  };
 }
 
 /** Repeats a request that must be refused. Null: no refusal stands out among its replies. */

@@ -278,6 +278,36 @@ test("the right definition passes, and no write goes to the follower that refuse
   expect(history).not.toMatch(/HTTP 403|probe/);
 });
 
+/** Asks to try again for this many of the first compare-and-sets. */
+function beBusy(times: number): Follower {
+  let left = times;
+  return (data, request) =>
+    request.path.startsWith("/cas/") && left-- > 0 ? [409, "busy"] : answer(data, request);
+}
+
+test.each([
+  [0, null],
+  [Infinity, ["refusals of cas at n2"]],
+])("a node that is busy %s times leaves untested: %j", async (times, untested) => {
+  const store = { http: { cas }, more: { writeNodes: undefined }, follower: beBusy(times) };
+  const { status, history } = await runStore(store);
+  expect([status, history.match(/refusals of cas[^"]*/g)]).toEqual(["valid", untested]);
+});
+
+test("a store that is busy for its first seconds is waited for", async () => {
+  const { status, history } = await runStore({ http: { cas }, leader: beBusy(20) });
+  expect(status).toBe("valid");
+  expect(history).not.toContain("refusals of cas");
+});
+
+test("a store that stays busy gets advice that lets the run begin, but does not pass", async () => {
+  const leader = beBusy(Infinity);
+  await expectRefusal({ http: { cas }, leader }, /"try again", list it in notDone/);
+
+  const { status } = await runStore({ http: { cas: { ...cas, notDone: [409] } }, leader });
+  expect(status).toBe("unknown");
+});
+
 test("writes follow a new leader, and reach both leaders of a split brain", async () => {
   let served = 0;
   const other: Data = new Map();

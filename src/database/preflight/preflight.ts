@@ -181,6 +181,8 @@ const isRemote = ({ node, of }: Keyed): boolean => node !== of.writer;
 /** The node has understood the request and refused it. */
 const isRefused = (attempt: Attempt): boolean =>
   !hasSucceeded(attempt) && (attempt.reply?.status ?? 500) < 500;
+const isConflict = ({ error }: Attempt): boolean =>
+  error instanceof DefiniteError && error.error === "conflict";
 const isFinal = (attempt: Attempt): boolean =>
   !hasSucceeded(attempt) && FINAL_STATUSES.includes(attempt.reply?.status ?? 0);
 const listNodes = (attempts: readonly Attempt[]): readonly string[] => [
@@ -878,10 +880,17 @@ class Preflight {
     if (!this.#operations.includes("cas")) return;
     const cas = (from: number, to: number) => () =>
       this.#attempt(writer, (client, options) => client.cas!(key, from, to, options));
-    const right = await this.#retry(cas(value, CAS_VALUE), hasSucceeded);
-    if (isRefused(right)) {
+    const right = (await this.#repeat([null], cas(value, CAS_VALUE), { isDone: hasSucceeded }))[0]!;
+    const isNotDone = ({ reply }: Attempt): boolean =>
+      reply !== null && matches(this.#rules("cas").notDone ?? [], reply, key);
+
+    // A store that is busy cannot be told from a wrong request, unless the definition does so.
+    if (isRefused(right) && !isNotDone(right) && !isConflict(right)) {
       const problem = "a compare-and-set with the current value was refused";
-      const advice = "check the request; {from} needs quotes if {value} has them";
+      const advice = this.#advise(
+        'if this reply means "try again", list it in notDone of cas. Otherwise check the request; {from} needs quotes if {value} has them',
+        'check the comparison; if the store meant "try again", throw DefiniteError("conflict")',
+      );
       throw new Refusal({ field: this.#field("cas"), problem, evidence: right.lines, advice });
     }
     if (!hasSucceeded(right)) return this.#warn("a compare-and-set failed", right);
@@ -904,9 +913,8 @@ class Preflight {
       (one) => hasSucceeded(one) || isMismatch(one.error),
     );
     const { reply } = wrong;
-    const isNotDone = reply !== null && matches(this.#rules("cas").notDone ?? [], reply, key);
-    if (isMismatch(wrong.error) || isNotDone) return;
-    if (wrong.error instanceof DefiniteError && wrong.error.error === "conflict") {
+    if (isMismatch(wrong.error) || isNotDone(wrong)) return;
+    if (isConflict(wrong)) {
       return this.#warn(
         'refusals are not checked, because the client does not report "mismatch"',
         wrong,
