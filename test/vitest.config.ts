@@ -16,5 +16,11 @@ export const SHARED_OPTIONS = {
 } as const;
 
 export default defineConfig({
-  test: { ...SHARED_OPTIONS, include: ["test/**/*.test.ts"], maxWorkers: availableParallelism() },
+  test: {
+    ...SHARED_OPTIONS,
+    include: ["test/**/*.test.ts"],
+    maxWorkers: availableParallelism(),
+    // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
+    env: { JOB_NAME: "2 operations on 1 key" },
+  },
 });

@@ -43,7 +43,7 @@ export interface EndedRun<Result> {
 }
 
 export const shortenError = (text: string): string =>
-  hideSecrets(text).split("\n").slice(0, 3).join(" ").slice(0, 300);
+  text.split("\n").slice(0, 3).join(" ").slice(0, 300);
 
 /**
  * Runs a test; without `options`, in memory. Null: the run was interrupted before it had
@@ -65,7 +65,8 @@ export async function evaluateTest(
   const began = performance.now();
   let thrown: string | undefined;
   const observer = {
-    clientError: (_: string, message: string) => void (thrown ??= shortenError(message)),
+    clientError: (_: string, message: string) =>
+      void (thrown ??= shortenError(hideSecrets(message))),
   };
   const { dir, interrupted, verdict } = await runTest(planned, { ...options, observer });
   if (interrupted && judgeWithoutLimits(verdict) !== "invalid") {

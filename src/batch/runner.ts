@@ -5,14 +5,19 @@
  */
 
 import type { IOType } from "node:child_process";
-import { errorMessage } from "../../checker/base/text.js";
 import { Guardian } from "../cluster/guardian.js";
 import { keepProof } from "../config/keep-proof.js";
 import type { PlannedTest } from "../config/loaded-test.js";
 import { hasOwnCode } from "../config/plan.js";
 import { chooseNetwork, requireResources } from "../config/requirements.js";
 import type { RunTestOptions } from "../config/run-test-options.js";
-import { type Controls, packTest, TestWorker, type WorkerJob } from "../config/worker.js";
+import {
+  type Controls,
+  describeRunError,
+  packTest,
+  TestWorker,
+  type WorkerJob,
+} from "../config/worker.js";
 import type { RunObserver } from "../core/observer.js";
 import type { RunResult } from "../run/result.js";
 import {
@@ -110,7 +115,7 @@ export class Runner {
       if (signal.aborted) return null;
       return {
         result: null,
-        error: shortenError(errorMessage(error)),
+        error: shortenError(describeRunError(error)),
         dir: null,
         costMs: performance.now() - began,
       };

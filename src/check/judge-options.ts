@@ -1,9 +1,10 @@
 /** Derives the options of the checkers from the configuration of a run. */
 
+import { isObject } from "../../checker/base/json.js";
 import type { Checker, JudgeOptions } from "../../checker/judge.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
-import { hideSecrets, replaceTexts } from "../core/secrets.js";
+import { hideInSavedMessage, hideSecrets, replaceTexts } from "../core/secrets.js";
 
 export interface CheckOptions {
   readonly allowVacuous: boolean;
@@ -41,14 +42,19 @@ export function createJudgeOptions(
   };
 }
 
-/** What the checker of a user returns or throws is foreign text. */
+/**
+ * What the checker of a user returns or throws is foreign text, unless it passes on a verdict of
+ * kvtest, which names its checker.
+ */
 const hideInResults = (checker: Checker): Checker => ({
   name: checker.name,
   check(history, found) {
     try {
-      const hide = (text: string, field: string): string =>
-        field === "status" || field === "role" ? text : hideSecrets(text);
-      return replaceTexts(checker.check(history, found), hide);
+      const result = checker.check(history, found);
+      const hide = isObject(result) && "checker" in result ? hideInSavedMessage : hideSecrets;
+      return replaceTexts(result, (text, field) =>
+        field === "status" || field === "role" ? text : hide(text),
+      );
     } catch (error) {
       if (!(error instanceof Error)) throw hideSecrets(String(error));
       const { message, stack = "" } = error;

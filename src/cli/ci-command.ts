@@ -3,7 +3,6 @@
 import { appendFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { Command } from "commander";
-import { errorMessage } from "../../checker/base/text.js";
 import { SUITE_FILES } from "../config/read-file.js";
 import { createPlan } from "../config/choose-plan.js";
 import { requirePlan } from "../config/plan.js";
@@ -34,6 +33,7 @@ import { handleShutdown } from "./signals.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
 import { readTerminalStyle } from "./verdict-text.js";
+import { describeRunError } from "../config/worker.js";
 
 interface Flags {
   readonly out: string;
@@ -103,7 +103,7 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
         process.exitCode = await gate(file, flags, results);
       } catch (error) {
         if (flags.list !== true) {
-          writeFiles([...results, describeFailure(errorMessage(error))], file ?? ".", flags);
+          writeFiles([...results, describeFailure(describeRunError(error))], file ?? ".", flags);
         }
         throw error;
       }

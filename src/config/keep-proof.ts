@@ -1,12 +1,11 @@
 /** Keeps the violation of a run that fails later, so that no retry can replace it by a pass. */
 
-import { errorMessage } from "../../checker/base/text.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
 import type { RunResult } from "../run/result.js";
 import type { PlannedTest } from "./loaded-test.js";
 import type { RunTestOptions } from "./run-test-options.js";
-import { hideSecrets } from "../core/secrets.js";
+import { describeRunError } from "./worker.js";
 
 /**
  * Resolves like `run`. If that rejects, for example because its process was killed, the history so
@@ -35,7 +34,7 @@ export async function keepProof(
     const judged = await judgeFailedRun(dir, { allowVacuous: false, checkers, observer });
     if (judged === null) throw error;
 
-    const warning = `the run failed after it had found a violation: ${hideSecrets(errorMessage(error))}`;
+    const warning = `the run failed after it had found a violation: ${describeRunError(error)}`;
     observer.warning(warning);
     await options.keeper?.release(dir);
     return { ...judged, dir, interrupted: true, warnings: [warning] };

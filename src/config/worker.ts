@@ -4,6 +4,7 @@
  */
 
 import { type ChildProcess, fork, type IOType } from "node:child_process";
+import { errorMessage } from "../../checker/base/text.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { NodeStartError } from "../cluster/node.js";
 import { startInPrivateNetwork } from "../cluster/private-network.js";
@@ -11,7 +12,8 @@ import type { PreparedPrograms } from "../core/database.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ScheduledTest } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
-import { UsageError } from "../core/usage-error.js";
+import { isUsageError, UsageError } from "../core/usage-error.js";
+import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import type { PlannedTest, Origin } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";
 import { restoreTest } from "./plan.js";
@@ -167,4 +169,13 @@ export async function unpackTest({
   const restored = restoreTest({ ...(await loadOrigin(origin)), options }, scheduled);
   if (restored.ok) return restored.value;
   throw new UsageError("invalid test:", restored.problems);
+}
+
+/**
+ * Why a run failed, without secrets. The errors of kvtest quote only text that is hidden already.
+ * Any other may come from the code of the user or of a library.
+ */
+export function describeRunError(error: unknown): string {
+  const isOwn = error instanceof NodeStartError || isUsageError(error);
+  return (isOwn ? hideInSavedMessage : hideSecrets)(errorMessage(error));
 }

@@ -145,6 +145,11 @@ export const hideValues = (text: string): string =>
 export const hideInMessage = (text: string): string =>
   text.replace((compiled ??= compile()).given, HIDDEN);
 
+/**
+ * Like `hideInMessage`, for one that is saved with the results. It may quote a URL or a command.
+ */
+export const hideInSavedMessage = (text: string): string => hideByPattern(hideInMessage(text));
+
 const hideNamed = (text: string): string => text.replace((compiled ??= compile()).named, HIDDEN);
 
 const hideByPattern = (text: string): string =>

@@ -83,3 +83,12 @@ test("a secret is hidden in the foreign parts of events and options, and not in 
   expect(hideInEvent(fact(word))).toEqual(fact("***"));
   expect(hideInOptions(options(word))).toEqual(options("***"));
 });
+
+test('the password "kvtest" is hidden in a command, but not as the name of the program', async () => {
+  // The query gives a copy of the module, so that other tests do not get this password.
+  const copy = "../../src/core/secrets.ts?copy";
+  const secrets = (await import(copy)) as typeof import("../../src/core/secrets.js");
+  secrets.addSecrets({ PASSWORD: "kvtest" });
+  expect(secrets.hideInCommand("npx kvtest run --via kvtest")).toBe("npx kvtest run --via '***'");
+  expect(secrets.hideInCommand("kvtest ci")).toBe("kvtest ci");
+});

@@ -1,7 +1,7 @@
 /** Runs the tests of a suite one after another and decides their outcomes. */
 
 import { basename, resolve } from "node:path";
-import { errorMessage, formatCount } from "../../../checker/base/text.js";
+import { formatCount } from "../../../checker/base/text.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { requirePlan } from "../../config/plan.js";
@@ -9,7 +9,7 @@ import { chooseNetwork } from "../../config/requirements.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
-import { hideInCommand, hideSecrets } from "../../core/secrets.js";
+import { hideInCommand } from "../../core/secrets.js";
 import { UsageError } from "../../core/usage-error.js";
 import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
 import { describeLoad, describeLogged, outlineVerdict } from "../../diagnosis/outline.js";
@@ -27,6 +27,7 @@ import {
   type TestOutcome,
 } from "./policy.js";
 import { type Sharing, shareTrials } from "./share-trials.js";
+import { describeRunError } from "../../config/worker.js";
 
 export interface TestResult {
   readonly name: string;
@@ -76,7 +77,7 @@ export function describeFailure(
   name = "kvtest ci",
   command = "npx kvtest ci",
 ): TestResult {
-  const failure = { outcome: "unknown", because: hideSecrets(because) } as const;
+  const failure = { outcome: "unknown", because } as const;
   const attempt = {
     ...failure,
     dir: null,
@@ -199,7 +200,7 @@ async function runAttempt(
     if (error instanceof UsageError) throw error;
     // For example, the database did not start. That refutes no claim, and no policy accepts it. The
     // remaining tests still run.
-    const because = `the run failed: ${errorMessage(error)}`;
+    const because = `the run failed: ${describeRunError(error)}`;
     return { ...describeFailure(because).attempts[0]!, seed, command, tookMs: took() };
   }
 }

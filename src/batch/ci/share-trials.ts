@@ -6,9 +6,8 @@
 
 import { rmSync } from "node:fs";
 import { availableParallelism, cpus, freemem } from "node:os";
-import { errorMessage } from "../../../checker/base/text.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
-import { hideSecrets } from "../../core/secrets.js";
+import { describeRunError } from "../../config/worker.js";
 import { sumDurations, type Trial } from "../../core/trial.js";
 import type { RunResult } from "../../run/result.js";
 import { runSideBySide } from "../side-by-side.js";
@@ -164,7 +163,7 @@ class SharedTest {
     const { observer } = this.#options;
     for (const { result, error } of undecided) {
       observer?.note?.(
-        `A cluster that ran beside others has no verdict: ${result?.verdict.because ?? hideSecrets(errorMessage(error))}`,
+        `A cluster that ran beside others has no verdict: ${result?.verdict.because ?? describeRunError(error)}`,
       );
     }
     if (valid.length > 0 && !undecided.some((one) => this.#queue.hasTaken(one))) return valid;
