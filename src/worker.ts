@@ -42,7 +42,7 @@ async function work(
       ? await runTest(planned, { ...options, signal, observer, ...(picksTrials && { pickTrial }) })
       : await (await import("./batch/evaluations.js")).evaluateTest(
           planned,
-          options && { ...options, signal, ...(keepsCluster === true && { keeper }) },
+          options && { ...options, signal, observer, ...(keepsCluster === true && { keeper }) },
           evaluation,
         );
   const takesMore = test.test.simulated === true || keeper.hasCluster;

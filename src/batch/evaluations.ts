@@ -13,7 +13,7 @@ import { judgeWithoutLimits } from "../check/limits.js";
 import { hideSecrets } from "../core/secrets.js";
 
 /** `checkers`: those whose verdicts the evaluation needs. */
-const EVALUATIONS = {
+export const EVALUATIONS = {
   /** For `kvtest sweep`. */
   figures: { checkers: ["linearizable", "fresh", "converges"], evaluate: measureRun },
   /** For `kvtest campaign`. The claims decide. */
@@ -65,6 +65,8 @@ export async function evaluateTest(
   const began = performance.now();
   let thrown: string | undefined;
   const observer = {
+    // If this process is killed, its parent must know the directory.
+    ...options.observer,
     clientError: (_: string, message: string) =>
       void (thrown ??= shortenError(hideSecrets(message))),
   };

@@ -24,6 +24,8 @@ import {
   type EndedRun,
   type EvaluationName,
   type EvaluationResult,
+  EVALUATIONS,
+  readRun,
   shortenError,
 } from "./evaluations.js";
 
@@ -106,11 +108,19 @@ export class Runner {
       const keepsCluster =
         mayShareCluster && test.database.canReconnect === true && !hasOwnCode(test.test);
       // A job with an evaluation returns the result of `evaluateTest`.
-      return (await this.#send(
-        test,
-        { options: kept, evaluation, keepsCluster },
-        { signal: stop },
-      )) as EndedRun<EvaluationResult<Name>> | null;
+      const send = (observer: RunObserver) =>
+        this.#send(
+          test,
+          { options: kept, evaluation, keepsCluster },
+          { signal: stop, observer },
+        ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
+      const ended = await keepProof(test, {}, send);
+      if (ended === null || "result" in ended) return ended;
+
+      // The worker has died after its history had proven a violation.
+      const { dir } = ended;
+      const result = EVALUATIONS[evaluation].evaluate(await readRun(dir)) as EvaluationResult<Name>;
+      return { result, error: null, dir, costMs: performance.now() - began };
     } catch (error) {
       if (signal.aborted) return null;
       return {

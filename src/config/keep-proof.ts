@@ -12,11 +12,11 @@ import { describeRunError } from "./worker.js";
  * far is checked.
  * @throws the error of `run`, unless the history proves a violation
  */
-export async function keepProof(
+export async function keepProof<Result>(
   { checkers }: PlannedTest,
   options: Pick<RunTestOptions, "observer" | "keeper">,
-  run: (observer: RunObserver) => Promise<RunResult>,
-): Promise<RunResult> {
+  run: (observer: RunObserver) => Promise<Result>,
+): Promise<Result | RunResult> {
   const observer = completeObserver(options.observer);
   let dir = null as string | null;
   const phase: RunObserver["phase"] = (name, detail) => {

@@ -1,5 +1,5 @@
 import { execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -67,6 +67,40 @@ test("if a worker dies, its run fails, and another worker continues with the nex
     expect(await Promise.all([running, runner.evaluate(job(4), "outcome")])).toEqual([null, null]);
   });
   expect(listProcesses(label)).toEqual([]);
+});
+
+/** Enough of a history for a weak store to have returned a stale value. */
+const awaitHistory = () =>
+  until(
+    "the history is long",
+    () => readdirSync(label).map((name) => join(label, name, "history.jsonl")),
+    (files) => files.some((file) => existsSync(file) && statSync(file).size > 300_000),
+  );
+
+const STALE = { readFrom: "any", writeQuorum: "0", replicationDelay: "200..300" };
+
+test.each([
+  ["killed", "outcome", STALE, "invalid"],
+  ["killed", "outcome", {}, undefined],
+  ["interrupted", "figures", STALE, "invalid"],
+  ["interrupted", "figures", {}, undefined],
+] as const)("a run that is %s has %s only with a proof: %j", async (how, name, store, status) => {
+  const endless = planReference({
+    ...store,
+    expect: ["linearizable"],
+    rate: "1000",
+    timeLimit: "600",
+  });
+  const stop = new AbortController();
+
+  await withRunner({ label, signal: stop.signal }, async (runner) => {
+    const running = runner.evaluate({ test: endless, kept: { out: label } }, name);
+    await awaitHistory();
+    if (how === "killed") process.kill(listWorkers()[0]!, "SIGKILL");
+    else stop.abort();
+
+    expect((await running)?.result?.status).toBe(status);
+  });
 });
 
 test("workers end when the harness is killed", async () => {
