@@ -38,13 +38,14 @@ interface Circumstances {
   /** Default: the trials that the options ask for. */
   readonly trials?: readonly Trial[];
   readonly failFast?: boolean;
+  readonly restartNodes?: (signal: AbortSignal, time: Time) => Promise<readonly string[]>;
   readonly observer?: Partial<RunObserver>;
 }
 
 export async function runService(
   client: (library: Library) => DatabaseClient,
   options: GivenOptions,
-  { stall = [0, 0], trials, failFast, observer }: Circumstances = {},
+  { stall = [0, 0], trials, failFast, observer, restartNodes }: Circumstances = {},
 ) {
   const virtual = new VirtualTime();
   const time: Time = {
@@ -88,6 +89,7 @@ export async function runService(
       port: 1,
       connect: () => expect.unreachable(),
     }),
+    restartNodes: restartNodes && ((signal) => restartNodes(signal, time)),
     isResponding: async () => true,
     drive: (work) => virtual.advanceUntil(work),
     killNow: () => undefined,
