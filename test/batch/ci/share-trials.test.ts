@@ -95,3 +95,13 @@ test("with failFast, a violation stops a cluster that is starting, and no other 
   expect(await share(["invalid", "slow"], { failFast: true })).toBe("invalid a");
   expect(await share(["unknown", "slow", "valid"], { failFast: true })).toBe("valid bc, valid a");
 });
+
+test("a cluster that got no trial may crash", async () => {
+  expect(await share(["valid", "valid", "valid", "crashes"], { jobs: 4 })).toBe(
+    "valid a, valid b, valid c",
+  );
+});
+
+test("a trial that no cluster got runs with those that are repeated", async () => {
+  expect(await share(["unknown", "unknown", "valid"], { observer: {} })).toBe("valid abc");
+});

@@ -146,3 +146,34 @@ test("damage excuses the failed recovery after it, but not a node that was kille
   const during = [...exit({ status: "signal SIGKILL" }), ...inject("damage")];
   expect(judge({ during }, UNPROMISED)).toMatch(/^invalid/);
 });
+
+/** Options with a verdict that was computed elsewhere. */
+const know = (checker: string, status: "valid" | "invalid") => ({
+  knownVerdicts: { [checker]: { checker, status, because: "", witness: [], details: null } },
+});
+
+test("a checker that has nothing to say before a damage proves nothing", () => {
+  const during = [...note("trial"), ...note("trial"), ...inject("damage")];
+  expect(judge({ during }, { ...UNPROMISED, ...know("robust", "invalid") })).toMatch(/^unknown/);
+});
+
+test("weaker models rely on the verdict about linearizability", () => {
+  const options = { claims: ["consistency"], ...know("linearizable", "valid") } as const;
+  expect(judge({ during: STALE }, options)).toMatch(/^valid/);
+});
+
+test("a quick check of transactions keeps their workload", () => {
+  const history = toHistory(
+    call("n1", "txn", [["append", "k", 1]], "fail"),
+    call("n1", "txn", [["r", "k", [1]]]),
+  );
+  const workload = { name: "list-append", consistency: ["serializable"] } as const;
+  expect(findEarlyViolation(history, { claims: ["isolation"], workload }, true)?.status).toBe(
+    "invalid",
+  );
+});
+
+test("a history from elsewhere can show that no write was lost", () => {
+  const history = toHistory(call("n1", "add", 1), call("n1", "read", [1]));
+  expect(judgeHistory(history, SET).lostWrites).toEqual({ count: 0, possibly: 0 });
+});

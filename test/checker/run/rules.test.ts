@@ -340,3 +340,49 @@ test("campaigns can tell from the details whether the database worked at the end
   const silent = plan({}, note("baseline", { services: [{ node: "n1", kind: "read" }] }));
   expect(readDetails(silent)).toMatchObject({ recovered: true, endedEarly: true });
 });
+
+test("in a pass, every required checker says valid", () => {
+  const history = toHistory(...Object.values(COMPLETE), note("logged", { node: "n1", text: "" }));
+  const { verdicts } = judgeHistory(history, {
+    claims: ["linearizable", "protocol", "available"],
+    availability: 1,
+    checkers: [linearizable()],
+    informational: ["durable"],
+  });
+  expect(new Set(verdicts.map(({ status }) => status))).toEqual(new Set(["valid"]));
+});
+
+test("a failed recovery counts also before the first trial", () => {
+  const before = [...note("baseline", {}), ...note("unrecovered", {}), ...note("trial")];
+  expect(decide(plan({}, before))).toBe("invalid");
+});
+
+test("a planned fault has not happened if only its end is recorded", () => {
+  expect(judge({ begin: [] })).toMatch(/^unknown: .*f1 never began/);
+});
+
+test("an operation of the nemesis that kvtest does not know is no fault that must end", () => {
+  const history = toHistory(COMPLETE.early, COMPLETE.begin);
+  const faults = history.faults.map((one) => ({ ...one, isUninterpreted: true as const }));
+  expect(checkVacuity(history, { plannedFaults: [] }).status).toBe("unknown");
+  expect(checkVacuity({ ...history, faults }, { plannedFaults: [] }).status).toBe("valid");
+});
+
+test.each([
+  ["dequeue", null, null, 1],
+  ["remove", 1, null, 1],
+  ["enqueue", 1, null, 0],
+  ["write", null, "mismatch: not found", 1],
+  ["write", null, "conflict: busy", 0],
+  ["write", 1, "mismatch: no", 0],
+])("a failed %s of %j with the error %j counts as %i rejected", (f, value, error, rejected) => {
+  const [invocation] = call("n1", f, value);
+  const failure = { ...invocation, type: "fail", ...(error !== null && { error }) };
+  expect(checkVacuity(toHistory([invocation!, failure])).details.outcomes.rejected).toBe(rejected);
+});
+
+test("an update that answers with the value is a read, even if there was none", () => {
+  const operations = { swap: { argument: "value", answer: "value", writes: true } } as const;
+  const model = { ...defineModel<unknown>({ name: "cell", init: 0, step: () => 0 }), operations };
+  expect(checkVacuity(toHistory(call("n1", "swap", null)), undefined, model).status).toBe("valid");
+});
