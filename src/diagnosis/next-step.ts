@@ -23,6 +23,8 @@ export const ADVICE = {
     "Raise --time-limit or --rate, so that there are more operations to measure. If the expectation is about a fault, inject that too.",
   "a-check-could-not-decide":
     "Add the option that the reason names, if it names one. If a search was too long, use fewer clients or more keys, or raise --steps-max of kvtest check. If there was too little to check, raise --time-limit.",
+  "a-history-from-elsewhere-is-undecided":
+    "Add the option that the reason names, if it names one. If a search was too long, raise --steps-max. If the history lacks something, record one that has it.",
   "a-checker-failed":
     "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
   "a-campaign-is-incomplete":
@@ -32,7 +34,6 @@ export const ADVICE = {
 export type NextStep = keyof typeof ADVICE;
 
 const OF_CHECKER = new Map<string, NextStep>([
-  ["expected", "nothing-was-expected"],
   ["not-vacuous", "the-run-tested-too-little"],
   ["completed", "the-run-did-not-finish"],
   ["recovered", "the-machine-was-too-busy"],
@@ -48,11 +49,15 @@ export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep
   if (status !== "unknown") return null;
   const open = verdicts.filter((one) => one.status === "unknown" && claims.includes(one.checker));
   const first = open.find(isEvidence) ?? open[0];
+  if (first !== undefined && hasThrown(first)) return "a-checker-failed";
+  if (first?.checker === "expected") return "nothing-was-expected";
+
+  // Only kvtest's own runs must have completed, and only they can be repeated with its options.
+  if (!claims.includes("completed")) return "a-history-from-elsewhere-is-undecided";
   return (first && chooseStep(first)) ?? "a-check-could-not-decide";
 }
 
 function chooseStep(verdict: Verdict<unknown>): NextStep | undefined {
-  if (hasThrown(verdict)) return "a-checker-failed";
   if (verdict.role === "limit") return "a-limit-could-not-be-measured";
   const isInterrupted =
     (verdict.details as Partial<CompletionDetails> | null)?.interrupted === true;

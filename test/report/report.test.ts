@@ -98,7 +98,7 @@ test("an inconclusive run reports the reason and what to change", async () => {
         samples.verdict("valid", "linearizable", "All 5 keys are linearizable."),
         { ...samples.verdict("unknown", "not-vacuous", reason), role: "evidence" },
       ],
-      ["linearizable", "not-vacuous"],
+      ["linearizable", "completed", "not-vacuous"],
     ),
   };
   expect(await verdictOf(input)).toMatch(
