@@ -8,6 +8,8 @@ import { describeExample, describeRest } from "../../src/diagnosis/diagnosis-tex
 import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
+import { call, COMPLETE, exit, note, toHistory } from "../checker/run/complete-run.js";
+import { CONFIG } from "../report/sample-runs.js";
 
 /** Operations in turn, separated by semicolons. One that begins with a client is a single event. */
 function listViolations(picture: string, options = {}) {
@@ -245,23 +247,62 @@ test("a cycle that does not show what its type says is only a dependency cycle",
   expect(nameAnomaly({ ...anomaly, type: "G2-item" })).toBe("dependency cycle");
 });
 
-/** These need nodes, or the record of a run. */
-const TESTED_ELSEWHERE = {
-  "changed data": "test/database/preflight.test.ts",
-  "harmful data": "test/run/broken-stores.ts",
-  "lost write": "test/diagnosis/losses.test.ts",
-  "diverged replicas": "test/report/recount.test.ts",
-  crash: "test/checker/run/evidence.test.ts",
-  "logged failure": "test/cli/logged-failures.system.ts",
-  "no restart": "test/checker/run/evidence.test.ts",
-  "no service": "test/checker/run/evidence.test.ts",
-  "split brain": "test/diagnosis/violations.test.ts",
-};
+type Changes = Partial<typeof COMPLETE>;
+
+const preflight = (finding: string): Changes => ({
+  start: note("start", { [finding]: [{ what: "long keys", why: "it went wrong" }] }),
+});
+const replicasHold = (first: number, second: number): Changes => ({
+  readN1: call("n1", "dump", { k: [first] }),
+  readN2: call("n2", "dump", { k: [second] }),
+  reads: note("replicas", {
+    nodes: ["n1", "n2"],
+    addsClaim: true,
+    outcome: first === second ? "agreed" : "stalled",
+  }),
+});
+const exitWhile = (state: string): Changes => ({ during: exit({ state }) });
+const logPanic = (isForbidden: boolean): Changes => ({
+  during: note("logged", { node: "n2", text: "panic", isForbidden }),
+});
+/** Afterwards, n2 serves a read, but no write. */
+const giveUpOn = (kind: string): Changes => ({
+  start: [...COMPLETE.start, ...note("baseline", { services: [{ node: "n2", kind }] })],
+  final: [
+    ...note("unrecovered", { lost: [{ node: "n2", kind, error: "HTTP 503" }], waitedMs: 1000 }),
+    ...COMPLETE.final,
+  ],
+});
+const readOldValueAt = (node: string): Changes => ({
+  readN1: [...call(node, "read", 1), ...COMPLETE.readN1],
+});
+
+/** The changes to a correct run that show the pattern, and similar ones that do not. */
+const TWINS_OF_RUNS: readonly (readonly [string, Changes, Changes])[] = [
+  ["changed data", preflight("changed"), preflight("harmful")],
+  ["harmful data", preflight("harmful"), preflight("changed")],
+  ["lost write", replicasHold(1, 1), replicasHold(2, 1)],
+  ["diverged replicas", replicasHold(2, 1), replicasHold(1, 1)],
+  ["crash", exitWhile("running"), exitWhile("starting")],
+  ["no restart", exitWhile("starting"), exitWhile("running")],
+  ["logged failure", logPanic(true), logPanic(false)],
+  ["no service", giveUpOn("write"), giveUpOn("read")],
+  ["split brain", readOldValueAt("n2"), readOldValueAt("n1")],
+];
+
+test.each(TWINS_OF_RUNS)("%s is found in a run, and not in its twin", (pattern, shown, other) => {
+  const config = { ...CONFIG, database: { ...CONFIG.database, onlyLeaderAnswers: true } };
+  const listPatterns = (changes: Changes): readonly string[] => {
+    const history = toHistory(...Object.values({ ...COMPLETE, ...changes }));
+    const checked = checkHistory(history, { claims: ["linearizable", "durable"] });
+    return diagnose({ ...checked, config }).violations.map(({ violation }) => violation.pattern);
+  };
+  expect(listPatterns(shown)).toEqual([pattern]);
+  expect(listPatterns(other)).not.toContain(pattern);
+});
 
 test("every pattern has a case", () => {
-  const tested = new Set([...OPPOSITES, ...TWINS].map(([pattern]) => pattern));
+  const tested = new Set([...OPPOSITES, ...TWINS, ...TWINS_OF_RUNS].map(([pattern]) => pattern));
   tested.add("dependency cycle");
-  expect(PATTERN_NAMES.filter((name) => !tested.has(name)).sort()).toEqual(
-    Object.keys(TESTED_ELSEWHERE).sort(),
-  );
+  expect(PATTERN_NAMES.filter((name) => !tested.has(name))).toEqual([]);
 });
