@@ -9,6 +9,7 @@
 import type { RemainingSteps } from "./base/minimize.js";
 import { explainContradiction, findWitnesses } from "./counterexample/dependencies.js";
 import { type Candidate, candidatesOf, selectAnomalies } from "./counterexample/select.js";
+import type { History } from "./history/operation.js";
 import {
   eventOf,
   eventsOf,
@@ -62,6 +63,8 @@ export interface IsolationOptions {
    * false.
    */
   readonly isBrief?: boolean;
+  /** The history of the transactions. Its nodes and final reads can prove that appends are lost. */
+  readonly source?: History;
 }
 
 export const STEPS_MAX = 1e9;
@@ -119,7 +122,10 @@ export const checkIsolation = (
   const observed = observe(separated);
   const counted =
     workload === "list-append"
-      ? { ...empty, lostAppends: countLostAppends(separated.history, observed.writers) }
+      ? {
+          ...empty,
+          lostAppends: countLostAppends(separated.history, observed.writers, options.source),
+        }
       : empty;
   if (observed.committed.txns === 0) {
     return unknown("no transaction committed: there was nothing to check", counted);
@@ -276,15 +282,13 @@ const verdict = (
     unknown: `${names(open).join(" and ")} could not be decided within ${stepsMax} steps`,
     valid: `${names(claimed).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
   }[status];
+  const { judged = 0, lost = 0, proven = 0 } = empty.lostAppends ?? {};
   return {
     status,
     checker: "isolation",
     because: because + describeLostAppends(empty.lostAppends),
     witness: status === "invalid" ? eventsOf(history, txns) : [],
-    ...(empty.lostAppends !== undefined &&
-      empty.lostAppends.judged > 0 && {
-        lostWrites: { count: empty.lostAppends.lost, possibly: 0 },
-      }),
+    ...(judged > 0 && { lostWrites: { count: proven, possibly: lost - proven } }),
     details: {
       ...empty,
       decided: true,

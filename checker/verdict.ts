@@ -55,10 +55,7 @@ export interface Verdict<Details = Json> {
 export interface LostWrites {
   /** Acknowledged writes that are proven to be missing at the end. */
   readonly count: number;
-  /**
-   * Further ones that later reads did not show, and that were then overwritten: lost, or hidden by
-   * stale reads.
-   */
+  /** Further ones that later reads did not show: lost, or hidden by stale reads. */
   readonly possibly: number;
 }
 

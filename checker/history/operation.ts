@@ -1,5 +1,6 @@
 /** An operation: an invocation and its completion. All checkers work on operations. */
 
+import { countWhile } from "../base/lists.js";
 import { isObject } from "../base/json.js";
 import type { FaultEvent, Json, RunEvent } from "./event.js";
 
@@ -136,3 +137,10 @@ export const eventsOf = (operations: readonly Operation[]): number[] => {
   );
   return [...new Set(events)].sort((a, b) => a - b);
 };
+
+/** The operation that began with this event. */
+export function findOperation({ operations }: History, event: number | null): Operation | null {
+  const op =
+    operations[countWhile(operations.length, (i) => operations[i]!.invoked < (event ?? -1))];
+  return op?.invoked === event ? op : null;
+}

@@ -97,6 +97,8 @@ export interface LostAppends {
   /** Number of acknowledged appends whose list was read afterwards. */
   readonly judged: number;
   readonly lost: number;
+  /** Those of the lost ones that a stale read cannot explain. */
+  readonly proven: number;
 }
 
 /** The `details` of `checkIsolation`. */

@@ -3,51 +3,66 @@
  *
  * Elements are never removed from a list, so the last reads of a key show what is left. The last
  * reads are those that no other read of the key follows. An append is judged if one of them began
- * after it was acknowledged, and is lost if none of them contains it. A last read from a stale
- * replica looks the same.
+ * after it was acknowledged, and is missing if none of them contains it. A last read from a stale
+ * replica looks the same, so the loss is proven only if one of them rules that out.
  */
 
-import { OK, type TxnHistory } from "../history/transaction-columns.js";
+import { addTo } from "../base/lists.js";
+import { findOperation, type History, type Operation } from "../history/operation.js";
+import { columnsOf } from "../history/operation-columns.js";
+import { listRead, OK, type TxnHistory } from "../history/transaction-columns.js";
 import type { LostAppends } from "./details.js";
 import type { Writers } from "./writers.js";
 
-export const countLostAppends = (history: TxnHistory, { writer, mops }: Writers): LostAppends => {
-  const { txnType, txnBegun, txnCompleted, mopKey, mopTarget, mopLength, lists, elementKey } =
-    history;
+/**
+ * Whether a last read that misses a write shows more than a node that lags. The nodes had time to
+ * catch up before the end of a run, and before a read that is marked as final. The node that
+ * acknowledged the write needs no time.
+ */
+export const rulesOutLag = (history: History, write: Operation, read: Operation): boolean =>
+  history.run !== undefined ||
+  columnsOf(history).finalReads.has(read.invoked) ||
+  (read.node !== null && read.node === write.node);
+
+export function countLostAppends(
+  history: TxnHistory,
+  { writer, mops }: Writers,
+  source?: History,
+): LostAppends {
+  const { txnType, txnBegun, txnCompleted, mopKey, elementKey } = history;
   const lastBegun = new Int32Array(history.keys).fill(-1);
   const { reads, txnOf } = mops;
-  for (let i = 0; i < reads.length; i++) {
-    const txn = txnOf[reads[i]!]!;
-    const key = mopKey[reads[i]!]!;
+  for (const mop of reads) {
+    const txn = txnOf[mop]!;
+    const key = mopKey[mop]!;
     if (txnType[txn] === OK) lastBegun[key] = Math.max(lastBegun[key]!, txnBegun[txn]!);
   }
-  // For each list, how much of it the last reads show.
-  const shown = new Int32Array(lists.length);
-  for (let i = 0; i < reads.length; i++) {
-    const mop = reads[i]!;
-    const list = mopTarget[mop]!;
-    if (
-      txnCompleted[txnOf[mop]!]! < lastBegun[mopKey[mop]!]! ||
-      txnType[txnOf[mop]!] !== OK ||
-      list < 0
-    ) {
-      continue;
-    }
-    shown[list] = Math.max(shown[list]!, mopLength[mop]!);
-  }
+
+  const lastReaders = new Map<number, number[]>();
   const isLeft = new Uint8Array(history.elements);
-  lists.forEach((elements, list) => {
-    for (let i = 0; i < shown[list]!; i++) isLeft[elements[i]!] = 1;
-  });
-  let judged = 0;
-  let lost = 0;
+  for (const mop of reads) {
+    const txn = txnOf[mop]!;
+    if (txnType[txn] !== OK || txnCompleted[txn]! < lastBegun[mopKey[mop]!]!) continue;
+    addTo(lastReaders, mopKey[mop]!, txn);
+    for (const element of listRead(history, mop)) isLeft[element] = 1;
+  }
+
+  const provesLoss = (appender: number, reader: number): boolean => {
+    if (source === undefined || txnBegun[reader]! <= txnCompleted[appender]!) return false;
+    const write = findOperation(source, history.txnInvoked[appender]!);
+    const read = findOperation(source, history.txnInvoked[reader]!);
+    return write !== null && read !== null && rulesOutLag(source, write, read);
+  };
+
+  const counts = { judged: 0, lost: 0, proven: 0 };
   for (let element = 0; element < history.elements; element++) {
     const txn = writer[element]!;
-    if (txn < 0 || txnType[txn] !== OK || txnCompleted[txn]! >= lastBegun[elementKey[element]!]!) {
-      continue;
-    }
-    judged++;
-    if (isLeft[element] === 0) lost++;
+    const key = elementKey[element]!;
+    if (txn < 0 || txnType[txn] !== OK || txnCompleted[txn]! >= lastBegun[key]!) continue;
+    counts.judged++;
+    if (isLeft[element] === 1) continue;
+    counts.lost++;
+    if (lastReaders.get(key)!.some((reader) => provesLoss(txn, reader))) counts.proven++;
   }
-  return { judged, lost };
-};
+  return counts;
+}

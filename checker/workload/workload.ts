@@ -146,7 +146,11 @@ export const checkWorkload = (history: History, workload: CheckableWorkload): Ve
     throw new RangeError(`${name} has no checker of its own`);
   }
   if (name === "list-append" || name === "rw-register") {
-    return checkIsolation(transactionsAs(history, name), { ...workload, workload: name });
+    return checkIsolation(transactionsAs(history, name), {
+      ...workload,
+      workload: name,
+      source: history,
+    });
   }
   // The checker of this name takes the options of this workload.
   const check = CHECKERS[name] as (

@@ -110,7 +110,7 @@ function countLostWrites(limit: Limit, { lostWrites }: Judged): number | string 
   const most = least + lostWrites.possibly;
   return isWithin(limit, least) === isWithin(limit, most)
     ? least
-    : `${least} to ${most} lost writes (${most - least} disappeared in later reads, but were overwritten at the end)`;
+    : `${least} to ${most} lost writes (${most - least} disappeared in later reads, which may only have been stale)`;
 }
 
 type OperationLimit = Limit & {

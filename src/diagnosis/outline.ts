@@ -133,10 +133,12 @@ function listAllowed({ verdicts, lostWrites }: RunVerdict): readonly string[] {
     return ["fresh", "converges"].includes(one.checker) ? describeVerdict(one) : [];
   };
   const lost = lostWrites?.count ?? 0;
+  const missed = verdicts.find(({ checker }) => checker === "isolation")?.lostWrites?.possibly ?? 0;
   const exits = (findDetails(verdicts, "survived") as SurvivalDetails | null)?.allowedCount ?? 0;
   return [
     ...verdicts.filter(({ status }) => status === "invalid").flatMap(describe),
     ...(lost === 0 ? [] : [formatCount(lost, "lost write")]),
+    ...(missed === 0 ? [] : [`${formatCount(missed, "append")} that the last reads missed`]),
     ...(exits === 0 ? [] : [`${formatCount(exits, "exit")} of a node`]),
   ];
 }

@@ -4,7 +4,7 @@
  */
 
 import { isArray, sameJson } from "../../checker/base/json.js";
-import { addTo, countEach, countWhile } from "../../checker/base/lists.js";
+import { addTo, countEach } from "../../checker/base/lists.js";
 import { WRONGLY_REFUSED } from "../../checker/workload/lock.js";
 import { parseMicroOps } from "../../checker/workload/written-once.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
@@ -13,7 +13,14 @@ import {
   findStaleEdge,
   nameAnomaly,
 } from "../../checker/counterexample/describe-anomaly.js";
-import { clientOf, endOf, type History, type Operation } from "../../checker/history/operation.js";
+import {
+  clientOf,
+  endOf,
+  type History,
+  type Operation,
+  findOperation,
+} from "../../checker/history/operation.js";
+import { rulesOutLag } from "../../checker/isolation/lost-appends.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import type {
   ExplainedAnomaly,
@@ -213,12 +220,6 @@ function groupByPattern(
   }));
 }
 
-function findOperation({ operations }: History, event: number | null): Operation | null {
-  const op =
-    operations[countWhile(operations.length, (i) => operations[i]!.invoked < (event ?? -1))];
-  return op?.invoked === event ? op : null;
-}
-
 /** From the first of the operations to the last. */
 function locate(
   operations: readonly Pick<Operation, "invoked" | "completed" | "node" | "process" | "client">[],
@@ -321,7 +322,8 @@ function listLosses(
     (fate === "missing" &&
       verdict.lostWrites === null &&
       reads + others.length > 2 &&
-      rulesOutLag(history, write, [read, ...listFinalReads(read)])) ||
+      (readRunRecord(history)?.hasFinalReads ??
+        [read, ...listFinalReads(read)].some((one) => rulesOutLag(history, write, one)))) ||
     (others.every((other) => other.fate !== "kept") &&
       [write.node, ...findLeaders(history, read.invoked, read.invoked)].includes(read.node) &&
       faults.some(
@@ -336,17 +338,6 @@ function listLosses(
     const miss = own.find((one) => isLost(one, own));
     return miss === undefined ? [] : locateLoss(miss, "No later read returned that write.");
   });
-}
-
-/**
- * Whether reads that miss a write show more than a node that lags. Before final reads, the nodes
- * had time to catch up. Without the record of a run, the node that acknowledged the write counts
- * too.
- */
-function rulesOutLag(history: History, write: Operation, reads: readonly Operation[]): boolean {
-  const isConclusive = ({ invoked, node }: Operation): boolean =>
-    columnsOf(history).finalReads.has(invoked) || (node !== null && node === write.node);
-  return readRunRecord(history)?.hasFinalReads ?? reads.some(isConclusive);
 }
 
 /** Those that say more than that a read missed a write. */
@@ -501,7 +492,7 @@ function findLostAppend(
   const later = reads.filter(({ op }) => endOf(op) > read.invoked);
   if (later.length < 2 || later.some(({ hasIt }) => hasIt)) return null;
   const missing = later.map(({ op }) => op).filter(({ invoked }) => invoked > endOf(write));
-  if (history.run === undefined && !rulesOutLag(history, write, missing)) return null;
+  if (!missing.some((one) => rulesOutLag(history, write, one))) return null;
 
   const seen = reads
     .filter(({ op, hasIt }) => hasIt && op.invoked < read.invoked)

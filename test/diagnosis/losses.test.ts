@@ -15,4 +15,8 @@ test.each([
   };
   expect(name("write 1", "read nil")).toBe(pattern);
   expect(name("txn [[:append :x 1]]", "txn [[:r :x []]]")).toBe(pattern);
+
+  const text = inTurn(`txn [[:append :x 1]] ${ofWrite}`, `txn [[:r :x []]] ${ofRead}`);
+  const count = pattern === "lost write" ? 1 : 0;
+  expect(checkHistory(text).verdict.lostWrites).toEqual({ count, possibly: 1 - count });
 });

@@ -17,7 +17,7 @@ test("an acknowledged append that is missing in the last read is counted, even i
     { consistency: ["serializable"] },
   );
   expect(status).toBe("valid");
-  expect(details.lostAppends).toEqual({ judged: 2, lost: 1 });
+  expect(details.lostAppends).toEqual({ judged: 2, lost: 1, proven: 0 });
   expect(because).toBe(
     "serializable: an order of all 3 commits explains every read; 1 of 2 acknowledged appends is missing in the last reads",
   );
@@ -83,6 +83,7 @@ test("lost appends are exactly those that are missing in all last reads", () => 
     expect(details.lostAppends, `seed ${seed}, round ${round}`).toEqual({
       judged: judged.length,
       lost: lost.length,
+      proven: 0,
     });
     tally[lost.length > 0 ? "lost" : "kept"]++;
   }
