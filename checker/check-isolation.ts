@@ -19,7 +19,7 @@ import {
 } from "./history/transaction-columns.js";
 import { countPassSteps } from "./isolation/choices.js";
 import { type Committed, restrict, withoutMissedRows } from "./isolation/committed.js";
-import { decide, decideAll } from "./isolation/decide.js";
+import { decide, decideAll, findsSerialOrder } from "./isolation/decide.js";
 import type { Decision } from "./isolation/decision.js";
 import { derive } from "./isolation/derivation.js";
 import {
@@ -410,6 +410,8 @@ const findContradictions = (
       for (const { part } of found) for (const txn of part.id) explained.add(txn);
       const others = [...committed.id.keys()].filter((txn) => !explained.has(committed.id[txn]!));
       const rest = restrict(committed, others);
+      // Choosing the writers of a correct rest would use up the budget.
+      if (rest.alternatives !== null && findsSerialOrder(rest)) break;
       const decision = decide(rest, level, budget.left - reserve, budget);
       if (decision.kind !== "violated") break;
       add(rest, decision, level);

@@ -111,6 +111,11 @@ function decideInTurns(committed: Committed, level: Level, stepsMax: number): De
   }
 }
 
+/** Whether one turn of the serial search finds an order of register transactions. */
+export const findsSerialOrder = (committed: Committed): boolean =>
+  createSerialSearch(committed).search.run(countPassSteps(committed) / SERIAL_STEP_COST) ===
+  "valid";
+
 /** A short proof of a known violation is worth this many steps: a fraction of a second. */
 const SHORT_PROOF_STEPS = 1e7;
 
