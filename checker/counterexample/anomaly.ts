@@ -82,9 +82,7 @@ class Sentences {
     if (finding.kind === "internal") return this.#internal(finding);
     if (finding.kind === "dirty-update") return this.#dirtyUpdate(finding);
     if (finding.kind === "disagreement") return this.#disagreement(finding);
-    if (finding.kind === "lost-update") return this.#lostUpdate(finding);
-    for (const txn of finding.txns) this.#cast.name(txn);
-    return `${finding.size} transactions contain a cycle that ${finding.model} forbids, which is not shown`;
+    return this.#lostUpdate(finding);
   }
 
   #element(element: number | undefined): string {

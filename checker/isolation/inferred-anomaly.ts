@@ -52,16 +52,6 @@ export type InferredAnomaly =
       readonly key: number;
       readonly txns: readonly number[];
       readonly version: number;
-    }
-  /**
-   * A cycle that violates the model exists among these transactions, but none of the reported
-   * cycles shows it.
-   */
-  | {
-      readonly kind: "exists";
-      readonly model: string;
-      readonly txns: readonly number[];
-      readonly size: number;
     };
 
 /** All transactions of the finding. */

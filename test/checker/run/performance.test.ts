@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { FaultEvent, Json, RunEvent } from "../../../checker/history/event.js";
 import type { History } from "../../../checker/history/operation.js";
-import { quantile, quantiles, sortNumbers } from "../../../checker/quantile.js";
+import { quantile, sortNumbers } from "../../../checker/quantile.js";
 import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
 import {
   describeAvailability,
@@ -311,7 +311,7 @@ test("quantiles are by nearest rank, sorted as numbers", () => {
   expect([0, 0.25, 0.5, 0.51, 0.99, 1].map((q) => quantile(ascending, q))).toEqual([
     1, 1, 9, 10, 100, 100,
   ]);
-  expect(quantiles(new Float64Array(0))).toBeNull();
+  expect(quantile(new Float64Array(0), 0.5)).toBeNaN();
 });
 
 test("an error named __proto__ is counted like any other, and the number of names is limited", () => {
