@@ -22,12 +22,7 @@ import { type Committed, restrict, withoutMissedRows } from "./isolation/committ
 import { decide, decideAll, findsSerialOrder } from "./isolation/decide.js";
 import type { Decision } from "./isolation/decision.js";
 import { derive } from "./isolation/derivation.js";
-import {
-  type Certificate,
-  emptyDetails,
-  type IsolationDetails,
-  type LostAppends,
-} from "./isolation/details.js";
+import { type Certificate, emptyDetails, type IsolationDetails } from "./isolation/details.js";
 import { txnsOf } from "./isolation/inferred-anomaly.js";
 import { countLostAppends } from "./isolation/lost-appends.js";
 import {
@@ -283,10 +278,11 @@ const verdict = (
     valid: `${names(claimed).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
   }[status];
   const { judged = 0, lost = 0, proven = 0 } = empty.lostAppends ?? {};
+  const missing = `${lost} of ${judged} acknowledged appends ${lost === 1 ? "is" : "are"} missing in the last reads`;
   return {
     status,
     checker: "isolation",
-    because: because + describeLostAppends(empty.lostAppends),
+    because: lost === 0 ? because : `${because}; ${missing}`,
     witness: status === "invalid" ? eventsOf(history, txns) : [],
     ...(judged > 0 && { lostWrites: { count: proven, possibly: lost - proven } }),
     details: {
@@ -306,11 +302,6 @@ const verdict = (
     },
   };
 };
-
-const describeLostAppends = (found: LostAppends | undefined): string =>
-  found === undefined || found.lost === 0
-    ? ""
-    : `; ${found.lost} of ${found.judged} acknowledged appends ${found.lost === 1 ? "is" : "are"} missing in the last reads`;
 
 /**
  * Violations that single reads prove. They have no transactions, because the findings contain

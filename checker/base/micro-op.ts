@@ -57,9 +57,8 @@ export function runMicroOp(op: MicroOp, seen: Json): MicroOpResult {
     case "w":
       return { ok: true, done: op, write: { value: op[2] } };
     case "append":
-      return append(op, seen);
     case "include":
-      return include(op, seen);
+      return append(op, seen);
     case "add":
       return add(op, seen);
     case "pop":
@@ -121,18 +120,11 @@ export function isReadThenWrite([f]: MicroOp): boolean {
   return f === "add" || f === "pop" || f === "include" || f === "delete";
 }
 
-function append(op: Op<"append">, seen: Json): MicroOpResult {
-  const [, key, element] = op;
+function append(op: Op<"append" | "include">, seen: Json): MicroOpResult {
+  const [f, key, element] = op;
   const list = listOf(seen);
   if (list === null) return { ok: false, why: notA("a list", key, seen) };
-  return { ok: true, done: op, write: { value: [...list, element] } };
-}
-
-function include(op: Op<"include">, seen: Json): MicroOpResult {
-  const [, key, element] = op;
-  const list = listOf(seen);
-  if (list === null) return { ok: false, why: notA("a list", key, seen) };
-  const there = list.some((each) => sameJson(each, element));
+  const there = f === "include" && list.some((each) => sameJson(each, element));
   return { ok: true, done: op, write: there ? null : { value: [...list, element] } };
 }
 

@@ -19,7 +19,7 @@ import {
   formatElement,
   formatPredicate,
 } from "./transaction-names.js";
-import { AnomalyEdges } from "./evidence.js";
+import { AnomalyEdges, type Case } from "./evidence.js";
 
 export const explainAnomaly = (
   history: TxnHistory,
@@ -60,8 +60,6 @@ const edgesBeforeSentence = (
 
 /** Maximum number of transactions in the details; further ones are counted. */
 const TXNS_MAX = 6;
-
-type Case<Is extends InferredAnomaly["kind"]> = Extract<InferredAnomaly, { readonly kind: Is }>;
 
 class Sentences {
   readonly #history: TxnHistory;

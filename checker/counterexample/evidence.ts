@@ -20,7 +20,10 @@ import { lastRead } from "../isolation/version-lists.js";
 import { type TransactionNames, formatKey, formatElement } from "./transaction-names.js";
 import { isArray } from "../base/json.js";
 
-type Case<Is extends InferredAnomaly["kind"]> = Extract<InferredAnomaly, { readonly kind: Is }>;
+export type Case<Is extends InferredAnomaly["kind"]> = Extract<
+  InferredAnomaly,
+  { readonly kind: Is }
+>;
 
 /** The micro-operation that wrote a value; `mop` is -1 if the write is unknown. */
 interface Origin {

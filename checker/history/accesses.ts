@@ -6,6 +6,7 @@
  * operations of a key are adjacent, because following one key through the whole history is slow.
  */
 
+import { memoize } from "../base/memoize.js";
 import type { Json } from "./event.js";
 import { ValueIds } from "./elements.js";
 import { accumulate } from "./int-columns.js";
@@ -38,14 +39,11 @@ export interface KeyAccesses {
   readonly foreign: readonly number[];
 }
 
-const known = new WeakMap<OperationColumns, readonly KeyAccesses[]>();
+const rememberAccesses = memoize((columns: OperationColumns) => accessesIn(columns));
 
 /** The keys in the order of their first operations. */
 export function accessesByKey(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
-  if (initial !== undefined) return accessesIn(columns, initial);
-  let found = known.get(columns);
-  if (found === undefined) known.set(columns, (found = accessesIn(columns)));
-  return found;
+  return initial === undefined ? rememberAccesses(columns) : accessesIn(columns, initial);
 }
 
 const READ = 0;

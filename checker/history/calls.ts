@@ -7,7 +7,7 @@
  * order. Without an end, the outcome is unknown.
  */
 
-import { Floats, Ints } from "./growable.js";
+import { Ints } from "./growable.js";
 import type { HistoryBuilder } from "./history-builder.js";
 import { HistoryRecord } from "./history-record.js";
 import type { MicroOperations } from "./micro-operations.js";
@@ -37,9 +37,9 @@ export class CallTable {
   strictOrder: Int32Array | null = null;
   readonly #input: CallSinks;
   readonly #rows = new Ints();
-  readonly #start = new Floats();
+  readonly #start: number[] = [];
   /** Infinity if the call did not end. */
-  readonly #end = new Floats();
+  readonly #end: number[] = [];
 
   constructor(input: CallSinks) {
     this.#input = input;
@@ -77,8 +77,8 @@ export class CallTable {
   finish(): string[] {
     const { operations, micro } = this.#input;
     const count = this.#start.length;
-    const start = this.#start.buffer;
-    const end = this.#end.buffer;
+    const start = this.#start;
+    const end = this.#end;
     const order = Array.from({ length: count }, (_, call) => call).sort(
       (a, b) => start[a]! - start[b]! || end[a]! - end[b]! || a - b,
     );
@@ -117,8 +117,8 @@ export class CallTable {
     previous: ReadonlyMap<number, number>,
     visit: (call: number, isReturn: boolean) => void,
   ): void {
-    const start = this.#start.buffer;
-    const end = this.#end.buffer;
+    const start = this.#start;
+    const end = this.#end;
     const startRank = new Int32Array(order.length);
     const endRank = new Int32Array(order.length).fill(LAST);
     for (const [call, before] of previous) {
@@ -169,8 +169,8 @@ export class CallTable {
   #findTouching(order: readonly number[]): {
     readonly [which in "all" | "kept"]: ReadonlyMap<number, number>;
   } {
-    const start = this.#start.buffer;
-    const end = this.#end.buffer;
+    const start = this.#start;
+    const end = this.#end;
     const all = new Map<number, number>();
     const kept = new Map<number, number>();
     const latest = new Map<number, number>();
@@ -218,8 +218,7 @@ export class CallTable {
       const calls = busy.get(process) ?? [];
       busy.set(process, calls);
       const free = calls.findIndex(
-        (other) =>
-          this.#end.buffer[other]! < this.#start.buffer[call]! || previous.get(call) === other,
+        (other) => this.#end[other]! < this.#start[call]! || previous.get(call) === other,
       );
       const double = free === -1 ? calls.length : free;
       calls[double] = call;

@@ -53,26 +53,6 @@ export class Bytes {
   }
 }
 
-export class Floats {
-  buffer: Float64Array<ArrayBuffer> = new Float64Array(64);
-  length = 0;
-
-  push(value: number): void {
-    if (this.length === this.buffer.length) this.reserve(this.length * 2);
-    this.buffer[this.length++] = value;
-  }
-
-  reserve(capacity: number): void {
-    if (capacity > this.buffer.length) {
-      this.buffer = widened(this.buffer, new Float64Array(capacity));
-    }
-  }
-
-  view(): Float64Array {
-    return this.buffer.subarray(0, this.length);
-  }
-}
-
 /** Copies a column into a longer one. */
 export function widened<Column extends Int32Array | Uint8Array | Float64Array>(
   column: ArrayLike<number>,

@@ -16,18 +16,7 @@ export { NONE };
 /** The number of the initial value. */
 export const INIT = INITIAL_ID;
 
-export interface RegisterHistory {
-  readonly key: string | null;
-  /** Rows of the operations in the columns of the history. */
-  readonly rows: Int32Array;
-  readonly from: Int32Array;
-  readonly to: Int32Array;
-  /**
-   * Index of the invocation and of the completion; the latter is +Infinity if the outcome is
-   * unknown.
-   */
-  readonly start: Float64Array;
-  readonly end: Float64Array;
+export interface RegisterHistory extends Omit<KeyAccesses, "codes" | "failed" | "foreign"> {
   /** Number of values. Value 0 is the initial one. */
   readonly valueCount: number;
   /**

@@ -5,11 +5,10 @@
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import { copyOperation } from "../history/operation.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
-import { membersOf } from "./set.js";
+import { BY_ELEMENT } from "./set.js";
 
 export const listModel: Model<readonly Json[]> = {
   name: "list",
@@ -23,14 +22,7 @@ export const listModel: Model<readonly Json[]> = {
   },
   effect: (op) => (op.f === "read" ? "read" : "update"),
   identity: (op) => `${op.f} ${canonical(op.f === "read" ? (op.result ?? []) : op.value)}`,
-  elements: (op) =>
-    op.f === "append" ? [canonical(op.value)] : membersOf(op.result).map(canonical),
-  restrict(op, kept) {
-    if (op.f === "append") return kept.has(canonical(op.value)) ? op : null;
-    return copyOperation(op, {
-      result: membersOf(op.result).filter((element) => kept.has(canonical(element))),
-    });
-  },
+  ...BY_ELEMENT,
   problem: (op) =>
     op.f === "read" && op.type === "ok" && op.result !== null && !isArray(op.result)
       ? `read at ${op.invoked} returned ${canonical(op.result)}, expected a list`

@@ -14,6 +14,17 @@ import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
 
+/** A counterexample of a set or a list can do without all that concerns one element. */
+export const BY_ELEMENT: Pick<Model<unknown>, "elements" | "restrict"> = {
+  elements: (op) => (op.f === "read" ? membersOf(op.result) : [op.value]).map(canonical),
+  restrict(op, kept) {
+    if (op.f !== "read") return kept.has(canonical(op.value)) ? op : null;
+    return copyOperation(op, {
+      result: membersOf(op.result).filter((element) => kept.has(canonical(element))),
+    });
+  },
+};
+
 /** Canonical texts of the elements, sorted. */
 type State = readonly string[];
 
@@ -41,13 +52,7 @@ export const setModel: Model<State> = {
     op.f === "read" || typeof op.result === "boolean"
       ? operationIdentity(op)
       : `${op.f} ${canonical(op.value)}`,
-  elements: (op) => (op.f === "read" ? membersOf(op.result) : [op.value]).map(canonical),
-  restrict(op, kept) {
-    if (op.f !== "read") return kept.has(canonical(op.value)) ? op : null;
-    return copyOperation(op, {
-      result: membersOf(op.result).filter((element) => kept.has(canonical(element))),
-    });
-  },
+  ...BY_ELEMENT,
   partition(operations) {
     const isWhole = operations.some((op) => op.f === "read");
     return (op) => {

@@ -14,6 +14,7 @@
  * Cost: O((reads + writes) log writes).
  */
 
+import { memoize } from "../base/memoize.js";
 import { INITIAL_ID, type Register } from "../history/registers.js";
 import { countBelow } from "../base/lists.js";
 
@@ -52,7 +53,7 @@ export interface ReadBounds {
   readonly inPlaceBy: Int32Array;
 }
 
-export interface BoundOptions {
+interface BoundOptions {
   /**
    * Whether a read proves that the write of its value has taken effect. True for atomic registers;
    * in a regular register only the completion of the write does.
@@ -64,19 +65,11 @@ export interface BoundOptions {
  * Cached for atomic registers, because the count of stale reads and the list of missed writes share
  * the bounds.
  */
-const known = new WeakMap<Register, ReadBounds>();
+export const computeReadBounds = memoize((register: Register) =>
+  computeBounds(register, { readsProve: true }),
+);
 
-export const computeReadBounds = (
-  register: Register,
-  options: BoundOptions = { readsProve: true },
-): ReadBounds => {
-  if (!options.readsProve) return computeBounds(register, options);
-  const bounds = known.get(register) ?? computeBounds(register, options);
-  known.set(register, bounds);
-  return bounds;
-};
-
-const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBounds => {
+export const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBounds => {
   const { readSpans, writeSpans, returned, siblings } = register;
   const found = candidatesByValue(register);
   if (readsProve) attributeReads(register, found);

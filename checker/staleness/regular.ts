@@ -4,7 +4,7 @@ import { formatValue } from "../history/canonical.js";
 import { clientOf, endOf, eventsOf, type History, type Operation } from "../history/operation.js";
 import { valueRead } from "../model/register.js";
 import { type Verdict, toValidity } from "../verdict.js";
-import { computeReadBounds, FRESH, NOBODY, UNWRITTEN } from "./per-read.js";
+import { computeBounds, FRESH, NOBODY, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
 import { countBelow } from "../base/lists.js";
 
@@ -97,7 +97,7 @@ interface Violation {
 }
 
 const findViolations = (register: Register): Violation[] => {
-  const bounds = computeReadBounds(register, { readsProve: false });
+  const bounds = computeBounds(register, { readsProve: false });
   const found: Violation[] = [];
   for (const [position, read] of register.reads.entries()) {
     const over = bounds.overwriter[position] ?? FRESH;
