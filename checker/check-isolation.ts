@@ -401,7 +401,7 @@ const findContradictions = (
       for (const { part } of found) for (const txn of part.id) explained.add(txn);
       const others = [...committed.id.keys()].filter((txn) => !explained.has(committed.id[txn]!));
       const rest = restrict(committed, others);
-      // Choosing the writers of a correct rest would use up the budget.
+      // If the remaining transactions have a serial order, searching them only wastes the budget.
       if (rest.alternatives !== null && findsSerialOrder(rest)) break;
       const decision = decide(rest, level, budget.left - reserve, budget);
       if (decision.kind !== "violated") break;

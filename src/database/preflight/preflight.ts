@@ -884,7 +884,7 @@ class Preflight {
     const isNotDone = ({ reply }: Attempt): boolean =>
       reply !== null && matches(this.#rules("cas").notDone ?? [], reply, key);
 
-    // A store that is busy cannot be told from a wrong request, unless the definition does so.
+    // A busy store and a wrong request look the same, unless the definition lists the busy reply.
     if (isRefused(right) && !isNotDone(right) && !isConflict(right)) {
       const problem = "a compare-and-set with the current value was refused";
       const advice = this.#advise(
