@@ -3,6 +3,7 @@
  * through here, so that a file has one verdict.
  */
 
+import { memoize } from "./base/memoize.js";
 import type { ConsistencyName } from "./consistency/models.js";
 import { type Doubt, NAMED_LOCKS } from "./history/doubts.js";
 import { doubtInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
@@ -204,15 +205,16 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   };
   const first = judge(read.history);
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
+  const isObserved = options.initial?.kind === "observed";
   const isStartKnown =
     hasInit ||
-    options.initial !== undefined ||
+    (options.initial !== undefined && !isObserved) ||
     read.test.startsEmpty === true ||
     typeof options.model === "object";
   const doubts = [
     ...read.doubts,
     ...(options.model === undefined && read.doubts.length > 0 ? [NAMED_LOCKS] : []),
-    ...(isStartKnown ? [] : [doubtInitial(proofOf(first.verdict))]),
+    ...(isStartKnown ? [] : [doubtInitial(proofOf(first.verdict), isObserved)]),
   ];
   const resolve = { invalid: confirmViolation, valid: confirmValid, unknown: () => first }[
     first.verdict.status
@@ -274,17 +276,14 @@ const proofOf = ({ verdicts, claims }: RunVerdict): readonly number[] =>
 
 /** Applies one lenient reading after the other, as long as there is a violation. */
 function confirmViolation(first: Judged, { history, doubts, judge }: Readings): Judged {
+  const judgeClaims = memoize((one: History) => (one === history ? first : judge(one, true)));
   let judged = first;
   let current = history;
   for (const doubt of doubts) {
-    const reading =
-      doubt.lenient?.(
-        current,
-        (one) => (one === history ? first : judge(one, true)).verdict.verdicts,
-      ) ?? null;
+    const reading = doubt.lenient?.(current, (one) => judgeClaims(one).verdict.verdicts) ?? null;
     if (reading === null) continue;
     if (reading.isOpen === true) return leaveOpen(judged, doubt, reading.because);
-    const other = judge(reading.history, true);
+    const other = judgeClaims(reading.history);
     if (reading.isRemote === true) {
       if (other.verdict.because !== judged.verdict.because) {
         judged = { ...judged, notes: [...judged.notes, reading.because] };
@@ -298,7 +297,10 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
     if (other.verdict.because !== judged.verdict.because) {
       judged = {
         ...judge(current),
-        notes: [...judged.notes, `${reading.because}; the violation above remains in any case`],
+        notes: [
+          ...judged.notes,
+          `${reading.because}; the violation above remains under the more lenient reading, which its proof assumes`,
+        ],
       };
     }
   }

@@ -13,7 +13,7 @@ import type { History } from "./history/operation.js";
 import {
   eventOf,
   eventsOf,
-  NOT_INVOKED,
+  isUntimed,
   type TransactionWorkload,
   type TxnHistory,
 } from "./history/transaction-columns.js";
@@ -145,23 +145,10 @@ export function prepareStrictCheck(
     verdict(separated.history, observed, levels, empty, { workload, stepsMax, levels });
 }
 
-/**
- * Without invocations and times, the order of a file says nothing about real time: it may list
- * session after session.
- */
-const levelsShownBy = ({
-  txns,
-  txnInvoked,
-  txnCompletedTime,
-  predicates,
-}: TxnHistory): readonly Level[] => {
-  const isUntimed =
-    txns > 0 &&
-    txnInvoked.every(
-      (event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0],
-    );
-  return listLevels(predicates.size > 0).filter(({ order }) => !isUntimed || order !== "realtime");
-};
+function levelsShownBy(history: TxnHistory): readonly Level[] {
+  const levels = listLevels(history.predicates.size > 0);
+  return isUntimed(history) ? levels.filter(({ order }) => order !== "realtime") : levels;
+}
 
 /** The weakest first. */
 const listLevels = (hasPredicates: boolean): readonly Level[] =>

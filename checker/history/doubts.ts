@@ -36,7 +36,7 @@ import type { Verdict } from "../verdict.js";
  * The history under another reading, and a sentence that names the doubt and the option that
  * settles it.
  */
-interface Reading {
+export interface Reading {
   readonly history: History;
   readonly because: string;
   /**

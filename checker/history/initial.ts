@@ -1,13 +1,17 @@
 /** Initial values of registers other than null. */
 
 import { isObject, type JsonObject } from "../base/json.js";
+import { addTo } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
+import { prepareStrictCheck, STEPS_MAX } from "../check-isolation.js";
 import { isPut } from "../model/kv.js";
 import { parseMicroOperations } from "../model/multi-register.js";
 import { nameKey } from "../model/predicate.js";
+import type { Verdict } from "../verdict.js";
 import type { Json } from "./event.js";
 import { endOf, type History } from "./operation.js";
 import { canonical } from "./canonical.js";
-import type { Doubt } from "./doubts.js";
+import type { Doubt, Reading } from "./doubts.js";
 import {
   columnsOf,
   FAIL,
@@ -21,7 +25,15 @@ import {
 import { answerOf } from "../model/signatures.js";
 import { fromRegisterSteps, transactionsOf } from "./transactions.js";
 import { NULL } from "./values.js";
-import { NOTHING, READ, type TxnHistory, WRITE } from "./transaction-columns.js";
+import { searchReadings } from "./search-readings.js";
+import {
+  eventsOf,
+  isUntimed,
+  NOTHING,
+  READ,
+  type TxnHistory,
+  WRITE,
+} from "./transaction-columns.js";
 
 /**
  * One value for all keys, values by key, or "observed": for each key, the value that its first
@@ -59,6 +71,9 @@ export function findInitialRows(columns: OperationColumns): JsonObject | null {
 /** The same history with other initial values. */
 export function withInitial(history: History, initial: Initial): History {
   const columns = columnsOf(history);
+  // Values that the history already has need not be guessed.
+  if (initial.kind === "observed" && columns.initial.size > 0) return history;
+
   const found = findTransactions(history);
   if (found?.workload !== "rw-register") {
     const values = initialValues(initial, columns.keys, () => observedInitial(history));
@@ -66,7 +81,7 @@ export function withInitial(history: History, initial: Initial): History {
   }
 
   // The multi-register takes the values by key, and the isolation checker changed transactions.
-  const values = initialValues(initial, nameKeys(found), () => findUnwritten(found));
+  const values = initialValues(initial, nameKeys(found), () => findEvident(listFirstValues(found)));
   const transactions = transactionsOf(history) && readingNothing(found, initial);
   return historyOf({ ...columns, initial: values, transactions }, history);
 }
@@ -96,7 +111,7 @@ export function readingNothing(history: TxnHistory, initial: Initial): TxnHistor
   const { txnType, mopKind, mopKey, mopTarget, elements, elementKey, keys } = history;
   const isWritten = findWritten(history);
   const names = nameKeys(history);
-  const values = initialValues(initial, names, () => findUnwritten(history));
+  const values = initialValues(initial, names, () => findEvident(listFirstValues(history)));
   // A read by predicate must also return the rows that no transaction names.
   const named = new Set(names);
   for (const name of values.keys()) if (name !== null && !named.has(name)) names.push(name);
@@ -104,23 +119,16 @@ export function readingNothing(history: TxnHistory, initial: Initial): TxnHistor
     const value = values.get(names[key]!);
     return value !== undefined && canonical(value) === canonical(history.elementValue(element));
   });
+  const findKeys = (isWanted: (element: number) => boolean): ReadonlySet<number> =>
+    new Set(elementKey.filter((_, element) => isWritten[element] === 1 && isWanted(element)));
+  const deleted = findKeys((element) => history.elementValue(element) === null);
   // Where the initial value is written again or the key is deleted, `isolation/repeats.ts` finds
   // the source of a read.
-  const ambiguous = new Set(
-    elementKey.filter(
-      (_, element) =>
-        isWritten[element] === 1 && (isInitial[element]! || history.elementValue(element) === null),
-    ),
-  );
+  const ambiguous = new Set([...deleted, ...findKeys((element) => isInitial[element]!)]);
   const isNothing = (element: number): boolean =>
     isInitial[element] === true && !ambiguous.has(elementKey[element]!);
   // Where a key has an initial value and is never deleted, a read that found nothing returned what
   // nobody wrote.
-  const deleted = new Set(
-    elementKey.filter(
-      (_, element) => isWritten[element] === 1 && history.elementValue(element) === null,
-    ),
-  );
   const missing: number[] = [];
   const translateRead = (target: number, key: number): number => {
     if (target !== NOTHING) return isNothing(target) ? NOTHING : target;
@@ -155,34 +163,187 @@ function findWritten({ mopKind, mopTarget, elements }: TxnHistory): Uint8Array {
   return isWritten;
 }
 
+/** A value that transactions may have read from the initial state of a key. */
+interface FirstValue {
+  readonly key: string;
+  readonly value: Json;
+  /** The events of those transactions. */
+  readonly events: readonly number[];
+  /** Whether it was read before any write of the key had succeeded. */
+  readonly isEarly: boolean;
+  /** Whether it was read before any write of it began. */
+  readonly isUnexplained: boolean;
+  /**
+   * A test that writes each value once does so to tell where a read came from, so it hardly writes
+   * an initial value. Zeros are the exception, and so is data from before the test, which other
+   * keys reveal.
+   */
+  readonly isRemote: boolean;
+}
+
 /**
- * For each key, the first value that was read but never written, or a zero that was read before its
- * first write began. Keys without such a value are left out.
+ * The values that were read before a write of their key had succeeded, or before a write of the
+ * value began. Those that nobody ever wrote come first.
  */
-function findUnwritten(history: TxnHistory): ReadonlyMap<string, Json> {
-  const { elements, mopKind, mopTarget, txnType, txnBegun, txnCompleted } = history;
-  const firstWrite = new Float64Array(elements).fill(Infinity);
-  const firstRead = firstWrite.slice();
-  for (const [txn, start] of history.mopStart.entries()) {
-    for (let mop = start; mop < start + history.mopCount[txn]!; mop++) {
-      const element = mopTarget[mop]!;
-      if (mopKind[mop] === WRITE) {
-        firstWrite[element] = Math.min(firstWrite[element]!, txnBegun[txn]!);
-      } else if (mopKind[mop] === READ && txnType[txn] === OK && element !== NOTHING) {
-        firstRead[element] = Math.min(firstRead[element]!, txnCompleted[txn]!);
+function listFirstValues(history: TxnHistory): readonly FirstValue[] {
+  const { elements, elementKey, mopKind, mopKey, mopTarget, txnType, txnBegun, txnCompleted } =
+    history;
+  // After the elements, each key has one more that stands for null.
+  const valueOf = (element: number): Json =>
+    element === NOTHING || element >= elements ? null : history.elementValue(element);
+  const visit = (
+    kind: number,
+    onStep: (txn: number, key: number, element: number) => void,
+  ): void => {
+    for (const [txn, start] of history.mopStart.entries()) {
+      for (let mop = start; mop < start + history.mopCount[txn]!; mop++) {
+        const key = mopKey[mop]!;
+        if (mopKind[mop] !== kind || history.predicates.has(key)) continue;
+        onStep(txn, key, valueOf(mopTarget[mop]!) === null ? elements + key : mopTarget[mop]!);
       }
     }
-  }
+  };
 
+  const hasTimes = !isUntimed(history);
+  const writtenAt = new Float64Array(elements + history.keys).fill(Infinity);
+  const replacedAt = new Float64Array(history.keys).fill(Infinity);
+  let hasRepeats = false;
+  visit(WRITE, (txn, key, element) => {
+    hasRepeats ||= element < elements && writtenAt[element] !== Infinity;
+    writtenAt[element] = Math.min(writtenAt[element]!, hasTimes ? txnBegun[txn]! : 0);
+    if (hasTimes && txnType[txn] === OK) {
+      replacedAt[key] = Math.min(replacedAt[key]!, txnCompleted[txn]!);
+    }
+  });
+
+  const readers = new Map<number, number[]>();
+  visit(READ, (txn, key, element) => {
+    const isEarly = txnBegun[txn]! <= replacedAt[key]! || txnCompleted[txn]! < writtenAt[element]!;
+    if (isEarly && txnType[txn] === OK) addTo(readers, element, txn);
+  });
+
+  const unwritten = [...readers.keys()].filter((element) => writtenAt[element] === Infinity);
+  const usual = new Set([...ZEROS, "null", ...unwritten.map(valueOf).map(canonical)]);
+  const found = Array.from(new Set([...unwritten, ...readers.keys()]), (element) => {
+    const key = elementKey[element] ?? element - elements;
+    const txns = readers.get(element)!;
+    return {
+      key: nameKey(history.keyName(key)),
+      value: valueOf(element),
+      events: eventsOf(history, txns),
+      isEarly: txns.some((txn) => txnBegun[txn]! <= replacedAt[key]!),
+      isUnexplained: txns.some((txn) => txnCompleted[txn]! < writtenAt[element]!),
+    };
+  });
+
+  const oldData = found.filter(isOldData);
+  // Where keys begin with different values, a further key may begin with any.
+  const isMixed =
+    new Set(oldData.map(({ value }) => canonical(value))).size > 1 &&
+    new Set(oldData.map(({ key }) => key)).size > 1;
+  return found.map((one) => {
+    const isLikeOthers =
+      isMixed || (one.isUnexplained && oldData.some(({ key }) => key !== one.key));
+    return { ...one, isRemote: !hasRepeats && !usual.has(canonical(one.value)) && !isLikeOthers };
+  });
+}
+
+const isOldData = ({ value, isEarly, isUnexplained }: Omit<FirstValue, "isRemote">): boolean =>
+  value !== null && isEarly && isUnexplained;
+
+/** For each key, the first value that only the initial state explains, if there is one. */
+function findEvident(candidates: readonly FirstValue[]): ReadonlyMap<string, Json> {
   const found = new Map<string, Json>();
-  for (const [element, writtenAt] of firstWrite.entries()) {
-    const isEarlyZero =
-      firstRead[element]! < writtenAt && ZEROS.has(canonical(history.elementValue(element)));
-    if (writtenAt !== Infinity && !isEarlyZero) continue;
-    const key = nameKey(history.keyName(history.elementKey[element]!));
-    if (!found.has(key)) found.set(key, history.elementValue(element));
+  for (const { key, value, isUnexplained, isRemote } of candidates) {
+    if (isUnexplained && !isRemote && !found.has(key)) found.set(key, value);
   }
   return found;
+}
+
+/**
+ * Searches for initial values that explain a violation of transactions. `isObserved`: the user has
+ * already accepted the evident ones.
+ */
+function searchInitial(
+  history: History,
+  judge: (reading: History) => readonly Verdict<unknown>[],
+  isObserved: boolean,
+): Reading | null {
+  const transactions = findTransactions(history)!;
+  const candidates = listFirstValues(transactions);
+  const evident = findEvident(candidates);
+  const isSeeded = !isObserved && [...evident.values()].some((value) => value !== null);
+  const observed = isSeeded ? withInitial(history, { kind: "observed" }) : history;
+  const toValues = (assumed: readonly number[]): ReadonlyMap<string, Json> =>
+    new Map([
+      ...assumed.map((i) => [candidates[i]!.key, candidates[i]!.value] as const),
+      ...evident,
+    ]);
+
+  // The counterexample of a multi-register leaves out transactions that only force an order, so the
+  // isolation checker gives the proofs.
+  const prove = memoize((reading: History): readonly Verdict<unknown>[] => {
+    const isMultiRegister = !judge(history).some(({ checker }) => checker === "isolation");
+    if (!isMultiRegister || transactions.problemCount > 0) return judge(reading);
+    const values = Object.fromEntries([...evident, ...columnsOf(reading).initial]);
+    return [
+      prepareStrictCheck(readingNothing(transactions, { kind: "by key", values }))(STEPS_MAX),
+    ];
+  });
+
+  const search = (allowsRemote: boolean): Reading | null => {
+    const isAllowed = ({ key, value, isRemote }: FirstValue): boolean =>
+      value !== null && !evident.has(key) && (allowsRemote || !isRemote);
+    if (!candidates.some(isAllowed)) return null;
+
+    const found = searchReadings<number>({
+      read(assumed) {
+        if (assumed.length === 0) return observed;
+        return withInitial(history, {
+          kind: "by key",
+          values: Object.fromEntries(toValues(assumed)),
+        });
+      },
+      judge: prove,
+      listSuspects(proof, assumed) {
+        const chosen = toValues(assumed);
+        return candidates.flatMap((one, i) =>
+          isAllowed(one) && !chosen.has(one.key) && one.events.some((event) => proof.has(event))
+            ? i
+            : [],
+        );
+      },
+    });
+    if (found === null || found.assumed.length === 0) return null;
+    const because = askForInitial([...toValues(found.assumed)], "FILE with the values by key");
+    return { ...found, because, isRemote: allowsRemote, isOpen: found.isOpen && !allowsRemote };
+  };
+
+  const plausible = search(false);
+  if (plausible !== null) return plausible;
+  if (!isSeeded) return search(true);
+
+  // If a value appears only after a write, to call it initial may merely rename the violation.
+  const remains = (): boolean =>
+    prove(observed).some(({ checker, status }) => checker === "isolation" && status === "invalid");
+  const isLikely = candidates.some((one) => isOldData(one) || ZEROS.has(canonical(one.value)));
+  if (!isLikely && remains()) return null;
+  return { history: observed, because: askForInitial([...evident], "observed") };
+}
+
+/** Names the first key with a value. `ifMixed`: the option for keys that begin differently. */
+function askForInitial(
+  values: readonly (readonly [string | null, Json])[],
+  ifMixed: string,
+): string {
+  const [key, first] = values.find(([, value]) => value !== null)!;
+  const text = canonical(first);
+  const shellWord = /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;
+  const option = values.every(([, value]) => canonical(value) === text) ? shellWord : ifMixed;
+  const what = key === null ? "the object" : `key ${key}`;
+  const hasMore = values.some(([other, value]) => other !== key && value !== null);
+  const more = hasMore ? ", and other keys may have had values too" : "";
+  return `${what} may have held ${text} before the history began${more}: add --initial ${option} if so, or --initial null if not`;
 }
 
 /** A read, or a cas that succeeded, which may have seen the initial value of its key. */
@@ -294,22 +455,17 @@ const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}
  * the violation.
  *
  * That excuses too much if the value is one that was written to another key, or if it is first read
- * after a write that failed or timed out. There it counts only if it is a zero, or if other keys
- * begin with it too.
+ * after a write that failed or timed out. There it counts only if it is a zero, if values repeat,
+ * or if other keys begin with it too.
  */
-export const doubtInitial = (proof: readonly number[]): Doubt => ({
+export const doubtInitial = (proof: readonly number[], isObserved: boolean): Doubt => ({
   refuses: false,
   lenient(history, judge) {
     const transactions = findTransactions(history);
-    if (transactions?.workload === "list-append") return null;
-    const observations: readonly Observation[] =
-      transactions === null
-        ? findObservations(history)
-        : Array.from(findUnwritten(transactions), ([key, value]) => ({
-            key,
-            value,
-            isEarly: true,
-          }));
+    if (transactions?.workload === "rw-register") return searchInitial(history, judge, isObserved);
+    if (transactions !== null || isObserved) return null;
+
+    const observations = findObservations(history);
     const shown = observations.filter(({ value }) => value !== null);
     const { count, invoked, key, keys } = columnsOf(history);
     const events = new Set(proof);
@@ -317,12 +473,12 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
     for (let row = 0; row < count; row++) {
       if (events.has(invoked[row]!)) accused.add(keys[key[row]!] ?? null);
     }
-    const first = shown.find((one) => transactions !== null || accused.has(one.key));
+    const first = shown.find((one) => accused.has(one.key));
     if (first === undefined) return null;
     // Keys with an initial value have slower checks, which a violation that needs no early answer
     // can do without.
-    const early = transactions === null ? listEarlyAnswers(history) : null;
-    if (early?.every((row) => !events.has(invoked[row]!)) === true) {
+    const early = listEarlyAnswers(history);
+    if (early.every((row) => !events.has(invoked[row]!))) {
       const verdicts = judge(withUnknownOutcome(history, early));
       if (
         verdicts.some(
@@ -335,19 +491,24 @@ export const doubtInitial = (proof: readonly number[]): Doubt => ({
     }
     const text = canonical(first.value);
     const isCommon = observations.every(({ value }) => canonical(value) === text);
-    const shellWord = /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;
-    const option = !isCommon ? "observed" : shellWord;
-    const what = first.key === null ? "the object" : `key ${first.key}`;
     const writers = history.operations.filter(
       ({ f, value }) => answerOf(f) === "none" && canonical(value) === text,
     );
     const isOfOtherKey = writers.length > 0 && writers.every((writer) => writer.key !== first.key);
     const wasEarly = shown.some(({ value, isEarly }) => isEarly && canonical(value) === text);
+    const isSuspect = !wasEarly || (isOfOtherKey && !(isCommon && shown.length > 1));
     return {
       history: withInitial(history, { kind: "observed" }),
-      because: `${what} may have held ${text} before the history began: add --initial ${option} if so, or --initial null if not`,
-      isRemote:
-        !ZEROS.has(text) && (!wasEarly || (isOfOtherKey && !(isCommon && shown.length > 1))),
+      because: askForInitial(
+        [first, ...observations].map((one) => [one.key, one.value]),
+        "observed",
+      ),
+      isRemote: isSuspect && !ZEROS.has(text) && !repeatsValues(history),
     };
   },
 });
+
+function repeatsValues({ operations }: History): boolean {
+  const writes = operations.filter(isPut).map(({ key, value }) => canonical([key, value]));
+  return new Set(writes).size < writes.length;
+}

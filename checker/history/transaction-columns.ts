@@ -119,6 +119,16 @@ export interface TxnHistory {
   byCompletion(): Int32Array;
 }
 
+/**
+ * Without invocations and times, the order of a file says nothing about real time: it may list
+ * session after session.
+ */
+export const isUntimed = ({ txns, txnInvoked, txnCompletedTime }: TxnHistory): boolean =>
+  txns > 0 &&
+  txnInvoked.every(
+    (event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0],
+  );
+
 /** The elements that a read of a list returned. */
 export const listRead = (history: TxnHistory, mop: number): readonly number[] => {
   const list = history.mopTarget[mop] ?? NOTHING;

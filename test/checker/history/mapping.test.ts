@@ -438,6 +438,13 @@ describe("another initial value", () => {
     expect(verdictOf(calls(write(4, { error: "timeout" }), read(0)))).toMatch(/^unknown: /);
   });
 
+  test("may be that of another key where values repeat", () => {
+    const ofOtherKey = write(4, { key: "a" });
+    expect(verdictOf(calls(ofOtherKey, ofOtherKey, read(4, { key: "b" })))).toMatch(
+      /^unknown: .*--initial 4/,
+    );
+  });
+
   test("is ruled out in the history of a run", () => {
     const events = ["invoke", "ok"].map((type) => ({ process: 0, type, f: "read", value: 0 }));
     const start = { process: "nemesis", type: "info", f: "start", phase: "run", value: {} };

@@ -1,6 +1,8 @@
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../../checker/check-history.js";
 import { parseInitial } from "../../../checker/history/initial.js";
+import { rounds } from "../../rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 
 const read = (value: number | "nil"): string => inTurn(`txn [[:r :y ${value}]]`);
@@ -19,6 +21,37 @@ test.each([
   ["an unwritten value", "observed", "valid", [read(99), write(1)]],
   ["a zero that is written later", "", "unknown", [read(0), write(0)]],
   ["another value that is written later", "", "invalid", [read(7), write(7)]],
+  ["a future value that repeats", "", "unknown", [read(7), write(7), write(7)]],
+  ["a future value that repeats", "observed", "valid", [read(7), write(7), write(7)]],
+  ["a future value that repeats", "null", "invalid", [read(7), write(7), write(7)]],
+  ["a future value after a write", "", "invalid", [write(1), read(7), write(7), write(7)]],
+  ["a future value after nothing", "", "invalid", [read("nil"), read(7), write(7), write(7)]],
+  ["what another key began with", "", "unknown", [inTurn("txn [[:r :x 7] [:r :y 7] [:w :y 7]]")]],
+  [
+    "a future value beside old data",
+    "",
+    "unknown",
+    [inTurn("txn [[:r :x 6]]"), read(7), write(7, "fail")],
+  ],
+  [
+    "future values of two keys",
+    "",
+    "unknown",
+    [read(7), inTurn("txn [[:r :x 6]]", "txn [[:w :x 6]]"), write(7)],
+  ],
+  [
+    "a failed write beside mixed old data",
+    "",
+    "unknown",
+    [inTurn("txn [[:r :x 5] [:r :z 6]]"), write(7, "fail"), read(7)],
+  ],
+  [
+    "a failed write beside uniform old data",
+    "",
+    "invalid",
+    [inTurn("txn [[:r :x 5] [:r :z 5]]"), write(7, "fail"), read(7)],
+  ],
+  ["what no key began with", "", "invalid", [inTurn("txn [[:r :x 6] [:r :y 7] [:w :y 7]]")]],
 ])(
   "a read of %s with the initial value '%s' is %s, however one asks",
   (_, given, status, lines) => {
@@ -33,3 +66,57 @@ test.each([
     expect(judge(asInKnossos, {})).toBe(status);
   },
 );
+
+test("a violation names --initial only if its proof rests on the initial value", () => {
+  const listNotes = (...lines: string[]) => checkHistory(lines.join("\n")).notes;
+  expect(listNotes(read(7), write(7))).toEqual([expect.stringContaining("add --initial 7 if so")]);
+  expect(listNotes(write(1), read(7), write(7))).toEqual([]);
+});
+
+test("an unwritten value that appears after a write is not explained as a stale initial one", () => {
+  const { verdict, notes } = checkHistory([write(1), read(9)].join("\n"));
+  expect(verdict.because).toContain("no transaction ever wrote 9");
+  expect(notes).toEqual([]);
+});
+
+test("a proof with guessed initial values says so", () => {
+  const { notes } = checkHistory(inTurn("txn [[:r :x 4] [:r :y 5]]", "txn [[:r :y nil]]"));
+  expect(notes.join()).toMatch(/other keys may have had values too.*its proof assumes/);
+});
+
+test("where values repeat, transactions are accused exactly if no initial values explain them", () => {
+  const step = fc.tuple(
+    fc.constantFrom("r", "w"),
+    fc.constantFrom("x", "y"),
+    fc.constantFrom(1, 2),
+  );
+  const call = fc.record({
+    start: fc.nat(9),
+    value: fc.array(step, { minLength: 1, maxLength: 3 }),
+  });
+  const question = fc.constantFrom<CheckOptions>(
+    {},
+    { model: "multi-register" },
+    { initial: { kind: "observed" } },
+  );
+  const states = [1, 2].flatMap((x) => [1, 2].map((y) => ({ x, y })));
+  const repeated = { start: 20, value: [["w", "z", 1]] };
+  const seen = new Set<boolean>();
+
+  const agrees = fc.property(
+    fc.array(call, { minLength: 2, maxLength: 6 }),
+    question,
+    (calls, options) => {
+      const history = [...calls, repeated, repeated].map(({ start, value }, process) => {
+        return { process, type: "ok", f: "txn", value, start: 2 * start, end: 2 * start + 5 };
+      });
+      const isAccused = (asked: CheckOptions): boolean =>
+        checkHistory(history, asked).verdict.status === "invalid";
+      const isWrong = states.every((values) => isAccused({ initial: { kind: "by key", values } }));
+      seen.add(isWrong);
+      expect(isAccused(options)).toBe(isWrong);
+    },
+  );
+  fc.assert(agrees, { numRuns: rounds(400) });
+  expect(seen.size).toBe(2);
+});
