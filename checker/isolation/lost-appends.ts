@@ -8,21 +8,31 @@
  */
 
 import { addTo } from "../base/lists.js";
-import { findOperation, type History, type Operation } from "../history/operation.js";
+import { endOf, findOperation, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { listRead, OK, type TxnHistory } from "../history/transaction-columns.js";
+import { readRunRecord } from "../run/run-record.js";
 import type { LostAppends } from "./details.js";
 import type { Writers } from "./writers.js";
 
 /**
- * Whether a last read that misses a write shows more than a node that lags. The nodes had time to
- * catch up before the end of a run, and before a read that is marked as final. The node that
- * acknowledged the write needs no time.
+ * Whether a last read that misses a write shows more than a node that lags. The node that
+ * acknowledged the write needs no time to catch up. The others have had it before a final read, and
+ * once a run has seen the replicas come to rest.
  */
-export const rulesOutLag = (history: History, write: Operation, read: Operation): boolean =>
-  history.run !== undefined ||
-  columnsOf(history).finalReads.has(read.invoked) ||
-  (read.node !== null && read.node === write.node);
+export function rulesOutLag(history: History, write: Operation, read: Operation): boolean {
+  if (read.node !== null && read.node === write.node) return true;
+
+  const record = readRunRecord(history);
+  if (record === null) return columnsOf(history).finalReads.has(read.invoked);
+  if (record.hasFinalReads && read.invoked > (record.finalFrom ?? Infinity)) return true;
+  return record.waits.some(
+    ({ index, outcome }) =>
+      endOf(write) < index &&
+      index < read.invoked &&
+      (outcome === "agreed" || outcome === "stalled"),
+  );
+}
 
 export function countLostAppends(
   history: TxnHistory,

@@ -1,6 +1,9 @@
 import { expect, test } from "vitest";
+import { checkHistory } from "../../../checker/check-history.js";
+import type { Json } from "../../../checker/history/event.js";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import { rounds } from "../../rounds.js";
+import { note, toHistory } from "../run/complete-run.js";
 import { Draws } from "./random.js";
 import { fromEvents, type TxnEvent, lists } from "./txns.js";
 
@@ -21,6 +24,31 @@ test("an acknowledged append that is missing in the last read is counted, even i
   expect(because).toBe(
     "serializable: an order of all 3 commits explains every read; 1 of 2 acknowledged appends is missing in the last reads",
   );
+});
+
+const transact = (node: string, step: Json) =>
+  ["invoke", "ok"].map((type) => ({ process: 0, type, f: "txn", value: [step], node }));
+const MISS = transact("n2", ["r", "x", []]);
+const awaitReplicas = (outcome: string) => [...note("read-back"), ...note("replicas", { outcome })];
+
+test.each([
+  ["just before an interruption", 0, [MISS, note("end", { interrupted: true })]],
+  ["in a final phase that was cut short", 0, [note("final"), MISS]],
+  ["before final reads of other keys", 0, [MISS, note("final"), note("final-reads")]],
+  ["while the replicas still change", 0, [awaitReplicas("changing"), MISS]],
+  ["among the final reads", 1, [note("final"), MISS, note("final-reads")]],
+  ["after the replicas have agreed", 1, [awaitReplicas("agreed"), MISS]],
+  ["at the node that acknowledged it", 1, [transact("n1", ["r", "x", []])]],
+])("a run that misses an append %s proves %i lost", (_, count, rest) => {
+  const history = toHistory(
+    note("start", {}),
+    awaitReplicas("agreed"),
+    transact("n1", ["append", "x", 1]),
+    ...rest,
+  );
+  const { verdicts } = checkHistory(history).verdict;
+  const { lostWrites } = verdicts.find(({ checker }) => checker === "isolation")!;
+  expect(lostWrites).toEqual({ count, possibly: 1 - count });
 });
 
 interface Line {
