@@ -24,6 +24,7 @@ import type { ModelName } from "./model/models.js";
 import type { Verdict } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
 import { checkFinalReads } from "./workload/final-reads.js";
+import { withoutClientCrashes } from "./workload/kafka.js";
 import { type CheckableWorkload, checkerForWorkload, checkWorkload } from "./workload/workload.js";
 import { checkCompletion } from "./run/completion.js";
 import { readRunRecord } from "./run/run-record.js";
@@ -187,7 +188,10 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     record === null &&
     read.history.dumps === undefined;
   const judge = (reading: History, onlyClaims = false): Judged => {
-    const history = selectOperations(reading, options);
+    const history = selectOperations(
+      workload?.name === "kafka" ? withoutClientCrashes(reading) : reading,
+      options,
+    );
     const verdict = judgeHistory(history, {
       ...options,
       // Further checkers may use what the informational ones found.

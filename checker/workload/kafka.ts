@@ -7,6 +7,7 @@ import { RETRY_HINT } from "../sentence.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
+import { columnsOf, withChanges } from "../history/operation-columns.js";
 import type { Verdict } from "../verdict.js";
 import {
   completionOf,
@@ -324,3 +325,11 @@ const createDetails = (
     ...summarizeFindings(errors),
   };
 };
+
+/**
+ * Jepsen restarts a client with the operation `crash`. It is no request, and never gets an answer.
+ */
+export const withoutClientCrashes = (history: History): History =>
+  columnsOf(history).names.includes("crash")
+    ? withChanges(history, ({ f }) => (f === "crash" ? null : {}))
+    : history;

@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
+import { checkHistory } from "../../../checker/check-history.js";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import type { History } from "../../../checker/history/operation.js";
 import { checkKafka } from "../../../checker/workload/kafka.js";
+import { events, inTurn } from "../history/in-turn.js";
 import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts } from "./random-history.js";
 import { chooseSeed, rounds } from "../../rounds.js";
@@ -163,4 +165,14 @@ test("invalid exactly if no log explains all sends and polls", () => {
     expect([seed, status === "invalid"]).toEqual([seed, !isOneLog(history)]);
   }
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
+});
+
+test("the restart of a client needs no answer, but a request does", () => {
+  const served = inTurn(
+    'send [[:send "k" 5]] -> [[:send "k" [0 5]]]',
+    'poll [[:poll]] -> [[:poll {"k" [[0 5]]}]]',
+  );
+  const judge = (f: string): string =>
+    checkHistory(`${served}\n${events(`1 invoke ${f} nil`, `1 info ${f} nil`)}`).verdict.status;
+  expect([judge("crash"), judge("assign")]).toEqual(["valid", "unknown"]);
 });
