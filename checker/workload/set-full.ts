@@ -112,12 +112,13 @@ export const checkSetFull = (
     );
   });
   if (bad.length > 0) {
+    const first = withFirstAbsence(bad[0]!, read.reads);
     return {
       status: "invalid",
       checker,
-      because: describeErrors(bad, details, linearizable),
-      witness: collectWitness(bad.flatMap(collectProof)),
-      example: listInvocations(collectProof(withFirstAbsence(bad[0]!, read.reads))),
+      because: describeErrors(first, details, linearizable),
+      witness: collectWitness([first, ...bad].flatMap(collectProof)),
+      example: listInvocations(collectProof(first)),
       details,
     };
   }
@@ -327,7 +328,7 @@ const collectProof = ({
   ].filter((op) => op !== undefined);
 
 const describeErrors = (
-  bad: readonly ElementTimeline[],
+  first: ElementTimeline,
   details: SetFullDetails,
   linearizable: boolean,
 ): string => {
@@ -351,8 +352,7 @@ const describeErrors = (
     ...describe(duplicatedCount, "more than once in a read", duplicated),
     ...describe(phantomCount, "never added", phantoms),
   ];
-  const [first] = bad;
-  return `${parts.join("; ")}. ${first === undefined ? "" : describeElement(first)}`;
+  return `${parts.join("; ")}. ${describeElement(first)}`;
 };
 
 const describeElement = ({
@@ -371,5 +371,5 @@ const describeElement = ({
     return `Client ${clientOf(twice.op)} read ${value} more often than it was added (#${twice.op.invoked}); ${RETRY_HINT}`;
   }
   const later = fate === "lost" ? ", nor did any later read" : "";
-  return `Client ${clientOf(lastAbsent!.op)} did not read ${value} (#${lastAbsent?.op.invoked}) after client ${clientOf(known!.op)} had ${known?.op.f === "add" ? "added" : "read"} it (#${known?.op.invoked})${later}`;
+  return `Client ${clientOf(lastAbsent!.op)} did not read ${value} (#${lastAbsent?.op.invoked}) after client ${clientOf(known!.op)} had ${known!.op.f === "read" ? "read" : "added"} it (#${known?.op.invoked})${later}`;
 };

@@ -42,7 +42,7 @@ export const checkUniqueIds = (history: History): Verdict<FindingDetails> => {
     checker,
     because,
     witness,
-    example: listInvocations(first.proof),
+    example: listInvocations(first.proof.slice(0, 2)),
     details,
   };
 };

@@ -1,9 +1,11 @@
 import { expect, test } from "vitest";
+import { checkHistory } from "../../../checker/check-history.js";
 import type { Json } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { checkBank } from "../../../checker/workload/bank.js";
 import { checkCounter, checkPnCounter } from "../../../checker/workload/counter.js";
 import { checkUniqueIds } from "../../../checker/workload/unique-ids.js";
+import { inTurn } from "../history/in-turn.js";
 import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { chooseSeed, rounds } from "../../rounds.js";
@@ -236,4 +238,9 @@ test("unique-ids: the witness contains all operations that returned the duplicat
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 4, 5] });
   expect(verdict.because).toBe("1 duplicated id: 7. Client 0 (#0) and client 2 (#4) both got 7");
+});
+
+test("two requests are the example of an id that many got", () => {
+  const { history } = checkHistory(inTurn(...Array<string>(9).fill("generate nil -> 4")));
+  expect(checkUniqueIds(history).example).toEqual([0, 2]);
 });

@@ -218,3 +218,13 @@ test.each([
   const { history } = checkHistory(inTurn(...adds, "read nil -> []"));
   expect(checkSetFull(history).because).toContain(sentence);
 });
+
+test.each(["add", "broadcast"])(
+  "the sentence on a lost %s names the operations of the example",
+  (f) => {
+    const { history } = checkHistory(inTurn(`${f} 1`, "read nil -> []", "read nil -> []"));
+    const { because, example } = checkSetFull(history);
+    expect(because).toContain("did not read 1 (#2) after client 0 had added it (#0)");
+    expect(example).toEqual([0, 2]);
+  },
+);
