@@ -26,15 +26,23 @@ export function suggestModel(history: History): ModelName | null {
   if (fitting.includes("register")) return listsWritten(columns) ? null : "register";
   // Sets and semaphores share names with counters. Their answers distinguish them.
   if (fitting.includes("counter")) {
-    if (fitting.includes("set")) {
-      return someAnswer(columns, "read", (code) => isNumber(columns, code)) ? "counter" : "set";
-    }
-    const isFlag = (code: number): boolean => code === TRUE || code === FALSE;
+    if (fitting.includes("set")) return isCounter(columns) ? "counter" : "set";
     return fitting.includes("semaphore") && someAnswer(columns, "decrement", isFlag)
       ? "semaphore"
       : "counter";
   }
   return fitting.toSorted((a, b) => size(a) - size(b))[0] ?? null;
+}
+
+const isFlag = (code: number): boolean => code === TRUE || code === FALSE;
+
+/** Without any answer that tells, a number that is added again is an amount, not an element. */
+function isCounter(columns: OperationColumns): boolean {
+  if (someAnswer(columns, "read", () => true) || someAnswer(columns, "add", isFlag)) {
+    return someAnswer(columns, "read", (code) => isNumber(columns, code));
+  }
+  const numbers = columns.value.filter((code) => isNumber(columns, code));
+  return new Set(numbers).size < numbers.length;
 }
 
 function listsWritten(columns: OperationColumns): boolean {

@@ -261,3 +261,10 @@ test("the initial state of a model can be given, and is validated", () => {
   expect(() => createModel("counter", "seven")).toThrow('initial is "seven", expected a number');
   expect(() => createModel("multi-register", [1])).toThrow("expected an object");
 });
+
+test("without a read, numbers that are added again belong to a counter", () => {
+  const add = (value: number, result: Json = value) => ["add", value, result] as const;
+  expect(suggestModel(history([add(2), add(2)]))).toBe("counter");
+  expect(suggestModel(history([add(2), add(3)]))).toBe("set");
+  expect(suggestModel(history([add(2, true), add(2, false)]))).toBe("set");
+});
