@@ -202,13 +202,13 @@ class DependencyText {
   }
 
   /**
-   * "the order of T1 and T2 is unknown, but each one leads to a contradiction. If T1 came first,
+   * "either order of T1 and T2 leads to a contradiction. If T1 came first,
    * ..."
    */
   either([a, b]: readonly [number, number], [first, second]: readonly string[]): string {
     const one = this.#writer(a);
     const other = this.#writer(b);
-    return `the order of ${one} and ${other} is unknown, but each one leads to a contradiction. If ${one} came first, ${first}. If ${other} came first, ${second}`;
+    return `either order of ${one} and ${other} leads to a contradiction. If ${one} came first, ${first}. If ${other} came first, ${second}`;
   }
 
   #sentence(one: Dependency): string {
