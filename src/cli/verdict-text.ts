@@ -90,7 +90,7 @@ function counterexample(verdict: RunVerdict, style: Style): string | null {
     const columns = Math.min(100, style.columns);
     return [drawCounterexample(first, columns), ...stepsOf(first, columns)].join("\n");
   }
-  return `  (the smallest counterexample found has ${first.operations.length} operations, too many to draw here: see the report)`;
+  return `  (the smallest counterexample found has ${first.operations.length} operations, too many to draw here: see the HTML report)`;
 }
 
 /** Explains why there is no order, if one sentence is not sufficient. */
@@ -103,7 +103,7 @@ function stepsOf(example: Counterexample, columns: number): readonly string[] {
   if (lines.length <= STEP_LINES_MAX) return lines;
   return [
     ...lines.slice(0, STEP_LINES_MAX),
-    `  ... ${lines.length - STEP_LINES_MAX} more lines: see the report`,
+    `  ... ${lines.length - STEP_LINES_MAX} more lines: see the HTML report`,
   ];
 }
 
@@ -153,7 +153,7 @@ function shortened(lines: readonly string[]): readonly string[] {
   const first = ANOMALY_LINES_MAX - ANOMALY_LAST_LINES - 1;
   return [
     ...lines.slice(0, first),
-    `  ... ${lines.length - ANOMALY_LINES_MAX + 1} more lines: see the report`,
+    `  ... ${lines.length - ANOMALY_LINES_MAX + 1} more lines: see the HTML report`,
     ...lines.slice(-ANOMALY_LAST_LINES),
   ];
 }

@@ -68,7 +68,7 @@ export function formatFindings(
   const fill = (text: string): readonly string[] => {
     const lines = text === "" ? [] : wrap(escapeInvisible(text), width);
     return lines.length > TEXT_LINES_MAX
-      ? [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the report"]
+      ? [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"]
       : lines;
   };
   return violations.flatMap(({ violation, picture }, i) => {
@@ -139,7 +139,10 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
     const hidden = lines.length - PICTURE_LINES_MAX + 1;
     return hidden <= 1
       ? lines
-      : [...lines.slice(0, PICTURE_LINES_MAX - 1), `  ${hidden} more transactions: see the report`];
+      : [
+          ...lines.slice(0, PICTURE_LINES_MAX - 1),
+          `  ${hidden} more transactions: see the HTML report`,
+        ];
   }
   if (picture.kind === "intervals" && picture.order !== undefined) {
     return listOrderLines(picture.order, columns - 2).map((line) => `  ${escapeInvisible(line)}`);
@@ -151,6 +154,6 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
   if (operations.length === 0) return [];
   const lines = drawOperations(operations, columns).split("\n");
   return lines.length > PICTURE_LINES_MAX
-    ? [`  ${operations.length} operations contradict each other: see the report`]
+    ? [`  ${operations.length} operations contradict each other: see the HTML report`]
     : lines;
 }

@@ -104,8 +104,8 @@ const PATTERNS = new Map<string, Words>(
       "each inserts into a range that the other has just scanned (G2)",
     ],
     "read skew": [
-      "a transaction saw only a part of another",
-      "it misses a write of a transaction that came before it (G-single)",
+      "a transaction missed a write that came before it",
+      "it depends on a transaction, and yet misses one of its writes (G-single)",
     ],
     phantom: [
       "a scan missed a row",

@@ -41,7 +41,9 @@ test("a long cycle is shortened to 30 lines that include the contradiction", () 
     .slice(text.indexOf("  G2-item\n"), text.indexOf("\n\n  rules out"))
     .split("\n");
   expect(drawn.length).toBe(2 + 30);
-  expect(drawn.some((line) => /^  \.\.\. \d+ more lines: see the report$/.test(line))).toBe(true);
+  expect(drawn.some((line) => /^  \.\.\. \d+ more lines: see the HTML report$/.test(line))).toBe(
+    true,
+  );
   expect(drawn.at(-1)).toContain("a contradiction");
 });
 
