@@ -7,7 +7,7 @@ import { isArray } from "../base/json.js";
 import { FAIL, INFO, type OperationColumns } from "../history/operation-columns.js";
 import type { Operation } from "../history/operation.js";
 import { NULL } from "../history/values.js";
-import type { Baseline, FailedService } from "./run-record.js";
+import type { Baseline, FailedService, Service } from "./run-record.js";
 
 /** The kinds that stand for every operation, and for every one that changes data. */
 export const ANY_OPERATION = "operation";
@@ -50,6 +50,20 @@ export function listServiceKinds(
   const plainWrite = kinds.every(isConditional) ? [] : ["write"];
   return [...kinds, ...plainWrite, ANY_UPDATE, ANY_OPERATION];
 }
+
+/**
+ * The kinds of service that an operation shows if its condition did not hold. That a lock is taken
+ * is an answer to `acquire`, but no refusal shows that data can be changed.
+ */
+export const listRefusalKinds = (f: string): readonly string[] =>
+  isConditional(f) || f === "write" || f === "txn" ? [] : [f];
+
+/**
+ * The services that must return after a fault, if these nodes served a kind before the first one.
+ * To be the only such node is a role, which another node may have taken over.
+ */
+export const listDueServices = (kind: string, nodes: readonly string[]): readonly Service[] =>
+  (nodes.length > 1 ? nodes : [null]).map((node) => ({ node, kind }));
 
 /** Such as `n2 serves no write ("error: HTTP 503")`. */
 export function describeFailure({ node, kind, error, key }: FailedService): string {

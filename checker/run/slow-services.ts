@@ -8,11 +8,11 @@ import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { faultIntervals, mergeIntervals } from "./fault-times.js";
-import { SERVED } from "./latency.js";
+import { ABORTED, REJECTED, SERVED } from "./latency.js";
 import type { SlowService } from "./performance-details.js";
 import { readRunRecord, type Service } from "./run-record.js";
 import { classifyOperations } from "./samples.js";
-import { listKinds } from "./services.js";
+import { listDueServices, listKinds, listRefusalKinds } from "./services.js";
 
 interface Request extends Service {
   readonly isWrite: boolean;
@@ -32,8 +32,7 @@ export const listSlowServices = memoize((history: History): readonly SlowService
       all.some((one) => one.node === node && one.isServed && one.sentMs < faults[0]!.from),
     );
 
-    // To be the only node that serves a kind is a role, which another node may have taken over.
-    for (const node of nodes.length > 1 ? nodes : [null]) {
+    for (const { node } of listDueServices(kind, nodes)) {
       const requests = all.filter((one) => node === null || one.node === node);
       const times = requests.sort((a, b) => a.sentMs - b.sentMs).map(({ sentMs }) => sentMs);
 
@@ -49,10 +48,10 @@ export const listSlowServices = memoize((history: History): readonly SlowService
   return slow.sort((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs));
 });
 
-/** The requests of clients and probes, by kind. A rejection is neither a success nor a failure. */
+/** The requests of clients and probes, by kind. A conflict is neither a success nor a failure. */
 function groupRequests(history: History): ReadonlyMap<string, readonly Request[]> {
   const { baseline, probes } = readRunRecord(history)!;
-  const { startMs, outcome, isWrite, isRejected } = classifyOperations(history);
+  const { startMs, outcome, isWrite } = classifyOperations(history);
   const columns = columnsOf(history);
   const byKind = new Map<string, Request[]>();
 
@@ -63,10 +62,11 @@ function groupRequests(history: History): ReadonlyMap<string, readonly Request[]
   }
 
   for (let row = 0; row < columns.count; row++) {
-    if (isRejected[row] === 1) continue;
+    if (outcome[row] === ABORTED) continue;
     const op = columns.operation(row);
-    const result = { sentMs: startMs[row]!, isServed: outcome[row] === SERVED };
-    for (const kind of listKinds(op)) {
+    const isRefusal = outcome[row] === REJECTED;
+    const result = { sentMs: startMs[row]!, isServed: outcome[row] === SERVED || isRefusal };
+    for (const kind of isRefusal ? listRefusalKinds(op.f) : listKinds(op)) {
       addTo(byKind, kind, { node: op.node, kind, isWrite: isWrite[row] === 1, ...result });
     }
   }

@@ -1,7 +1,12 @@
 /** Waits after a trial until the database serves again what it served before the first fault. */
 
 import type { FailedService, Service } from "../../checker/run/run-record.js";
-import { ANY_OPERATION, ANY_UPDATE, describeFailure } from "../../checker/run/services.js";
+import {
+  ANY_OPERATION,
+  ANY_UPDATE,
+  describeFailure,
+  listDueServices,
+} from "../../checker/run/services.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
 import {
   chooseRecoveryPatience,
@@ -117,8 +122,7 @@ function listServices({ tracker, baseline, serving }: Run): Service[] {
 
   return [...kinds].flatMap((kind) => {
     const nodes = serving.filter((node) => tracker.beforeFaults.serves({ node, kind }));
-    // To be the only node that serves a kind is a role, which another node may have taken over.
-    return (nodes.length > 1 ? nodes : [null]).map((node) => ({ node, kind }));
+    return listDueServices(kind, nodes);
   });
 }
 

@@ -15,7 +15,7 @@ import { type Baseline, parseExit, type Service } from "../../checker/run/run-re
 import {
   ANY_OPERATION,
   ANY_UPDATE,
-  isConditional,
+  listRefusalKinds,
   listServiceKinds,
 } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
@@ -185,10 +185,9 @@ export class RunTracker {
 
   #logServices(invocation: OpEvent, completion: OpEvent, writes: boolean): void {
     const { type, node = null, error = "", time } = completion;
-    // That a lock is taken is an answer to `acquire`. It does not show that data can be changed.
     const isMismatch = isMismatchError(error);
     const kinds = isMismatch
-      ? [invocation.f].filter((f) => !isConditional(f) && f !== "write" && f !== "txn")
+      ? listRefusalKinds(invocation.f)
       : listServiceKinds(invocation, writes);
     const failure = type === "ok" || isMismatch ? null : { error, time };
 
