@@ -135,7 +135,7 @@ class Selection {
   readonly #kind: OperationKind;
   readonly #rows: readonly number[];
   readonly #isOwn: (row: number) => boolean;
-  readonly #isOwnService: (service: SlowService) => boolean;
+  readonly isOwnService: (service: SlowService) => boolean;
   /**
    * By trial, until its clients stopped: the operations of the selection, and others that kept them
    * from being sent.
@@ -163,8 +163,7 @@ class Selection {
       return Number((writes === 1) === (kind === "write") && name === (f ?? name));
     });
     this.#isOwn = (row) => isOwn[row] === 1;
-    this.#isOwnService = (one) =>
-      one.isWrite === (kind === "write") && one.kind === (f ?? one.kind);
+    this.isOwnService = (one) => one.isWrite === (kind === "write") && one.kind === (f ?? one.kind);
     this.#trials = listTrials(history).map((trial) => {
       const from = countBelow(columns.invoked, trial.from);
       const to = countBelow(columns.invoked, trial.stopped);
@@ -273,7 +272,7 @@ class Selection {
       ...gaps,
       ...this.#clientGaps.filter((gap) => !gap.isOpen && isOverlapping(gap)),
       ...listSlowServices(this.#history).filter(
-        (one) => one.fromMs === fault.toMs && this.#isOwnService(one),
+        (one) => one.fromMs === fault.toMs && this.isOwnService(one),
       ),
     ];
     const servedMs = waiting.reduce((ms, { toMs }) => Math.max(ms, toMs), fault.toMs);

@@ -43,7 +43,8 @@ export type RunEventValues = {
   readonly reverted: null;
   readonly unrecovered: LostService;
   /**
-   * During that wait, a probe has asked for a service that had failed. `error` is "" if it got it.
+   * During that wait, a probe has asked for a service that no client had got yet. `error` is "" if
+   * it got it.
    */
   readonly probe: FailedService;
   /** The clients have stopped, and keys are read back. */

@@ -20,14 +20,27 @@ interface Request extends Service {
   readonly isServed: boolean;
 }
 
-/** The slowest comes first. A history that kvtest did not record has none. */
-export const listSlowServices = memoize((history: History): readonly SlowService[] => {
+/**
+ * The slowest comes first. Conflicts count neither as successes nor as failures. A history that
+ * kvtest did not record has none.
+ */
+export const listSlowServices = memoize((history: History) => findSlowServices(history, false));
+
+/**
+ * The same if conflicts count as failures. Other clients may have caused them, so these times prove
+ * nothing against the database.
+ */
+export const listUnconfirmedServices = memoize((history: History) =>
+  findSlowServices(history, true),
+);
+
+function findSlowServices(history: History, countsConflicts: boolean): readonly SlowService[] {
   const serving = readRunRecord(history)?.serving;
   const faults = mergeIntervals(faultIntervals(history.faults, Infinity, ({ time }) => time / 1e6));
   if (serving === undefined || faults.length === 0) return [];
 
   const slow: SlowService[] = [];
-  for (const [kind, all] of groupRequests(history)) {
+  for (const [kind, all] of groupRequests(history, countsConflicts)) {
     const nodes = serving.filter((node) =>
       all.some((one) => one.node === node && one.isServed && one.sentMs < faults[0]!.from),
     );
@@ -46,10 +59,13 @@ export const listSlowServices = memoize((history: History): readonly SlowService
     }
   }
   return slow.sort((a, b) => b.toMs - b.fromMs - (a.toMs - a.fromMs));
-});
+}
 
-/** The requests of clients and probes, by kind. A conflict is neither a success nor a failure. */
-function groupRequests(history: History): ReadonlyMap<string, readonly Request[]> {
+/** The requests of clients and probes, by kind. */
+function groupRequests(
+  history: History,
+  countsConflicts: boolean,
+): ReadonlyMap<string, readonly Request[]> {
   const { baseline, probes } = readRunRecord(history)!;
   const { startMs, outcome, isWrite } = classifyOperations(history);
   const columns = columnsOf(history);
@@ -62,7 +78,7 @@ function groupRequests(history: History): ReadonlyMap<string, readonly Request[]
   }
 
   for (let row = 0; row < columns.count; row++) {
-    if (outcome[row] === ABORTED) continue;
+    if (outcome[row] === ABORTED && !countsConflicts) continue;
     const op = columns.operation(row);
     const isRefusal = outcome[row] === REJECTED;
     const result = { sentMs: startMs[row]!, isServed: outcome[row] === SERVED || isRefusal };

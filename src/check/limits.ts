@@ -3,8 +3,13 @@
 import type { History } from "../../checker/history/operation.js";
 import type { Checker, RunVerdict } from "../../checker/judge.js";
 import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
-import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
+import {
+  OPERATION_KINDS,
+  type OperationKind,
+  type SlowService,
+} from "../../checker/run/performance-details.js";
 import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
+import { listUnconfirmedServices } from "../../checker/run/slow-services.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 import { findDetails, toValidity, type Validity, worstValidity } from "../../checker/verdict.js";
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
@@ -179,9 +184,14 @@ function measureKind(
     if (known.some(({ recoveryMs }) => recoveryMs === null)) {
       return compareLowerBound(limit, longest, "not all clients were served again");
     }
-    return known.some(({ isCut }) => isCut === true)
-      ? compareLowerBound(limit, longest, "not all clients were served before the next fault")
-      : compare(limit, longest);
+    if (known.some(({ isCut }) => isCut === true)) {
+      return compareLowerBound(limit, longest, "not all clients were served before the next fault");
+    }
+
+    const unconfirmed = listUnconfirmedServices(history).find(
+      (one) => selection.isOwnService(one) && known.some(({ endMs }) => endMs === one.fromMs),
+    );
+    return compareRecovery(limit, longest, unconfirmed);
   }
   const figures = selection.measure(during);
   if (figures === null) return undecided(noPeriod);
@@ -212,6 +222,24 @@ function measureKind(
         explanation: `${result.explanation}, but ${latency.samples} samples are too few to be sure`,
       }
     : result;
+}
+
+/** A limit is undecided if it depends on whether conflicts count as failures. */
+function compareRecovery(
+  limit: Limit,
+  leastMs: number,
+  unconfirmed: SlowService | undefined,
+): LimitResult {
+  if (unconfirmed === undefined) return compare(limit, leastMs);
+
+  const { node, kind, fromMs, toMs } = unconfirmed;
+  const mostMs = Math.max(leastMs, toMs - fromMs);
+  if (isWithin(limit, leastMs) === isWithin(limit, mostMs)) return compare(limit, leastMs);
+
+  return undecided(
+    `${node ?? "the cluster"} served no ${kind} for ${formatDuration(mostMs)} after the end of a fault, ` +
+      `but it reported conflicts, which other clients may have caused`,
+  );
 }
 
 function describeMetric({ metric, f, during }: Limit): string {

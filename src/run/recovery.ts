@@ -171,12 +171,7 @@ async function sendProbe(run: Run, service: Service): Promise<void> {
 
     const { type, error = "" } = await prober!.send(kind, home, "routed");
     const failure = type === "ok" ? null : { error, time: history.now() };
-    if ((failure ?? tracker.sinceReverted.findFailure(service)) !== null) {
-      history.record("probe", {
-        ...service,
-        error: failure?.error.slice(0, ERROR_LENGTH_MAX) ?? "",
-      });
-    }
+    history.record("probe", { ...service, error: failure?.error.slice(0, ERROR_LENGTH_MAX) ?? "" });
     tracker.sinceReverted.add(service.node, [kind], failure);
   }
 }
