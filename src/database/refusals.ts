@@ -6,7 +6,7 @@
 import { countEach } from "../../checker/base/lists.js";
 import { formatList } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
-import { isMismatchError, isErrorOf } from "../../checker/history/outcome.js";
+import { isMismatchError } from "../../checker/history/outcome.js";
 import type { DataCoverage } from "../../checker/run/run-record.js";
 import { type Completion, OWN_PREFIX, overrideClient } from "../core/client.js";
 import type { ClusterClients, StartContext } from "../core/database.js";
@@ -115,14 +115,11 @@ export async function learnRefusals(
     const send = (f: string, key: string, value: Json) =>
       client.invoke({ f, key, value, process: -1, time: 0 });
     try {
-      if ((await send("write", KEY + i, HELD)).type !== "ok") continue;
+      if (!(await succeeds(() => send("write", KEY + i, HELD)))) continue;
 
       // A node that refuses even a cas that must match is busy, and cannot show its true refusal.
-      let hasSwapped = false;
-      for (let n = 0; n < LEAD && kinds.includes("cas") && !hasSwapped; n++) {
-        hasSwapped = (await send("cas", KEY + i, [HELD, HELD])).type === "ok";
-      }
-
+      const hasSwapped =
+        kinds.includes("cas") && (await succeeds(() => send("cas", KEY + i, [HELD, HELD])));
       if (hasSwapped) unlearned.delete(home);
       for (const key of hasSwapped ? [KEY + i, `${KEY}Absent`] : []) {
         const form = await findUsualForm(() => send("cas", key, [EXPECTED, REPLACEMENT]), forms);
@@ -130,7 +127,11 @@ export async function learnRefusals(
         else forms.add(form);
       }
       if (kinds.includes("delete") && !isDeleteTruthful) {
-        isDeleteTruthful = (await send("write", KEY + i, null)).type === "ok";
+        isDeleteTruthful = await succeeds(async (attempt) => {
+          // The delete before may have taken effect although it failed.
+          if (attempt > 0) await send("write", KEY + i, HELD);
+          return send("write", KEY + i, null);
+        });
       }
     } finally {
       client.close();
@@ -143,6 +144,14 @@ export async function learnRefusals(
   };
 }
 
+/** Repeats a request that must succeed, so that one timeout does not turn a check off. */
+async function succeeds(send: (attempt: number) => Promise<Completion>): Promise<boolean> {
+  for (let attempt = 0; attempt < LEAD; attempt++) {
+    if ((await send(attempt)).type === "ok") return true;
+  }
+  return false;
+}
+
 /** Repeats a request that must be refused. Null: no refusal stands out among its replies. */
 async function findUsualForm(
   send: () => Promise<Completion>,
@@ -151,8 +160,6 @@ async function findUsualForm(
   const seen: (string | null)[] = [];
   while (seen.length < ATTEMPTS_MAX) {
     const { error = "" } = await send();
-    if (isErrorOf(["timeout"], error)) break;
-
     const form = isMismatchError(error) ? toForm(error) : null;
     if (form !== null && known.has(form)) return form;
 

@@ -1,6 +1,7 @@
 /** Which replies count as the same refusal as that of a compare-and-set that cannot match. */
 
 import { expect, test } from "vitest";
+import type { Client } from "../../src/core/client.js";
 import type { ClusterClients } from "../../src/core/database.js";
 import { learnRefusals } from "../../src/database/refusals.js";
 
@@ -59,4 +60,28 @@ test('"not found" claims nothing if the store also says it of a key that exists'
 
 test("nothing is learned from a node that also refuses a cas that must match", async () => {
   expect((await learn(() => "busy", false)).cas).toEqual([]);
+});
+
+test("whichever request times out, all refusals are learned", async () => {
+  for (let late = 0; late < 10; late++) {
+    const values = new Map<string | null, unknown>();
+    let requests = 0;
+    const invoke: Client["invoke"] = async ({ f, key, value }) => {
+      const matches = Array.isArray(value)
+        ? values.get(key) === value[0]
+        : (value ?? values.get(key) ?? null) !== null;
+      if (f === "write") values.set(key, value);
+
+      const reply = { value, node: "n1" };
+      if (requests++ === late) return { ...reply, type: "info", error: "timeout" };
+      return matches ? { ...reply, type: "ok" } : { ...reply, type: "fail", error: "mismatch: no" };
+    };
+
+    const open = () => ({ nodeFor: () => "n1", close: () => undefined, invoke });
+    const known = await learnRefusals({ homes: ["n1"], serving: "each", replicas: null, open }, [
+      "cas",
+      "delete",
+    ]);
+    expect(known, `request ${late}`).toMatchObject({ unlearned: [], isDeleteTruthful: true });
+  }
 });
