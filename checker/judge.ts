@@ -66,7 +66,10 @@ export interface Checker {
    * `found`: the results of the built-in checkers. If it throws, the verdict is unknown and has the
    * stack trace.
    */
-  check(history: History, found: Pick<RunVerdict, "verdicts" | "lostWrites">): CheckerResult;
+  readonly check: (
+    history: History,
+    found: Pick<RunVerdict, "verdicts" | "lostWrites">,
+  ) => CheckerResult;
 }
 
 /** A `Verdict` whose other fields are optional. */
@@ -540,13 +543,17 @@ function requireResult(result: CheckerResult): CheckerResult {
  * @example
  * const checker = linearizable(defineModel({ name: "counter", init: 0, step: (n, op) => (op.result === n ? n + 1 : INCONSISTENT) }));
  */
-export const linearizable = (
+export function linearizable(
   model?: LinearizableOptions["model"],
   options?: Omit<LinearizableOptions, "model">,
-): Checker => ({
-  name: "linearizable",
-  check: (history) => checkLinearizable(history, { ...options, model }),
-});
+): Checker {
+  const check = (history: History) => checkLinearizable(history, { ...options, model });
+  builtInChecks.add(check);
+  return { name: "linearizable", check };
+}
+
+/** The `check` functions that kvtest has made, so that their results are in its own words. */
+export const builtInChecks = new WeakSet<Checker["check"]>();
 
 /** The verdict if nothing is expected: everything holds of nothing, so it is no pass. */
 function reportObservations({

@@ -1,10 +1,18 @@
 /** Derives the options of the checkers from the configuration of a run. */
 
-import { isObject } from "../../checker/base/json.js";
-import type { Checker, JudgeOptions } from "../../checker/judge.js";
+import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
+import { LEVELS } from "../../checker/isolation/levels.js";
+import {
+  builtInChecks,
+  type Checker,
+  CLAIM_NAMES,
+  type JudgeOptions,
+} from "../../checker/judge.js";
+import { MODEL_NAMES } from "../../checker/model/models.js";
+import { SEVERITY } from "../../checker/verdict.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
-import { hideInSavedMessage, hideSecrets, replaceTexts } from "../core/secrets.js";
+import { hideAroundNames, hideAroundWords, hideSecrets, replaceTexts } from "../core/secrets.js";
 
 export interface CheckOptions {
   readonly allowVacuous: boolean;
@@ -42,19 +50,29 @@ export function createJudgeOptions(
   };
 }
 
+/** The statuses and roles of results, and the names of checks and models. */
+const NAMES = [
+  ...Object.keys(SEVERITY),
+  "evidence",
+  ...CLAIM_NAMES,
+  ...CONSISTENCY_NAMES,
+  ...MODEL_NAMES,
+  ...LEVELS.map(({ name }) => name),
+];
+
 /**
- * What the checker of a user returns or throws is foreign text, unless it passes on a verdict of
- * kvtest, which names its checker.
+ * What the checker of a user returns or throws is foreign text, even if it looks like a verdict of
+ * kvtest.
  */
 const hideInResults = (checker: Checker): Checker => ({
   name: checker.name,
   check(history, found) {
     try {
       const result = checker.check(history, found);
-      const hide = isObject(result) && "checker" in result ? hideInSavedMessage : hideSecrets;
-      return replaceTexts(result, (text, field) =>
-        field === "status" || field === "role" ? text : hide(text),
-      );
+      const hide = builtInChecks.has(checker.check)
+        ? hideAroundWords
+        : (text: string) => hideAroundNames(text, NAMES);
+      return replaceTexts(result, hide);
     } catch (error) {
       if (!(error instanceof Error)) throw hideSecrets(String(error));
       const { message, stack = "" } = error;

@@ -161,6 +161,27 @@ const hideByPattern = (text: string): string =>
 /** Also hides the passwords of URLs, and what follows names such as PASSWORD= and --token. */
 export const hideSecrets = (text: string): string => hideByPattern(hideValues(text));
 
+/** Like `hideSecrets`, but wherever the text has one of these names, it stays whole. */
+export function hideAroundNames(text: string, names: readonly string[]): string {
+  const hide = (value: string, at: number): string => {
+    const isPartOf = (name: string): boolean => {
+      const from = text.lastIndexOf(name, at);
+      return from >= 0 && at + value.length <= from + name.length;
+    };
+    return names.some(isPartOf) ? value : HIDDEN;
+  };
+  return hideByPattern(text.replace((compiled ??= compile()).all, hide));
+}
+
+/**
+ * For a verdict of kvtest about a user's model. It may quote a state of the model, so secrets are
+ * hidden, unless they are plain words like those of kvtest.
+ */
+export function hideAroundWords(text: string): string {
+  const hide = (value: string): string => (/^[a-z -]+$/.test(value) ? value : HIDDEN);
+  return hideByPattern(text.replace((compiled ??= compile()).given, hide));
+}
+
 /**
  * For a command line that the user has typed, and that is shown unless a name says otherwise. It
  * stays correctly quoted.

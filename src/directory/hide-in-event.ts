@@ -40,7 +40,7 @@ const hideInStep = (step: Json): Json =>
   isArray(step) ? step.map((part, i) => (i === 0 ? part : hideInValue(part))) : hideInValue(step);
 
 /** The fields of a value in which workloads have their own names. */
-const NAMES = new Set(["f", "id", "key", "kind", "node", "type"]);
+const NAMES = new Set(["f", "id", "key", "kind", "node", "stream", "type"]);
 
 /** Arguments are hidden like results, so that a read still matches its write. */
 const hideInValue = (value: Json): Json =>

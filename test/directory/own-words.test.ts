@@ -1,11 +1,16 @@
 /** A variable of the environment may hold words that kvtest uses itself. */
 
-import { expect, test } from "vitest";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { expect, onTestFinished, test } from "vitest";
 import { pairEvents } from "../../checker/history/pair.js";
 import { type Checker, judgeHistory, linearizable } from "../../checker/judge.js";
+import { defineModel, INCONSISTENT } from "../../checker/index.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { NodeStartError } from "../../src/cluster/node.js";
 import { describeRunError } from "../../src/config/worker.js";
+import { freshDir, program } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { addSecrets } from "../../src/core/secrets.js";
 
@@ -20,9 +25,12 @@ test("the message of a failed run keeps the words of kvtest, and no secret", () 
   ]);
 });
 
-test("a checker that passes on a verdict of kvtest keeps its words, and another does not", () => {
-  const own: Checker = { name: "own", check: () => ({ status: "valid", because: WORDS }) };
-  const spec = { ...planReference({ simulate: true }).test, checkers: ["linearizable", "own"] };
+/** The verdicts of these checkers about two writes. */
+function judge(...checkers: readonly Checker[]) {
+  const spec = {
+    ...planReference({ simulate: true }).test,
+    checkers: checkers.map(({ name }) => name),
+  };
   const write = { process: 0, f: "write", key: "k", value: 1 };
   const history = pairEvents(
     (["invoke", "ok", "invoke", "ok"] as const).map((type, index) => ({
@@ -33,7 +41,53 @@ test("a checker that passes on a verdict of kvtest keeps its words, and another 
     })),
   );
 
-  const options = createJudgeOptions(spec, { allowVacuous: true, checkers: [linearizable(), own] });
-  const reasons = judgeHistory(history, options).verdicts.map(({ because }) => because);
-  expect(reasons.slice(-2)).toEqual([expect.stringContaining(WORDS), "***"]);
+  const options = createJudgeOptions(spec, { allowVacuous: true, checkers });
+  return judgeHistory(history, options).verdicts.slice(-checkers.length);
+}
+
+test("a checker of kvtest keeps its words, and one that only looks like it does not", () => {
+  const check = () =>
+    ({
+      status: "valid",
+      checker: "linearizable",
+      because: WORDS,
+      details: { status: WORDS },
+    }) as const;
+  expect(judge(linearizable(), { name: "own", check })).toMatchObject([
+    { because: expect.stringContaining(WORDS) },
+    { because: "***", details: { status: "***" } },
+  ]);
+});
+
+const TEST_MODULE = `
+import { linearizable } from "kvtest/checker";
+const check = () => ({ status: "unknown", because: "strict-serializable, strict, register-77" });
+export default { database: "reference", checkers: [{ ...linearizable(), name: "model" }, { name: "own", check }] };`;
+
+// This needs a process of its own, because a process never forgets a secret.
+test("a password changes no word of kvtest in a verdict", async () => {
+  const cwd = freshDir();
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  writeFileSync(join(cwd, "test.mjs"), TEST_MODULE);
+  const words = ["linearizable", "operations", "register", "unknown", "strict", "register-77"];
+  const env = Object.fromEntries(words.map((word, i) => [`DB${i}_PASSWORD`, word]));
+  const args = "run --db test.mjs --simulate --nemesis none --time-limit 1 --seed 1 --json".split(
+    " ",
+  );
+
+  const { stdout, stderr } = await execa(process.execPath, [program, ...args], {
+    cwd,
+    env,
+    reject: false,
+  });
+  const own = "strict-serializable, ***, ***";
+  expect(stdout, stderr).toContain(own);
+  expect(stdout.replaceAll(own, "")).not.toContain("***");
+});
+
+test("a secret in the state of a user's model is hidden", () => {
+  addSecrets({ TOKEN: "t0ken-of-model" });
+  const model = defineModel({ name: "own", init: "t0ken-of-model", step: () => INCONSISTENT });
+  const text = JSON.stringify(judge(linearizable(model)));
+  expect([text.includes("***"), text.includes("t0ken")]).toEqual([true, false]);
 });
