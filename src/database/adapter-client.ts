@@ -237,10 +237,12 @@ export class AdapterClient implements Client {
     options: OperationOptions,
   ): Promise<Json | void> {
     const { operations, encoding = PLAIN, locks, jobLeaseMs: leaseMs } = this.#options;
-    if (locks !== undefined) {
+    // Probes read and write keys also in a test of locks or jobs.
+    const isOfKey = op.f === "read" || op.f === "write";
+    if (locks !== undefined && !isOfKey) {
       return holdLock(locks, client, op, { ...options, name: encoding.prefix + op.key });
     }
-    if (leaseMs !== undefined) {
+    if (leaseMs !== undefined && !isOfKey) {
       return performJob(client, op, `${encoding.prefix}jobs`, { ...options, leaseMs });
     }
     return (operations === undefined ? performBuiltIn : perform)(client, op, encoding, options);
