@@ -247,3 +247,10 @@ test.each([
   const pieces = picture.split("").map((sign) => PIECES[sign]!);
   expect(checkLines(`recovery ${bound}`, ...pieces)).toMatchObject({ status, details: { value } });
 });
+
+test("an undecided limit says whether times or faults are missing", () => {
+  const write = call("n1", "write", 1);
+  const timeless = write.map((line) => ({ ...line, time: 0 }));
+  expect(checkLines("recovery < 1s", timeless).because).toBe("the history has no times");
+  expect(checkLines("recovery < 1s", write).because).toBe("there was no fault");
+});

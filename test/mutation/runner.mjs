@@ -7,7 +7,7 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 
-/** They use no process, no file and no hook. The quickest come first. */
+/** They use no process and no hook. The quickest come first. */
 const TEST_FILES = [
   "checker/history/outcome",
   "checker/run/vacuity",
@@ -18,6 +18,7 @@ const TEST_FILES = [
   "checker/run/replicas",
   "checker/run/comparisons",
   "checker/run/run-record",
+  "checker/run/slow-services",
   "check/limits",
   "checker/judge",
   "batch/campaign-page",
@@ -25,6 +26,7 @@ const TEST_FILES = [
   "batch/ci/trial-queue",
   "batch/ci/share-trials",
   "run/trial-evidence",
+  "checker/budgets",
 ];
 
 async function loadTests() {

@@ -77,3 +77,32 @@ test("only writes that begin and end during a fault show a failover", async () =
   const serving = await runTrial("abd", trial, replyAt([700, 1400]));
   expect(serving("failover")).toEqual({ ms: expect.closeTo(900, -2) });
 });
+
+test("the trial of the leader hits the node that leads, whichever that is", async () => {
+  const trial: Trial = { name: "leader paused", hasRoles: true, steps: [pause("leader")] };
+  const leaders = new Set<unknown>();
+
+  for (const seed of [1, 2, 3]) {
+    const planned = { ...planReference({ ...SMALL, mode: "raft", seed }), written: [trial] };
+    const events = await simulateEvents(planned, { prepare() {} });
+    const fault = events.find(({ f }) => f === "pause")!;
+    const leader = events.slice(0, fault.index).findLast(({ f }) => f === "leader")!.value;
+    expect(events.find(({ f }) => f === "trial")!.value).toMatchObject({ cast: { node: leader } });
+    expect(fault.value).toMatchObject({ nodes: [leader] });
+    leaders.add(leader);
+  }
+  expect(leaders.size).toBeGreaterThan(1);
+});
+
+test("a fault that waits for a write begins, and lasts for as many writes as it asks for", async () => {
+  const faults = pause("n3").faults.map((one) => ({ ...one, after: "write" as const }));
+  const trial: Trial = { name: "n3 misses writes", steps: [{ faults, forMs: 2500, until: 5 }] };
+  const planned = { ...planReference({ ...SMALL, mode: "abd" }), written: [trial] };
+  const events = await simulateEvents(planned, { prepare() {} });
+
+  const [begin, end] = events.filter(({ f }) => f === "pause");
+  const during = events.slice(begin!.index, end!.index);
+  expect(
+    during.filter(({ f, type }) => f === "write" && type === "ok").length,
+  ).toBeGreaterThanOrEqual(5);
+});

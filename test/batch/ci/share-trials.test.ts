@@ -1,5 +1,8 @@
 /** How the verdicts of several clusters become that of one test. */
 
+import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Validity } from "../../../checker/verdict.js";
 import { shareTrials } from "../../../src/batch/ci/share-trials.js";
@@ -104,4 +107,25 @@ test("a cluster that got no trial may crash", async () => {
 
 test("a trial that no cluster got runs with those that are repeated", async () => {
   expect(await share(["unknown", "unknown", "valid"], { observer: {} })).toBe("valid abc");
+});
+
+test("with failFast, a cluster that has ended before the violation still counts", async () => {
+  expect(await share(["unknown", "invalid"], { failFast: true })).toBe("unknown a, invalid b");
+});
+
+test("the directories of the runs that count remain, and no others", async () => {
+  const out = mkdtempSync(join(tmpdir(), "kvtest-shared-"));
+  const runOnCluster = async ({ pickTrial }: RunTestOptions): Promise<RunResult> => {
+    const dir = join(out, `trial-${await pickTrial!(TRIALS)}`);
+    mkdirSync(dir);
+    // Nothing else of a result is read.
+    return { dir, verdict: { status: "valid" } } as RunResult;
+  };
+
+  try {
+    await shareTrials(runOnCluster, { jobs: 4, isWanted: () => true, onProgress() {}, onRun() {} });
+    expect(readdirSync(out)).toEqual(["trial-0", "trial-1", "trial-2"]);
+  } finally {
+    rmSync(out, { recursive: true });
+  }
 });

@@ -400,3 +400,8 @@ test("a lost write that was overwritten later is reported, but does not change t
   );
   expect(lost).toMatchObject({ details: { lostCount: 2, disappearedCount: 0 } });
 });
+
+test("equal replicas agree although fewer were read than should hold each key", () => {
+  const lines = [w(0, 1, 5), dump(10, "n1", { x: [5] }), dump(12, "n2", { x: [5] })];
+  expect(checkConvergence(history(lines), { replicas: 3 }).status).toBe("valid");
+});

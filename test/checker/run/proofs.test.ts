@@ -1,7 +1,12 @@
 /** What the beginning of a run proves, whatever follows. */
 
 import { expect, test } from "vitest";
-import { findEarlyViolation, judgeHistory, type JudgeOptions } from "../../../checker/judge.js";
+import {
+  findEarlyViolation,
+  findProofBefore,
+  judgeHistory,
+  type JudgeOptions,
+} from "../../../checker/judge.js";
 import {
   call,
   COMPLETE,
@@ -176,4 +181,25 @@ test("a quick check of transactions keeps their workload", () => {
 test("a history from elsewhere can show that no write was lost", () => {
   const history = toHistory(call("n1", "add", 1), call("n1", "read", [1]));
   expect(judgeHistory(history, SET).lostWrites).toEqual({ count: 0, possibly: 0 });
+});
+
+test("a trial that is undecided is no proof", () => {
+  const unread = addAndRead(1, []).slice(0, -2);
+  const history = toHistory(start(), unread, DAMAGED);
+  const [verdict] = judgeHistory(history, SET).verdicts;
+  expect(findProofBefore(history.faults[0]!.index, verdict!, { history, options: SET })).toBeNull();
+});
+
+test("the proof of a failed recovery is the last request that failed before it", () => {
+  const failed = call("n1", "read", null, "fail");
+  const history = toHistory(note("baseline", {}), failed, STALE, note("unrecovered", {}), failed);
+  const { verdicts } = judgeHistory(history, { claims: [], informational: [] });
+  expect(verdicts.find(({ checker }) => checker === "recovered")?.witness).toEqual([1]);
+});
+
+test("a checker that the user has replaced leaves no verdict of its own", () => {
+  const checkers = [{ name: "set", check: () => ({ status: "valid", because: "" }) as const }];
+  const history = toHistory(call("n1", "add", 1), call("n1", "read", []));
+  const { verdicts } = judgeHistory(history, { ...SET, informational: ["set"], checkers });
+  expect(verdicts.map(({ status }) => status)).toEqual(["valid", "valid"]);
 });
