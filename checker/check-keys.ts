@@ -63,7 +63,7 @@ export function createKeyChecks(
   return registersIn(columnsOf(history), given).map((register) => {
     const check = new RegisterKey(register);
     const refused = refusals.get(register.key);
-    if (check.answer === "invalid" || refused === undefined) return check;
+    if (refused === undefined) return check;
     return new RefusingKey(modelOf(register.key), { register, check }, refused);
   });
 }

@@ -14,6 +14,7 @@ import type { FaultEvent } from "./history/event.js";
 import { cutHistory, type History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
+import { correctRefusals } from "./linearizability/refusals.js";
 import { isModelError } from "./model/model.js";
 import { createModel } from "./model/models.js";
 import { checkAvailability } from "./run/availability.js";
@@ -166,6 +167,19 @@ type Check = (
  */
 const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
 
+/**
+ * If wrong refusals already fail the test, their effects do not count as stale reads or lost writes
+ * too. Otherwise those may be the only sign of them.
+ */
+function chooseHistory(
+  history: History,
+  claims: readonly ClaimName[],
+  of: Parameters<Check>[2],
+): History {
+  const hasFailed = claims.includes("linearizable") && of("linearizable")?.status === "invalid";
+  return (hasFailed ? correctRefusals(history) : null) ?? history;
+}
+
 /** Checkers that understand only register operations. */
 const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
   linearizable: (history, { stepsMax, model }) => checkLinearizable(history, { stepsMax, model }),
@@ -179,7 +193,7 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
       linearizable: known ?? undefined,
     });
   },
-  fresh: checkStaleness,
+  fresh: (history, { claims }, of) => checkStaleness(chooseHistory(history, claims, of)),
 };
 
 /** Checkers that decide whether the database was tested. */
@@ -216,10 +230,12 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
 /** Checkers that apply to every history. */
 const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   // The protocol of Maelstrom has no request for the state of a replica.
-  converges: (history, { claims, latestWriteWins = false }) =>
+  converges: (history, { claims, latestWriteWins = false }, of) =>
     claims.includes("protocol")
       ? null
-      : checkConvergence(history, { isWeak: !latestWriteWins && !claims.includes("linearizable") }),
+      : checkConvergence(chooseHistory(history, claims, of), {
+          isWeak: !latestWriteWins && !claims.includes("linearizable"),
+        }),
   durable: (_, { claims }, of) =>
     claims.includes("durable") ? checkDurability(of("converges")) : null,
   intact: checkIntact,

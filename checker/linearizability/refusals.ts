@@ -4,17 +4,21 @@
  */
 
 import { formatShort, shownOperation } from "../counterexample/counterexample.js";
+import { type Json, sameJson } from "../base/json.js";
 import { addTo } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
+import { isRefused } from "../model/answer.js";
 import { clientOf, copyOperation, type History, type Operation } from "../history/operation.js";
-import { columnsOf } from "../history/operation-columns.js";
+import { columnsOf, withChanges } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
 import { FALSE } from "../history/values.js";
-import type { Model } from "../model/model.js";
-import { valueRead } from "../model/register.js";
+import { INCONSISTENT, type Model } from "../model/model.js";
+import { casRegister, valueRead, valueWritten } from "../model/register.js";
 import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
 import { ObjectKey } from "./object-key.js";
-import type { RegisterHistory } from "./register-history.js";
+import { type RegisterHistory, registersIn } from "./register-history.js";
+import { RegisterKey } from "./register-key.js";
 
 /**
  * The refusals of each key, as successful operations with the result false. An error counts only in
@@ -41,6 +45,65 @@ export function findRefusals(history: History): ReadonlyMap<string | null, reado
   return byKey;
 }
 
+function addRefusals(register: RegisterHistory, refusals: readonly Operation[]): Operation[] {
+  const refused = new Set(refusals.map(({ invoked }) => invoked));
+  const others = register.operations.filter(({ invoked }) => !refused.has(invoked));
+  return [...others.map((op) => copyOperation(op)), ...refusals].sort(
+    (a, b) => a.invoked - b.invoked,
+  );
+}
+
+/** A register that performs a request whose condition holds, even if it answers with a refusal. */
+const PERFORMS_REFUSED: Model = {
+  name: "register that performs refused requests",
+  init: null,
+  operations: null,
+  step(state, op) {
+    if (op.f === "delete") return null;
+    if (op.f !== "cas" || !isRefused(op)) return casRegister.step(state, op);
+    return sameJson(state, valueRead(op)) ? valueWritten(op) : state;
+  },
+  effect: (op) => (op.f === "read" || op.f === "write" ? casRegister.effect(op) : "update"),
+  problem: () => null,
+};
+
+/** The budget of a search that only improves an explanation. */
+const KEY_STEPS_MAX = 200_000;
+
+/**
+ * A request that takes effect although it was refused makes later reads look stale, and earlier
+ * writes lost. If that explains every key of a run that is not linearizable, this returns the
+ * history in which those requests succeed, and otherwise null.
+ */
+export const correctRefusals = memoize((history: History): History | null => {
+  const refusals = findRefusals(history);
+  if (history.run === undefined || refusals.size === 0) return null;
+
+  const performed = new Set<number>();
+  for (const register of registersIn(columnsOf(history))) {
+    const check = new RegisterKey(register);
+    if (check.isOpen) check.search(KEY_STEPS_MAX);
+    if (check.answer === "valid") continue;
+
+    const all = addRefusals(register, refusals.get(register.key) ?? []);
+    const order = new ObjectKey(PERFORMS_REFUSED, register.key, all).findOrder(KEY_STEPS_MAX);
+    if (order === null) return null;
+
+    const byInvocation = new Map(all.map((op) => [op.invoked, op]));
+    let state: Json = null;
+    for (const op of order.map((invoked) => byInvocation.get(invoked)!)) {
+      if (casRegister.step(state, op) === INCONSISTENT) performed.add(op.invoked);
+      // Every step of a legal order is possible.
+      state = PERFORMS_REFUSED.step(state, op) as Json;
+    }
+  }
+
+  if (performed.size === 0) return null;
+  return withChanges(history, ({ invoked, value }) =>
+    performed.has(invoked) ? { type: "ok", result: value, error: null } : {},
+  );
+});
+
 /**
  * The register is first checked without its refusals, which has faster algorithms and plainer
  * counterexamples. If it is valid that way, any violation is due to a refusal.
@@ -48,23 +111,19 @@ export function findRefusals(history: History): ReadonlyMap<string | null, reado
 export class RefusingKey extends ObjectKey {
   readonly #withoutRefusals: KeyCheck;
   readonly #refusals: ReadonlyMap<number, Operation>;
+  readonly #createFullCheck: () => ObjectKey;
 
   constructor(
     model: Model<unknown>,
     { register, check }: { readonly register: RegisterHistory; readonly check: KeyCheck },
     refusals: readonly Operation[],
   ) {
-    const byInvocation = new Map(refusals.map((op) => [op.invoked, op]));
-    const others = register.operations.filter(({ invoked }) => !byInvocation.has(invoked));
-    const all = [...others.map((op) => copyOperation(op)), ...refusals];
-
-    super(
-      model,
-      register.key,
-      all.sort((a, b) => a.invoked - b.invoked),
-    );
+    const all = addRefusals(register, refusals);
+    super(model, register.key, all);
     this.#withoutRefusals = check;
-    this.#refusals = byInvocation;
+    this.#refusals = new Map(refusals.map((op) => [op.invoked, op]));
+    this.#createFullCheck = () => new ObjectKey(model, register.key, all);
+    this.#adoptViolation();
   }
 
   override search(stepsMax: number): void {
@@ -74,18 +133,30 @@ export class RefusingKey extends ObjectKey {
     first.search(stepsMax);
     this.steps = first.steps;
     this.reached = first.reached;
-    if (first.answer !== "invalid") return;
+    this.#adoptViolation();
+  }
+
+  #adoptViolation(): void {
+    if (this.#withoutRefusals.answer !== "invalid") return;
 
     this.answer = "invalid";
     this.isOpen = false;
   }
 
   override explain(budget: Parameters<KeyCheck["explain"]>[0], history: History): Counterexample {
-    if (this.#withoutRefusals.answer === "invalid") {
-      return this.#withoutRefusals.explain(budget, history);
-    }
+    const first = this.#withoutRefusals;
+    if (first.answer !== "invalid") return this.#accuse(super.explain(budget, history));
 
-    const example = super.explain(budget, history);
+    // If refused requests took effect, the reads after them only seem to be wrong.
+    const full = correctRefusals(history) === null ? null : this.#createFullCheck();
+    full?.search(KEY_STEPS_MAX);
+    return full?.answer === "invalid"
+      ? this.#accuse(full.explain(budget, history))
+      : first.explain(budget, history);
+  }
+
+  /** Words a counterexample that has refusals. */
+  #accuse(example: Counterexample): Counterexample {
     const refusals = example.operations.flatMap(({ invoked }) => this.#refusals.get(invoked) ?? []);
     if (refusals.length === 0) return example;
 

@@ -21,6 +21,7 @@ import {
   findOperation,
 } from "../../checker/history/operation.js";
 import { rulesOutLag } from "../../checker/isolation/lost-appends.js";
+import { correctRefusals } from "../../checker/linearizability/refusals.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import type {
   ExplainedAnomaly,
@@ -145,7 +146,8 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     model === undefined
       ? isRefuted("fresh")
       : isRefuted("linearizable") && /^(cas-)?register$/.test(model);
-  const misses = hasMisses ? findMisses(evidence.history) : [];
+  const isDueToRefusals = isRequired("linearizable") && correctRefusals(evidence.history) !== null;
+  const misses = hasMisses && !isDueToRefusals ? findMisses(evidence.history) : [];
   const losses = listLosses(misses, evidence);
   const lostKeys = new Set(losses.map(({ key }) => key));
   const reader = ["linearizable", "fresh"].find(isRequired);
@@ -352,9 +354,11 @@ function listCounterexamples(
         operations.length > 0 && !(missed.has(key) && pattern.startsWith("stale")),
     )
     .map((example) => addKeeper(example, history, misses.length > 0));
+  const refusals = examples.filter(({ pattern }) => pattern === "wrong refusal");
+  const shown = refusals.length > 0 && correctRefusals(history) !== null ? refusals : examples;
   return groupByPattern(
     "linearizable",
-    examples.map(({ pattern, key, because, operations, longestOrder }) => [
+    shown.map(({ pattern, key, because, operations, longestOrder }) => [
       pattern,
       {
         ...locate(operations),
@@ -374,7 +378,10 @@ function quoteRefusal(operations: readonly ShownOperation[], history: History): 
   const { f, error = null } = findOperation(history, shown?.invoked ?? null) ?? {};
   if (error === null) return [];
 
-  const advice = f === "cas" ? (readRunRecord(history)?.refusalAdvice ?? "") : "";
+  let advice = f === "cas" ? (readRunRecord(history)?.refusalAdvice ?? "") : "";
+  if (correctRefusals(history) !== null) {
+    advice = "The later reads suggest that refused requests took effect.";
+  }
   return [`The reply was: ${truncate(error.replace(/^mismatch: /, ""), 120)}. ${advice}`.trimEnd()];
 }
 

@@ -55,10 +55,31 @@ test("a free lock that is refused is not called a lock with two holders", async 
 });
 
 test.each([
-  ['"not found" for a delete', ["wrong refusal"]],
-  // The value is gone although no request claims to have removed it, exactly as after a loss.
-  ['"not found" after a delete', ["lost write"]],
-])("a store that wrongly says %s is accused of %j only", async (lie, patterns) => {
-  const { violations } = await runService(createLyingStore(lie), { timeLimit: "5", rate: "100" });
-  expect(violations.map(({ violation }) => violation.pattern)).toEqual(patterns);
+  '"not found" for a delete',
+  '"not found" after a delete',
+  '"not found" after every delete',
+  "a refusal after a compare-and-set",
+])("a store that wrongly says %s is accused of that only", async (lie) => {
+  const { violations, verdict } = await runService(createLyingStore(lie), {
+    timeLimit: "5",
+    rate: "100",
+  });
+  expect(violations.map(({ violation }) => violation.pattern)).toEqual(["wrong refusal"]);
+  expect(verdict.lostWrites).toEqual({ count: 0, possibly: 0 });
+});
+
+test("a store that refuses every delete and deletes nothing has lost that service", async () => {
+  const store = createLyingStore('"not found" for every delete');
+  const { verdict } = await runService(store, {
+    timeLimit: "3",
+    rate: "20",
+    recoveryTimeout: "2s",
+  });
+  expect(verdict.because).toContain("no delete succeeds");
+});
+
+test("refusals do not explain away writes that were lost", async () => {
+  expect((await judge("register", "success of a write")).because).toMatch(
+    /^Acknowledged writes were lost/,
+  );
 });

@@ -65,8 +65,10 @@ export function createLyingStore(lie: string | null) {
       delete: (key) =>
         call(() => {
           if (get(key) === null || lies('"not found" for a delete')) throw mismatch();
+          if (alwaysLies('"not found" for every delete')) throw mismatch();
           if (!lies("success of a delete")) put(key, null);
           if (lies('"not found" after a delete')) throw mismatch();
+          if (alwaysLies('"not found" after every delete')) throw mismatch();
         }),
       cas: (key, from, to) =>
         call(() => {
@@ -76,6 +78,7 @@ export function createLyingStore(lie: string | null) {
               : lies("success of a compare-and-set");
           if (!succeeds) throw mismatch();
           put(key, to);
+          if (lies("a refusal after a compare-and-set")) throw mismatch();
         }),
 
       transact: (steps) =>

@@ -203,3 +203,18 @@ test("a checker that the user has replaced leaves no verdict of its own", () => 
   const { verdicts } = judgeHistory(history, { ...SET, informational: ["set"], checkers });
   expect(verdicts.map(({ status }) => status)).toEqual(["valid", "valid"]);
 });
+
+test("a refused cas that took effect fails any test, but for one reason only", () => {
+  const [invocation, completion] = call("n1", "cas", [3, 1], "fail");
+  const during = [
+    ...call("n1", "write", 3),
+    invocation!,
+    { ...completion, error: "mismatch" },
+    ...call("n1", "read", 1),
+  ];
+  expect(judge({ during }, { claims: ["fresh"] })).toMatch(/^invalid: stale reads/);
+
+  const both = { claims: ["linearizable", "fresh"] } as const;
+  expect(judge({ during }, both)).toMatch(/^invalid: not linearizable(?!.*stale reads).* refused/);
+  expect(judge({ during }, { ...both, ...know("linearizable", "valid") })).toMatch(/^invalid/);
+});
