@@ -353,7 +353,7 @@ function listCounterexamples(
       ({ key, pattern, operations }) =>
         operations.length > 0 && !(missed.has(key) && pattern.startsWith("stale")),
     )
-    .map((example) => addKeeper(example, history, misses.length > 0));
+    .map((example) => addKeeper(addFailedWrite(example, history), history, misses.length > 0));
   const refusals = examples.filter(({ pattern }) => pattern === "wrong refusal");
   const shown = refusals.length > 0 && correctRefusals(history) !== null ? refusals : examples;
   return groupByPattern(
@@ -370,6 +370,23 @@ function listCounterexamples(
       },
     ]),
   );
+}
+
+/** The proof needs only the read, but the fault may be at the node that refused the write. */
+function addFailedWrite(example: Counterexample, history: History): Counterexample {
+  const read = findOperation(history, example.operations.at(-1)!.invoked);
+  if (example.pattern !== "read of a failed write" || read === null) return example;
+
+  const failed = history.operations.find(
+    (op) =>
+      op.type === "fail" &&
+      op.f !== "read" &&
+      op.key === read.key &&
+      sameJson(valueWritten(op), valueRead(read)),
+  );
+  return failed === undefined
+    ? example
+    : { ...example, operations: [toShownOperation(failed), ...example.operations] };
 }
 
 /** The reply that kvtest took for a refusal, and what to do if it was none. */

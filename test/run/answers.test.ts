@@ -83,3 +83,14 @@ test("refusals do not explain away writes that were lost", async () => {
     /^Acknowledged writes were lost/,
   );
 });
+
+test("the example of a failed write that was read shows that write too", async () => {
+  const store = createLyingStore("definite failure of a write");
+  const { violations } = await runService(store, {
+    workload: "unique-register",
+    timeLimit: "3",
+    rate: "100",
+  });
+  const found = violations.find(({ violation }) => violation.pattern === "read of a failed write");
+  expect(found?.picture).toMatchObject({ operations: [{ type: "fail" }, { type: "ok" }] });
+});
