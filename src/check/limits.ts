@@ -230,15 +230,19 @@ function compareRecovery(
   leastMs: number,
   unconfirmed: SlowService | undefined,
 ): LimitResult {
-  if (unconfirmed === undefined) return compare(limit, leastMs);
+  const result = compare(limit, leastMs);
+  if (unconfirmed === undefined) return result;
 
   const { node, kind, fromMs, toMs } = unconfirmed;
-  const mostMs = Math.max(leastMs, toMs - fromMs);
-  if (isWithin(limit, leastMs) === isWithin(limit, mostMs)) return compare(limit, leastMs);
+  const mostMs = toMs - fromMs;
+  if (mostMs < leastMs) return result;
 
+  const lack = `${node ?? "the cluster"} served no ${kind}`;
+  if (result.holds === isWithin(limit, mostMs)) {
+    return { ...result, explanation: `${result.explanation} (${lack})` };
+  }
   return undecided(
-    `${node ?? "the cluster"} served no ${kind} for ${formatDuration(mostMs)} after the end of a fault, ` +
-      `but it reported conflicts, which other clients may have caused`,
+    `${lack} for ${formatDuration(mostMs)} after the end of a fault, but it reported conflicts, which other clients may have caused`,
   );
 }
 

@@ -3,6 +3,7 @@
  */
 
 import { expect, test } from "vitest";
+import { listRefusalKinds } from "../../../checker/run/services.js";
 import { createLimitChecker } from "../../../src/check/limits.js";
 import { call, fault, type Line, note, toHistory } from "./complete-run.js";
 
@@ -77,4 +78,27 @@ test.each([
   ["12(-)cc-c2", "< 2500ms", "invalid"],
 ])("with the conflicts of %s, a recovery %s is %s", (picture, limit, status) => {
   expect(check(picture, `recovery ${limit}`).status).toBe(status);
+});
+
+test("a missed limit names the node and the kind that were slow", () => {
+  expect(check("12(-)--2", "recovery < 1s").because).toContain("(n2 served no cas)");
+});
+
+test("a client that waits for longer than any request fails misses the limit", () => {
+  const write = (type: string) => call("n1", "write", 1, type);
+  const history = toHistory(
+    note("start"),
+    write("ok"),
+    SIGNS["("]!,
+    write("fail"),
+    SIGNS[")"]!,
+    write("fail"),
+    write("ok"),
+  );
+  const found = { verdicts: [], lostWrites: null };
+  expect(createLimitChecker("recovery < 300ms").check(history, found).status).toBe("invalid");
+});
+
+test("the refusal of an update shows no service", () => {
+  expect(["cas", "delete", "write", "txn"].flatMap(listRefusalKinds)).toEqual([]);
 });
