@@ -43,7 +43,7 @@ export type RunEventValues = {
   readonly reverted: null;
   readonly unrecovered: LostService;
   /**
-   * During that wait, a probe has asked for a service that no client had got yet. `error` is "" if
+   * During that wait, a probe has asked for a service. `error` is "" if
    * it got it.
    */
   readonly probe: FailedService;

@@ -67,9 +67,9 @@ export const listDueServices = (kind: string, nodes: readonly string[]): readonl
 
 /** Such as `n2 serves no write ("error: HTTP 503")`. */
 export function describeFailure({ node, kind, error, key }: FailedService): string {
-  const name = kind === ANY_UPDATE ? "write" : kind;
+  const name = `${kind === ANY_UPDATE ? "write" : kind}${key === undefined ? "" : ` of ${key}`}`;
   const lack = node === null ? `no ${name} succeeds` : `${node} serves no ${name}`;
-  return `${lack}${key === undefined ? "" : ` of ${key}`} ("${error}")`;
+  return `${lack} ("${error}")`;
 }
 
 /**

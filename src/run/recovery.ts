@@ -1,5 +1,6 @@
 /** Waits after a trial until the database serves again what it served before the first fault. */
 
+import { isRefusal } from "../../checker/history/outcome.js";
 import type { FailedService, Service } from "../../checker/run/run-record.js";
 import {
   ANY_OPERATION,
@@ -29,6 +30,12 @@ const BACK_OFF_MS = 1000;
 const ANY_WRITE: Service = { node: null, kind: ANY_UPDATE };
 
 /**
+ * Clients mostly use new keys, so only the probes of the baseline show that old ones can still be
+ * changed. These are the probes that have no answer yet, each with its last failure.
+ */
+type Unanswered = Map<Service, FailedService | null>;
+
+/**
  * Starts the nodes that are down, while the clients go on. Resolves with true when the database
  * serves every kind of operation as it did before. `clientsEnded`: the workload has no more
  * operations.
@@ -36,10 +43,13 @@ const ANY_WRITE: Service = { node: null, kind: ANY_UPDATE };
 export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promise<boolean> {
   const { cluster, tracker, history, time, signal, observer, serving } = run;
   let awaited = [ANY_WRITE, ...serving.map((node) => ({ node, kind: ANY_OPERATION }))];
-  const stopAnnouncing = announceWait(
-    run,
-    () => listLost(run, awaited).map(describeFailure)[0] ?? "the cluster is not ready",
-  );
+  const unanswered: Unanswered = new Map();
+  const stopAnnouncing = announceWait(run, () => {
+    const [failed] = [...listLost(run, awaited), ...unanswered.values()].filter(
+      (one) => one !== null,
+    );
+    return failed === undefined ? "the cluster is not ready" : describeFailure(failed);
+  });
   let stopBackingOff = backOff(run);
 
   try {
@@ -61,7 +71,10 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     stopBackingOff();
     stopBackingOff = backOff(run);
     awaited = listServices(run);
-    const [lost] = await Promise.all([awaitEachKind(run, awaited, clientsEnded), awaitFormed(run)]);
+    const [lost] = await Promise.all([
+      awaitEachKind(run, awaited, { clientsEnded, unanswered }),
+      awaitFormed(run),
+    ]);
     recordLost(run, lost, time.nowMs() - startMs);
     return !tracker.hasFailed && !signal.aborted;
   } finally {
@@ -132,17 +145,30 @@ const PROBE_INTERVAL_MS = 100;
 async function awaitEachKind(
   run: Run,
   services: readonly Service[],
-  clientsEnded: AbortSignal,
+  {
+    clientsEnded,
+    unanswered,
+  }: { readonly clientsEnded: AbortSignal; readonly unanswered: Unanswered },
 ): Promise<readonly FailedService[]> {
-  const { tracker, history, test } = run;
+  const { tracker, history, test, baseline } = run;
   const startNs = history.now();
+  for (const service of services.filter(({ kind }) => kind !== "read")) {
+    const isSame = ({ node, kind }: Service) =>
+      kind === service.kind && node === (service.node ?? node);
+    if (baseline.services.some(isSame)) unanswered.set(service, null);
+  }
+
   // A failure that did not repeat in the second half of the wait shows only that the workload has
   // stopped sending this kind.
-  const listFailing = () => listLost(run, services, (startNs + history.now()) / 2);
+  const listFailing = () =>
+    services.flatMap(
+      (one) => listLost(run, [one], (startNs + history.now()) / 2)[0] ?? unanswered.get(one) ?? [],
+    );
 
   const look = async (): Promise<boolean> => {
-    for (const service of services) await sendProbe(run, service);
-    if (clientsEnded.aborted) return listFailing().length === 0;
+    for (const service of services) await sendProbe(run, service, unanswered);
+    if (listFailing().length > 0) return false;
+    if (clientsEnded.aborted) return true;
 
     // A kind that was sent only during faults so far gets its chance now.
     const isTested = tracker.inTrials.kinds.every((kind) =>
@@ -160,19 +186,26 @@ async function awaitEachKind(
   return listFailing();
 }
 
-/** Asks for a service that the clients have not got yet, if a probe got it in the baseline. */
-async function sendProbe(run: Run, service: Service): Promise<void> {
+/** Asks for a service that is still in doubt, if a probe got it in the baseline. */
+async function sendProbe(run: Run, service: Service, unanswered: Unanswered): Promise<void> {
   const { prober, clients, tracker, history, baseline, signal } = run;
   const kind = prober?.kinds.find((one) => one === service.kind);
   if (kind === undefined || !baseline.services.some((one) => one.kind === kind)) return;
 
   for (const home of service.node === null ? clients.homes : [service.node]) {
-    if (tracker.sinceReverted.serves(service) || tracker.hasFailed || signal.aborted) return;
+    const isServed = tracker.sinceReverted.serves(service) && !unanswered.has(service);
+    if (isServed || tracker.hasFailed || signal.aborted) return;
 
     const { type, error = "" } = await prober!.send(kind, home, "routed");
     const failure = type === "ok" ? null : { error, time: history.now() };
     history.record("probe", { ...service, error: failure?.error.slice(0, ERROR_LENGTH_MAX) ?? "" });
     tracker.sinceReverted.add(service.node, [kind], failure);
+
+    // A node that lags may refuse a probe although it works.
+    if (failure === null || (isRefusal(error) && kind !== "write")) unanswered.delete(service);
+    else if (unanswered.has(service)) {
+      unanswered.set(service, { ...service, error, key: "an older key" });
+    }
   }
 }
 

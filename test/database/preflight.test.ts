@@ -275,7 +275,7 @@ test("the right definition passes, and no write goes to the follower that refuse
   });
   expect([status, warnings]).toEqual(["valid", expect.stringContaining("only n1 accepted writes")]);
   expect(history).toMatch(/"ok".*"read".*"n2"/);
-  expect(history).not.toMatch(/HTTP 403|probe/);
+  expect(history).not.toMatch(/HTTP 403|(?<!"f":")probe/);
 });
 
 /** Asks to try again for this many of the first compare-and-sets. */
