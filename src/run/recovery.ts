@@ -1,6 +1,6 @@
 /** Waits after a trial until the database serves again what it served before the first fault. */
 
-import { isRefusal } from "../../checker/history/outcome.js";
+import { isMismatchError, isRefusal } from "../../checker/history/outcome.js";
 import type { FailedService, Service } from "../../checker/run/run-record.js";
 import {
   ANY_OPERATION,
@@ -182,7 +182,21 @@ async function awaitEachKind(
     return test.workload.isBuiltIn ? chooseProgressPatience(run) : SHORT_PATIENCE_MS;
   };
 
-  await waitFor(run, choosePatience, look, () => PROBE_INTERVAL_MS);
+  const wait = (patienceMs: () => number) =>
+    waitFor(run, patienceMs, look, () => PROBE_INTERVAL_MS);
+  const { isDone, waitedMs } = await wait(() =>
+    Math.min(choosePatience(), chooseProgressPatience(run)),
+  );
+  if (isDone) return [];
+
+  // A node that refuses every probe answers wrongly, and not late. If the history has a violation
+  // already, minutes of waiting add nothing.
+  const errors = listFailing().map(({ error }) => error);
+  if (errors.length > 0 && errors.every(isMismatchError) && run.hasViolation?.() === true) {
+    return [];
+  }
+
+  if (choosePatience() > waitedMs) await wait(() => choosePatience() - waitedMs);
   return listFailing();
 }
 

@@ -48,6 +48,8 @@ export interface RunInput extends RunnableTest, StartedDatabase {
    * before it.
    */
   readonly onReadBack?: (isSettled: boolean) => void;
+  /** Checks the history so far, which holds up the clients. */
+  readonly hasViolation?: () => boolean;
 }
 
 /** A cluster with its clients, before any of them has sent an operation of the workload. */

@@ -212,6 +212,7 @@ async function record(
       endTrials: AbortSignal.any([refuted.signal, unwritable.signal]),
       refuted: refuted.signal,
       onTrials: (trials) => saveTrials(dir, trials, observer),
+      hasViolation: () => check(1, false),
       onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),
     });
     await (cluster.drive?.(running) ?? running).finally(() => {

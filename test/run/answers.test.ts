@@ -58,6 +58,7 @@ test.each([
   '"not found" for a delete',
   '"not found" after a delete',
   '"not found" after every delete',
+  '"not found" for every delete',
   "a refusal after a compare-and-set",
 ])("a store that wrongly says %s is accused of that only", async (lie) => {
   const { violations, verdict } = await runService(createLyingStore(lie), {
@@ -68,12 +69,13 @@ test.each([
   expect(verdict.lostWrites).toEqual({ count: 0, possibly: 0 });
 });
 
-test("a store that refuses every delete and deletes nothing has lost that service", async () => {
+test("where refusals are not checked, a store that refuses every delete has lost that service", async () => {
   const store = createLyingStore('"not found" for every delete');
   const { verdict } = await runService(store, {
     timeLimit: "3",
     rate: "20",
     recoveryTimeout: "2s",
+    expect: ["fresh"],
   });
   expect(verdict.because).toContain("no delete succeeds");
 });
