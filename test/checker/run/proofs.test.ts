@@ -218,3 +218,8 @@ test("a refused cas that took effect fails any test, but for one reason only", (
   expect(judge({ during }, both)).toMatch(/^invalid: not linearizable(?!.*stale reads).* refused/);
   expect(judge({ during }, { ...both, ...know("linearizable", "valid") })).toMatch(/^invalid/);
 });
+
+test("a claim without a checker does not keep the replicas from being compared", () => {
+  const options = { ...SET, claims: ["linearizable", "converges"] } as const;
+  expect(judgeHistory(toHistory(KEPT), options).because).not.toContain("the checker failed");
+});
