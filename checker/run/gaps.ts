@@ -58,16 +58,25 @@ export function findGaps(
  * A node serves from a success until one of its operations fails. A gap is an outage if the last
  * serving node fails in it. A database may also hold operations without failing them, for example
  * during an election. So a gap of `stallMs` is an outage too, unless a serving node ends it, and
- * has kept nobody waiting for that long.
+ * has kept nobody waiting for that long. Nor is a gap in which the serving nodes were not asked.
  *
- * `rows`: in order of invocation. `node`: the node of each row.
+ * `rows`: in order of invocation. `node`: the node of each row. `hasFixedNodes`: no request follows
+ * a leader to another node, so the history shows which nodes were asked.
  */
 export function findOutages(
   samples: Samples,
   rows: readonly number[],
-  { node, stallMs }: { readonly node: ArrayLike<number>; readonly stallMs: number },
+  {
+    node,
+    stallMs,
+    hasFixedNodes,
+  }: {
+    readonly node: ArrayLike<number>;
+    readonly hasFixedNodes: boolean;
+    readonly stallMs: number;
+  },
 ): Gap[] {
-  const { endMs, outcome } = samples;
+  const { startMs, endMs, outcome } = samples;
   // To lose a conflict is an answer of a working database.
   const asked = rows.filter((row) => outcome[row] !== REJECTED && outcome[row] !== ABORTED);
   const byNode = groupRows(asked, (row) => node[row] ?? null);
@@ -83,15 +92,23 @@ export function findOutages(
   const serving = new Set<number>();
   let next = 0;
   return findGaps(samples, asked, () => true).filter((gap) => {
+    let hasLostNode = false;
     // This stops at the success that ends the gap.
     for (; next < byEnd.length; next++) {
       const row = byEnd[next]!;
-      if (!isServed(row)) serving.delete(node[row]!);
+      if (!isServed(row)) hasLostNode = serving.delete(node[row]!) || hasLostNode;
       else if (endMs[row]! < gap.toMs) serving.add(node[row]!);
       else break;
     }
+
+    const isWaiting = (row: number) => startMs[row]! < gap.toMs && endMs[row]! > gap.fromMs;
+    const wasTested = (): boolean =>
+      !hasFixedNodes ||
+      hasLostNode ||
+      serving.size === 0 ||
+      [...serving].some((one) => byNode.get(one)?.some(isWaiting) ?? true);
     const hasStalled =
-      isLong(gap) && (stallEnds.has(gap.toMs) || !serving.has(node[byEnd[next]!]!));
+      isLong(gap) && (stallEnds.has(gap.toMs) || !serving.has(node[byEnd[next]!]!)) && wasTested();
     if (hasStalled) serving.clear();
     return hasStalled || (gap.hasFailure && serving.size === 0);
   });

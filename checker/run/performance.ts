@@ -12,6 +12,7 @@ import type { Verdict } from "../verdict.js";
 import { faultIntervals, mergeIntervals } from "./fault-times.js";
 import { findGaps, findOutages, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
 import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
+import { listLeaderships } from "./leaders.js";
 import { measureLateness } from "./machine.js";
 import type {
   FaultFigures,
@@ -356,8 +357,9 @@ class Selection {
 
   /** Without those that the machine explains, as in `blameMachine`. */
   #findOutages(rows: readonly number[]): readonly Gap[] {
-    const late = readRunRecord(this.#history)?.late ?? [];
-    const options = { node: columnsOf(this.#history).node, stallMs: this.#stallMs };
+    const { late = [], baseline } = readRunRecord(this.#history) ?? {};
+    const hasFixedNodes = baseline?.leader === null && listLeaderships(this.#history).length === 0;
+    const options = { hasFixedNodes, node: columnsOf(this.#history).node, stallMs: this.#stallMs };
     const parts = this.#splitAtQuiet(rows.filter(this.#isOwn));
     const outages = this.#dropStartUp(
       parts.flatMap((part) => findOutages(this.#samples, part, options)),

@@ -158,6 +158,7 @@ function readRun(events: readonly Event[]) {
     [span],
   );
   return {
+    hasLeader: events.some(({ f, value }) => f === "leader" && value !== null),
     load,
     all,
     calls,
@@ -277,18 +278,27 @@ function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: numb
   for (const { range, hasFailure, isOpen } of gapsOf(own)) {
     const end = range[1];
     if (!hasFailure && length([range]) < stallMs) continue;
-    const serving = nodes.filter((node) => {
-      const ends = (isServed: boolean) =>
-        atNode(node).flatMap(({ result, to }) => ((result === "served") === isServed ? to : []));
-      const lastSuccess = Math.max(-1, ...ends(true).filter((to) => isOpen || to < end));
-      return (
-        lastSuccess >= stalledUntil && !ends(false).some((to) => lastSuccess < to && to <= end)
-      );
-    });
+    const listServing = (until: number) =>
+      nodes.filter((node) => {
+        const ends = (isServed: boolean) =>
+          atNode(node).flatMap(({ result, to }) => ((result === "served") === isServed ? to : []));
+        const lastSuccess = Math.max(-1, ...ends(true).filter((to) => isOpen || to < end));
+        return (
+          lastSuccess >= stalledUntil && !ends(false).some((to) => lastSuccess < to && to <= until)
+        );
+      });
+    const serving = listServing(end);
+    const wasAsked = listServing(range[0])
+      .flatMap(atNode)
+      .some(({ from, to }) => from < end && to > range[0]);
+    const wasIdle = !run.hasLeader && serving.length > 0 && !wasAsked;
     const ending = own.find(({ result, to }) => result === "served" && to === end)?.completion.node;
     const wasKeptWaiting = stalls.some((stall) => stall.range[1] === end);
     const hasStalled =
-      !isOpen && length([range]) >= stallMs && (wasKeptWaiting || !serving.includes(ending));
+      !isOpen &&
+      length([range]) >= stallMs &&
+      !wasIdle &&
+      (wasKeptWaiting || !serving.includes(ending));
     if (hasStalled) stalledUntil = end;
     if (hasStalled || (hasFailure && serving.length === 0)) outages.push(range);
   }
