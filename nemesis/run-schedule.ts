@@ -48,6 +48,16 @@ export interface RunScheduleOptions {
   /** Start of the schedule on the clock of `injector.time`. Default: now. */
   readonly startedAt?: number;
   readonly injector?: InjectorOptions;
+  /**
+   * For schedules that overlap. The caller must then call its `revertAll` after the last one.
+   * Default: a new one.
+   */
+  readonly sharedInjector?: Injector;
+  /**
+   * Called when a fault is fully in effect. The function that it returns is called just before the
+   * fault is reverted.
+   */
+  readonly onHold?: (begin: ScheduleEvent) => () => void;
 }
 
 /** Result of one scheduled fault. */
@@ -86,7 +96,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   const { schedule, system } = options;
   const time = options.injector?.time ?? REAL_TIME;
   const startMs = options.startedAt ?? time.nowMs();
-  const injector = new Injector(system, options.injector);
+  const injector = options.sharedInjector ?? new Injector(system, options.injector);
   const stop = new AbortController();
   const ended =
     options.signal === undefined ? stop.signal : AbortSignal.any([options.signal, stop.signal]);
@@ -95,14 +105,16 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   const errors: string[] = [];
   const thrown: unknown[] = [];
 
-  const emit = (event: ScheduleEvent): void => {
+  const guard = <T>(callback: () => T): T | undefined => {
     try {
-      options.onEvent(event);
+      return callback();
     } catch (error) {
       thrown.push(error);
       stop.abort();
+      return undefined;
     }
   };
+  const emit = (event: ScheduleEvent): void => guard(() => options.onEvent(event));
 
   const waitingForWrite = new Set<AbortController>();
   options.watchWrites?.(() => {
@@ -156,15 +168,14 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     });
     let hasBegun = false;
     let hasFollowed = false;
+    const describeBegin = (value: FaultDetails): ScheduleEvent => ({
+      id,
+      f,
+      phase: "begin",
+      value: { ...value, ...(hasFollowed && after && { after }) },
+    });
     const begin = (value: FaultDetails): void => {
-      if (!hasBegun) {
-        emit({
-          id,
-          f,
-          phase: "begin",
-          value: { ...value, ...(hasFollowed && after && { after }) },
-        });
-      }
+      if (!hasBegun) emit(describeBegin(value));
       hasBegun = true;
     };
     const reject = (why: string, mayHaveChanged = false): FaultOutcome => {
@@ -214,7 +225,9 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       return reject(`${injected.kind}: ${injected.why}`, injected.kind === "failed");
     }
     begin(injected.value);
+    const onRevert = guard(() => options.onHold?.(describeBegin(injected.value)));
     await sleepUntil(beganMs + forMs, ended, time);
+    guard(() => onRevert?.());
     const failed = await injected.undo().then(
       () => [],
       (error: unknown) => [errorMessage(error)],
@@ -236,7 +249,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   const outcomes = await Promise.all(
     schedule.map((one) => run(one).finally(() => removals.get(one)?.abort())),
   );
-  const broken = (await injector.revertAll()).map(errorMessage);
+  const broken = options.sharedInjector ? [] : (await injector.revertAll()).map(errorMessage);
   if (thrown.length > 0) throw thrown[0];
   return { outcomes, errors, broken };
 }

@@ -63,9 +63,18 @@ function send(message: MessageFromWorker, onSent?: () => void): void {
 }
 
 const observer = Object.fromEntries(
-  (["phase", "fault", "violation", "clientError", "warning", "note", "progress"] as const).map(
-    (name) => [name, (...args: readonly unknown[]) => send({ kind: "event", name, args })],
-  ),
+  (
+    [
+      "phase",
+      "fault",
+      "violation",
+      "clientError",
+      "warning",
+      "note",
+      "learned",
+      "progress",
+    ] as const
+  ).map((name) => [name, (...args: readonly unknown[]) => send({ kind: "event", name, args })]),
 );
 
 const pickTrial: PickTrial = (trials) =>

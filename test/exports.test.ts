@@ -25,9 +25,9 @@ test("the checkers can be bundled for browsers and check a history without Node"
     gzip: Math.floor(gzipSync(code).length / 1024),
   };
   console.log("kvtest/checker in a browser, KB:", kilobytes);
-  // Pages load this in a worker. A fifth of it decides isolation levels, and 4 KB are for
-  // Maelstrom's workloads.
-  expect(kilobytes.gzip).toBeLessThan(170);
+  // Pages load this in a worker. A fifth of it decides isolation levels, 4 KB are for Maelstrom's
+  // workloads, and 3 KB count situations.
+  expect(kilobytes.gzip).toBeLessThan(173);
   const lines = [
     { process: 0, type: "invoke", f: "write", key: "a", value: 1 },
     { process: 0, type: "ok", f: "write", key: "a", value: 1 },

@@ -120,7 +120,7 @@ export const clientOf = (op: Pick<Operation, "process" | "client">): number =>
 export function countClients(run: readonly RunEvent[] = []): number | null {
   const plan = run.find(({ f }) => f === "start")?.value ?? null;
   const load = isObject(plan) ? (plan["load"] ?? null) : null;
-  const clients = isObject(load) ? load["clients"] : null;
+  const clients = isObject(load) ? (load["threads"] ?? load["clients"]) : null;
   return typeof clients === "number" && Number.isInteger(clients) && clients > 0 ? clients : null;
 }
 

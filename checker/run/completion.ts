@@ -18,6 +18,7 @@ import {
   readRunRecord,
 } from "./run-record.js";
 import { describeFailure, listSilentNodes, listServiceKinds } from "./services.js";
+import { countSituations, type Reached } from "./situations.js";
 import {
   effectsOf,
   effectsOfRow,
@@ -52,6 +53,8 @@ interface Coverage {
 const NO_COVERAGE: Coverage = { trials: "", served: "", readBack: "", untested: [] };
 
 export interface CompletionDetails extends Coverage {
+  /** The situations that the database went through. Null: the run had no faults. */
+  readonly reached: Reached | null;
   readonly interrupted: boolean;
   /** It was interrupted, or ended after its baseline. */
   readonly endedEarly: boolean;
@@ -105,6 +108,7 @@ export function checkCompletion(
     role: "evidence",
     witness: [],
     details: {
+      reached: countSituations(history),
       interrupted,
       endedEarly: interrupted || silent !== null,
       recovered: atEnd.length === 0,

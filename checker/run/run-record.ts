@@ -34,6 +34,10 @@ export type RunEventValues = {
    * null: not within the trial.
    */
   readonly failover: { readonly ms: number | null };
+  /** What the trial that measures the failover has found. */
+  readonly measured: Failover;
+  /** A fault that has kept nodes away is about to be reverted. */
+  readonly absence: Absence;
   /** On purpose, the clients send nothing for a while. */
   readonly quiet: null;
   /**
@@ -71,6 +75,32 @@ export type RunEventValues = {
   readonly files: FileFindings;
 };
 
+/** Whether a cluster goes on without its leader, or without any one node if it has no leader. */
+export type Failover = {
+  /** How long that takes. Null: it does not. */
+  readonly ms: number | null;
+  /** How long kvtest waited in vain. Absent: it did not. */
+  readonly waitedMs?: number;
+};
+
+const ABSENCE_KINDS = ["down", "paused", "cut off"] as const;
+
+/** A time in which a fault kept some nodes from the majority. */
+export type Absence = {
+  readonly fault: string;
+  readonly nodes: readonly string[];
+  readonly how: (typeof ABSENCE_KINDS)[number];
+  /** The first event for which the fault was fully in effect, and for how long it was. */
+  readonly from: number;
+  readonly ms: number;
+  /**
+   * Whether one of the nodes is known to have led, and whether the fault followed an
+   * acknowledgement at once.
+   */
+  readonly isLeader: boolean;
+  readonly isAfterWrite: boolean;
+};
+
 /** Some paths, as the nodes see them. */
 export type FileFindings = {
   /** Files from before the run, in places where nodes keep their data. */
@@ -94,6 +124,8 @@ export type Baseline = {
   readonly rate: number | null;
   /** Null: no node leads, or kvtest cannot tell which. */
   readonly leader: string | null;
+  /** As the database states it, or as an earlier cluster has shown it. Absent: not known yet. */
+  readonly failover?: Failover;
 };
 
 export type TrialStart = {
@@ -102,6 +134,8 @@ export type TrialStart = {
   readonly family?: string;
   /** The ids of the faults that must begin for the run to pass. */
   readonly faults: readonly string[];
+  /** The situations that it is to bring about. */
+  readonly aims?: readonly string[];
   /** The clients do not wait between operations, so none is ever due. */
   readonly isFullSpeed?: true;
   /**
@@ -112,6 +146,10 @@ export type TrialStart = {
 };
 
 export type RunPlan = {
+  readonly nodes: readonly string[];
+  /** Whether the workload reads and overwrites a few keys all the time. */
+  readonly hasRegisters: boolean;
+  readonly writesUntilSnapshot: number;
   /**
    * Nodes that must each serve clients. Empty: any node will do, for example the current leader.
    */
@@ -166,6 +204,7 @@ type LostService = {
 
 /** The event indexes and times (ms) at which a trial began and its faults had been reverted. */
 export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "faults" | "cast"> {
+  readonly aims: readonly string[];
   readonly isFullSpeed: boolean;
   /** Whether a fault was ended because the cluster had gone on in spite of it. */
   readonly hasFailedOver: boolean;
@@ -184,6 +223,8 @@ export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "fau
 /** What the clients are asked to do in the trials. */
 export type Load = {
   readonly clients: number;
+  /** With their stand-ins, which send while a client waits for a reply. Absent: they have none. */
+  readonly threads?: number;
   readonly timeLimitMs: number;
   /** Operations per second. Null: as many as possible, so none is ever due. */
   readonly rate: number | null;
@@ -272,6 +313,10 @@ export interface RunRecord extends RunPlan {
   readonly faults: readonly string[];
   /** Null: the history records none. */
   readonly baseline: Baseline | null;
+  /** Undefined: it was neither stated nor measured. */
+  readonly failover: Failover | undefined;
+  /** Those of the faults that took effect, in the order of their ends. */
+  readonly absences: readonly Recorded<Absence>[];
   readonly exits: readonly Recorded<NodeExit>[];
   readonly logged: readonly Recorded<LoggedFailure>[];
   /** At least one: a history that records none is one trial. */
@@ -298,75 +343,89 @@ export interface RunRecord extends RunPlan {
  * Null for histories that kvtest did not record. The events are untrusted: a malformed field counts
  * as no evidence.
  */
-export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null => {
-  if (run.length === 0) return null;
-  const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
-  const plan = fieldsOf(last("start")?.value);
-  const { operations = null } = plan;
-  const { shared, earlier } = fieldsOf(last("files")?.value);
-  const unrecovered = last("unrecovered");
-  const { lost, waitedMs, isUserLimit } = fieldsOf(unrecovered?.value);
-  const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
-  const leftOut = fieldsOf(last("left-out")?.value);
-  const trials = parseTrials(run);
-  const { interrupted } = fieldsOf(last("end")?.value);
-  let end: "interrupted" | "complete" | "missing" = "missing";
-  if (interrupted === true) end = "interrupted";
-  else if (interrupted === false && last("start")) end = "complete";
+export const readRunRecord = memoize(
+  ({ run = [], faults: ofFaults }: History): RunRecord | null => {
+    if (run.length === 0) return null;
+    const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
+    const plan = fieldsOf(last("start")?.value);
+    const { operations = null } = plan;
+    const { shared, earlier } = fieldsOf(last("files")?.value);
+    const unrecovered = last("unrecovered");
+    const { lost, waitedMs, isUserLimit } = fieldsOf(unrecovered?.value);
+    const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
+    const leftOut = fieldsOf(last("left-out")?.value);
+    const trials = parseTrials(run);
+    const effective = new Set(
+      ofFaults.flatMap(({ fault, value }) => (fieldsOf(value)["effective"] === true ? fault : [])),
+    );
+    const { interrupted } = fieldsOf(last("end")?.value);
+    let end: "interrupted" | "complete" | "missing" = "missing";
+    if (interrupted === true) end = "interrupted";
+    else if (interrupted === false && last("start")) end = "complete";
 
-  return {
-    faults: [
-      ...textsOf(plan["faults"]),
-      ...trials.flatMap(({ faults }) => faults),
-      ...textsOf(leftOut["faults"]),
-    ],
-    baseline: parseBaseline(last("baseline")?.value),
-    serving: textsOf(plan["serving"]),
-    optional: textsOf(plan["optional"]),
-    ...(isObject(operations) && { operations }),
-    readsBack: plan["readsBack"] === true,
-    seesExits: plan["seesExits"] === true,
-    ...(plan["writesShowLeader"] === true && { writesShowLeader: true }),
-    ...(plan["writing"] !== undefined && { writing: textsOf(plan["writing"]) }),
-    load: parseLoad(plan["load"]),
-    shapes: textsOf(plan["shapes"]),
-    untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
-    changed: parseRemarks(plan["changed"]),
-    harmful: parseRemarks(plan["harmful"]),
-    refusalAdvice: textsOf([plan["refusalAdvice"] ?? null])[0],
-    exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
-    logged: all("logged").flatMap(parseLogged),
-    trials,
-    unrecovered: unrecovered
-      ? {
-          index: unrecovered.index,
-          time: unrecovered.time,
-          lost: parseServices(lost),
-          isUserLimit: isUserLimit === true,
-          waitedMs: toNumber(waitedMs),
-        }
-      : null,
-    probes: all("probe").flatMap(({ index, time, value }) =>
-      parseServices([value]).map((service) => ({ index, time, ...service })),
-    ),
-    late: all("late").map(({ index, time, value }) => ({
-      index,
-      time,
-      ms: toNumber(fieldsOf(value)["ms"]),
-    })),
-    unwritable:
-      all("unwritable").map(({ index, time, value }) => ({
+    return {
+      faults: [
+        ...textsOf(plan["faults"]),
+        ...trials.flatMap(({ faults }) => faults),
+        ...textsOf(leftOut["faults"]),
+      ],
+      baseline: parseBaseline(last("baseline")?.value),
+      failover: parseFailover(
+        last("measured")?.value ?? fieldsOf(last("baseline")?.value)["failover"],
+      ),
+      absences: all("absence")
+        .flatMap(parseAbsence)
+        .filter(({ fault }) => effective.has(fault)),
+      nodes: textsOf(plan["nodes"]),
+      hasRegisters: plan["hasRegisters"] === true,
+      writesUntilSnapshot: toNumber(plan["writesUntilSnapshot"]) || Infinity,
+      serving: textsOf(plan["serving"]),
+      optional: textsOf(plan["optional"]),
+      ...(isObject(operations) && { operations }),
+      readsBack: plan["readsBack"] === true,
+      seesExits: plan["seesExits"] === true,
+      ...(plan["writesShowLeader"] === true && { writesShowLeader: true }),
+      ...(plan["writing"] !== undefined && { writing: textsOf(plan["writing"]) }),
+      load: parseLoad(plan["load"]),
+      shapes: textsOf(plan["shapes"]),
+      untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
+      changed: parseRemarks(plan["changed"]),
+      harmful: parseRemarks(plan["harmful"]),
+      refusalAdvice: textsOf([plan["refusalAdvice"] ?? null])[0],
+      exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
+      logged: all("logged").flatMap(parseLogged),
+      trials,
+      unrecovered: unrecovered
+        ? {
+            index: unrecovered.index,
+            time: unrecovered.time,
+            lost: parseServices(lost),
+            isUserLimit: isUserLimit === true,
+            waitedMs: toNumber(waitedMs),
+          }
+        : null,
+      probes: all("probe").flatMap(({ index, time, value }) =>
+        parseServices([value]).map((service) => ({ index, time, ...service })),
+      ),
+      late: all("late").map(({ index, time, value }) => ({
         index,
         time,
-        why: textsOf([value]).join(),
-      }))[0] ?? null,
-    finalFrom: last("final")?.index ?? null,
-    ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
-    hasFinalReads: last("final-reads") !== undefined,
-    waits: parseWaits(run),
-    end,
-  };
-});
+        ms: toNumber(fieldsOf(value)["ms"]),
+      })),
+      unwritable:
+        all("unwritable").map(({ index, time, value }) => ({
+          index,
+          time,
+          why: textsOf([value]).join(),
+        }))[0] ?? null,
+      finalFrom: last("final")?.index ?? null,
+      ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
+      hasFinalReads: last("final-reads") !== undefined,
+      waits: parseWaits(run),
+      end,
+    };
+  },
+);
 
 function parseBaseline(value: Json | undefined): Baseline | null {
   if (value === undefined) return null;
@@ -377,6 +436,29 @@ function parseBaseline(value: Json | undefined): Baseline | null {
     failAbsent: textsOf(failAbsent),
     rate: typeof rate === "number" ? rate : null,
     leader: typeof leader === "string" ? leader : null,
+  };
+}
+
+function parseFailover(value: Json | undefined): Failover | undefined {
+  const { ms, waitedMs } = fieldsOf(value);
+  if (typeof ms === "number") return { ms };
+  return ms === null ? { ms, waitedMs: toNumber(waitedMs) || undefined } : undefined;
+}
+
+function parseAbsence({ index, time, value }: RunEvent): Recorded<Absence> | [] {
+  const { fault, nodes, how: kind, from, ms, isLeader, isAfterWrite } = fieldsOf(value);
+  const how = ABSENCE_KINDS.find((one) => one === kind);
+  if (typeof fault !== "string" || how === undefined || !isCount(from)) return [];
+  return {
+    index,
+    time,
+    fault,
+    nodes: textsOf(nodes),
+    how,
+    from,
+    ms: toNumber(ms),
+    isLeader: isLeader === true,
+    isAfterWrite: isAfterWrite === true,
   };
 }
 
@@ -432,7 +514,7 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
     const own = run.slice(start + 1, starts[i + 1]);
     const stop = own.find(({ f }) => f === "read-back" || f === "final") ?? next;
     const end = own.find(({ f }) => f === "reverted") ?? stop;
-    const { name, family, faults, isFullSpeed, cast } = fieldsOf(begin?.value);
+    const { name, family, faults, aims, isFullSpeed, cast } = fieldsOf(begin?.value);
     const { role, node, isConfirmed } = fieldsOf(cast);
     return {
       name: typeof name === "string" ? name : "",
@@ -445,6 +527,7 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
           isConfirmed: isConfirmed === true,
         },
       }),
+      aims: textsOf(aims),
       isFullSpeed: isFullSpeed === true,
       hasFailedOver: own.some(({ f, value }) => f === "failover" && fieldsOf(value)["ms"] !== null),
       from: begin?.index ?? -1,

@@ -103,7 +103,9 @@ export const classifyOperations = memoize((history: History): Samples => {
     isWrite,
     (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0,
   );
-  const client = record?.load === undefined ? identifyClients(columns) : columns.client;
+  const clients = record?.load?.clients;
+  const client =
+    clients === undefined ? identifyClients(columns) : columns.client.map((one) => one % clients);
   return {
     periods,
     span,

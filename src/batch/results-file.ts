@@ -8,7 +8,7 @@
 import { createHash } from "node:crypto";
 import { appendFileSync, existsSync, mkdirSync, readFileSync, truncateSync } from "node:fs";
 import { dirname } from "node:path";
-import type * as z from "zod";
+import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { readInput } from "../core/inputs.js";
 import { hideInOptions } from "../core/secrets.js";
@@ -53,3 +53,24 @@ function splitLine(text: string): { readonly json: string; readonly sum: string 
   const [, start, sum = ""] = /^(.*),"sum":"(\w+)"}\r?$/s.exec(text) ?? [];
   return { json: start === undefined ? text : `${start}}`, sum };
 }
+
+/**
+ * The situations of some runs, as the files of sweeps and campaigns have them. Null: there were no
+ * faults.
+ */
+export const reachedSchema = z
+  .object({
+    situations: z
+      .array(
+        z.object({
+          id: z.string(),
+          name: z.string(),
+          count: z.int().nonnegative(),
+          obstacle: z.string().nullable(),
+          trials: z.array(z.string()).readonly(),
+        }),
+      )
+      .readonly(),
+    leaderChanges: z.int().nonnegative().nullable(),
+  })
+  .nullable();

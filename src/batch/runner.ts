@@ -18,7 +18,7 @@ import {
   TestWorker,
   type WorkerJob,
 } from "../config/worker.js";
-import type { RunObserver } from "../core/observer.js";
+import type { RunObserver, Learned } from "../core/observer.js";
 import type { RunResult } from "../run/result.js";
 import {
   type EndedRun,
@@ -38,6 +38,11 @@ export interface RunRequest {
    * no.
    */
   readonly mayShareCluster?: boolean;
+  /**
+   * Whether it builds on what earlier runs of the same database have learned. It then does not
+   * repeat their findings about unusual data. Default: no.
+   */
+  readonly usesLearned?: boolean;
 }
 
 interface RunnerOptions {
@@ -70,6 +75,9 @@ export class Runner {
   /** Those without a job, each with the cluster that it keeps, as `identifyCluster` names it. */
   readonly #idle = new Map<TestWorker, string | null>();
 
+  /** By database, as `identifyDatabase` names it. */
+  readonly #learned = new Map<string, Learned>();
+
   constructor(options: RunnerOptions) {
     this.#options = options;
     this.#guardian = new Guardian(options.label);
@@ -95,7 +103,7 @@ export class Runner {
    * then.
    */
   async evaluate<Name extends EvaluationName>(
-    { test, kept, mayShareCluster = false }: RunRequest,
+    { test, kept, mayShareCluster = false, usesLearned = false }: RunRequest,
     evaluation: Name,
     stop?: AbortSignal,
   ): Promise<EndedRun<EvaluationResult<Name>> | null> {
@@ -107,14 +115,23 @@ export class Runner {
       // The code of a user may keep state in the database that is under no key.
       const keepsCluster =
         mayShareCluster && test.database.canReconnect === true && !hasOwnCode(test.test);
+
+      const database = identifyDatabase(test);
+      const options = kept && {
+        ...kept,
+        learned: usesLearned ? this.#learned.get(database) : undefined,
+      };
+      const learned = (facts: Learned): void =>
+        void this.#learned.set(database, { ...this.#learned.get(database), ...facts });
+
       // A job with an evaluation returns the result of `evaluateTest`.
       const send = (observer: RunObserver) =>
         this.#send(
           test,
-          { options: kept, evaluation, keepsCluster },
+          { options, evaluation, keepsCluster },
           { signal: stop, observer },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
-      const ended = await keepProof(test, {}, send);
+      const ended = await keepProof(test, { observer: { learned } }, send);
       if (ended === null || "result" in ended) return ended;
 
       // The worker has died after its history had proven a violation.
@@ -196,13 +213,16 @@ export class Runner {
  * ends with it.
  */
 function identifyCluster(
-  { test, loaded }: PlannedTest,
+  planned: PlannedTest,
   { keepsCluster }: Omit<WorkerJob, "test">,
 ): string | null {
-  if (test.simulated === true) return "simulated";
+  if (planned.test.simulated === true) return "simulated";
+  return keepsCluster === true ? identifyDatabase(planned) : null;
+}
+
+/** The same text for tests with the same programs, settings and nodes. */
+function identifyDatabase({ test, loaded }: PlannedTest): string {
   const { database, nodes, network, datacenters } = test;
   const { dbBin, dbImage } = loaded.options;
-  return keepsCluster === true
-    ? JSON.stringify([loaded.origin, dbBin, dbImage, database, nodes, network, datacenters])
-    : null;
+  return JSON.stringify([loaded.origin, dbBin, dbImage, database, nodes, network, datacenters]);
 }

@@ -4,10 +4,10 @@
  */
 
 import { existsSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { dirname, join } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
+import { countCores } from "../batch/side-by-side.js";
 import { withOptions, type LoadedTest } from "../config/loaded-test.js";
 import { requirePlan } from "../config/plan.js";
 import { listUnpromised } from "../config/possible-faults.js";
@@ -102,7 +102,7 @@ export function campaignCommand(): Command {
     .addHelpText(
       "after",
       `
-A campaign first tests each workload in the situations of kvtest ci. Then each
+A campaign first tests each workload in the trials of kvtest ci. Then each
 seed draws a cluster, a workload and random trials. Options of kvtest run are
 held fixed. Without any, the tests of a suite run as they are written.
 
@@ -154,7 +154,7 @@ async function run(
   const time = flags.for ?? (runs === null ? DEFAULT_TIME : undefined);
   const forMs =
     parseValue("--for", time, duration({ min: 1, max: 30 * 86_400 }, "s"), problems) ?? null;
-  const cores = availableParallelism();
+  const cores = Math.ceil(countCores());
   const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems) ?? cores;
   const known = flags.known === undefined ? [] : readKnown(flags.known, problems);
   const unknownMax = parseUnknownMax(

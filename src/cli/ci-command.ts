@@ -230,9 +230,10 @@ function selectShard(tests: readonly Indexed[], shard: Shard): readonly Selected
   return tests.flatMap(({ index, test }) => {
     const isOwn = (place: number): boolean => (index + place) % shard.count === shard.index;
     const nameFamily = ({ family, name }: Trial): string => family ?? name;
-    const families = canShareTrials(test.planned)
-      ? [...new Set(listSharedTrials(createPlan(test.planned).known).map(nameFamily))].sort()
-      : [""];
+    const shared = canShareTrials(test.planned)
+      ? listSharedTrials(createPlan(test.planned).known).filter((one) => !one.measuresFailover)
+      : [];
+    const families = shared.length > 0 ? [...new Set(shared.map(nameFamily))].sort() : [""];
     const others = families.filter((_, place) => !isOwn(place));
     const isWanted = (trial: Trial): boolean => !others.includes(nameFamily(trial));
     return others.length === families.length ? [] : { index, test, isWanted };
@@ -247,7 +248,12 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
       : tests.filter(({ test }) => only === undefined || test.name.includes(only));
   if (named.length > 0 || only === undefined) return named;
   return tests.flatMap(({ index, test }) => {
-    const names = listTrials(test);
+    // Only the baseline may find the leader that some trials need.
+    const known = listTrials(test);
+    const isOfLeader = known.length > 0 && !known.some((name) => name.includes(only));
+    const names = isOfLeader
+      ? createPlan(test.planned).arrange!({ leader: "leader" }).trials.map(({ name }) => name)
+      : known;
     const trials = names.includes(only) ? [only] : names.filter((name) => name.includes(only));
     if (trials.length === 0) return [];
     const { loaded, test: spec } = test.planned;

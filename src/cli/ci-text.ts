@@ -6,6 +6,7 @@
 import { join, relative, resolve } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
 import { formatList } from "../../checker/base/text.js";
+import { listSituationLines } from "../../checker/run/situations.js";
 import { listLogged } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-suite.js";
 import { escapeInvisible } from "../diagnosis/format.js";
@@ -28,7 +29,9 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     outline === undefined
       ? name
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
-  const facts = [outline?.outcomes || [], listLogged(attempts)]
+  // Beside a counterexample the situations would only distract.
+  const situations = verdict === "invalid" ? [] : listSituationLines(outline?.reached ?? null);
+  const facts = [outline?.outcomes || [], situations, listLogged(attempts)]
     .flat()
     .map((text) => INDENT + escapeInvisible(text));
   const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");

@@ -6,15 +6,20 @@
 import { existsSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { Command, Option } from "commander";
-import { invalidValue } from "../../checker/base/text.js";
+import { invalidValue, formatDuration } from "../../checker/base/text.js";
 import { withOptions } from "../config/loaded-test.js";
+import { requirePlan } from "../config/plan.js";
+import { describeRunError } from "../config/worker.js";
 import { findComposeFile } from "../database/compose/compose.js";
 import { SlowStart } from "../cluster/node.js";
 import { listMissing } from "../cluster/packages.js";
 import { HAS_PRIVATE_NETWORK } from "../cluster/private-network.js";
 import { loadDatabase } from "../config/load.js";
 import { SUITE_FILES } from "../config/read-file.js";
+import type { DatabaseDefinition } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
+import { parseValue, orWord, duration } from "../option.js";
+import { FAILOVER_PATIENCE_MS } from "../plan/scripts.js";
 import { describePreflight } from "../setup/doctor/try-database.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
 import { listShellLimits } from "../database/templates/shell.js";
@@ -35,11 +40,14 @@ import {
   listOwnSteps,
   listSteps,
   OPEN,
+  chooseRunDefaults,
 } from "../setup/init/files.js";
 import { learnReplies } from "../setup/init/learn.js";
+import { measureFailoverOf } from "../setup/init/measure-failover.js";
 import { SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
 import { EXIT, UsageError } from "./exit.js";
 import { allowOnly, hideUnlessAll } from "./given-options.js";
+import { handleShutdown } from "./signals.js";
 import { tryOut } from "./try-out.js";
 
 const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {peers}";
@@ -47,12 +55,15 @@ const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {pee
 /** Nodes that start after others show their ports only at the next attempt. */
 const ADOPTIONS_MAX = 3;
 
+const FAILOVER = orWord("never", duration({ min: 10, max: 600_000 }, "s"));
+
 interface InitFlags extends Answers {
   readonly db?: string;
   readonly delete?: string;
   readonly cas?: string;
   readonly clientNodes?: string;
   readonly writeNodes?: string;
+  readonly failover?: string;
   readonly workflow: boolean;
 }
 
@@ -90,6 +101,7 @@ export function initCommand(): Command {
     .option("--cas <command>", "one that does a compare-and-set, if it can")
     .option("--expect <models>", "what the store promises (default: linearizable)")
     .option("--in-memory", "it keeps no data on disk: never stop all nodes")
+    .option("--failover <time>", "how soon it replaces its leader, or never (default: measure it)")
     .option("--client-nodes <nodes>", "if only some serve clients: leader, or n1,n2")
     .option("--write-nodes <nodes>", "if only some take writes: leader, or n1,n2")
     .option("--database, --db <name>", "test a database that kvtest knows instead")
@@ -183,6 +195,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
         : [],
     ),
   ];
+  const stated = parseValue("--failover", flags.failover, FAILOVER, problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   const pasted = readCommands({
     write: flags.write!,
@@ -255,9 +268,22 @@ async function describeOwnStore(dir: string, given: InitFlags) {
   if (open !== null) {
     process.stdout.write(`One thing is open: ${describeOpen(open).join("\n")}\n\n`);
   }
+
+  const definition = { ...draft, ...learned };
+  let failoverMs = stated;
+  if (stated === undefined && open === null) {
+    const run = {
+      ...chooseRunDefaults(definition, result.slowestMs),
+      ...(countNodes() !== null && { nodes: countNodes()! }),
+    };
+    failoverMs = await learnFailover({ ...definition, run, shapes: [] }, dir);
+  }
+  const campaign =
+    failoverMs === undefined ? definition.campaign : { ...definition.campaign, failoverMs };
+
   return {
     suite: formatOwnSuite(
-      { ...draft, ...learned },
+      { ...definition, campaign },
       { nodes: countNodes(), slowestMs: result.slowestMs, open },
     ),
     steps: listOwnSteps({ ...draft, ...learned }),
@@ -269,6 +295,36 @@ async function describeOwnStore(dir: string, given: InitFlags) {
           ],
     isOpen: open !== null,
   };
+}
+
+/** Says what it has found. Undefined: nothing, so runs will measure it. */
+async function learnFailover(
+  definition: DatabaseDefinition,
+  dir: string,
+): Promise<number | null | undefined> {
+  const loaded = await loadDatabase(definition, resolve(dir));
+  if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
+
+  const patience = formatDuration(FAILOVER_PATIENCE_MS);
+  const say = (text: string): undefined => void process.stdout.write(`failover: ${text}\n\n`);
+  const shutdown = handleShutdown(() => undefined);
+  try {
+    if (requirePlan(loaded.value).test.nodes.length < 2) return undefined;
+    process.stderr.write(
+      `taking a node away until the others go on, for up to ${patience} (--failover saves this wait)\n`,
+    );
+
+    const ms = await measureFailoverOf(loaded.value, shutdown.signal);
+    if (ms === undefined) say("not measured, because the trial ended early; kvtest ci measures it");
+    else if (ms === null) say(`none: no write succeeded for ${patience} while one node was away`);
+    else say(`writes went on within ${formatDuration(ms)}`);
+    return ms;
+  } catch (error) {
+    // What has been learned about the requests is still worth writing down.
+    return say(`not measured: ${describeRunError(error)}`);
+  } finally {
+    shutdown.release();
+  }
 }
 
 function describeRequests(fields: TemplateFields): string {

@@ -21,7 +21,7 @@ const PHASES = {
 
 type Counts = Parameters<RunObserver["progress"]>[0];
 
-export class ProgressLine implements Omit<RunObserver, "cluster"> {
+export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
   readonly #out: NodeJS.WriteStream;
   readonly #quiet: boolean;
   readonly #verbose: boolean;

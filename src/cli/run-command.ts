@@ -199,7 +199,7 @@ function describeTest(test: TestSpec): string {
   const { workload, database } = test;
   const cas = workload.options["cas"] === false ? " without cas" : "";
   const store = [database.name, ...database.description].join("; ");
-  return `${workload.name}${cas} on ${test.nodes.length} nodes (${store}), ${nemesis}, ${test.timeLimitMs / 1000} s, ${test.concurrency} clients, ${rate}, seed ${test.seed}`;
+  return `${workload.name}${cas} on ${test.nodes.length} nodes (${store}), ${nemesis}, ${test.nemesis.trials === undefined ? "" : "up to "}${test.timeLimitMs / 1000} s, ${test.concurrency} clients, ${rate}, seed ${test.seed}`;
 }
 
 function formatResult(result: RunResult, isVerbose: boolean): string {

@@ -5,6 +5,7 @@ import { dirname, join, relative, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
+import { createPlan } from "../config/choose-plan.js";
 import { type PlannedTest, withOptions } from "../config/loaded-test.js";
 import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
@@ -18,6 +19,7 @@ import {
   TRIES,
 } from "../batch/shrink/shrink-run.js";
 import type { CandidateResult } from "../batch/shrink/shrink.js";
+import { estimateDuration } from "../core/trial.js";
 import { duration, integer, parseValue } from "../option.js";
 import { formatNumber, formatDuration, formatPercent } from "../diagnosis/format.js";
 import { describeFault } from "../diagnosis/fault-text.js";
@@ -158,7 +160,7 @@ function describeSize(planned: PlannedTest): string {
   return [
     formatCount(test.nodes.length, "node"),
     formatCount(listPlannedFaults(planned).length, "fault"),
-    formatDuration(test.timeLimitMs),
+    formatDuration(estimateDuration(createPlan(planned).known)),
     formatCount(test.concurrency, "client"),
     ...(test.rate === null ? [] : [`${formatNumber(test.rate)}/s`]),
     ...(countKeys(test) === null ? [] : [formatCount(countKeys(test)!, "key")]),

@@ -7,6 +7,7 @@ import { formatList } from "../../checker/base/text.js";
 import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { describeAvailability, describeUnsent } from "../../checker/run/performance-text.js";
+import { listSituationLines } from "../../checker/run/situations.js";
 import { findDetails } from "../../checker/verdict.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import {
@@ -29,7 +30,7 @@ import { formatChecks, paint, type Style } from "./verdict-text.js";
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
   const { verdict, violations, table, config } = run;
   const { status, verdicts, lostWrites } = verdict;
-  const { subject, title, reason, nextStep, expected, allowed, untested, outcomes } =
+  const { subject, title, reason, nextStep, expected, allowed, untested, outcomes, reached } =
     outlineVerdict(run);
   const field = (name: string, ...texts: readonly string[]) => formatField(name, texts, style);
   const columns = limitColumns(style);
@@ -42,6 +43,9 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
   const statistics = findDetails(verdicts, "statistics") as PerformanceDetails | null;
   const counts = verdicts.find(({ checker }) => checker === "not-vacuous")?.because ?? "";
+  // A short run waits for no situation, so the list would mostly be zeros.
+  const [headline = "", ...situations] = listSituationLines(reached);
+  const showsEach = !isInvalid && (isVerbose || config?.nemesis.trials !== undefined);
   const describeExpected = ({ name, meaning, found }: (typeof expected)[number]): string =>
     meaning === null && !isValid ? name : `${name} (${meaning ?? found})`;
   return [
@@ -61,6 +65,8 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("logs", isLogShown ? "" : (describeLogged(verdict) ?? "")),
     ...field("settings", config?.database.description.join("; ") ?? ""),
     ...field("trials", isValid ? abbreviateList(table?.rows.map(({ trial }) => trial) ?? []) : ""),
+    ...field("situations", isInvalid ? "" : headline),
+    ...(showsEach ? situations.map((line) => `  ${escapeInvisible(line)}`) : []),
     ...field("load", isValid ? counts : outcomes),
     // Beside a counterexample it would only distract.
     ...field("service", statistics === null || isInvalid ? "" : describeAvailability(statistics)),

@@ -1,10 +1,10 @@
 /** `kvtest sweep`: runs the same test with many settings and compares them. */
 
 import { existsSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount, formatList, toKebabCase } from "../../checker/base/text.js";
+import { countCores } from "../batch/side-by-side.js";
 import { HIDDEN } from "../core/secrets.js";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { isBuiltIn } from "../config/load.js";
@@ -184,7 +184,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   );
   const jobs =
     givenJobs ??
-    (plan.fixed["simulate"] === undefined ? 1 : Math.min(JOBS_MAX, availableParallelism()));
+    (plan.fixed["simulate"] === undefined ? 1 : Math.min(JOBS_MAX, Math.ceil(countCores())));
   const control = {
     dir,
     jobs,

@@ -13,6 +13,7 @@ import { numberOfClient } from "../../nemesis/system.js";
 import type { NemesisConfig, ScheduledTest, TestSpec } from "../core/test-spec.js";
 import { listFaults, type Plan, type Trial } from "../core/trial.js";
 import { formatValue, parseValue, readOptions, readSettings, someOf } from "../option.js";
+import type { PlanInput } from "../plan/cast.js";
 import { FAULT_SETTINGS } from "./faults.js";
 import {
   formatOptions,
@@ -21,13 +22,7 @@ import {
   PLAN_OPTIONS,
   splitSettings,
 } from "./options.js";
-import {
-  describeDraws,
-  drawIntervals,
-  listUsualShapes,
-  type PlanInput,
-  findKinds,
-} from "../plan/drawn-faults.js";
+import { describeDraws, drawIntervals, listUsualShapes, findKinds } from "../plan/drawn-faults.js";
 import { createRandomPlan, type RandomInput } from "../plan/random-plan.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";

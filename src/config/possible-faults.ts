@@ -18,7 +18,7 @@ import {
   splitSettings,
   mergeOptions,
 } from "./options.js";
-import { PLANNED_KINDS } from "../plan/situations.js";
+import { PLANNED_KINDS } from "../plan/scripts.js";
 
 /**
  * A hazard is a whole kind, or those of its faults in which a parameter has one of these values.

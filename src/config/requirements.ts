@@ -28,10 +28,10 @@ export async function requireResources(
   if (test.simulated === true) return undefined;
   const { nodes, concurrency, network } = test;
   // Without enough file descriptors connections fail, which would look like a fault of the
-  // database. The number is an upper estimate: a hundred for kvtest itself, two connections for
-  // each client, and four for each pair of nodes that have links.
+  // database. The number is an upper estimate: 250 for kvtest and the stand-ins, two connections
+  // for each client, and four for each pair of nodes that have links.
   const needed =
-    100 +
+    250 +
     2 * concurrency +
     4 * (test.database.messages === "maelstrom" ? nodes.length : nodes.length ** 2);
   const limit = readFileLimit();

@@ -38,6 +38,7 @@ const OPTION_NAMES = [
   "suite",
   "informational",
   "pickTrial",
+  "learned",
   "keeper",
 ];
 

@@ -100,6 +100,7 @@ const INHERITED = [
   "hasConverged",
   "requiredIsolation",
   "needsExpect",
+  "isSessionless",
   "timeoutMs",
   "leaseMs",
   "options",

@@ -4,7 +4,7 @@
  */
 
 import type { Checker, ClaimName } from "../../checker/judge.js";
-import type { DataCoverage, NodeExit } from "../../checker/run/run-record.js";
+import type { DataCoverage, NodeExit, Failover } from "../../checker/run/run-record.js";
 import type { CustomFault, FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
 import type { Given } from "../option.js";
 import type { Workload, TxnMapping } from "../workload/workload.js";
@@ -173,15 +173,31 @@ export interface Promised {
 export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock"] as const;
 export type Hazard = (typeof HAZARDS)[number];
 
+/**
+ * A run with a time limit measures no failover. Unless the definition states one, it holds faults
+ * for one that takes this long.
+ */
 export const FAILOVER_MS = 2000;
+/** Enough for most stores to take a snapshot and to drop the log before it. */
+export const WRITES_UNTIL_SNAPSHOT = 1250;
+
+/** What a database says about its failover. Undefined: nothing, so it must be measured. */
+export function findStatedFailover({
+  support,
+  campaign,
+}: Pick<ConfiguredDatabase, "support" | "campaign">): Failover | undefined {
+  const { fixedLeader, hasFailover = fixedLeader === undefined } = support;
+  if (!hasFailover) return { ms: null };
+  return campaign.failoverMs === undefined ? undefined : { ms: campaign.failoverMs };
+}
 
 /** Which faults a cluster must survive, and how quickly it reacts. */
 export interface Tolerance {
   /**
-   * How long the cluster takes to replace a lost node, ms. Planned trials hold a fault for longer;
-   * random ones measure it. Default: 2000.
+   * How long the cluster takes to replace a lost node, ms. Null: it never replaces its leader.
+   * `kvtest init` writes it down. Default: `ci` and campaigns measure it.
    */
-  readonly failoverMs?: number;
+  readonly failoverMs?: number | null;
   /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
   readonly writesUntilSnapshot?: number;
   /**
@@ -238,6 +254,10 @@ export interface StartContext {
   readonly observer: RunObserver;
   /** When aborted, `start` skips the checks that remain. */
   readonly signal?: AbortSignal;
+  /**
+   * The shapes of keys and values to leave out, because an earlier cluster has failed with them.
+   */
+  readonly failedShapes?: readonly string[];
   /** For callers that run the preflight of a definition themselves. */
   readonly skipsPreflight?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */

@@ -1,7 +1,16 @@
 /** Receives the progress of a run. */
 
+import type { Failover } from "../../checker/run/run-record.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { TestCluster } from "./test-cluster.js";
+
+/** What one cluster of a database has shown, at a cost that the next ones can save. */
+export interface Learned {
+  /** Whether and how soon it replaces its leader. */
+  readonly failover?: Failover;
+  /** The shapes of keys and values that it was reported to change, or to be harmed by. */
+  readonly failedShapes?: readonly string[];
+}
 
 /** Called while a run is in progress, to show it to the user. */
 export interface RunObserver {
@@ -27,6 +36,8 @@ export interface RunObserver {
   warning(this: void, text: string): void;
   /** Something that the user should know before the start, such as where programs come from. */
   note(this: void, text: string): void;
+  /** A fact that later clusters of the same database need not find out again. */
+  learned(facts: Learned): void;
   /** The completed operations so far, several times a second. */
   progress(counts: { readonly ok: number; readonly fail: number; readonly info: number }): void;
   /**
@@ -43,6 +54,7 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   clientError: (node, message) => given.clientError?.(node, message),
   warning: (text) => given.warning?.(text),
   note: (text) => given.note?.(text),
+  learned: (facts) => given.learned?.(facts),
   progress: (counts) => given.progress?.(counts),
   cluster: (cluster) => given.cluster?.(cluster),
 });

@@ -1,13 +1,13 @@
 /**
- * A run is a series of trials. Each arranges one situation, and is then judged by itself. A plan
+ * A run is a series of trials. Each injects some faults, and is then judged by itself. A plan
  * says which trials there are.
  */
 
-import type { Baseline, Remark } from "../../checker/run/run-record.js";
+import type { Baseline, Failover, Remark } from "../../checker/run/run-record.js";
 import { type FaultKind, listClients, type TimedFault } from "../../nemesis/fault.js";
 import { CLIENTS } from "../../nemesis/system.js";
 
-/** One situation of a run, as plain data. */
+/** One experiment of a run, as plain data. */
 export interface Trial {
   /** In the user's words, such as "leader isolated". */
   readonly name: string;
@@ -39,10 +39,14 @@ export interface Trial {
    */
   readonly load?: "max" | "fill";
   /**
-   * Where several clusters share the trials, each runs this one, before or after its other faults.
-   * Absent: one of them does.
+   * Where several clusters share the trials, each runs this one after its others. Absent: one of
+   * them does.
    */
-  readonly onEveryCluster?: "first" | "last";
+  readonly isOnEveryCluster?: true;
+  /** Its result says whether the cluster fails over, and the rest of the plan depends on that. */
+  readonly measuresFailover?: true;
+  /** The ids of the situations that it is to bring about; see `checker/run/situations.ts`. */
+  readonly aims?: readonly string[];
 }
 
 export interface Step {
@@ -50,17 +54,30 @@ export interface Step {
   readonly faults: readonly TimedFault[];
   readonly forMs: number;
   /**
-   * The step ends before its time when so many writes have been acknowledged during its faults, or
-   * when the cluster goes on in spite of them: with "service" when clients can write again, and
-   * with "failover" already when it names another leader. Absent: it lasts for its time.
+   * The event that ends the step, once all its faults are in effect. `forMs` is then only a limit.
+   * A number: so many writes are acknowledged by the nodes that the faults have left alone.
+   * "failover": one is. "election": those nodes begin to talk to each other, or acknowledge a
+   * write. Absent: it lasts for its time.
    */
-  readonly until?: number | "service" | "failover";
+  readonly until?: number | "failover" | "election";
+  /** How long it goes on after that event. Absent: not at all. */
+  readonly thenMs?: number;
+  /**
+   * The faults of the step before stay for so long after its own first one. Absent: they are
+   * reverted before it.
+   */
+  readonly overlapMs?: number;
+  /** It begins when writes succeed again, and the roles then get their nodes anew. */
+  readonly isAfterRecovery?: true;
   /**
    * How long clients wait for a reply, from just before the first fault until the end of the step.
    * Absent: as in the test.
    */
   readonly timeoutMs?: number;
-  /** From this time until the end of the step, the clients send nothing. Absent: they go on. */
+  /**
+   * From this time until `forMs`, the clients send nothing, even if the next step has begun.
+   * Absent: they go on.
+   */
   readonly quietFromMs?: number;
   /**
    * The client threads that wait for a reply until the step is over, and then as long as in the
@@ -88,6 +105,19 @@ export const listFaults = (trials: readonly Trial[]): readonly TimedFault[] =>
 export const sumDurations = (trials: readonly Trial[]): number =>
   trials.flatMap(({ steps }) => steps).reduce((ms, { forMs }) => ms + forMs, 0);
 
+/** About as long as an election. */
+const EVENT_MS = 2000;
+
+/** Like `sumDurations`, if the events that steps wait for come as soon as they usually do. */
+export const estimateDuration = (trials: readonly Trial[]): number =>
+  trials
+    .flatMap(({ steps }) => steps)
+    .reduce(
+      (ms, { forMs, until, thenMs = 0 }) =>
+        ms + (until === undefined ? forMs : Math.min(forMs, EVENT_MS + thenMs)),
+      0,
+    );
+
 /** The same trial with other faults. `change` returns null to leave one out. */
 export const changeFaults = (
   trial: Trial,
@@ -106,13 +136,13 @@ export interface TrialResult {
   readonly steps: readonly StepResult[];
   /** How many of its `warmUpWrites` were not acknowledged in time. Default: none. */
   readonly missingWrites?: number;
+  /** What a trial with `measuresFailover` has found. */
+  readonly failover?: Failover;
   /** The time since the first trial of the run began. */
   readonly elapsedMs: number;
 }
 
 export interface StepResult {
-  /** The time that the step was given, or less if its `until` ended it. */
-  readonly forMs: number;
   /**
    * If the step waited for that, the time from the fault until the cluster went on. Null: it did
    * not.
@@ -122,9 +152,14 @@ export interface StepResult {
    * If the step waited for writes, how many of them were not acknowledged in time. Default: none.
    */
   readonly missingWrites?: number;
+  /** Whether nodes were away, and the writes that it waited for did not all come. Default: no. */
+  readonly isOverdue?: boolean;
   /** The name of each fault that took effect. */
   readonly effective: readonly string[];
 }
+
+/** What a plan needs to know about its cluster. */
+export type Measured = Pick<Baseline, "leader" | "failover">;
 
 /** Standard, written and random plans all have this type. */
 export interface Plan {
@@ -135,19 +170,27 @@ export interface Plan {
   readonly known: readonly Trial[];
   readonly needs: FaultNeeds;
   /**
+   * All trials for such a cluster, without ids for their faults. Absent: clusters cannot share the
+   * plan.
+   */
+  readonly arrange?: (measured: Measured) => {
+    readonly trials: readonly Trial[];
+    readonly untested: readonly Remark[];
+  };
+  /**
    * Yields each trial when it has the result of the one before, and returns what it has left out.
    */
-  trials(baseline: Pick<Baseline, "leader">): Generator<Trial, readonly Remark[], TrialResult>;
+  trials(baseline: Measured): Generator<Trial, readonly Remark[], TrialResult>;
 }
 
 /** A plan whose next trial another process chooses. */
 export interface SharedPlan extends Omit<Plan, "trials"> {
-  trials(baseline: Pick<Baseline, "leader">): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
+  trials(baseline: Measured): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
 }
 
 /** The trials that clusters divide among themselves. */
 export function listSharedTrials(trials: readonly Trial[]): readonly Trial[] {
-  const shared = trials.filter(({ onEveryCluster }) => onEveryCluster === undefined);
+  const shared = trials.filter(({ isOnEveryCluster }) => !isOnEveryCluster);
   return shared.length > 0 ? shared : trials;
 }
 

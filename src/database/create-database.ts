@@ -20,7 +20,7 @@ import type {
   ConfiguredDatabase,
 } from "../core/database.js";
 import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
-import { isRegister, type TestSpec } from "../core/test-spec.js";
+import { isRegister } from "../core/test-spec.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { UsageError } from "../core/usage-error.js";
 import { recordInput } from "../core/inputs.js";
@@ -263,11 +263,11 @@ export async function connectClients(
 ): Promise<StartedDatabase & Pick<TriedShapes, "harm">> {
   const { definition, cwd } = chosen;
   const { time } = cluster;
-  const { test, keyPrefix } = context;
+  const { test, keyPrefix, failedShapes = [] } = context;
   // Workloads of users choose their own data.
   const hasShapes = test.workload.isBuiltIn && isRegister(test.workload);
   const wanted = (hasShapes ? listWantedShapes(definition) : []).filter(
-    (name) => !harmful.some(({ what }) => what === name),
+    (name) => !failedShapes.includes(name) && !harmful.some(({ what }) => what === name),
   );
   const {
     writers,
@@ -275,7 +275,7 @@ export async function connectClients(
     exits,
     data: tried,
   } = await checkDefinition(cluster, chosen, context, wanted, earlierExits !== null);
-  const shaped = hasShapes ? describeData(definition, test, tried, harmful) : {};
+  const shaped = hasShapes ? describeData(definition, context, tried, harmful) : {};
   const harm = tried?.harm ?? null;
   if (harm !== null) {
     context.observer.warning(`unusual keys and values (\`shapes: []\` sends none): ${harm.why}`);
@@ -343,7 +343,7 @@ function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] 
 /** What a register workload sends, and what it leaves out. `tried`: what the preflight found. */
 function describeData(
   definition: DatabaseDefinition,
-  test: TestSpec,
+  { test, failedShapes = [] }: StartContext,
   tried: TriedShapes | null,
   harmful: readonly Remark[],
 ): DataCoverage {
@@ -373,11 +373,12 @@ function describeData(
       why: "the field shapes of the definition leaves them out",
     })),
     ...refused,
+    ...failedShapes.map((what) => ({ what, why: "an earlier cluster has failed with them" })),
   ];
   // One that came back changed would only repeat that, and hide other defects.
   const failed = [...refused, ...(changed ?? []), ...harmful].map(({ what }) => what);
   return {
-    shapes: wanted.filter((name) => !failed.includes(name)),
+    shapes: wanted.filter((name) => !failed.includes(name) && !failedShapes.includes(name)),
     untested,
     changed,
     ...(harmful.length > 0 && { harmful }),

@@ -399,7 +399,7 @@ export const databaseDefinition = z
       .exactOptional(),
     campaign: z
       .strictObject({
-        failoverMs: z.number().min(10).max(600_000).exactOptional(),
+        failoverMs: z.number().min(10).max(600_000).nullable().exactOptional(),
         writesUntilSnapshot: z.int().min(1).max(100_000).exactOptional(),
         nodes: z.array(z.int().min(1).max(NODES_MAX)).min(1).exactOptional(),
         set: z.record(z.string(), z.array(word).min(1)).exactOptional(),

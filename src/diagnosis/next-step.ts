@@ -10,6 +10,8 @@ export const ADVICE = {
     "Say what must hold, such as --expect linearizable or --expect converges,durable.",
   "the-run-tested-too-little":
     "If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other.",
+  "a-situation-was-not-reached":
+    "Look at these trials in the report. If the failover takes longer than campaign.failoverMs of the definition says, correct or remove that field. If few requests were sent, raise the rate.",
   "the-run-failed":
     "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
   "the-run-was-interrupted": "Run it again, and let it finish.",

@@ -10,6 +10,7 @@ import {
   type RunVerdict,
 } from "../../checker/judge.js";
 import type { CompletionDetails, Untested } from "../../checker/run/completion.js";
+import { type Reached, sumReached } from "../../checker/run/situations.js";
 import type { SurvivalDetails } from "../../checker/run/survival.js";
 import { type VacuityDetails, describeOutcomes } from "../../checker/run/vacuity.js";
 import { findDetails, hasThrown, type Verdict } from "../../checker/verdict.js";
@@ -49,7 +50,12 @@ export interface Outline {
   readonly untested: readonly Untested[];
   /** How many operations succeeded, failed and have an unknown outcome; empty if not counted. */
   readonly outcomes: string;
+  /** The situations that the database went through. Null: there were no faults. */
+  readonly reached: Reached | null;
 }
+
+/** The checks of unusual keys and values. */
+export const DATA_CHECKERS = ["intact", "robust"];
 
 export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
   const { status, verdicts, claims } = verdict;
@@ -58,9 +64,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
   const expected = verdicts
     .filter(
       (one) =>
-        claims.includes(one.checker) &&
-        !isEvidence(one) &&
-        !["intact", "robust"].includes(one.checker),
+        claims.includes(one.checker) && !isEvidence(one) && !DATA_CHECKERS.includes(one.checker),
     )
     .flatMap((one) =>
       listProperties(one).map((name) => ({
@@ -84,8 +88,18 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     allowed: status === "valid" ? listAllowed(verdict) : [],
     untested: status === "valid" ? listUntested(verdict) : [],
     outcomes: describeLoad([verdict]),
+    reached: findReached([verdict]),
   };
 }
+
+/** The situations of these runs together. Null: none of them had faults. */
+export const findReached = (runs: readonly Pick<RunVerdict, "verdicts">[]): Reached | null =>
+  sumReached(
+    runs.map(
+      ({ verdicts }) =>
+        (findDetails(verdicts, "completed") as CompletionDetails | null)?.reached ?? null,
+    ),
+  );
 
 /** The outcomes of the operations of these runs together; empty if one has not counted them. */
 export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): string {

@@ -199,8 +199,8 @@ function describeTrial(names: readonly string[]) {
     forMs: z.number(NUMBER).positive(NUMBER).max(DAY_MS, "at most a day"),
     until: z
       .union(
-        [z.int().positive(NUMBER), z.enum(["service", "failover"])],
-        `${NUMBER}, "service" or "failover"`,
+        [z.int().nonnegative("a count"), z.enum(["failover", "election"])],
+        'a count, "failover" or "election"',
       )
       .exactOptional(),
     timeoutMs: z
@@ -208,6 +208,9 @@ function describeTrial(names: readonly string[]) {
       .positive(NUMBER)
       .max(600_000, "at most ten minutes")
       .exactOptional(),
+    thenMs: z.number(NUMBER).nonnegative(NUMBER).exactOptional(),
+    overlapMs: z.number(NUMBER).nonnegative(NUMBER).max(DAY_MS, "at most a day").exactOptional(),
+    isAfterRecovery: z.literal(true, "true").exactOptional(),
     quietFromMs: z.number(NUMBER).nonnegative(NUMBER).exactOptional(),
     waitingClients: z.array(z.int("a client"), "a list of clients").exactOptional(),
   } satisfies FieldsOf<Step>);
@@ -220,7 +223,9 @@ function describeTrial(names: readonly string[]) {
       subject: z.string().max(100).exactOptional(),
       warmUpWrites: z.int("a count").nonnegative("a count").exactOptional(),
       load: z.enum(["max", "fill"], "max or fill").exactOptional(),
-      onEveryCluster: z.enum(["first", "last"], "first or last").exactOptional(),
+      isOnEveryCluster: z.literal(true, "true").exactOptional(),
+      measuresFailover: z.literal(true, "true").exactOptional(),
+      aims: z.array(z.string().max(100), "a list of situations").exactOptional(),
     } satisfies FieldsOf<Trial>,
     "a trial",
   );

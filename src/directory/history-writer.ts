@@ -234,7 +234,7 @@ export class HistoryWriter {
   #append(event: HistoryEvent): void {
     if (this.#closed) throw new Error("the history writer is closed");
     if (event.process !== "nemesis") this.counts[event.type]++;
-    else if (!["unsent", "late", "probe"].includes(event.f)) this.epoch++;
+    else if (!["unsent", "late", "probe", "absence", "failover"].includes(event.f)) this.epoch++;
     if (this.#fd !== null) this.#write(`${lineOf(hideInEvent(event))}\n`);
     for (const listener of this.#listeners) listener(event);
   }

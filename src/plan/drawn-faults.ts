@@ -11,20 +11,10 @@ import {
 } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { DEFAULT_SHAPES, NODES_MIN, type PartitionShape } from "../../nemesis/schedule/grudge.js";
-import type { ConfiguredDatabase } from "../core/database.js";
-import { AIMED_CLIENTS, type TestSpec } from "../core/test-spec.js";
+import { AIMED_CLIENTS } from "../core/test-spec.js";
 import type { FaultNeeds, Step, Trial } from "../core/trial.js";
-import type { Hold } from "./situations.js";
+import type { Hold, PlanInput } from "./cast.js";
 import { createNumbering, limitWriteWait } from "./written-plan.js";
-
-/** What a plan is made from. */
-export interface PlanInput {
-  readonly test: Pick<
-    TestSpec,
-    "nodes" | "datacenters" | "timeLimitMs" | "nemesis" | "seed" | "simulated"
-  >;
-  readonly database: Pick<ConfiguredDatabase, "support" | "campaign">;
-}
 
 export const listUsualShapes = (nodes: readonly string[]): readonly PartitionShape[] =>
   DEFAULT_SHAPES.filter((shape) => NODES_MIN[shape] <= Math.max(2, nodes.length));

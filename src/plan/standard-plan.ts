@@ -1,5 +1,5 @@
 /**
- * The standard plan: the situations of the kinds that a test names, as many as fit into its time or
+ * The standard plan: the scripts of the kinds that a test names, as many as fit into its time or
  * as `--trials` selects. Pure. The seed varies their order and timing, but not which ones there
  * are.
  */
@@ -8,40 +8,38 @@ import { formatNumber, invalidValue } from "../../checker/base/text.js";
 import type { Remark } from "../../checker/run/run-record.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, shuffle } from "../../nemesis/schedule/draw.js";
-import { FAILOVER_MS } from "../core/database.js";
 import {
   findNeeds,
-  listRoles,
   listSharedTrials,
+  type Measured,
   NO_FAULT,
   type PickTrial,
   type Plan,
   type SharedPlan,
-  type Step,
   type Trial,
   type TrialResult,
 } from "../core/trial.js";
-import { drawHold, findDrawnNeeds, hasSettings, type PlanInput } from "./drawn-faults.js";
 import {
+  assumeLeader,
   type Cast,
-  CLIENT_SITUATIONS,
-  type Hold,
+  createCast,
+  type Script,
+  toSteps,
+  hasElections,
+  type PlanInput,
+} from "./cast.js";
+import { CHURN, drawChurn } from "./churn.js";
+import { drawHold, findDrawnNeeds, hasSettings } from "./drawn-faults.js";
+import {
+  CLIENT_SCRIPTS,
   killAll,
   listSlowDiskCrashes,
-  MANY_WRITES,
   measureFailover,
   PLANNED_KINDS,
-  type Situation,
-  SITUATIONS,
-} from "./situations.js";
-import { createNumbering, limitWriteWait } from "./written-plan.js";
+  SCRIPTS,
+} from "./scripts.js";
+import { createNumbering } from "./written-plan.js";
 
-const HOLD_MIN_MS = 1500;
-/**
- * A holder may renew its lease as the fault begins. Then the lease runs out, and others need time
- * to ask for it.
- */
-const HOLD_LEASES = 3;
 /**
  * The calm time before and after the faults of a trial, as a share of the time that a fault is
  * held.
@@ -49,29 +47,47 @@ const HOLD_LEASES = 3;
 const MARGIN = 1 / 3;
 /** Rare defects need many operations. */
 const CALM_WRITES = 500;
-/** A node that has just started needs some writes to reach its speed. */
-const BUSY_WRITES = 100;
+const CALM_MS = 3500;
+/** The same as `MARGIN`, in a run that has no time limit. */
+const MARGIN_MS = 500;
+/** Enough for most stores to take two snapshots. */
+const MANY_WRITES = 2500;
+/**
+ * Churn is divided into trials, so that clusters can share it and each part is read back. Without
+ * elections, there are fewer orders of events to try.
+ */
+const CHURN_TRIALS = { withElections: 4, without: 2 };
+const EPISODES = 6;
 
 /** Adds to `problems` what is wrong with `--trials`. */
 export function createStandardPlan({ test, database }: PlanInput, problems: string[]): Plan {
   const { selectedFrom: kinds = test.nemesis.faults, trials: names } = test.nemesis;
   const input = { test: { ...test, nemesis: { ...test.nemesis, faults: kinds } }, database };
-  const known = arrangeTrials(input, { hasLeader: database.support.faults.hasLeader }, problems);
+  const arrange = (measured: Measured) => arrangeTrials(input, assumeLeader(input, measured));
+  const known = arrangeTrials(input, assumeLeader(input, { leader: null }), problems).trials.map(
+    createNumbering(),
+  );
   return {
-    known: known.trials,
-    // With a time limit, the baseline decides how much time is left for drawn faults.
-    needs: findNeeds(known.trials, names === undefined ? findDrawnNeeds(input, kinds) : undefined),
-    *trials({ leader }) {
-      const hasLeader = database.support.faults.hasLeader || leader !== null;
-      const planned = arrangeTrials(input, { hasLeader });
-      let { trials } = planned;
-      const untested = [...planned.untested];
+    known,
+    // The baseline decides which faults are drawn, unless there are only scripts.
+    needs: findNeeds(
+      known,
+      names === undefined || known.some(({ name }) => name === CHURN)
+        ? findDrawnNeeds(input, kinds)
+        : undefined,
+    ),
+    arrange,
+    *trials(baseline) {
+      const number = createNumbering();
+      let { trials, untested } = arrange(baseline);
       for (let i = 0; i < trials.length; i++) {
-        const result = yield trials[i]!;
-        untested.push(...describeMissingWrites(trials[i]!, result));
-        const failoverMs = result.steps[0]?.failoverMs ?? null;
-        // The same trials in the same order, with other times.
-        if (failoverMs !== null) ({ trials } = arrangeTrials(input, { hasLeader, failoverMs }));
+        const result = yield number(trials[i]!);
+        untested = [...untested, ...describeMissingWrites(trials[i]!, result)];
+        // The new plan begins with the same trials, and lacks the measurement.
+        if (result.failover !== undefined) {
+          ({ trials, untested } = arrange({ ...baseline, failover: result.failover }));
+          i--;
+        }
       }
       return untested;
     },
@@ -79,7 +95,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
 }
 
 /**
- * A trial that is about many writes has not arranged its situation if its time ran out before them.
+ * A trial that is about many writes has not arranged its script if its time ran out before them.
  */
 function describeMissingWrites(
   { name, load, warmUpWrites, steps }: Trial,
@@ -97,41 +113,40 @@ function describeMissingWrites(
   ];
 }
 
-const NOT_RUN: TrialResult = { steps: [], elapsedMs: 0 };
-
-/**
- * The part of a standard plan that one of several clusters runs. `pick` must go through the trials
- * in their order.
- */
+/** The part of a standard plan that one of several clusters runs. */
 export const sharePlan = (plan: Plan, pick: PickTrial): SharedPlan => ({
   ...plan,
-  async *trials(baseline) {
-    const all: Trial[] = [];
-    const preview = plan.trials(baseline);
-    for (let next = preview.next(); next.done !== true; next = preview.next(NOT_RUN)) {
-      all.push(next.value);
+  async *trials({ leader, failover }) {
+    const number = createNumbering();
+    const remarks: Remark[] = [];
+    let needsRestart = false;
+    for (;;) {
+      const { trials, untested } = plan.arrange!({ leader, failover });
+      const shared = listSharedTrials(trials);
+      const trial = shared[(await pick(shared)) ?? -1];
+
+      // The trial that fills the database restarts it too, and its many keys are to be read only
+      // once.
+      if (needsRestart && (trial === undefined || trial.load === "fill")) {
+        for (const last of trials) if (!shared.includes(last)) yield number(last);
+      }
+      if (trial === undefined) return [...untested, ...remarks];
+
+      const result = yield number(trial);
+      remarks.push(...describeMissingWrites(trial, result));
+      failover ??= result.failover;
+      needsRestart = trial.load !== "fill";
     }
-    const shared = listSharedTrials(all);
-    let picked = await pick(shared);
-    if (picked === null) return [];
-    const listing = plan.trials(baseline);
-    let next = listing.next();
-    for (let i = 0; next.done !== true; i++) {
-      const index = shared.indexOf(all[i]!);
-      next = listing.next(index === picked || index < 0 ? yield next.value : NOT_RUN);
-      if (index === picked) picked = await pick(shared);
-    }
-    return next.value;
   },
 });
 
 /**
- * Settings say what the faults of a kind are drawn from, so with them it has no fixed situations.
+ * Settings say what the faults of a kind are drawn from, so with them it has no fixed scripts.
  */
 const isPlanned = (input: PlanInput, kind: string): boolean =>
   PLANNED_KINDS.includes(kind) && !hasSettings(input, kind);
 
-/** Whether fixed situations may use this kind. */
+/** Whether fixed scripts may use this kind. */
 const isWanted = (input: PlanInput, kind: string): boolean =>
   input.test.nemesis.faults.includes(kind) &&
   (isPlanned(input, kind) || !PLANNED_KINDS.includes(kind));
@@ -146,46 +161,50 @@ const wantsSlowDisks = ({
   faults.includes("disk") &&
   params?.["disk.failures"]?.some((one) => one === "slow") !== false;
 
-/** What the run has found out about its cluster. */
-interface Measured {
-  readonly hasLeader: boolean;
-  /** Absent: it is taken from the definition. */
-  readonly failoverMs?: number;
-}
-
-function arrangeTrials(
-  input: PlanInput,
-  { hasLeader, failoverMs }: Measured,
-  problems: string[] = [],
-) {
+function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] = []) {
   const { nemesis, seed, timeLimitMs } = input.test;
-  const holdMs = chooseHoldMs(input, failoverMs);
-  const marginMs = MARGIN * holdMs;
-  const lengthOf = ({ steps }: Situation): number =>
+  // A time limit must have room for one trial of each kind.
+  const roomMs =
+    nemesis.trials === undefined
+      ? timeLimitMs / nemesis.faults.length / (1 + MARGIN) - 1
+      : undefined;
+  const cast = createCast(input, measured, roomMs);
+  const { holdMs } = cast;
+  // A lease must also be renewed, or run out, while no fault excuses its loss.
+  const marginMs =
+    roomMs === undefined ? Math.max(MARGIN_MS, nemesis.leaseMs ?? 0) : MARGIN * holdMs;
+  const lengthOf = ({ steps }: Script): number =>
     Math.floor(
       marginMs +
-        (steps.length === 0 ? holdMs : toSteps(steps, 0).reduce((ms, { forMs }) => ms + forMs, 0)),
+        (steps.length === 0 ? CALM_MS : toSteps(steps, 0).reduce((ms, { forMs }) => ms + forMs, 0)),
     );
+
+  const otherCast = createCast(input, { leader: cast.hasRoles ? null : "leader" });
   const chosen =
     nemesis.trials === undefined
-      ? fitInto(input, listSituations(input, holdMs, hasLeader), { holdMs, lengthOf })
-      : select(
-          nemesis.trials,
-          [hasLeader, !hasLeader].map((roles) => listWholePlan(input, holdMs, roles)),
-          problems,
+      ? fitInto(input, listScripts(input, cast), { holdMs, lengthOf })
+      : addMeasurement(
+          input,
+          cast,
+          select(
+            nemesis.trials,
+            [listWholePlan(input, cast), listWholePlan(input, otherCast)],
+            problems,
+          ),
         );
   const ordered = order(
     chosen.filter(({ obstacle }) => obstacle === undefined),
     seed,
   );
   const spareMs = timeLimitMs - ordered.reduce((ms, one) => ms + lengthOf(one), 0);
-  const number = createNumbering();
-  const trials = ordered.map((situation, i) => {
+  const trials = ordered.map((script, i) => {
     const leadMs = Math.floor(
       marginMs * interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin")),
     );
     const getsSpareTime = nemesis.trials === undefined && i === ordered.length - 1;
-    return number(toTrial(situation, leadMs, lengthOf(situation) + (getsSpareTime ? spareMs : 0)));
+    const trial = toTrial(script, leadMs, lengthOf(script) + (getsSpareTime ? spareMs : 0));
+    // A trial that has a fixed time waits for no situation.
+    return roomMs === undefined ? trial : { ...trial, aims: undefined };
   });
   const reasons = new Map(
     chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])),
@@ -193,148 +212,65 @@ function arrangeTrials(
   return { trials, untested: [...reasons].map(([what, why]): Remark => ({ what, why })) };
 }
 
-/**
- * Long enough for the cluster to react, unless the time limit then had no room for one trial of
- * each kind.
- */
-function chooseHoldMs(
-  { test: { nemesis, timeLimitMs }, database: { campaign, support } }: PlanInput,
-  failoverMs = campaign.failoverMs ?? FAILOVER_MS,
-): number {
-  const usualMs = Math.max(
-    HOLD_MIN_MS,
-    1.5 * failoverMs,
-    2 * (support.delayMs ?? 0),
-    HOLD_LEASES * (nemesis.leaseMs ?? 0),
+/** Scripts that wait for the other nodes must know whether those ever go on. */
+function addMeasurement(
+  { test }: PlanInput,
+  cast: Cast,
+  scripts: readonly Script[],
+): readonly Script[] {
+  const waiting = scripts.filter(
+    ({ obstacle, name, steps }) =>
+      obstacle === undefined && (name === CHURN || steps.some(({ until }) => until === "failover")),
   );
-  const roomMs =
-    nemesis.trials === undefined
-      ? timeLimitMs / nemesis.faults.length / (1 + MARGIN) - 1
-      : Infinity;
-  return Math.floor(Math.min(usualMs, roomMs));
-}
-
-/**
- * Holds that overlap are one step, which ends with the last of them. The first fault begins after
- * `leadMs`.
- */
-function toSteps(holds: readonly Hold[], leadMs: number): readonly Step[] {
-  const steps: Step[] = [];
-  for (const { until, timeoutMs, quietFromMs, overlapsAfterMs, ...hold } of holds) {
-    const before = overlapsAfterMs === undefined ? undefined : steps.pop();
-    const earlier = before?.faults ?? [];
-    const atMs =
-      (earlier.at(-1)?.atMs ?? (steps.length === 0 ? leadMs : 0)) +
-      Math.floor(overlapsAfterMs ?? 0);
-    const faults = [
-      ...earlier,
-      limitWriteWait({ ...hold, id: "", atMs, forMs: Math.floor(hold.forMs) }),
-    ];
-    const forMs = Math.max(...faults.map((one) => one.atMs + one.forMs));
-    steps.push({
-      ...before,
-      faults,
-      forMs,
-      ...(until !== undefined && { until }),
-      ...(timeoutMs !== undefined && { timeoutMs: Math.ceil(timeoutMs) }),
-      ...(quietFromMs !== undefined && { quietFromMs: atMs + Math.floor(quietFromMs) }),
-    });
-  }
-  return steps;
+  const kinds = waiting.flatMap(({ steps }) => steps.map(({ fault }) => fault.f));
+  const measurement =
+    cast.failover === undefined ? measureFailover(cast, kinds, test.recoveryTimeoutMs) : null;
+  const others = scripts.filter(({ measuresFailover }) => !measuresFailover);
+  return measurement === null ? others : [measurement, ...others];
 }
 
 /** The last step takes what is left of `lengthMs`. */
-function toTrial(situation: Situation, leadMs: number, lengthMs: number): Trial {
-  const steps = toSteps(situation.steps, leadMs);
+function toTrial(script: Script, leadMs: number, lengthMs: number): Trial {
+  const steps = toSteps(script.steps, leadMs);
   const earlier = steps.slice(0, -1);
   const last = {
     faults: [],
     ...steps.at(-1),
     forMs: earlier.reduce((ms, { forMs }) => ms - forMs, lengthMs),
   };
-  const { name, family, hasRoles, subject, load, warmUpWrites, onEveryCluster } = situation;
+  const { family, obstacle: _obstacle, ...trial } = script;
   return {
-    name,
-    ...(family !== name && { family }),
-    hasRoles,
-    subject,
-    load,
-    warmUpWrites,
-    onEveryCluster,
+    ...trial,
+    family: family === trial.name ? undefined : family,
     steps: [...earlier, last],
   };
 }
 
-/** The nodes by their roles if the cluster has a leader, and otherwise by their names. */
-function createCast({ test, database }: PlanInput, holdMs: number, hasLeader: boolean): Cast {
-  const common = {
-    holdMs,
-    writesUntilSnapshot: database.campaign.writesUntilSnapshot,
-    againstKillingAll: database.campaign.withoutFaults?.includes("kill-all")
-      ? "the definition lists it under campaign.withoutFaults"
-      : undefined,
-    // A run that must fit into a time limit keeps its rate.
-    busy:
-      test.nemesis.trials === undefined ? {} : { load: "max" as const, warmUpWrites: BUSY_WRITES },
-  };
-  if (!hasLeader) {
-    const subjects = test.nodes.map((node) => ({ node, name: node }));
-    return { ...common, nodes: test.nodes, subjects, leaders: subjects };
-  }
-  const leader = { node: "leader", name: "leader" };
-  const follower = { node: "follower", name: "one follower" };
-  return {
-    ...common,
-    nodes: listRoles(test.nodes.length),
-    subjects: [leader, follower],
-    leaders: [leader],
-  };
-}
-
 /**
- * The situations of all kinds of the test. The kinds take turns, so that a short run has the most
+ * The scripts of all kinds of the test. The kinds take turns, so that a short run has the most
  * telling of each.
  */
-function listSituations(
-  input: PlanInput,
-  holdMs: number,
-  mayHaveRoles: boolean,
-): readonly Situation[] {
+function listScripts(input: PlanInput, cast: Cast): readonly Script[] {
   const { test, database } = input;
-  const { faults: supported, fixedLeader } = database.support;
-  const hasRoles = mayHaveRoles && test.nodes.length > 1;
-  const cast = createCast(input, holdMs, hasRoles);
-  // Roles move between nodes, so only a fixed leader and the follower beside it need no trial under
-  // their own names.
-  const covered =
-    fixedLeader === undefined
-      ? []
-      : [fixedLeader, test.nodes.findLast((node) => node !== fixedLeader)];
-  const named = createCast(input, holdMs, false);
-  const uncovered = {
-    ...named,
-    subjects: named.subjects.filter(({ node }) => hasRoles && !covered.includes(node)),
-  };
-  const listKind = (kind: string): readonly Situation[] => {
-    if (!isPlanned(input, kind)) return [drawSituation(input, kind, holdMs, 0)];
+  const { faults: supported } = database.support;
+  const { hasRoles, holdMs } = cast;
+  const listKind = (kind: string): readonly Script[] => {
+    if (!isPlanned(input, kind)) return [drawScript(input, kind, holdMs, 0)];
     const hitsClients =
       test.nemesis.leaseMs !== undefined && supported.clientKinds?.some((one) => one === kind);
     // A single node has no links to others.
     const hitsNodes = !hitsClients || test.nodes.length > 1 || kind === "pause";
-    const byName = new Set<Situation>();
-    const ofNodes = SITUATIONS[kind]!(cast, (list) =>
-      list(uncovered).filter((one) => byName.add(one)),
-    );
+    const ofNodes = SCRIPTS[kind]!(cast);
     const ofDisks = kind === "kill" && wantsSlowDisks(input) ? listSlowDiskCrashes(cast) : [];
     return [
-      ...(hitsClients ? CLIENT_SITUATIONS[kind]!(cast) : []),
+      ...(hitsClients ? CLIENT_SCRIPTS[kind]!(cast) : []),
       ...(hitsNodes ? ofNodes : []),
       ...ofDisks,
     ]
       .filter(({ steps }) => steps.every(({ fault }) => isWanted(input, fault.f)))
       .map((one, i) => ({
         ...one,
-        ...(hasRoles && !byName.has(one) && { hasRoles }),
+        ...(hasRoles && { hasRoles }),
         // The first one stays, so that a kind that is not supported at all is refused.
         obstacle:
           one.obstacle ??
@@ -344,19 +280,19 @@ function listSituations(
       }));
   };
   return test.nemesis.faults
-    .flatMap((kind) => listKind(kind).map((situation, turn) => ({ situation, turn })))
+    .flatMap((kind) => listKind(kind).map((script, turn) => ({ script, turn })))
     .toSorted((a, b) => a.turn - b.turn)
-    .map(({ situation }) => situation);
+    .map(({ script }) => script);
 }
 
-const drawSituation = (input: PlanInput, kind: string, forMs: number, turn: number): Situation => ({
+const drawScript = (input: PlanInput, kind: string, forMs: number, turn: number): Script => ({
   family: kind,
   name: kind,
   steps: [drawHold(input, kind, { forMs, turn })],
 });
 
-function listWholePlan(input: PlanInput, holdMs: number, hasLeader: boolean): readonly Situation[] {
-  const calm: Situation = {
+function listWholePlan(input: PlanInput, cast: Cast): readonly Script[] {
+  const calm: Script = {
     family: NO_FAULT,
     name: NO_FAULT,
     steps: [],
@@ -364,15 +300,19 @@ function listWholePlan(input: PlanInput, holdMs: number, hasLeader: boolean): re
     warmUpWrites: CALM_WRITES,
   };
   const name = "restart after many writes";
-  const cast = createCast(input, holdMs, false);
-  const restart = { ...killAll(cast), family: name, name };
-  const { fixedLeader, hasFailover = fixedLeader === undefined } = input.database.support;
-  const canMeasure =
-    hasLeader && hasFailover && input.test.nodes.length > 1 && isWanted(input, "pause");
+  const restart = { ...killAll({ ...cast, nodes: input.test.nodes }), family: name, name };
+  const churn = Array.from(
+    { length: hasElections(cast) ? CHURN_TRIALS.withElections : CHURN_TRIALS.without },
+    (_, i) => drawChurn(input, cast, { first: i * EPISODES, count: EPISODES }) ?? [],
+  );
+  const measurement =
+    cast.failover === undefined ? measureFailover(cast, input.test.nemesis.faults) : null;
+
   return [
     calm,
-    ...(canMeasure ? [measureFailover(cast)] : []),
-    ...listSituations(input, holdMs, hasLeader),
+    ...(measurement === null ? [] : [measurement]),
+    ...listScripts(input, cast),
+    ...churn.flat(),
     ...(isWanted(input, "kill")
       ? [{ ...restart, load: "fill" as const, warmUpWrites: MANY_WRITES }]
       : []),
@@ -387,21 +327,21 @@ const NO_TIME = "no time; add --trials all";
  */
 function fitInto(
   input: PlanInput,
-  situations: readonly Situation[],
-  { holdMs, lengthOf }: { readonly holdMs: number; readonly lengthOf: (one: Situation) => number },
-): readonly Situation[] {
+  scripts: readonly Script[],
+  { holdMs, lengthOf }: { readonly holdMs: number; readonly lengthOf: (one: Script) => number },
+): readonly Script[] {
   const { faults: kinds } = input.test.nemesis;
   let leftMs = input.test.timeLimitMs;
-  const fits = (one: Situation): boolean => {
+  const fits = (one: Script): boolean => {
     if (lengthOf(one) > leftMs) return false;
     leftMs -= lengthOf(one);
     return true;
   };
-  const chosen = situations.map((one) =>
+  const chosen = scripts.map((one) =>
     one.obstacle !== undefined || fits(one) ? one : { ...one, obstacle: NO_TIME },
   );
   for (let i = 0; ; i++) {
-    const drawn = drawSituation(
+    const drawn = drawScript(
       input,
       kinds[i % kinds.length]!,
       holdMs,
@@ -410,29 +350,29 @@ function fitInto(
     if (!fits(drawn)) break;
     chosen.push(drawn);
   }
-  // A situation that is repeated counts as tested if it ran once.
+  // A script that is repeated counts as tested if it ran once.
   const hasRun = (name: string): boolean =>
     chosen.some((one) => one.name === name && one.obstacle !== NO_TIME);
   return chosen.filter(({ name, obstacle }) => obstacle !== NO_TIME || !hasRun(name));
 }
 
 /**
- * Applies `--trials`. `plan`: the situations of this cluster. `other`: those that it would have
+ * Applies `--trials`. `plan`: the scripts of this cluster. `other`: those that it would have
  * with a leader if it has none, or without one if it has one. Their names are accepted too, because
  * only the baseline shows which is the case.
  */
 function select(
   names: readonly string[],
-  [plan = [], other = []]: readonly (readonly Situation[])[],
+  [plan = [], other = []]: readonly (readonly Script[])[],
   problems: string[],
-): readonly Situation[] {
-  const match = (text: string, among: readonly Situation[]): readonly Situation[] => {
+): readonly Script[] {
+  const match = (text: string, among: readonly Script[]): readonly Script[] => {
     const exact = among.filter(({ name, family }) => [name, family, "all"].includes(text));
     return exact.length > 0
       ? exact
       : among.filter(({ name }) => text !== "" && name.includes(text));
   };
-  const find = (text: string): readonly Situation[] => {
+  const find = (text: string): readonly Script[] => {
     const own = match(text, plan);
     // Without a leader, every node gets the trial of a role, if it exists for single nodes.
     const borrowed = match(text, other).flatMap((one) => {
@@ -470,14 +410,17 @@ function select(
 
 /**
  * The seed shuffles them, except that the trial without faults is the first, and the one that
- * leaves many keys to read the last. Those that every cluster runs come next to these.
+ * leaves many keys to read the last. The measurement of the failover, and the trial that every
+ * cluster runs, come next to these.
  */
-function order(situations: readonly Situation[], seed: number): readonly Situation[] {
-  const rank = ({ steps, load, onEveryCluster }: Situation): number => {
+function order(scripts: readonly Script[], seed: number): readonly Script[] {
+  const rank = ({ steps, load, measuresFailover, isOnEveryCluster }: Script): number => {
     if (steps.length === 0) return 0;
-    return load === "fill" ? 4 : { first: 1, between: 2, last: 3 }[onEveryCluster ?? "between"];
+    if (measuresFailover) return 1;
+    if (isOnEveryCluster) return 3;
+    return load === "fill" ? 4 : 2;
   };
-  return shuffle(situations, createDraw(seed, 0, "trials"), "order").toSorted(
+  return shuffle(scripts, createDraw(seed, 0, "trials"), "order").toSorted(
     (a, b) => rank(a) - rank(b),
   );
 }

@@ -8,6 +8,7 @@ import { describeLostWrites } from "../../checker/run/lost-writes.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { describeAvailability } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
+import { groupSituations } from "../../checker/run/situations.js";
 import { finishSentence } from "../../checker/sentence.js";
 import { type Verdict, toValidity } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
@@ -41,7 +42,7 @@ import {
   proofOf,
 } from "../diagnosis/violations.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
-import { describeLoad } from "../diagnosis/outline.js";
+import { describeLoad, findReached } from "../diagnosis/outline.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -88,6 +89,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
         config !== null && violations.some(({ violation }) => ORDER_CHECKERS.has(violation.checker))
           ? (config.database.weakSettings ?? [])
           : [],
+      situations: groupSituations(findReached([verdict])),
       coverage:
         verdict.verdicts.find(
           ({ checker, status }) => checker === "completed" && status === "valid",

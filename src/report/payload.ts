@@ -4,6 +4,7 @@
  */
 
 import type { ByKind, FaultImpact, TimeRange } from "../../checker/run/performance-details.js";
+import type { SituationGroup } from "../../checker/run/situations.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DatabaseInfo } from "../core/test-spec.js";
 import type { Lanes } from "./lanes.js";
@@ -44,6 +45,8 @@ export interface Payload {
   readonly untestedFaults: readonly string[];
   /** The trials of a complete run, what was read back and what was left out. May be empty. */
   readonly coverage: string;
+  /** Empty if the run had no faults. */
+  readonly situations: readonly SituationGroup[];
   readonly setup: readonly (readonly [name: string, value: string])[];
   /** What the nodes of a Maelstrom test wrote to standard error. */
   readonly logs: readonly NodeLog[];

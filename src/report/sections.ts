@@ -122,10 +122,18 @@ ${
       )}</dl>`
 }
 ${renderMessages(payload.messages[chosen] ?? [])}
+${payload.situations.length === 0 ? EMPTY_HTML : html`<h2>Situations</h2>${renderSituations(payload.situations)}`}
 ${coverage === "" ? EMPTY_HTML : html`<h2>What the run covers</h2><p class="note">${coverage}</p>`}
 ${untestedFaults.length === 0 ? EMPTY_HTML : html`<h2>Other faults</h2><p class="note">This run had no ${formatList(untestedFaults, "or")} faults. Add them with <code>--nemesis</code>.</p>`}
 ${untested.length === 0 ? EMPTY_HTML : html`<h2>Faults without effect</h2><ul>${untested.map(({ id, kind, evidence }) => html`<li>${renderPhrase({ kind: "fault", id, text: `${kind} ${id}` })} <span class="note">${evidence}</span></li>`)}</ul>`}`;
 };
+
+/** How often the database went through each situation, or why it never did. */
+export const renderSituations = (groups: Payload["situations"]): readonly Html[] =>
+  groups.map(
+    ({ title, situations }) =>
+      html`<p>${title}</p><dl class="situations">${situations.map(({ name, count }) => html`<dt>${count}</dt><dd>${name}</dd>`)}</dl>`,
+  );
 
 const renderMessages = (messages: Payload["messages"][number]): Html =>
   messages.length === 0

@@ -190,6 +190,8 @@ summary{cursor:pointer;color:var(--dim)}
 .list time{margin-left:auto;color:var(--dim);font-weight:400;white-space:nowrap}
 dl{display:grid;grid-template-columns:auto 1fr;gap:4px 14px}
 dt{color:var(--dim)}
+.situations{margin:6px 0 14px}
+.situations dt{min-width:3ch;text-align:right;font-variant-numeric:tabular-nums}
 .reasons{display:block}
 .reasons dt{color:var(--ink)}
 .reasons dd{color:var(--dim);margin-bottom:6px}

@@ -3,7 +3,8 @@
 import type { LinkCounters } from "../../nemesis/system.js";
 import { homeOfThread } from "../core/datacenters.js";
 import type { Prober } from "./prober.js";
-import type { ConnectedRun } from "./run-context.js";
+import type { ConnectedRun, Run } from "./run-context.js";
+import { waitFor } from "./wait-for.js";
 
 /** Null: no node leads now, or kvtest cannot tell which. */
 export async function findLeader(run: ConnectedRun): Promise<string | null> {
@@ -19,33 +20,71 @@ export async function findLeader(run: ConnectedRun): Promise<string | null> {
   return writers.length === 1 ? writers[0]! : findByTraffic(run, prober);
 }
 
+/**
+ * Whether the database can be asked all the time. Finding the leader by writing would add
+ * operations that the history does not have.
+ */
+export const reportsLeader = ({ system, database }: Run): boolean =>
+  system.leader !== undefined && database.support.findsLeaderByWrites !== true;
+
+export function noteLeader(run: Run, leader: string | null): void {
+  const { tracker, history, clients } = run;
+  tracker.leader = leader;
+  // Where only the leader accepts writes, the history shows each leader without further events.
+  const isShown = clients.writesShowLeader === true && !reportsLeader(run);
+  if (!isShown && leader !== tracker.recordedLeader) history.record("leader", leader);
+}
+
+/** After a fault, an elected leader is not known until it is looked for again. */
+export function forgetLeader(run: Run): void {
+  if (!reportsLeader(run) && run.baseline.failover?.ms !== null) noteLeader(run, null);
+}
+
+/** Reading the counters of the links may start a program for each node. */
+const ELECTION_POLL_MS = 30;
+
+/**
+ * Resolves when the nodes that are not away begin to talk to each other, or the run's signal is
+ * aborted.
+ */
+export async function awaitElection(run: Run, away: readonly string[]): Promise<void> {
+  const present = run.test.nodes.filter((node) => !away.includes(node));
+  const before = sumBytes(await readCounters(run), present);
+  const hasBegun = async () => sumBytes(await readCounters(run), present) > before;
+  await waitFor(
+    run,
+    () => Infinity,
+    hasBegun,
+    () => ELECTION_POLL_MS,
+  );
+}
+
+const readCounters = async ({ system }: ConnectedRun): Promise<readonly LinkCounters[]> =>
+  (await system.network?.counters().catch(() => [])) ?? [];
+
+/** The bytes that have passed between these nodes. */
+const sumBytes = (links: readonly LinkCounters[], nodes: readonly string[]): number =>
+  links
+    .filter(({ from, to }) => nodes.includes(from) && nodes.includes(to))
+    .reduce((bytes, { passedBytes }) => bytes + passedBytes, 0);
+
 const WRITES = 12;
 
 /**
  * Followers that pass writes on accept them too. But they exchange messages only with the leader,
  * and not with each other.
  */
-async function findByTraffic(
-  { system: { network }, test, clients }: ConnectedRun,
-  prober: Prober,
-): Promise<string | null> {
-  const count = async (): Promise<readonly LinkCounters[]> =>
-    (await network?.counters().catch(() => [])) ?? [];
-  const before = test.nodes.length < 3 ? [] : await count();
+async function findByTraffic(run: ConnectedRun, prober: Prober): Promise<string | null> {
+  const { test, clients } = run;
+  const before = test.nodes.length < 3 ? [] : await readCounters(run);
   if (before.length === 0) return null;
   for (let n = 0; n < WRITES; n++) {
     if ((await prober.send("write", homeOfThread(clients.homes, n), "routed")).type !== "ok") {
       return null;
     }
   }
-  const after = await count();
-  const sum = (links: readonly LinkCounters[], pair: readonly string[]): number =>
-    links.reduce(
-      (bytes, link) =>
-        bytes + (pair.includes(link.from) && pair.includes(link.to) ? link.passedBytes : 0),
-      0,
-    );
-  return findCentre(test.nodes, (...pair) => sum(after, pair) - sum(before, pair));
+  const after = await readCounters(run);
+  return findCentre(test.nodes, (...pair) => sumBytes(after, pair) - sumBytes(before, pair));
 }
 
 /** Followers still exchange some messages, for example to see that the others are alive. */

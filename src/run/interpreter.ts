@@ -22,6 +22,8 @@ export interface InterpretOptions {
   readonly startNs?: number;
   /** How many operations may be open at a time. Default: one on each thread. */
   readonly openMax?: number;
+  /** Whether the generator also sends operations of clients that are not free. Default: no. */
+  readonly hasStandIns?: boolean;
 }
 
 /**
@@ -32,25 +34,26 @@ export class ClientThreads {
   readonly #open: OpenClient;
   readonly processes: number[];
   readonly clients: (Client | null)[];
-  readonly #count: number;
+  /** The number of clients. Thread t is a stand-in of client t % count if it is not below this. */
+  readonly count: number;
   /**
    * How long a thread waits for the reply to its next operation, ms. Null or undefined: as in the
    * test.
    */
   chooseTimeout: ((thread: number) => number | undefined) | null = null;
 
-  /** Thread i starts with process `first` + i. */
-  constructor(count: number, open: OpenClient, first = 0) {
-    this.#count = count;
+  /** Thread i starts with process `first` + i. `openPerClient` includes the client's own thread. */
+  constructor(count: number, open: OpenClient, { first = 0, openPerClient = 1 } = {}) {
+    this.count = count;
     this.#open = open;
-    this.processes = Array.from({ length: count }, (_, thread) => first + thread);
-    this.clients = Array.from({ length: count }, () => null);
+    this.processes = Array.from({ length: count * openPerClient }, (_, thread) => first + thread);
+    this.clients = this.processes.map(() => null);
   }
 
   client(thread: number): Client {
     const existing = this.clients[thread];
     if (existing !== null && existing !== undefined) return existing;
-    const opened = this.#open(thread);
+    const opened = this.#open(thread % this.count);
     this.clients[thread] = opened;
     return opened;
   }
@@ -62,7 +65,7 @@ export class ClientThreads {
   retire(thread: number): void {
     this.clients[thread]?.close();
     this.clients[thread] = null;
-    this.processes[thread] = (this.processes[thread] ?? 0) + this.#count;
+    this.processes[thread]! += this.processes.length;
   }
 
   /** Thread i goes on as process `first` + i. */
@@ -137,7 +140,8 @@ class Interpreter {
   #invokeNext(): void {
     this.#cancel?.();
     this.#cancel = null;
-    const openMax = Math.min(this.#busy.length, this.#options.openMax ?? Infinity);
+    const { threads, hasStandIns, openMax: given = Infinity } = this.#options;
+    const openMax = Math.min(given, hasStandIns === true ? this.#busy.length : threads.count);
     while (!this.#exhausted && this.#openCount < openMax) {
       const context = this.#context();
       const step = this.#generator.next(context);
@@ -158,7 +162,8 @@ class Interpreter {
   }
 
   #context(): GeneratorContext {
-    const { processes } = this.#options.threads;
+    const { threads } = this.#options;
+    const processes = threads.processes.slice(0, threads.count);
     const free: number[] = [];
     for (let thread = 0; thread < processes.length; thread++) {
       const process = processes[thread];
@@ -179,7 +184,7 @@ class Interpreter {
     this.#openCount++;
     const event = history.invoke(op, client.nodeFor(op));
     this.#generator = this.#generator.update(event);
-    const timeoutMs = threads.chooseTimeout?.(thread);
+    const timeoutMs = threads.chooseTimeout?.(thread % threads.count);
     client.invoke(timeoutMs === undefined ? op : { ...op, timeoutMs }, event.index).then(
       (completion) => this.#finish(thread, op, completion),
       (error: unknown) => this.#settle(() => this.#reject(error)),

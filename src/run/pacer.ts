@@ -1,14 +1,16 @@
 /**
- * Sets the rate of the clients, so that reads and writes each keep their own.
+ * Sends operations at a fixed rate, whether or not earlier ones were answered: an open loop.
  *
- * Operations are due at even intervals, each for a client that is drawn at random. If all clients
- * shared one queue, readers would take over the rate of blocked writers, and an outage of writes
- * would look like higher throughput. So an operation waits a moment for its client, and is then
- * counted as not sent, like a dropped iteration in k6.
+ * Operations are due at even intervals, each for a client that is drawn at random. While a client
+ * waits for a reply, its stand-ins send its next operations. A client belongs to one node and has
+ * few stand-ins, so a node that is stuck gets a limited number of requests and holds back no
+ * others. An operation that nobody can send is counted, like a dropped iteration in k6.
  */
 
+import { countBelow } from "../../checker/base/lists.js";
 import { draw, uniformIndex } from "../../checker/base/random.js";
 import type { OpEvent } from "../../checker/history/event.js";
+import { isRefusal } from "../../checker/history/outcome.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import type { UnsentEntry } from "../../checker/run/run-record.js";
 import type {
@@ -18,9 +20,12 @@ import type {
   Invocation,
 } from "../workload/generator.js";
 import { DONE_STEP, pendingUntil } from "../workload/step.js";
+import type { ClientThreads } from "./interpreter.js";
 
 export interface PacerOptions {
-  readonly clients: number;
+  readonly threads: ClientThreads;
+  /** How long a client waits for a reply. */
+  readonly timeoutMs: number;
   readonly seed: number;
   readonly kindOf: (op: Pick<Invocation, "f" | "value">) => OperationKind;
   /**
@@ -37,19 +42,16 @@ export interface PacerOptions {
  * client.
  */
 const WAIT_MIN_NS = 100e6;
-/**
- * No kind of operation occupies this share of the clients, so that the other kind can still be
- * sent.
- */
-const RESERVE = 0.2;
+
 const REPORT_NS = 1e9;
 /** At a rate far above that of the database, drawing every operation would keep kvtest busy. */
 const DRAWS_MAX = 64;
 
 interface SentOperation {
   readonly index: number;
+  readonly node: string | undefined;
   readonly kind: OperationKind;
-  endNs: number;
+  readonly sentNs: number;
 }
 
 type OpStep = Extract<GeneratorStep, { kind: "op" }>;
@@ -73,11 +75,16 @@ export class Pacer implements Generator {
   #startNs: number | null = null;
   #firstDue = 0;
   #dueCount = 0;
-  /** By thread: the due times of the operations that wait for it, and its latest operation. */
+  /** By client: the due times of the operations that wait for it, and its latest operation. */
   readonly #waiting: number[][];
   readonly #latest: (SentOperation | undefined)[] = [];
-  readonly #latestOfKind: { [kind in OperationKind]?: SentOperation } = {};
-  readonly #open = { read: 0, write: 0 };
+  /** The operations that wait for a reply, by their process. */
+  readonly #open = new Map<number, SentOperation>();
+  /** When each node last answered a read and a write. */
+  readonly #answeredNs = {
+    read: new Map<string | undefined, number>(),
+    write: new Map<string | undefined, number>(),
+  };
   /** By the index of the operation that was in the way. */
   readonly #unsent = new Map<number, { [kind in OperationKind]: number }>();
   #reportedNs = 0;
@@ -88,7 +95,7 @@ export class Pacer implements Generator {
   constructor(child: Generator, options: PacerOptions) {
     this.#child = child;
     this.#options = options;
-    this.#waiting = Array.from({ length: options.clients }, () => []);
+    this.#waiting = Array.from({ length: options.threads.count }, () => []);
   }
 
   next(context: GeneratorContext): GeneratorStep {
@@ -106,29 +113,31 @@ export class Pacer implements Generator {
     }
     if (context.time - this.#reportedNs >= REPORT_NS) this.#report(context.time);
     this.#enqueue(context.time);
-    const step = this.#expire(context) ?? this.#send(context);
+    this.#expire(context);
+    const step = this.#send(context);
     if (step === null) return this.#isDone ? DONE_STEP : pendingUntil(this.#dueNs(this.#dueCount));
     this.#child = step.next;
     return { kind: "op", op: step.op, next: this };
   }
 
   update(event: OpEvent): Generator {
-    const thread = event.process % this.#options.clients;
-    if (event.type === "invoke") {
-      const sent = {
-        index: event.index,
-        kind: this.#options.kindOf(event),
-        endNs: Number.POSITIVE_INFINITY,
-      };
-      this.#latest[thread] = this.#latestOfKind[sent.kind] = sent;
-      this.#open[sent.kind]++;
+    const { threads, kindOf } = this.#options;
+    const { type, process, index, node, time, error = "" } = event;
+    if (type === "invoke") {
+      const sent = { index, node, kind: kindOf(event), sentNs: this.#context!.time };
+      this.#latest[process % threads.count] = sent;
+      this.#open.set(process, sent);
       // Events count from the start of the run, generators from their first operation.
-      this.#offsetNs = event.time - this.#context!.time;
+      this.#offsetNs = time - sent.sentNs;
     } else {
-      const sent = this.#latest[thread]!;
-      sent.endNs = event.time - this.#offsetNs;
-      this.#open[sent.kind]--;
+      const sent = this.#open.get(process)!;
+      this.#open.delete(process);
+      if (type === "ok" || isRefusal(error)) {
+        this.#answeredNs[sent.kind].set(sent.node, time - this.#offsetNs);
+      }
+      if (!this.#countsUnsent) this.#disconnectStandIns();
     }
+
     this.#child = this.#child.update(event);
     return this;
   }
@@ -145,13 +154,12 @@ export class Pacer implements Generator {
     }
     this.#report(0);
     for (const waiting of this.#waiting) waiting.length = 0;
-    [this.#rate, this.#countsUnsent, this.#startNs, this.#firstDue] = [
-      rate,
-      countsUnsent,
-      null,
-      this.#dueCount,
-    ];
-    this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * this.#options.clients) / (rate ?? Infinity));
+    this.#rate = rate;
+    this.#countsUnsent = countsUnsent;
+    this.#startNs = null;
+    this.#firstDue = this.#dueCount;
+    if (!countsUnsent) this.#disconnectStandIns();
+    this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * this.#waiting.length) / (rate ?? Infinity));
   }
 
   /** Sends nothing between these times of the history, of which the first is now. */
@@ -169,7 +177,8 @@ export class Pacer implements Generator {
    * the other.
    */
   #enqueue(nowNs: number): void {
-    const { clients, seed } = this.#options;
+    const { seed } = this.#options;
+    const clients = this.#waiting.length;
     const lower = Math.ceil(clients / 2);
     for (; this.#dueNs(this.#dueCount) <= nowNs; this.#dueCount++) {
       const u = draw(seed, this.#dueCount, "client");
@@ -179,60 +188,83 @@ export class Pacer implements Generator {
     }
   }
 
-  /**
-   * Counts the operations that have waited too long. Returns a read that another client can send
-   * instead.
-   */
-  #expire(context: GeneratorContext): OpStep | null {
-    const { maySkip, kindOf, seed } = this.#options;
-    for (let thread = 0; thread < this.#waiting.length; thread++) {
-      const waiting = this.#waiting[thread]!;
-      let expired = 0;
+  /** Counts the operations that have waited too long. */
+  #expire(context: GeneratorContext): void {
+    const { maySkip, kindOf } = this.#options;
+    for (const [client, waiting] of this.#waiting.entries()) {
+      const expired = countBelow(waiting, context.time - this.#waitNs);
       let step: OpStep | null = null;
-      while (expired < waiting.length && context.time - waiting[expired]! > this.#waitNs) {
-        const dueNs = waiting[expired++]!;
-        const isDrawn = expired <= DRAWS_MAX;
-        if (isDrawn) step = this.#draw(context, [context.processes[thread]!]);
+      for (let n = 0; n < expired; n++) {
+        if (n < DRAWS_MAX) step = this.#draw(context, [context.processes[client]!]);
         if (step === null) continue;
-        const kind = kindOf(step.op);
-        const own = this.#latest[thread];
-        const blocker = own !== undefined && own.endNs > dueNs ? own : undefined;
-        const isRecent = context.time - dueNs <= 2 * this.#waitNs;
-        if (
-          maySkip &&
-          isDrawn &&
-          kind === "read" &&
-          blocker?.kind !== "read" &&
-          isRecent &&
-          context.free.length > 0
-        ) {
-          const other =
-            context.free[uniformIndex(draw(seed, dueNs, "substitute"), context.free.length)]!;
-          const instead = this.#draw(context, [other]);
-          if (instead !== null && kindOf(instead.op) === "read" && this.#hasRoom("read")) {
-            waiting.splice(0, expired);
-            return instead;
-          }
-        }
-        if (maySkip && isDrawn) this.#child = step.next;
-        this.#countUnsent(kind, blocker ?? this.#latestOfKind[kind] ?? own);
+        if (maySkip) this.#child = step.next;
+        this.#countUnsent(kindOf(step.op), client);
       }
       if (expired > 0) waiting.splice(0, expired);
+    }
+  }
+
+  #send(context: GeneratorContext): OpStep | null {
+    for (const [client, waiting] of this.#waiting.entries()) {
+      while (waiting.length > 0) {
+        const process = this.#listProcesses(client).find((one) => !this.#open.has(one));
+        if (process === undefined) break;
+
+        // A generator may use only some of the clients.
+        const step = this.#draw(context, [process]) ?? this.#draw(context, context.free);
+        waiting.shift();
+        if (step === null) continue;
+        const kind = this.#options.kindOf(step.op);
+        if (!this.#mustHoldBack(client, kind, context.time)) return step;
+
+        this.#child = step.next;
+        this.#countUnsent(kind, client);
+      }
     }
     return null;
   }
 
-  #send(context: GeneratorContext): OpStep | null {
-    for (const process of context.free) {
-      const waiting = this.#waiting[process % this.#options.clients]!;
-      if (waiting.length === 0) continue;
-      // A generator may use only some of the clients.
-      const step = this.#draw(context, [process]) ?? this.#draw(context, context.free);
-      if (step !== null && !this.#hasRoom(this.#options.kindOf(step.op))) continue;
-      waiting.shift();
-      if (step !== null) return step;
+  /**
+   * The process of a client and those of its stand-ins. A database that recovers gets none of
+   * those.
+   */
+  #listProcesses(client: number): readonly number[] {
+    const { processes, count } = this.#options.threads;
+    return this.#countsUnsent
+      ? processes.filter((_, thread) => thread % count === client)
+      : [processes[client]!];
+  }
+
+  /** The open operations of a client, the oldest first. */
+  #listOpen(client: number): readonly SentOperation[] {
+    return this.#listProcesses(client)
+      .flatMap((process) => this.#open.get(process) ?? [])
+      .sort((a, b) => a.index - b.index);
+  }
+
+  /**
+   * If a silent node took all stand-ins at once, none would notice its return before the timeout.
+   * So the second half of them is spread over that time.
+   */
+  #mustHoldBack(client: number, kind: OperationKind, nowNs: number): boolean {
+    const open = this.#listOpen(client);
+    const half = this.#listProcesses(client).length / 2;
+    const ofKind = open.filter((one) => one.kind === kind);
+    const middle = ofKind[Math.floor(ofKind.length / 2)];
+    if (open.length < half || middle === undefined) return false;
+
+    const isSilent = (this.#answeredNs[kind].get(middle.node) ?? -Infinity) < middle.sentNs;
+    return isSilent && nowNs - open.at(-1)!.sentNs < (1e6 * this.#options.timeoutMs) / half;
+  }
+
+  /** A server with a thread for each connection may need them to recover. */
+  #disconnectStandIns(): void {
+    const { threads } = this.#options;
+    for (const [thread, process] of threads.processes.entries()) {
+      const isIdle = threads.clients[thread] !== null && !this.#open.has(process);
+      // A process number names a session, so the next connection needs a new one.
+      if (thread >= threads.count && isIdle) threads.retire(thread);
     }
-    return null;
   }
 
   /** The child's operation for one of these processes, if it has one now. */
@@ -243,16 +275,13 @@ export class Pacer implements Generator {
     return step.kind === "op" && step.op.time <= context.time ? step : null;
   }
 
-  #hasRoom(kind: OperationKind): boolean {
-    const { clients, maySkip } = this.#options;
-    const hasOtherKind = this.#latestOfKind[kind === "read" ? "write" : "read"] !== undefined;
-    return !maySkip || !hasOtherKind || this.#open[kind] < clients - Math.floor(RESERVE * clients);
-  }
-
-  #countUnsent(
-    kind: OperationKind,
-    blocker = this.#latestOfKind.read ?? this.#latestOfKind.write,
-  ): void {
+  #countUnsent(kind: OperationKind, client: number): void {
+    const open = this.#listOpen(client);
+    const blocker =
+      open.findLast((one) => one.kind === kind) ??
+      open.at(-1) ??
+      this.#latest[client] ??
+      this.#latest.find(Boolean);
     if (blocker === undefined || !this.#countsUnsent) return;
     const counts = this.#unsent.get(blocker.index) ?? { read: 0, write: 0 };
     counts[kind]++;

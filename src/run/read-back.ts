@@ -119,10 +119,11 @@ async function runReads(
   onSuccess?: (event: OpEvent) => void,
 ): Promise<boolean> {
   const { clients, workload, threads } = run;
-  const count = threads.processes.length;
+  const { count, processes } = threads;
+  const numbering = { first: findUnusedProcess(run), openPerClient: processes.length / count };
   const open = (thread: number) => followLeader(clients, thread, workload.mapping ?? null);
   const readers =
-    clients.serving === "leader" ? new ClientThreads(count, open, findUnusedProcess(run)) : threads;
+    clients.serving === "leader" ? new ClientThreads(count, open, numbering) : threads;
   const failing = new Map<number, OpEvent>();
   const stopAnnouncing = announceWait(run, () =>
     failing.size === 0 ? "" : `the read-back fails ("${[...failing.values()][0]!.error}")`,
@@ -215,7 +216,7 @@ async function readUntilConverged(
       reads,
       ({ type, value }) => type === "ok" && results.push(value),
     );
-    isComplete = results.length === threads.processes.length;
+    isComplete = results.length === threads.count;
     convergedMs =
       isComplete && hasConverged(results, tracker.writes) ? (convergedMs ?? time.nowMs()) : null;
     return readsOnce || (convergedMs !== null && time.nowMs() - convergedMs >= CONVERGED_FOR_MS);

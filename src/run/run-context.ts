@@ -4,12 +4,16 @@
  */
 
 import { errorMessage } from "../../checker/base/text.js";
-import type { Baseline, RunPlan } from "../../checker/run/run-record.js";
+import type { Baseline, RunPlan, Failover } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import { nameClient } from "../../nemesis/system.js";
 import { NodeStartError } from "../cluster/node.js";
-import type { RunnableTest, StartedDatabase } from "../core/database.js";
+import {
+  type RunnableTest,
+  type StartedDatabase,
+  WRITES_UNTIL_SNAPSHOT,
+} from "../core/database.js";
 import { datacenterOf, homeOfThread } from "../core/datacenters.js";
 import type { RunObserver } from "../core/observer.js";
 import { isRegister } from "../core/test-spec.js";
@@ -39,9 +43,11 @@ export interface RunInput extends RunnableTest, StartedDatabase {
    * is long. Absent: never.
    */
   readonly refuted?: AbortSignal;
+  /** What an earlier cluster of the same database has shown. Absent: there was none. */
+  readonly failover?: Failover;
   /** Where the nodes and the run keep their files. Absent: they have none. */
   readonly dir?: string;
-  /** Gets the trials so far whenever one begins or ends. */
+  /** Gets the trials so far whenever one begins. */
   readonly onTrials?: (trials: readonly Trial[]) => void;
   /**
    * Called after each read-back between two trials. `isSettled`: the replicas had come to rest
@@ -68,7 +74,8 @@ export interface ConnectedRun extends RunInput {
 }
 
 export interface Run extends ConnectedRun {
-  readonly baseline: Baseline;
+  /** It gets the failover when a trial has measured that. */
+  baseline: Baseline;
   /** The operations per second of the trials. Null: as many as possible. */
   readonly rate: number | null;
   /**
@@ -100,7 +107,9 @@ export function prepareRun(input: RunInput): ConnectedRun {
     signal: AbortSignal.any([input.signal, ...(cluster.failed ? [cluster.failed] : [])]),
     time: cluster.time,
     system: { ...addCustomFaults(cluster, input.faults), clients: clients.targets },
-    threads: new ClientThreads(test.concurrency, open),
+    threads: new ClientThreads(test.concurrency, open, {
+      openPerClient: chooseOpenPerClient(input),
+    }),
     prober:
       probe === null || test.rate === 0
         ? null
@@ -111,6 +120,23 @@ export function prepareRun(input: RunInput): ConnectedRun {
         ? homes.slice(0, test.concurrency)
         : [],
   };
+}
+
+/** Each open request has a connection. PostgreSQL accepts 100, and one node may get them all. */
+const CONNECTIONS_MAX = 80;
+/** So many requests in each timeout notice the end of an outage soon enough. */
+const OPEN_PER_CLIENT = 8;
+
+/** How many requests of one client may wait for their replies. */
+function chooseOpenPerClient({ test, workload, plan }: RunInput): number {
+  const { rate, claims, concurrency } = test;
+  const needsSessions =
+    !test.workload.isBuiltIn ||
+    workload.isSessionless !== true ||
+    claims.includes("consistency") ||
+    plan.needs.clients.length > 0;
+  if (rate === null || concurrency === 1 || needsSessions) return 1;
+  return Math.max(1, Math.min(OPEN_PER_CLIENT, Math.floor(CONNECTIONS_MAX / concurrency)));
 }
 
 /** What a register workload sends besides reads and writes. */
@@ -129,7 +155,9 @@ function listConditionalKinds({ test: { workload }, database }: RunInput): reado
  * @throws NodeStartError if no client can connect
  */
 export async function connectClients({ threads }: ConnectedRun): Promise<void> {
-  const connecting = threads.processes.map(async (_, thread) => threads.client(thread).connect?.());
+  const connecting = Array.from({ length: threads.count }, async (_, thread) =>
+    threads.client(thread).connect?.(),
+  );
   const results = await Promise.allSettled(connecting);
   const errors = results.flatMap((result) =>
     result.status === "rejected" ? [errorMessage(result.reason)] : [],
@@ -169,7 +197,8 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
   history.record("start", describeRun(connected, rate));
   history.record("baseline", baseline);
   const pacer = new Pacer(createLoad({ test, workload, support: database.support }, parameters), {
-    clients: concurrency,
+    threads: connected.threads,
+    timeoutMs: test.timeoutMs,
     seed,
     kindOf: ({ f, value }) => (effectsOf(f, value, workload.operations).writes ? "write" : "read"),
     maySkip: workload.check !== undefined,
@@ -219,6 +248,9 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
   const locate = (thread: number) =>
     datacenters && (datacenterOf(datacenters, homeOfThread(clients.homes, thread)) ?? "");
   return {
+    nodes: test.nodes,
+    hasRegisters: test.workload.isBuiltIn && isRegister(test.workload),
+    writesUntilSnapshot: run.database.campaign.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     serving,
     optional: cluster.allowsIdleFaults === true ? nemesis.faults : (nemesis.optional ?? []),
     ...data,
@@ -230,6 +262,7 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
     ...(clients.writing && { writing: clients.writing }),
     load: {
       clients: concurrency,
+      threads: run.threads.processes.length,
       timeLimitMs,
       rate,
       datacenters: Array.from({ length: concurrency }, (_, thread) => locate(thread) ?? []).flat(),

@@ -1,7 +1,7 @@
 /** What the run loop needs to know besides the test. */
 
 import type { RemoteHost } from "../cluster/remote-host.js";
-import type { RunObserver } from "../core/observer.js";
+import type { RunObserver, Learned } from "../core/observer.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import type { ClusterKeeper } from "./cluster-session.js";
 import type { MessageRetention } from "../check/judge-run.js";
@@ -23,6 +23,8 @@ export interface RunOptions {
   readonly allowVacuous: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
+  /** What earlier clusters of the same database have shown. Default: nothing. */
+  readonly learned?: Learned;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
   readonly cancelStart?: AbortSignal;
   /**

@@ -8,7 +8,8 @@
 
 import { setMaxListeners } from "node:events";
 import { listSilentNodes } from "../../checker/run/services.js";
-import { listFaults, type Trial, type TrialResult } from "../core/trial.js";
+import { findStatedFailover } from "../core/database.js";
+import { listFaults, type Trial } from "../core/trial.js";
 import { measureBaseline } from "./baseline.js";
 import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
@@ -28,7 +29,11 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
   const watching = new AbortController();
   try {
     await connectClients(connected);
-    const run = beginRun(connected, await measure(connected));
+    const failover = input.failover ?? findStatedFailover(input.database);
+    const run = beginRun(connected, {
+      ...(await measure(connected)),
+      ...(failover && { failover }),
+    });
     exits.recordIn(run);
     watchLateness(run, watching.signal);
     watchLeader(run, watching.signal);
@@ -58,11 +63,11 @@ async function runTrials(run: Run): Promise<void> {
   let canGoOn = !tracker.hasFailed;
   while (canGoOn && next.done !== true) {
     const trial = next.value;
-    run.onTrials?.([...done, trial]);
-    const { steps, missingWrites, hasRecovered } = await runTrial(run, trial);
-    done.push(recordDurations(trial, steps));
+    done.push(trial);
     run.onTrials?.(done);
-    next = await trials.next({ steps, missingWrites, elapsedMs: time.nowMs() - startMs });
+    const { hasRecovered, ...result } = await runTrial(run, trial);
+    if (result.failover !== undefined) run.baseline = { ...baseline, failover: result.failover };
+    next = await trials.next({ ...result, elapsedMs: time.nowMs() - startMs });
     canGoOn = hasRecovered && next.done !== true && (await readBack(run)) && !run.endTrials.aborted;
   }
   if (next.done === true) history.record("left-out", { untested: next.value, faults: [] });
@@ -74,12 +79,3 @@ async function runTrials(run: Run): Promise<void> {
     });
   }
 }
-
-/**
- * A step that waited for an event gets the time that it took, so that a repetition of the run lasts
- * as long.
- */
-const recordDurations = (trial: Trial, results: TrialResult["steps"]): Trial => ({
-  ...trial,
-  steps: trial.steps.map((step, i) => ({ ...step, forMs: results[i]?.forMs ?? step.forMs })),
-});

@@ -1,111 +1,262 @@
-/** Runs one step of a trial: injects its faults, holds them, and reverts them. */
+/** Runs the steps of a trial: injects their faults, holds them until an event, and reverts them. */
 
+import { majorityOf } from "../../checker/base/quorum.js";
+import type { Absence } from "../../checker/run/run-record.js";
 import { listClients } from "../../nemesis/fault.js";
+import { Injector } from "../../nemesis/inject/injector.js";
 import { runSchedule, type ScheduleEvent } from "../../nemesis/run-schedule.js";
-import { type FaultDetails, numberOfClient } from "../../nemesis/system.js";
+import type { Grudge } from "../../nemesis/schedule/grudge.js";
+import { numberOfClient } from "../../nemesis/system.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import type { Step, StepResult } from "../core/trial.js";
+import { awaitElection, forgetLeader } from "./find-leader.js";
 import type { Run } from "./run-context.js";
-import { waitFor } from "./wait-for.js";
 
-/**
- * The first writes after the beginning of a fault may still have got past it, so a failover needs
- * more than one.
- */
-const FAILOVER_WRITES = 3;
+/** Reverts the faults of a step, and resolves when that is done. */
+type Revert = () => Promise<unknown>;
 
-/**
- * Resolves when the time of the step is over, or its `until` has happened, and its faults are
- * reverted.
- */
-export async function runStep(run: Run, step: Step, endEarly: AbortSignal): Promise<StepResult> {
-  const { test, system, journal, time, history, tracker, threads, pacer } = run;
-  const { faults, forMs, until, timeoutMs, quietFromMs, waitingClients = [] } = step;
-  const reverting = new AbortController();
-  const failed = new AbortController();
-  const enough = new AbortController();
-  const asksLeader = until === "failover" && system.leader !== undefined;
-  const startMs = time.nowMs();
-  const effective: string[] = [];
-  let beganNs = null as number | null;
-  let writesLeft = Infinity;
-  if (until !== undefined && !asksLeader) {
-    writesLeft = typeof until === "string" ? FAILOVER_WRITES : until;
+export class StepRunner {
+  readonly results: StepResult[] = [];
+  readonly #run: Run;
+  readonly #endEarly: AbortSignal;
+  /** The steps share it, so that a link or node that two of them hit stays hit in between. */
+  readonly #injector: Injector;
+  #revertLatest: Revert | null = null;
+
+  constructor(run: Run, endEarly: AbortSignal) {
+    this.#run = run;
+    this.#endEarly = endEarly;
+    this.#injector = new Injector(run.system, run);
   }
 
-  // Once the node is back, a write that succeeds shows no failover.
-  const countsUntilMs =
-    typeof until === "string"
-      ? startMs + Math.max(...faults.map((one) => one.atMs + one.forMs))
-      : Infinity;
-  const impatientFromMs = startMs + (faults[0]?.atMs ?? 0) - (timeoutMs ?? 0);
-  if (timeoutMs !== undefined || waitingClients.length > 0) {
-    threads.chooseTimeout = (thread) => {
-      if (waitingClients.includes(thread)) {
-        return Math.max(0, startMs + forMs - time.nowMs()) + test.timeoutMs;
+  /**
+   * Resolves when the time of the step is over, or its event has happened. Its faults stay until
+   * the next step or `revert`.
+   */
+  async run(step: Step): Promise<void> {
+    const { system, time, history, tracker } = this.#run;
+    const { faults, forMs, overlapMs } = step;
+    if (overlapMs === undefined) await this.revert();
+
+    const startMs = time.nowMs();
+    const progress = new Progress(this.#run, step);
+    const restoreClients = adjustClients(this.#run, step);
+    const quickMs = limitTriggerLatency(faults);
+    const reverting = new AbortController();
+    const failed = new AbortController();
+    const effective: string[] = [];
+    const injection = runSchedule({
+      schedule: faults,
+      system,
+      injector: { time },
+      sharedInjector: this.#injector,
+      signal: reverting.signal,
+      watchWrites(onWrite) {
+        tracker.onWrite = (invocation, node) => {
+          if (history.now() - invocation.time < quickMs * 1e6) onWrite();
+          progress.countWrite(invocation.index, node);
+        };
+      },
+      onEvent: (event) => {
+        if (event.phase === "end" && event.value["effective"] === true) effective.push(event.f);
+        if ("nothing" in event.value) progress.skipFault();
+        recordFault(this.#run, step, event);
+      },
+      onHold: (begin) => progress.holdFault(begin, reverting.signal),
+    });
+    injection.catch(() => failed.abort());
+
+    const revertEarlier = this.#revertLatest;
+    this.#revertLatest = () => {
+      reverting.abort();
+      return injection;
+    };
+    const aborted = AbortSignal.any([this.#endEarly, failed.signal]);
+    const sleep = (untilMs: number, or = aborted) =>
+      sleepUntil(untilMs, AbortSignal.any([aborted, or]), time);
+    if (revertEarlier !== null) {
+      await sleep(startMs + forMs, progress.hasBegun.signal);
+      await sleep(time.nowMs() + overlapMs!);
+      await revertEarlier();
+    }
+
+    const isTimeOver = await sleep(startMs + forMs, progress.hasHappened.signal);
+    if (!isTimeOver) await sleep(Math.min(startMs + forMs, time.nowMs() + (step.thenMs ?? 0)));
+    // A fault that was to end by now is late, because it waited for a write or the machine is busy.
+    // It gets its whole time.
+    if (isTimeOver && faults.every(isBoundedBy(forMs))) {
+      await Promise.race([injection, sleep(time.nowMs() + forMs, reverting.signal)]);
+    }
+
+    restoreClients();
+    this.results.push({ ...progress.finish(isTimeOver), effective });
+  }
+
+  /** Afterwards no fault is active. */
+  async revert(): Promise<void> {
+    const revertLatest = this.#revertLatest;
+    this.#revertLatest = null;
+    if (revertLatest === null) return;
+
+    try {
+      await revertLatest();
+    } finally {
+      await this.#injector.revertAll();
+    }
+  }
+}
+
+/** Follows a step towards the event that it waits for, and records which nodes it keeps away. */
+class Progress {
+  /** Aborted when the first fault is in effect, and when the event has happened. */
+  readonly hasBegun = new AbortController();
+  readonly hasHappened = new AbortController();
+  readonly #run: Run;
+  readonly #until: Step["until"];
+  readonly #leader: string | null;
+  readonly #away = new Set<string>();
+  #pendingFaults: number;
+  #heldFaults = 0;
+  #missingWrites = 0;
+  /** When the last fault took effect: an event index, and a time. */
+  #since = { index: Infinity, ms: 0 };
+  #waitedMs: number | null = null;
+
+  constructor(run: Run, { until, faults }: Step) {
+    this.#run = run;
+    this.#until = until;
+    this.#leader = run.tracker.leader;
+    this.#pendingFaults = faults.length;
+    if (until !== undefined) this.#missingWrites = typeof until === "number" ? until : 1;
+    if (faults.length === 0) this.skipFault();
+  }
+
+  /** A fault that did nothing causes no event, so there is nothing to wait for. */
+  skipFault(): void {
+    this.hasBegun.abort();
+    if (this.#until !== undefined) this.hasHappened.abort();
+  }
+
+  /** Called when a fault is in effect. Returns the function to call just before it is reverted. */
+  holdFault(begin: ScheduleEvent, reverting: AbortSignal): () => void {
+    const { history, time, tracker, test } = this.#run;
+    const since = { index: history.events, ms: time.nowMs() };
+    const leader = tracker.leader ?? this.#leader;
+    const absence = describeAbsence(begin, test.nodes, leader);
+
+    for (const node of absence?.nodes ?? []) this.#away.add(node);
+    this.#heldFaults++;
+    this.hasBegun.abort();
+    if (--this.#pendingFaults === 0) this.#since = since;
+    if (this.#pendingFaults === 0 && this.#until === 0) this.hasHappened.abort();
+    if (this.#pendingFaults === 0 && this.#until === "election") {
+      const signal = AbortSignal.any([reverting, this.hasHappened.signal]);
+      void awaitElection({ ...this.#run, signal }, [...this.#away]).then(() =>
+        this.hasHappened.abort(),
+      );
+    }
+
+    return () => {
+      this.#heldFaults--;
+      if (absence !== null) {
+        history.record("absence", {
+          ...absence,
+          from: since.index,
+          ms: Math.round(time.nowMs() - since.ms),
+        });
       }
-      return time.nowMs() >= impatientFromMs ? timeoutMs : undefined;
+      if (begin.f !== "delay") forgetLeader(this.#run);
     };
   }
-  pacer.wantsWrites = typeof until === "number";
-  const endNs = history.now() + forMs * 1e6;
+
+  /** Only a write that the absent nodes have missed shows that the others go on. */
+  countWrite(invoked: number, node: string): void {
+    const counts = invoked >= this.#since.index && this.#heldFaults > 0 && !this.#away.has(node);
+    if (!counts || this.#missingWrites === 0) return;
+    this.#waitedMs ??= Math.ceil(this.#run.time.nowMs() - this.#since.ms);
+    if (--this.#missingWrites === 0) this.hasHappened.abort();
+  }
+
+  finish(isTimeOver: boolean): Omit<StepResult, "effective"> {
+    const failoverMs = this.#waitedMs;
+    const isLeaderReplaced = failoverMs !== null && this.#away.has(this.#leader ?? "");
+    if (isLeaderReplaced || (this.#until === "failover" && (failoverMs !== null || isTimeOver))) {
+      this.#run.history.record("failover", { ms: failoverMs });
+    }
+    const missingWrites = isTimeOver ? this.#missingWrites : 0;
+    return {
+      failoverMs,
+      missingWrites,
+      isOverdue: missingWrites > 0 && this.#away.size > 0 && this.#until !== "election",
+    };
+  }
+}
+
+/** Null: the fault leaves every node in touch with a majority, at least some of the time. */
+function describeAbsence(
+  { id, f, value }: ScheduleEvent,
+  all: readonly string[],
+  leader: string | null,
+): Omit<Absence, "from" | "ms"> | null {
+  // Other faults that stop nodes may start them again while they last.
+  const isDown = f === "kill";
+  if ("flap" in value || !(isDown || f === "pause" || f === "partition")) return null;
+
+  // A partition records the grudge that it has applied.
+  const nodes =
+    f === "partition"
+      ? listCutOff(value["grudge"] as Grudge, all, leader)
+      : all.filter((node) => [value["nodes"]].flat().includes(node));
+  if (nodes.length === 0) return null;
+
+  const stopped = isDown ? "down" : "paused";
+  return {
+    fault: id,
+    nodes,
+    how: f === "partition" ? "cut off" : stopped,
+    isLeader: "leader" in value || nodes.includes(leader ?? ""),
+    isAfterWrite: value["after"] === "write",
+  };
+}
+
+/** The nodes that cannot talk with a majority. If none can, those on the side of the leader. */
+function listCutOff(
+  grudge: Grudge,
+  nodes: readonly string[],
+  leader: string | null,
+): readonly string[] {
+  const listPeers = (node: string) =>
+    nodes.filter((peer) => !grudge[node]?.includes(peer) && !grudge[peer]?.includes(node));
+  const cutOff = nodes.filter((node) => listPeers(node).length < majorityOf(nodes.length));
+  return cutOff.length === nodes.length ? listPeers(leader ?? nodes[0]!) : cutOff;
+}
+
+/** Gives the clients the timeouts and the load of a step. Returns a function that ends this. */
+function adjustClients({ test, time, history, threads, pacer }: Run, step: Step): () => void {
+  const { faults, forMs, until, timeoutMs, quietFromMs, waitingClients = [] } = step;
+  const startMs = time.nowMs();
+  const impatientFromMs = startMs + (faults[0]?.atMs ?? 0) - (timeoutMs ?? 0);
+  threads.chooseTimeout = (client) => {
+    if (waitingClients.includes(client)) {
+      return Math.max(0, startMs + forMs - time.nowMs()) + test.timeoutMs;
+    }
+    // The writes that end the step need their usual time, so every other client keeps it.
+    const isNeeded = Boolean(until) && client % 2 === 1;
+    return time.nowMs() >= impatientFromMs && !isNeeded ? timeoutMs : undefined;
+  };
+  pacer.wantsWrites = Number(until) > 0;
+
   const rest = (): void => {
     history.record("quiet", null);
-    pacer.rest(history.now(), endNs);
+    pacer.rest(history.now(), history.now() + (startMs + forMs - time.nowMs()) * 1e6);
   };
   const cancelRest = quietFromMs === undefined ? null : time.after(quietFromMs, rest);
-  const quickMs = limitTriggerLatency(faults);
-  const injection = runSchedule({
-    schedule: faults,
-    system,
-    injector: { journal, time },
-    signal: reverting.signal,
-    watchWrites(onWrite) {
-      tracker.onWrite = (invocation) => {
-        if (history.now() - invocation.time < quickMs * 1e6) onWrite();
-        const counts =
-          beganNs !== null && invocation.time >= beganNs && time.nowMs() < countsUntilMs;
-        if (counts && --writesLeft === 0) enough.abort();
-      };
-    },
-    onEvent(event) {
-      if (beganNs === null && asksLeader) {
-        void awaitOtherLeader(run, event.value, reverting.signal, enough);
-      }
-      beganNs ??= history.now();
-      if (event.phase === "end" && event.value["effective"] === true) effective.push(event.f);
-      recordFault(run, step, event);
-    },
-  });
-  injection.catch(() => failed.abort());
-  const ended = AbortSignal.any([endEarly, failed.signal, enough.signal]);
-  const isTimeOver = await sleepUntil(startMs + forMs, ended, time);
-  // A fault that was to end by now is late, because it waited for a write or the machine is busy.
-  // It gets its whole time.
-  if (isTimeOver && faults.every(isBoundedBy(forMs))) {
-    await Promise.race([
-      injection,
-      sleepUntil(time.nowMs() + forMs, AbortSignal.any([ended, reverting.signal]), time),
-    ]);
-  }
-  const isEnough = enough.signal.aborted;
-  const missingWrites = typeof until === "number" && !isEnough ? writesLeft : 0;
-  const tookMs = Math.ceil(time.nowMs() - startMs) + 1;
-  const sinceBeganMs = Math.ceil((history.now() - (beganNs ?? 0)) / 1e6);
-  threads.chooseTimeout = null;
-  // Reads are needed again when the nodes come back.
-  pacer.wantsWrites = false;
-  cancelRest?.();
-  reverting.abort();
-  await injection;
-  const isMeasured = typeof until === "string" && effective.length > 0 && !endEarly.aborted;
-  const failoverMs = isMeasured && isEnough ? sinceBeganMs : null;
-  if (isMeasured) history.record("failover", { ms: failoverMs });
-  return {
-    forMs: isEnough ? Math.min(forMs, tookMs) : forMs,
-    failoverMs,
-    missingWrites,
-    effective,
+
+  return () => {
+    threads.chooseTimeout = null;
+    // Reads are needed again when the nodes come back.
+    pacer.wantsWrites = false;
+    cancelRest?.();
   };
 }
 
@@ -141,28 +292,4 @@ function recordFault({ history, observer }: Run, { faults }: Step, event: Schedu
   const hitsClients = event.phase === "begin" && clients.length > 0;
   history.fault(hitsClients ? { ...event, value: { ...event.value, clients } } : event);
   observer.fault(event);
-}
-
-/**
- * Aborts `found` when a node leads that the fault has not hit. `fault`: the value of its begin
- * event.
- */
-async function awaitOtherLeader(
-  { system, time }: Run,
-  fault: FaultDetails,
-  signal: AbortSignal,
-  found: AbortController,
-): Promise<void> {
-  const hit: readonly unknown[] = [fault["leader"], fault["nodes"]].flat();
-  const hasOtherLeader = async (): Promise<boolean> => {
-    const leader = (await system.leader?.().catch(() => null)) ?? null;
-    return leader !== null && !hit.includes(leader);
-  };
-  // A fault that did nothing causes no failover, so there is nothing to wait for.
-  if (
-    "nothing" in fault ||
-    (await waitFor({ time, signal }, () => Infinity, hasOtherLeader)).isDone
-  ) {
-    found.abort();
-  }
 }

@@ -80,8 +80,12 @@ export class RunTracker {
    * may still be working on them.
    */
   timeouts = 0;
-  /** Gets the invocation of each write that succeeded. */
-  onWrite: ((invocation: OpEvent) => void) | null = null;
+  /** The node that is known to lead now. */
+  leader: string | null;
+  /** The leader that the history has named last. */
+  recordedLeader: Json = null;
+  /** Gets the invocation of each write that succeeded, and the node that acknowledged it. */
+  onWrite: ((invocation: OpEvent, node: string) => void) | null = null;
   onCompletion: ((event: OpEvent) => void) | null = null;
   readonly #workload: Workload;
   /** The invocation of the open operation of each process. */
@@ -95,6 +99,7 @@ export class RunTracker {
 
   constructor(workload: Workload, baseline: Baseline, refuted?: AbortSignal) {
     this.#refuted = refuted;
+    this.leader = baseline.leader;
     this.#workload = workload;
     this.ledger = new Ledger(workload);
     for (const { node, kind } of baseline.services) {
@@ -150,6 +155,7 @@ export class RunTracker {
       this.timeouts = 0;
       this.#isReadingBack = false;
     } else if (f === "read-back" || f === "final") this.#isReadingBack = true;
+    else if (f === "leader") this.recordedLeader = value;
     else this.#hasFailed ||= f === "unrecovered";
   }
 
@@ -176,7 +182,7 @@ export class RunTracker {
       }
       this.succeeded.operations++;
       this.succeeded.writes += Number(writes);
-      if (writes) this.onWrite?.(invocation);
+      if (writes) this.onWrite?.(invocation, event.node ?? "");
     }
     if (type === "info") this.writes.unknown++;
     if (isErrorOf(["timeout"], error) && invocation.index < this.#revertedAt) this.timeouts++;

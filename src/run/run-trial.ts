@@ -3,10 +3,10 @@
  * waits for the recovery.
  */
 
-import type { TrialStart } from "../../checker/run/run-record.js";
+import { formatDuration } from "../../checker/base/text.js";
+import type { TrialStart, Failover } from "../../checker/run/run-record.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
 import {
-  changeFaults,
   listFaults,
   listRoles,
   type StepResult,
@@ -14,11 +14,11 @@ import {
   type TrialResult,
 } from "../core/trial.js";
 import type { Generator } from "../workload/generator.js";
-import { findLeader } from "./find-leader.js";
+import { findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
 import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
-import { runStep } from "./run-step.js";
+import { StepRunner } from "./run-step.js";
 import { chooseProgressPatience, chooseRecoveryPatience, waitFor } from "./wait-for.js";
 
 export interface TrialOutcome extends Omit<TrialResult, "elapsedMs"> {
@@ -30,19 +30,27 @@ export interface TrialOutcome extends Omit<TrialResult, "elapsedMs"> {
 }
 
 /** Afterwards all faults are reverted, and the clients have stopped. */
-export async function runTrial(run: Run, planned: Trial): Promise<TrialOutcome> {
+export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   const { history, pacer, tracker, signal, observer, workload } = run;
-  const { trial, cast } = await assignRoles(run, planned);
+  const { names, cast } = await assignRoles(run, trial);
+  const mayEndEarly =
+    run.plan.known.length === 0 || trial.steps.some((step) => step.isAfterRecovery);
   history.record("trial", {
     name: trial.name,
     ...(trial.family !== undefined && { family: trial.family }),
     // A drawn fault may turn out to be impossible when its time comes.
-    faults: run.plan.known.length === 0 ? [] : listFaults([trial]).map(({ id }) => id),
+    faults: mayEndEarly ? [] : listFaults([trial]).map(({ id }) => id),
+    ...(trial.aims && { aims: trial.aims }),
     ...(cast && { cast }),
     ...(trial.load !== undefined && { isFullSpeed: true }),
   });
   observer.phase("run", trial.name);
-  const warmWrites = tracker.succeeded.writes + (trial.warmUpWrites ?? Number(run.rate !== 0));
+  // The keys of earlier trials count for up to half of those that a trial is to fill the database
+  // with.
+  const { warmUpWrites = Number(run.rate !== 0) } = trial;
+  const earlierKeys =
+    trial.load === "fill" ? Math.min(tracker.keys.size, Math.floor(warmUpWrites / 2)) : 0;
+  const warmWrites = tracker.succeeded.writes + warmUpWrites - earlierKeys;
   const fill = trial.load === "fill" ? workload.fill?.(run.parameters) : undefined;
   if (fill !== undefined) {
     const filling = startClients(run, fill, run.requestsAtOnce);
@@ -53,14 +61,14 @@ export async function runTrial(run: Run, planned: Trial): Promise<TrialOutcome> 
   pacer.setRate(isPaced ? run.rate : null, history.now(), true);
   const clients = startClients(run, pacer, trial.load === "max" ? run.requestsAtOnce : undefined);
   const endEarly = AbortSignal.any([signal, run.endTrials, clients.ended]);
-  const steps: StepResult[] = [];
+
   try {
     pacer.wantsWrites = trial.load === "max";
     if (fill === undefined) await awaitWrites(run, warmWrites, clients.ended);
     const missingWrites = Math.max(0, warmWrites - tracker.succeeded.writes);
-    for (const step of trial.steps) {
-      if (steps.length === 0 || !endEarly.aborted) steps.push(await runStep(run, step, endEarly));
-    }
+    const steps = await runSteps(run, trial, names, endEarly);
+    const failover =
+      trial.measuresFailover && !endEarly.aborted ? recordFailover(run, trial, steps) : undefined;
     // Without a write nothing is tested, and the time of a short run may be over before a slow
     // database has acknowledged one.
     if (listFaults([trial]).length === 0 && run.prober !== null) {
@@ -69,6 +77,7 @@ export async function runTrial(run: Run, planned: Trial): Promise<TrialOutcome> 
     const isComplete = !endEarly.aborted;
     return {
       steps,
+      failover,
       missingWrites,
       hasRecovered: (await awaitRecovery(run, clients.ended)) && isComplete,
     };
@@ -77,12 +86,88 @@ export async function runTrial(run: Run, planned: Trial): Promise<TrialOutcome> 
   }
 }
 
-/** Replaces the roles in the faults of a trial by the nodes that have them now. */
+/** The node of each role. Null: the faults name nodes. */
+type Names = ReadonlyMap<string, string> | null;
+
+/** So many writes show that the database has recovered from an outage. */
+const RECOVERY_WRITES = 3;
+
+/** The first step always runs, so that even a trial that is cut short has a result. */
+async function runSteps(
+  run: Run,
+  trial: Trial,
+  first: Names,
+  endEarly: AbortSignal,
+): Promise<readonly StepResult[]> {
+  const { tracker, pacer, history } = run;
+  const runner = new StepRunner(run, endEarly);
+  let names = first;
+  try {
+    for (const [i, step] of trial.steps.entries()) {
+      if (i > 0 && step.isAfterRecovery) {
+        await runner.revert();
+        // If the other nodes did not go on, each further outage would take its whole time too.
+        const hasStalled = runner.results.some((one) => one.failoverMs === null && one.isOverdue);
+        const writes = tracker.succeeded.writes + RECOVERY_WRITES;
+        if (hasStalled || tracker.hasFailed || !(await awaitWrites(run, writes, endEarly))) break;
+        ({ names } = await assignRoles({ ...run, signal: endEarly }, trial));
+      }
+      if (i > 0 && endEarly.aborted) break;
+      // Full speed is for the writes of the first step.
+      if (i === 1 && trial.load === "max" && run.rate !== 0) {
+        pacer.setRate(run.rate, history.now(), false);
+      }
+
+      // `restrictFault` leaves the word "leader" alone where it stands for whichever node leads
+      // when the fault begins.
+      const faults = step.faults.map((one) => ({
+        ...one,
+        fault: (names && restrictFault(one.fault, names)) ?? one.fault,
+      }));
+      await runner.run({ ...step, faults });
+    }
+  } finally {
+    await runner.revert();
+  }
+  return runner.results;
+}
+
+/**
+ * The slowest step decides. One that did not lead to a write shows that the cluster needs its node.
+ */
+function recordFailover(
+  { history, observer }: Run,
+  trial: Trial,
+  steps: readonly StepResult[],
+): Failover {
+  const times = steps.flatMap(({ failoverMs }) => failoverMs ?? []);
+  const waitedMs = trial.steps[0]!.faults[0]?.forMs ?? 0;
+  const isStuck = steps.some(({ isOverdue }) => isOverdue);
+  if (!isStuck && times.length === 0) {
+    observer.warning(
+      `the failover was not measured, because no node was taken away; the trials allow ${formatDuration(waitedMs)} for it`,
+    );
+    return { ms: waitedMs };
+  }
+
+  const failover = isStuck ? { ms: null, waitedMs } : { ms: Math.max(...times) };
+
+  history.record("measured", failover);
+  observer.learned({ failover });
+  if (isStuck) {
+    observer.note(
+      `kvtest: no write succeeded for ${formatDuration(waitedMs)} while one node was away, so no trial waits for a failover. If that is intended, "campaign: { failoverMs: null }" in the definition saves this wait; a number of milliseconds says that it takes longer.`,
+    );
+  }
+  return failover;
+}
+
+/** Finds the nodes that have the roles of a trial now. */
 async function assignRoles(
   run: Run,
   trial: Trial,
-): Promise<{ trial: Trial } & Pick<TrialStart, "cast">> {
-  if (trial.hasRoles !== true) return { trial };
+): Promise<{ names: Names } & Pick<TrialStart, "cast">> {
+  if (trial.hasRoles !== true) return { names: null };
   const { nodes } = run.test;
   let found = null as string | null;
   const patienceMs =
@@ -93,19 +178,15 @@ async function assignRoles(
     async () => (found = await findLeader(run)) !== null,
     () => 100,
   );
+  noteLeader(run, found);
+
   const leader = found ?? run.baseline.leader ?? nodes[0]!;
   const inOrder = [leader, ...nodes.filter((node) => node !== leader)];
   const names = new Map(listRoles(nodes.length).map((role, i) => [role, inOrder[i]!]));
-  // `restrictFault` leaves the word "leader" alone where it stands for whichever node leads when
-  // the fault begins.
-  const assigned = changeFaults(trial, (one) => ({
-    ...one,
-    fault: restrictFault(one.fault, names) ?? one.fault,
-  }));
   const node = names.get(trial.subject ?? "");
   const isConfirmed = found !== null;
   return {
-    trial: assigned,
+    names,
     cast:
       node === undefined ? { node: leader, role: "leader", isConfirmed } : { node, isConfirmed },
   };
@@ -117,7 +198,7 @@ const WARM_UP_MAX_MS = 30_000;
  * Waits until so many writes of the run have been acknowledged. A slow database gets its faults
  * after fewer.
  */
-async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): Promise<void> {
+async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): Promise<boolean> {
   const signal = AbortSignal.any([run.signal, run.endTrials, clientsEnded]);
   // The first write may take as long as a recovery. The others are not worth more time because an
   // earlier fault was long.
@@ -126,7 +207,9 @@ async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): 
       chooseRecoveryPatience(run),
       run.tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity,
     );
-  await waitFor({ ...run, signal }, choosePatience, () => run.tracker.succeeded.writes >= count);
+  return (
+    await waitFor({ ...run, signal }, choosePatience, () => run.tracker.succeeded.writes >= count)
+  ).isDone;
 }
 
 /**
@@ -134,13 +217,21 @@ async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): 
  * throws what went wrong.
  */
 function startClients(
-  { threads, history, time, startNs, signal }: Run,
+  { threads, history, time, startNs, signal, pacer }: Run,
   generator: Generator,
   openMax?: number,
 ) {
   const stopped = new AbortController();
   const ended = new AbortController();
-  const options = { generator, threads, history, time, startNs, openMax };
+  const options = {
+    generator,
+    threads,
+    history,
+    time,
+    startNs,
+    openMax,
+    hasStandIns: generator === pacer,
+  };
   const working = interpret({
     ...options,
     signal: AbortSignal.any([signal, stopped.signal]),

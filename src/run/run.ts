@@ -78,6 +78,7 @@ export async function run(
       observer,
       signal,
       cancelStart: options.cancelStart,
+      failedShapes: options.learned?.failedShapes,
     });
     observer.cluster(started.cluster);
     const { journal, dir: clusterDir } = session;
@@ -148,9 +149,14 @@ async function record(
     observer.violation(`${sentenceText(finishSentence([because]))}${goesOn}`);
     if (failFast) refuted.abort();
   };
-  for (const { what, why } of [...(data?.harmful ?? []), ...(data?.changed ?? [])].slice(0, 1)) {
-    announce(`${what}: ${why}`);
+
+  const failedShapes = [...(data?.harmful ?? []), ...(data?.changed ?? [])];
+  if (failedShapes[0] !== undefined) {
+    const known = options.learned?.failedShapes ?? [];
+    observer.learned({ failedShapes: [...known, ...failedShapes.map(({ what }) => what)] });
+    announce(`${failedShapes[0].what}: ${failedShapes[0].why}`);
   }
+
   const file = join(dir, RUN_FILES.history);
   const history: HistoryWriter = new HistoryWriter(file, {
     time,
@@ -211,6 +217,7 @@ async function record(
       signal,
       endTrials: AbortSignal.any([refuted.signal, unwritable.signal]),
       refuted: refuted.signal,
+      failover: options.learned?.failover,
       onTrials: (trials) => saveTrials(dir, trials, observer),
       hasViolation: () => check(1, false),
       onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),

@@ -78,7 +78,7 @@ export function findRecoveryLimit(run: Run, mayAccuse = true): number {
   const { test, database, tracker, baseline } = run;
   const usualMs = Math.max(
     mayAccuse ? SLOWEST_RECOVERY_MS : USUAL_RECOVERY_MS,
-    10 * (database.campaign.failoverMs ?? FAILOVER_MS),
+    10 * (baseline.failover?.ms ?? database.campaign.failoverMs ?? FAILOVER_MS),
   );
   // The requests that timed out may wait in a queue. New ones take less than half of the rate
   // meanwhile.

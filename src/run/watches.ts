@@ -7,6 +7,7 @@ import type { NodeExit } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { READ_ONLY, READ_ONLY_ADVICE } from "../cluster/node-files.js";
 import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
+import { noteLeader, reportsLeader } from "./find-leader.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 
 /** Collects the exits of nodes from the beginning, and records them once the history has begun. */
@@ -75,26 +76,19 @@ export function watchLateness({ time, history }: Run, stopped: AbortSignal): voi
   void watch();
 }
 
-/** Random trials follow each other quickly, and so do their leaders. */
-const LEADER_POLL_MS = { usual: 500, random: 100 };
+const LEADER_POLL_MS = 250;
 
 /**
  * Records each leader that the database reports. Those that come and go between two polls are
  * missed.
  */
-export function watchLeader(
-  { system, time, test, database, history }: Run,
-  stopped: AbortSignal,
-): void {
-  const pollMs = LEADER_POLL_MS[test.nemesis.random === true ? "random" : "usual"];
+export function watchLeader(run: Run, stopped: AbortSignal): void {
+  const { system, time } = run;
   const watch = async (): Promise<void> => {
-    let latest: string | null = null;
     do {
       const leader = (await system.leader?.().catch(() => null)) ?? null;
-      if (leader !== latest && !stopped.aborted) history.record("leader", leader);
-      latest = leader;
-    } while (await sleepUntil(time.nowMs() + pollMs, stopped, time));
+      if (!stopped.aborted) noteLeader(run, leader);
+    } while (await sleepUntil(time.nowMs() + LEADER_POLL_MS, stopped, time));
   };
-  // Finding the leader by writing would add operations that the history does not have.
-  if (system.leader !== undefined && database.support.findsLeaderByWrites !== true) void watch();
+  if (reportsLeader(run)) void watch();
 }

@@ -15,6 +15,7 @@ export const txnWorkload = (
   generate: (seed: number) => Generator,
 ): WorkloadParts => ({
   generator: ({ seed }) => generate(seed),
+  isSessionless: true,
   probe: probeWith(step),
   readBack: (keys, { concurrency }) => finalTxnReads(keys, concurrency),
   mapping: microOpMapping,

@@ -18,6 +18,7 @@ export const objectWorkload = (
   generate: (seed: number) => Generator,
 ): WorkloadParts => ({
   generator: ({ seed }) => generate(seed),
+  isSessionless: true,
   readBack: () => eachThread(retryUntilOk(op("read"))),
   probe: probeWith(step),
   mapping,

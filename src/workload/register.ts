@@ -126,8 +126,9 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
       if (opsPerKey !== undefined) return ops;
       if (!isThorough) return canDelete ? addLifecycles(ops, canDelete) : ops;
       const hasCas = options.cas !== false && options.mix?.cas !== 0;
-      return addLifecycles(addSpareKeys(ops, { concurrency, hasCas }), canDelete);
+      return addLifecycles(addSpareKeys(readLatest(ops), { concurrency, hasCas }), canDelete);
     },
+    isSessionless: true,
     readBack: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),
     fill: ({ seed }) => generateOps(seed, (n) => ({ f: "write", key: `w${n}`, value: n })),
   };
@@ -183,7 +184,7 @@ function registerOps(plan: RegisterOpsOptions): Generator {
       if (options.opsPerKey !== undefined) return limit(options.opsPerKey, ops);
       const opsMin = LIFETIMES[(number % options.keys) % LIFETIMES.length]!;
       return opsMin === null
-        ? ops
+        ? longLived(ops)
         : shortLived(ops, { opsMin, nsMin: (plan.timeLimitMs * 1e6) / GENERATIONS_MAX });
     },
   });
@@ -228,6 +229,53 @@ function shortLived(
     update(event) {
       const after = child.update(event);
       return after === child ? self : shortLived(after, bounds, life);
+    },
+  };
+  return self;
+}
+
+/**
+ * Each write with an unknown outcome may double the search for its key. Jepsen has the same limit.
+ */
+const UNKNOWN_WRITES_MAX = 20;
+
+/** A key with many writes of unknown outcome is retired when the next fault begins or ends. */
+function longLived(child: Generator, unknownWrites = 0, epoch?: number): Generator {
+  const self: Generator = {
+    next(context) {
+      if (unknownWrites >= UNKNOWN_WRITES_MAX && epoch !== context.epoch) return DONE_STEP;
+      return wrapStep(child.next(context), (next) => longLived(next, unknownWrites, context.epoch));
+    },
+    update(event) {
+      const after = child.update(event);
+      const isUnknown = event.type === "info" && event.f !== "read";
+      return after === child && !isUnknown
+        ? self
+        : longLived(after, unknownWrites + Number(isUnknown), epoch);
+    },
+  };
+  return self;
+}
+
+/**
+ * Sends every other read to the key of the latest acknowledged write, even if that key is retired.
+ * A new leader, a deposed one and a node that has just come back are most likely to miss that
+ * write.
+ */
+function readLatest(child: Generator, key: string | null = null, isDue = false): Generator {
+  const self: Generator = {
+    next(context) {
+      const drawn = child.next(context);
+      const isRead = drawn.kind === "op" && drawn.op.f === "read";
+      const step = wrapStep(drawn, (next) => readLatest(next, key, isRead ? !isDue : isDue));
+      return step.kind === "op" && isRead && isDue && key !== null
+        ? { ...step, op: { ...step.op, key } }
+        : step;
+    },
+    update(event) {
+      const after = child.update(event);
+      const latest = event.type === "ok" && event.f !== "read" ? event.key : key;
+      return after === child && latest === key ? self : readLatest(after, latest, isDue);
     },
   };
   return self;

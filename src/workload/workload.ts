@@ -62,6 +62,11 @@ export interface Workload<F extends string = string> {
   readonly writesOf?: (invocation: OpEvent) => readonly MicroOp[];
   /** Endless writes that nothing overwrites, so that every lost one shows. Default: `generator`. */
   readonly fill?: (parameters: WorkloadParameters) => Generator;
+  /**
+   * Whether a client may send its next operation before it has a reply. Only for the workloads of
+   * kvtest. Default: no.
+   */
+  readonly isSessionless?: boolean;
   /** Must find the history valid. */
   readonly checkers?: readonly Checker[];
   /** Lets the checkers of kvtest judge the history, as one of this workload. */

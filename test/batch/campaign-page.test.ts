@@ -156,7 +156,7 @@ test("the summary gives rates per minute, and the measured failover time", () =>
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
   const counts = {
     operations: 900,
-    leaderChanges: 20,
+    reached: { situations: [], leaderChanges: 20 },
     faults: { kill: 2, pause: 1 },
     failovers: 4,
     failoversMs: 1000,
@@ -168,24 +168,24 @@ test("the summary gives rates per minute, and the measured failover time", () =>
   expect(text).toContain("failover    250 ms, the mean of 4");
 });
 
-test("the summary and the page say which workloads and situations the shards have covered, and which not", () => {
+test("the summary and the page say which workloads and trials the shards have covered, and which not", () => {
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
-  const situations = ["no fault", "one node down", "slow links"].map((name) => ({
+  const trials = ["no fault", "one node down", "slow links"].map((name) => ({
     name,
     forMs: 1,
     isFullSpeed: false,
   }));
-  const workloads = ["bank", "set", "watch"].map((name) => ({ name, kind: name, situations }));
+  const workloads = ["bank", "set", "watch"].map((name) => ({ name, kind: name, trials }));
   const tests = shard.header.tests.map((one) => ({
     ...one,
     checklist: { cluster: "--nodes 3", workloads },
   }));
   const report = reportCampaign(
     [
-      [{ workload: "bank", situations: ["no fault"] }],
+      [{ workload: "bank", trials: ["no fault"] }],
       [
-        { workload: "bank", situations: ["no fault", "one node down"] },
-        { workload: "set", situations: ["no fault"] },
+        { workload: "bank", trials: ["no fault", "one node down"] },
+        { workload: "set", trials: ["no fault"] },
       ],
     ].map((passed, index) => ({
       ...shard,
@@ -194,11 +194,11 @@ test("the summary and the page say which workloads and situations the shards hav
     })),
   );
   const text = formatCampaign(report);
-  expect(text).toMatch(/^VALID.* The runs covered 3 of 9 pairs of a workload and a situation\.\n/);
-  expect(text).toContain(`    checklist: 3 of 9 pairs of a workload and a situation, with --nodes 3
-      Situations covered: bank 2 of 3, set 1 of 3.
+  expect(text).toMatch(/^VALID.* The runs covered 3 of 9 pairs of a workload and a trial\.\n/);
+  expect(text).toContain(`    checklist: 3 of 9 pairs of a workload and a trial, with --nodes 3
+      Trials covered: bank 2 of 3, set 1 of 3.
       Workloads not covered: watch.
-      Situations not covered: slow links.`);
+      Trials not covered: slow links.`);
   expect(renderCampaign(report)).toMatch(
     /not covered: watch[^]*bank.*all except: slow links.*\n.*set.*only: no fault/,
   );
@@ -206,7 +206,12 @@ test("the summary and the page say which workloads and situations the shards hav
 
 test("a campaign on single nodes says nothing about leaders", () => {
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
-  const exercised = { ...sumExercised([]), operations: 900, leaderChanges: 0, nodes: { 1: 10 } };
+  const exercised = {
+    ...sumExercised([]),
+    operations: 900,
+    reached: { situations: [], leaderChanges: 0 },
+    nodes: { 1: 10 },
+  };
   const blocks = shard.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
   const text = formatCampaign(reportCampaign([{ ...shard, blocks }]));
   expect(text).toContain("per minute  0.0 effective faults, 1,800 operations");

@@ -28,10 +28,10 @@ const CHECKLIST: Checklist = {
   workloads: Object.entries(KINDS).map(([name, kind]) => ({
     name,
     kind,
-    situations: SITUATIONS.map((situation) => ({
-      name: situation,
+    trials: SITUATIONS.map((trial) => ({
+      name: trial,
       forMs: 8000,
-      isFullSpeed: situation > "d",
+      isFullSpeed: trial > "d",
     })),
   })),
 };
@@ -42,10 +42,10 @@ const listPairs = (
   describe = (workload: string) => workload,
 ) =>
   runs
-    .flatMap((run) => run?.situations.map((name) => `${describe(run.workload)} ${name}`) ?? [])
+    .flatMap((run) => run?.trials.map((name) => `${describe(run.workload)} ${name}`) ?? [])
     .toSorted();
 const pairWithAll = (names: readonly string[]) =>
-  names.flatMap((name) => SITUATIONS.map((situation) => `${name} ${situation}`)).toSorted();
+  names.flatMap((name) => SITUATIONS.map((trial) => `${name} ${trial}`)).toSorted();
 
 test("the runs of a checklist have each pair once, in an order that depends on the seed", () => {
   const orders = SEEDS.map((seed) => orderChecklist(CHECKLIST, seed));
@@ -54,7 +54,7 @@ test("the runs of a checklist have each pair once, in an order that depends on t
 });
 
 test.each(SEEDS)(
-  "before the first random run, every workload has a turn and every kind every situation: %i",
+  "before the first random run, every workload has a turn and every kind every trial: %i",
   (seed) => {
     const order = orderChecklist(CHECKLIST, seed);
     const first = order.slice(0, order.indexOf(null));
@@ -67,10 +67,10 @@ test.each(SEEDS)(
   },
 );
 
-test("a run gets situations until it has twenty seconds of them, and those at full speed come first", () => {
+test("a run gets trials until it has twenty seconds of them, and those at full speed come first", () => {
   const watch = orderChecklist(CHECKLIST, 1).filter((run) => run?.workload === "watch");
-  expect(watch.map((run) => run!.situations.length)).toEqual([3, 3, 1]);
-  expect(watch[0]!.situations.toSorted()).toEqual(["e", "f", "g"]);
+  expect(watch.map((run) => run!.trials.length)).toEqual([3, 3, 1]);
+  expect(watch[0]!.trials.toSorted()).toEqual(["e", "f", "g"]);
 });
 
 const listFamilies = (planned: PlannedTest): ReadonlySet<string> =>
@@ -91,16 +91,16 @@ test("a checklist has the whole standard plan for each workload, and the options
     requirePlan(withOptions(source, { trials: "all", workload: "watch" })),
   );
   const watch = checklist.workloads.find(({ name }) => name === "watch")!;
-  expect(new Set(watch.situations.map(({ name }) => name))).toEqual(whole);
+  expect(new Set(watch.trials.map(({ name }) => name))).toEqual(whole);
 
   const runs = orderChecklist(checklist, 1).filter((run) => run?.workload === "watch");
-  expect(runs.flatMap((run) => run!.situations)).toHaveLength(whole.size);
+  expect(runs.flatMap((run) => run!.trials)).toHaveLength(whole.size);
   for (const [seed, listed] of runs.entries()) {
     const drawn = drawTest(source, {}, { seed, listed: listed! });
     if (!drawn.ok) throw new Error(drawn.problems.join("; "));
     const { planned, setting } = drawn.value;
     expect([planned.test.workload.name, planned.test.nodes.length]).toEqual([listed!.workload, 3]);
-    expect(listFamilies(planned)).toEqual(new Set(listed!.situations));
+    expect(listFamilies(planned)).toEqual(new Set(listed!.trials));
     expect(requirePlan(withOptions(source, { ...toOptions(setting), seed })).test).toEqual(
       planned.test,
     );
@@ -115,7 +115,7 @@ test("one workload also gets the other kinds of faults, and each number of nodes
     "unique-register with other faults",
     "unique-register on 1 node",
   ]);
-  const names = faults!.situations.map(({ name }) => name);
+  const names = faults!.trials.map(({ name }) => name);
   expect([names.includes("rolling"), names.includes("one node down")]).toEqual([true, false]);
   const listed = orderChecklist(checklist, 1).find((run) => run?.workload === single!.name)!;
   expect(drawTest(source, {}, { seed: 1, listed })).toMatchObject({
@@ -130,9 +130,9 @@ test("a workload, nodes and kinds of faults that are given narrow the checklist"
     nemesis: "pause",
   });
   expect(checklist?.workloads.map(({ name }) => name)).toEqual(["bank"]);
-  const situations = checklist!.workloads[0]!.situations.map(({ name }) => name);
-  expect(situations).toContain("one node paused");
-  expect(situations).not.toContain("one node isolated");
+  const trials = checklist!.workloads[0]!.trials.map(({ name }) => name);
+  expect(trials).toContain("one node paused");
+  expect(trials).not.toContain("one node isolated");
 });
 
 test.each<Setting>([
@@ -145,7 +145,7 @@ test.each<Setting>([
   expect(createChecklist(await requireDatabase(), given)).toBeNull(),
 );
 
-test("a situation counts as tested only if all faults of its trials took effect", async () => {
+test("a trial counts as tested only if all faults of its trials took effect", async () => {
   // Followers send nothing to each other.
   const faults = "at 100ms pause n2 for 100ms; at 100ms delay n2 > n3 latency=5ms for 100ms";
   const planned = planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 1, faults }, 1);
@@ -158,7 +158,7 @@ test("a situation counts as tested only if all faults of its trials took effect"
     const fault = { ...step.faults.find((one) => one.fault.f === kind)!, id: `f${i}` };
     return { ...names, steps: [{ ...step, faults: [fault] }] };
   });
-  expect(
-    summarizeOutcome(await runTest({ ...planned, written }, { out: null })).situations,
-  ).toEqual(["effective"]);
+  expect(summarizeOutcome(await runTest({ ...planned, written }, { out: null })).trials).toEqual([
+    "effective",
+  ]);
 });

@@ -60,6 +60,7 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
   const described = settings.map((setting) => plan(source, { ...fixed, ...setting }));
   const runs = rows.map(
     ({ ms, stale = 0, lost = 0, stops, trials, run }, i): MeasuredRun => ({
+      reached: null,
       status: "valid",
       checks: [],
       problem: null,

@@ -170,7 +170,7 @@ test("a run of the checklist counts as covered, and a known failure keeps its pa
     "100",
     "--json",
   ];
-  const listed = { workload: "unique-register", situations: ["no fault"] };
+  const listed = { workload: "unique-register", trials: ["no fault"] };
   const failure = {
     test: "the reference store",
     checker: "linearizable",

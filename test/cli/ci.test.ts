@@ -105,8 +105,7 @@ test("shards divide the trials of a test among them, whatever their seeds are", 
     await list("--shard", "2/3"),
     await list("--shard", "3/3"),
   ];
-  const measures = "  leader away until the others go on";
-  expect(shards.flat().toSorted()).toEqual([...(await list()), measures, measures].toSorted());
+  expect(shards.flat().toSorted()).toEqual((await list()).toSorted());
   for (const trials of shards) expect(trials.length).toBeGreaterThan(4);
 });
 
@@ -200,4 +199,17 @@ test("missing and invalid suites exit with 254", async () => {
   const listed = await kvtestHere(["ci", "--list"], dir);
   expect([listed.exitCode, listed.stdout]).toEqual([0, "a"]);
   expect(existsSync(join(dir, "runs"))).toBe(false);
+});
+
+test("--only knows the trials about elections, although only a run can find the leader", async () => {
+  const dir = project(`
+database:
+  name: store
+  network: links
+  start: { command: node, args: ["{port}", "{peers}"] }
+  http: { read: { path: "/{key}" }, write: { path: "/{key}" } }`);
+
+  const { stdout, stderr } = await kvtestHere(["ci", "--list", "--only", "quiet time"], dir);
+
+  expect(stdout, stderr).toContain("leader lost after a quiet time");
 });

@@ -33,7 +33,10 @@ test.runIf(HAS_NAMESPACES)(
   async () => {
     const dir = freshDir();
     cpSync(join(repoRoot, "test/cluster/fixture/semi-sync"), dir, { recursive: true });
-    const init = await kvtestAsUser(["init", "--programs", "machine", ...REQUESTS], dir);
+    const init = await kvtestAsUser(
+      ["init", "--failover", "never", "--programs", "machine", ...REQUESTS],
+      dir,
+    );
     expect([init.exitCode, init.stdout], init.stderr).toEqual([
       0,
       expect.stringContaining("writes are accepted by main\n"),
@@ -83,7 +86,10 @@ test("a correct store with a second port, a join flag and failing followers pass
   ];
   const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
-  const init = await kvtest(["init", "notes", ...start, ...requests, "--no-workflow"], top);
+  const init = await kvtest(
+    ["init", "notes", "--failover", "never", ...start, ...requests, "--no-workflow"],
+    top,
+  );
   expect([init.exitCode, init.stdout], init.stderr).toEqual([
     0,
     expect.stringContaining("cd notes\n"),
@@ -91,6 +97,7 @@ test("a correct store with a second port, a join flag and failing followers pass
   expect(readdirSync(dir)).toEqual([".gitignore", "kvtest.config.yaml", "store.mjs"]);
   expect(readDefinition(dir)).toMatchObject({
     name: "notes",
+    campaign: { failoverMs: null },
     ports: ["peers"],
     nodes: { n2: { after: ["n1"] } },
     http: {
@@ -173,7 +180,7 @@ test("followers that answer everything with a server error leave one line open, 
     "--peer",
     "{host}:{port}",
   ];
-  const init = await kvtest(["init", ...start, ...RAW], dir);
+  const init = await kvtest(["init", "--failover", "never", ...start, ...RAW], dir);
   expect(init.stdout, init.stderr).toMatch(
     /\nn3 +failed: HTTP 500 internal error .*\nFINDING: reads fail at n2, n3/,
   );
@@ -195,7 +202,16 @@ test("followers that answer everything with a server error leave one line open, 
 test.runIf(HAS_NAMESPACES)("the ports that the nodes listen on are adopted", async () => {
   const dir = copyStore(freshDir(), "fixed-ports.mjs");
   const init = await kvtest(
-    ["init", "--start", "node store.mjs {number}", "--ready-within", "8", ...RAW],
+    [
+      "init",
+      "--failover",
+      "never",
+      "--start",
+      "node store.mjs {number}",
+      "--ready-within",
+      "8",
+      ...RAW,
+    ],
     dir,
   );
   expect([init.exitCode, init.stdout], init.stderr).toEqual([
@@ -215,7 +231,7 @@ test("a router in front of the nodes gets all clients", async () => {
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
   const router = ["--router", "node router.mjs {port} {nodes...}", "--peer", "{host}:{port}"];
   const init = await kvtest(
-    ["init", "--start", FIRST, "--nodes", "1", ...router, ...requests],
+    ["init", "--failover", "never", "--start", FIRST, "--nodes", "1", ...router, ...requests],
     dir,
   );
   expect([init.exitCode, init.stdout], init.stderr).toEqual([
@@ -231,4 +247,20 @@ test("a router in front of the nodes gets all clients", async () => {
     0,
     expect.stringContaining("router (reads and writes)"),
   ]);
+});
+
+test("init measures how long the store takes to replace its leader, and writes that down", async () => {
+  const dir = copyStore(freshDir(), "../run/raft-store.mjs");
+  const start = ["--start", "node store.mjs {name} {port} {data} {peers}", "--no-workflow"];
+  const requests = ["--write", "curl -X PUT localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
+
+  const { stdout, stderr } = await kvtest(["init", ...start, ...requests], dir);
+
+  expect(stdout, stderr).toContain("failover: writes went on within");
+  // The shortest election timeout of this store is 700 ms, counted from the last heartbeat.
+  expect(readDefinition(dir)).toMatchObject({
+    campaign: { failoverMs: expect.toSatisfy((ms: number) => ms >= 500) },
+  });
+  expect(readdirSync(dir)).toEqual([".gitignore", "kvtest.config.yaml", "store.mjs"]);
+  expect(listProcesses(dir)).toEqual([]);
 });

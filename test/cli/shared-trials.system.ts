@@ -1,13 +1,20 @@
 /** `kvtest ci` with several clusters for the trials of one test. */
 
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  writeFileSync,
+} from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { TestResult } from "../../src/batch/ci/run-suite.js";
 import type { Trial } from "../../src/core/trial.js";
-import { kvtest, listProcesses, until } from "./kvtest.js";
+import { kvtest, listProcesses, repoRoot, until } from "./kvtest.js";
 import { project } from "./suite-project.js";
 
 const TRIALS = ["leader paused", "no fault", "one follower isolated", "one follower paused"];
@@ -107,3 +114,28 @@ test("SIGKILL leaves no process of any cluster", async () => {
     (left) => left.length === 0,
   );
 });
+
+test.each([
+  ["campaign: { failoverMs: 100 }", 2, /It never happened that another node acknowledged a write/],
+  ["run: { recovery-timeout: 5s }", 0, /because no node took over from the leader within 5 s/],
+])(
+  "a leader that is never replaced, with %s: the gate exits with %i",
+  async (field, code, says) => {
+    const dir = project(`
+database:
+  name: fixed
+  shapes: []
+  start:
+    command: node
+    args: [store.mjs, "{host}", "{port}", "{data}", "{name}", "{n1.host}:{n1.port}"]
+    env: { READS: primary }
+  http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }
+  ${field}
+run: { nodes: 3, rate: 50, trials: leader paused }`);
+    copyFileSync(join(repoRoot, "src/docs/examples/store/store.mjs"), join(dir, "store.mjs"));
+
+    const { exitCode, stdout, stderr } = await kvtest(["ci", "--retries", "0"], dir);
+
+    expect([exitCode, stdout], stderr).toEqual([code, expect.stringMatching(says)]);
+  },
+);

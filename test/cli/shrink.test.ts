@@ -69,3 +69,13 @@ test("valid runs, missing directories and invalid options are reported", async (
   expect(flags.stderr).toContain('invalid value for --runs: "0"');
   expect(flags.stderr).toContain('invalid value for --within: "soon"');
 });
+
+test("a violation in churn names the outage around it, and shrinks to that outage", async () => {
+  const store = "--simulate --mode raft --nodes 3 --bug raft-no-read-index --rate 60 --seed 1";
+  const churn = "--nemesis partition --trials churn --fail-fast";
+  const { stdout } = await kvtestHere(["run", "--out", out, ...`${store} ${churn}`.split(" ")]);
+  expect(stdout.replaceAll(/\s+/g, " ")).toMatch(/during partition f\d+, which/);
+
+  const shrunk = await kvtest(["shrink", join(out, "latest"), "--runs", "2"]);
+  expect(shrunk.stdout, shrunk.stderr).toMatch(/^smallest +3 nodes, 1 fault,/m);
+});

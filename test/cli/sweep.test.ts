@@ -17,8 +17,10 @@ test("the cluster grows with the largest write quorum, unless --nodes is given",
 
 test("a write waits for the k-th fastest of five followers, and the first chart shows it", async () => {
   const dir = freshDir();
+  // A write shares the reply of a later one to the same key, so there are far more keys than open
+  // writes.
   const words =
-    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --time-limit 15 --seed 1";
+    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --seed 1";
   await kvtestHere(words.split(" "), dir);
   const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
   const page = readFileSync(join(folder, "sweep.html"), "utf8");

@@ -42,6 +42,7 @@ test("kvtest run has the options of a test and of runTest", () => {
     command: false,
     suite: false,
     pickTrial: false,
+    learned: false,
     keeper: false,
   };
   const shared = Object.fromEntries(Object.keys(TEST_OPTIONS).map((name) => [name, true]));

@@ -5,7 +5,7 @@ const UNDECISIVE =
   /^(?:(?:describe|name|quote)[A-Z].*|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
 
 /** Of the run loop, only these functions record evidence: who was hit, and what is a failover. */
-const EVIDENCE = ["assignRoles", "watchWrites"];
+const EVIDENCE = ["assignRoles", "watchWrites", "countWrite", "finish", "recordFailover"];
 
 const nameOf = ({ node }) => node.id?.name ?? node.key?.name ?? node.key?.id?.name ?? "";
 

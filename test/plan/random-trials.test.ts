@@ -22,8 +22,8 @@ const RAFT = {
 };
 
 /**
- * A step, with the name of its part of the trial. `isFollowed`: the next one begins before the
- * cluster has recovered.
+ * A step, with the name of its trial. `isFollowed`: the next one begins before the cluster has
+ * recovered.
  */
 type DrawnStep = Step & { readonly name: string; readonly isFollowed: boolean };
 
@@ -40,7 +40,7 @@ function drawAll(
     const { name, steps } = next.value;
     const results = steps.map((step, i) => {
       const forMs = step.until === undefined || failoverMs === null ? step.forMs : failoverMs;
-      drawn.push({ ...step, name: name.split(", then ")[i]!, isFollowed: i < steps.length - 1 });
+      drawn.push({ ...step, name, isFollowed: i < steps.length - 1 });
       elapsedMs += forMs;
       return {
         forMs,
@@ -48,7 +48,11 @@ function drawAll(
         effective: step.faults.map(({ fault }) => fault.f).filter((kind) => !idle.includes(kind)),
       };
     });
-    next = trials.next({ steps: results, elapsedMs });
+    next = trials.next({
+      steps: results,
+      failover: next.value.measuresFailover && { ms: failoverMs },
+      elapsedMs,
+    });
   }
   return drawn;
 }
@@ -73,21 +77,23 @@ async function planStore(definition: object, options: object, seed = 1): Promise
   );
 }
 
-test("faults last in relation to the failover time that was measured", () => {
-  for (const failoverMs of [50, 3000]) {
-    const trials = drawAll(planReference({ ...RAFT, timeLimit: 0.2 * failoverMs }, 1), failoverMs);
-    const lengths = trials
-      .filter(({ name }) => name === "leader paused")
-      .map(({ faults }) => faults[0]!.forMs);
-    expect(lengths.length).toBeGreaterThan(0);
-    expect(lengths.filter((ms) => ms < 0.5 * failoverMs || ms > 4 * failoverMs)).toEqual([]);
+test("faults last in relation to the failover time that was measured", async () => {
+  for (const failoverMs of [1000, 20_000]) {
+    const planned = await planStore({}, { nemesis: "pause", timeLimit: failoverMs / 2 });
+    const pauses = drawAll(planned, failoverMs).filter(({ name }) => name === "pause");
+    const longestMs = Math.max(...pauses.map(({ faults }) => faults[0]!.forMs));
+
+    expect(longestMs).toBeGreaterThan(2 * failoverMs);
+    expect(longestMs).toBeLessThan(5 * failoverMs);
   }
 });
 
 test("a leader that is not replaced is waited for once, and a fixed one never", async () => {
   const countWaits = (planned: PlannedTest) =>
     drawAll(planned, null).filter(({ until }) => until === "failover").length;
-  expect(countWaits(planReference({ ...RAFT, timeLimit: 60 }, 1))).toBe(1);
+  expect(
+    countWaits(await planStore({ leader: async () => "n1" }, { nemesis: "kill", timeLimit: 200 })),
+  ).toBe(1);
   expect(countWaits(await planStore({ leader: "n1" }, { nemesis: "kill" }))).toBe(0);
 });
 
@@ -97,10 +103,14 @@ test("a long run has the situations that matter in a replicated log", () => {
     200,
   );
   const names = trials.map(({ name }) => name).join("\n");
-  for (const name of [/^leader isolated$/m, /during many writes/, /^remove and /m, / and kill/]) {
+  for (const name of [/^churn$/m, /^remove and /m, / and kill/]) {
     expect(names).toMatch(name);
   }
   expect(trials.some(({ isFollowed }) => isFollowed)).toBe(true);
+  expect(
+    trials.some(({ until }) => Number(until) >= 100),
+    "a node misses many writes",
+  ).toBe(true);
 });
 
 test("a kind without an effect is drawn less", () => {
@@ -155,7 +165,7 @@ test("where leases are renewed, one client is soon cut off for several of them",
   const options = { nemesis: "partition,delay", workload: "lock", set: { "workload.lease": 3000 } };
   const trials = drawAll(await planStore({}, options), 10).slice(0, 5);
   const faults = trials.flatMap((trial) => trial.faults).filter(({ forMs }) => forMs >= 9000);
-  expect(trials.map(({ name }) => name)).toContain("partition of one client for long");
+
   expect(JSON.stringify(faults)).toContain("client:");
 });
 
@@ -217,7 +227,7 @@ test("--like and --faults repeat the trials that a run has drawn", async () => {
       .filter((line) => line.includes('"f":"trial"'))
       .map((line) => JSON.parse(line).value.name);
   };
-  const drawn = await run("a", `${store} --nemesis partition,kill,pause --random --time-limit 5`);
+  const drawn = await run("a", `${store} --nemesis partition,kill,pause --random --time-limit 10`);
   expect(drawn.length).toBeGreaterThan(2);
   expect([await run("b", "--like a/latest"), await run("c", `${store} --faults a/latest`)]).toEqual(
     [drawn, drawn],

@@ -5,13 +5,21 @@ import { loadDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/choose-plan.js";
+import { findStatedFailover } from "../../src/core/database.js";
 import { sharePlan } from "../../src/plan/standard-plan.js";
 import { listFaults, sumDurations, type Trial } from "../../src/core/trial.js";
 import { listKnownFaults, listProblems, planReference } from "../config/plan-test.js";
 
 /** The trials of a run whose baseline has this leader, and what it leaves out. */
-function unfold(planned: PlannedTest, leader: string | null = null) {
-  const plan = createPlan(planned).trials({ leader });
+function unfold(
+  planned: PlannedTest,
+  leader: string | null = null,
+  failoverMs: number | null = 1000,
+) {
+  const plan = createPlan(planned).trials({
+    leader,
+    failover: findStatedFailover(planned.database) ?? { ms: failoverMs },
+  });
   const trials: Trial[] = [];
   for (let next = plan.next(); ; next = plan.next({ steps: [], elapsedMs: 0 })) {
     if (next.done === true) {
@@ -66,7 +74,7 @@ test.each(["0.5s", "3s", "15s", "5m"])(
 
 test("trials that do not fit into the time are listed, and time that is left gets drawn faults", () => {
   expect(listUntested(planReference({ nemesis: "partition" }))).toContain(
-    "n3 isolated: no time; add --trials all",
+    "long partition of leader: no time; add --trials all",
   );
   const long = planReference({ nemesis: "partition", timeLimit: "2m" });
   expect([listUntested(long), listNames(long)]).toEqual([
@@ -79,7 +87,7 @@ test("without a leader, the whole plan hits every node, and says which faults th
   const planned = await planStore({});
   const names = listNames(planned);
   for (const node of ["n1", "n2", "n3"]) {
-    for (const what of ["down", "isolated", "paused", "cannot send", "cannot receive"]) {
+    for (const what of ["down", "isolated", "paused"]) {
       expect(names).toContain(`${node} ${what}`);
     }
   }
@@ -98,8 +106,6 @@ test("a store that keeps its data in memory never loses more than a minority", a
       fault.f === "kill" ? fault.who : [],
     );
     expect(new Set(killed).size).toBeLessThan(2);
-    // Such a voter cannot remember its vote.
-    expect(trial.name).not.toContain("a voter restarts");
   }
   expect(listUntested(planned)).toContain(
     "all nodes killed: the definition lists it under campaign.withoutFaults",
@@ -183,35 +189,47 @@ test("every trial that a result names can be chosen, although only the baseline 
   }
 });
 
-test("a situation that combines faults needs all their kinds, and its faults overlap", () => {
-  const plan = (nemesis: string) =>
-    unfold(planReference({ mode: "raft", nodes: 3, nemesis, trials: "all" })).trials;
-  const isResume = ({ name }: Trial): boolean => name === "leader resumes in isolation";
-  expect(plan("pause").find(isResume)).toBeUndefined();
-  const [pause, cut] = plan("pause,partition").find(isResume)!.steps[0]!.faults;
-  expect([pause!.fault.f, cut!.fault.f]).toEqual(["pause", "partition"]);
-  const resumesMs = pause!.atMs + pause!.forMs;
-  expect([
-    pause!.atMs < cut!.atMs,
-    cut!.atMs < resumesMs,
-    resumesMs < cut!.atMs + cut!.forMs,
-  ]).not.toContain(false);
+test("churn uses only the kinds of the test, and waits for writes where a leader can be replaced", () => {
+  const listChurn = (nemesis: string) =>
+    unfold(planReference({ mode: "raft", nodes: 3, nemesis, trials: "churn" })).trials;
+  const listKinds = (trials: readonly Trial[]) =>
+    new Set(listFaults(trials).map(({ fault }) => fault.f));
+
+  expect(listKinds(listChurn("pause"))).toEqual(new Set(["pause"]));
+  expect(listKinds(listChurn("pause,partition"))).toEqual(new Set(["pause", "partition"]));
+  expect(
+    listChurn("kill,pause")
+      .flatMap(({ steps }) => steps)
+      .filter(({ until }) => until === undefined),
+  ).toEqual([]);
 });
 
-test("a cluster that shares the plan measures its own failover, and restarts all nodes after its trials", async () => {
-  const wanted = ["leader isolated", "one follower down"];
+test("a store without elections gets no trial about them", async () => {
+  const planned = await planStore({});
+  const countWaits = ({ trials }: ReturnType<typeof unfold>) =>
+    trials.flatMap(({ steps }) => steps).filter(({ until }) => typeof until === "string").length;
+
+  expect(countWaits(unfold(planned, "n1"))).toBeGreaterThan(0);
+  expect([countWaits(unfold(planned, "n1", null)), countWaits(unfold(planned))]).toEqual([0, 0]);
+});
+
+test("a cluster that shares the plan measures the failover once, and restarts all nodes after its trials", async () => {
+  const wanted = ["one follower isolated", "one follower down"];
   const pick = async (trials: readonly Trial[]): Promise<number | null> => {
-    const index = trials.findIndex(({ name }) => wanted.includes(name));
+    const index = trials.findIndex(
+      ({ name, measuresFailover }) => measuresFailover || wanted.includes(name),
+    );
     if (index < 0) return null;
-    wanted.splice(wanted.indexOf(trials[index]!.name), 1);
+    if (!trials[index]!.measuresFailover) wanted.splice(wanted.indexOf(trials[index]!.name), 1);
     return index;
   };
-  const plan = createPlan(planReference({ mode: "raft", nodes: 3, trials: "all" }));
+  const plan = createPlan(await planStore({}));
   const listing = sharePlan(plan, pick).trials({ leader: "n1" });
   const run: Trial[] = [];
   for (let next = await listing.next(); next.done !== true; ) {
-    const failoverMs = run.push(next.value) === 1 ? 6000 : null;
-    next = await listing.next({ steps: [{ forMs: 0, failoverMs, effective: [] }], elapsedMs: 0 });
+    run.push(next.value);
+    const failover = next.value.measuresFailover && { ms: 6000 };
+    next = await listing.next({ steps: [], failover, elapsedMs: 0 });
   }
   expect([run.length, run[0]!.name, run[3]!.name]).toEqual([
     4,
@@ -244,7 +262,7 @@ test.each([
     });
     plan.next();
     const end = plan.next({
-      steps: [{ forMs: 1, failoverMs: null, effective: ["kill"], missingWrites }],
+      steps: [{ failoverMs: null, effective: ["kill"], missingWrites }],
       elapsedMs: 1,
     });
     expect(

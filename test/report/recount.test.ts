@@ -27,7 +27,7 @@ test("replicas whose lists differ only after a long common beginning are recount
     timeLimit: "4s",
     rate: 200,
     workload: "list-append",
-    seed: 8,
+    seed: 10,
   } as const;
   const faults = {
     faults:

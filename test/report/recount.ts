@@ -54,7 +54,7 @@ function readRecorded(dir: string): Recorded {
   const lines = readFileSync(join(dir, "history.jsonl"), "utf8").trim().split("\n");
   const events = lines.map((line) => JSON.parse(line) as Event);
   const start = events.find(({ phase, f }) => phase === "run" && f === "start")!;
-  const { clients } = (start.value as { load: { clients: number } }).load;
+  const { threads: clients } = (start.value as { load: { threads: number } }).load;
   const calls: Call[] = [];
   const open = new Map<number, Call>();
   for (const { index, process, type, f, key = null, value, node = null } of events) {

@@ -222,3 +222,15 @@ describe.concurrent("a defect that needs a certain situation", () => {
     expect(exitCode, output).toBe(0);
   });
 });
+
+test("a campaign reports harmful data once, and goes on without it", async () => {
+  const load = "--workload unique-register --nemesis pause --time-limit 2 --rate 50 --clients 6";
+  const args = `campaign --db kvtest.config.yaml --runs 2 --jobs 1 --quiet ${load}`.split(" ");
+
+  const { exitCode, output } = await runInProject(await createProject(), args, {
+    DEFECT: "dies-of-large-values",
+  });
+
+  expect(exitCode, output).toBe(1);
+  expect(output).toMatch(/1 of 2 runs violated.*broke a node/);
+});

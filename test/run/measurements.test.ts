@@ -75,6 +75,17 @@ test("while writes are blocked, reads keep their rate and the writes that were d
   expect(stdout).toMatch(/not sent +[\d,]+ operations found no free client/);
 });
 
+test("writes that take five times as long as their interval are still sent", async () => {
+  const { write } = await simulate("--nodes 3 --time-limit 4 --replication-delay 90..110");
+  expect(write.unsent).toBeLessThan(0.1 * write.ok);
+});
+
+test("a long timeout does not hide that the other nodes have gone on", async () => {
+  const options = "--mode raft --nodes 3 --rate 100 --timeout 10000 --time-limit 9 --faults";
+  const { write } = await simulate(options, "at 1s pause leader for 8s");
+  expect(write.longestOutageMs).toBeLessThan(3000);
+});
+
 /** The last column of the table of trials. */
 async function listAvailable(options: string, trials: string): Promise<readonly string[]> {
   const { stdout } = await simulate(
@@ -96,9 +107,7 @@ test.each([
 ])(
   "of three replicas with R=%i and W=%i, one is available: %s; two are: %s",
   async (r, w, withOne, withTwo) => {
-    // With the usual two writers for each node, both may wait for a read, and the last node then
-    // gets no write for a while.
-    const store = `--mode quorum --read-quorum ${r} --write-quorum ${w} --set workload.cas=off --concurrency 30`;
+    const store = `--mode quorum --read-quorum ${r} --write-quorum ${w} --set workload.cas=off`;
     expect(await listAvailable(store, "majority lost,down,isolated")).toEqual([
       withOne,
       ...Array(6).fill(withTwo),
@@ -122,8 +131,15 @@ test("Raft needs an election without its leader, nothing without a follower, and
 });
 
 test("a fault that ends as soon as writes succeed again has not stopped them", async () => {
-  const { stdout } = await simulate("--nodes 3 --rate 100 --mode raft", "--trials", "leader away");
-  expect(stdout).toMatch(/^leader away until the others go on .* after [\d.]+\sm?s$/m);
+  const { stdout } = await simulate(
+    "--nodes 3 --rate 100 --mode raft",
+    "--trials",
+    "churn",
+    "--nemesis",
+    "pause",
+  );
+  expect(stdout).toMatch(/^churn .* after [\d.]+\sm?s$/m);
+  expect(stdout).not.toMatch(/^churn .* stop/m);
 });
 
 test("a time in which the clients send nothing is no outage", async () => {
@@ -160,7 +176,9 @@ test("a leader that is cut off for 9 of 10 s misses all limits on its service", 
 test.each(["0s", "0.2s"])(
   "a node that is frozen for 900 of every 905 ms from %s on is unavailable",
   async (at) => {
-    const load = "--time-limit 10 --rate 100 --timeout 3000 --write-quorum 0 --faults";
+    // Clients with sessions send no more than the node can answer in its 5 ms.
+    const load =
+      "--time-limit 10 --rate 100 --timeout 3000 --write-quorum 0 --expect causal --faults";
     const { read, write } = await simulate(load, `at ${at} pause n1 flap=900ms/5ms for 9.8s`);
     for (const { availability, longestOutageMs } of [read, write]) {
       expect(availability).toBeLessThan(0.3);

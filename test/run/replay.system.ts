@@ -14,7 +14,7 @@ interface FaultLine {
 const faultsIn = (dir: string): readonly FaultLine[] =>
   readFileSync(join(dir, "history.jsonl"), "utf8")
     .split("\n")
-    .filter((line) => line.includes('"fault":'))
+    .filter((line) => /"phase":"(begin|end)"/.test(line))
     .map((line) => JSON.parse(line) as FaultLine);
 
 const planIn = (dir: string): readonly TimedFault[] =>

@@ -7,7 +7,15 @@ import { sleepUntil } from "../../nemesis/timeout.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
 
-const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 9, timeout: "5s" };
+// With sessions, a client sends nothing while it waits for a reply.
+const SMALL = {
+  expect: "causal",
+  simulate: true,
+  nodes: 3,
+  rate: 60,
+  concurrency: 9,
+  timeout: "5s",
+};
 
 const pause = (node: string): Step => ({
   faults: [{ id: "f1", atMs: 500, forMs: 1000, fault: { f: "pause", who: [node] } }],
@@ -68,7 +76,7 @@ test("only writes that begin and end during a fault show a failover", async () =
   const trial: Trial = {
     name: "n3 away",
     warmUpWrites: 0,
-    steps: [{ ...pause("n3"), until: "service" }],
+    steps: [{ ...pause("n3"), until: "failover" }],
   };
 
   const stalled = await runTrial("abd", trial, replyAt([200, 400, 700, 1700]));
@@ -105,4 +113,110 @@ test("a fault that waits for a write begins, and lasts for as many writes as it 
   expect(
     during.filter(({ f, type }) => f === "write" && type === "ok").length,
   ).toBeGreaterThanOrEqual(5);
+  expect((end!.time - begin!.time) / 1e6).toBeLessThan(900);
+  expect(events.filter(({ f }) => f === "failover")).toEqual([]);
+});
+
+const awaitFailover = (...who: string[]): Step => ({
+  faults: [{ id: who.join(), atMs: 200, forMs: 1500, fault: { f: "pause", who } }],
+  forMs: 1700,
+  until: "failover",
+  isAfterRecovery: true,
+});
+
+test("the slowest step is the measured failover, and one in vain shows that there is none", async () => {
+  const measure = async (mode: string, ...steps: Step[]) =>
+    (
+      await runTrial(mode, {
+        name: "away",
+        hasRoles: mode === "raft" || undefined,
+        measuresFailover: true,
+        steps,
+      })
+    )("measured");
+
+  const { ms } = (await measure("raft", awaitFailover("follower"), {
+    ...awaitFailover("leader"),
+    timeoutMs: 50,
+  })) as { ms: number };
+  expect(ms).toBeGreaterThan(150);
+  expect(ms).toBeLessThan(1500);
+  expect(await measure("abd", awaitFailover("n1"), awaitFailover("n1", "n2"))).toEqual({
+    ms: null,
+    waitedMs: 1500,
+  });
+  expect(await measure("abd", { faults: [], forMs: 100, until: "failover" })).toBeUndefined();
+});
+
+test("no further outage follows one in which the other nodes did not go on", async () => {
+  const kill: Step = {
+    forMs: 200,
+    isAfterRecovery: true,
+    faults: [{ id: "last", atMs: 0, forMs: 100, fault: { f: "kill", who: ["n3"] } }],
+  };
+  const goesOn = async (first: Step) =>
+    (await runTrial("abd", { name: "churn", steps: [first, kill] }))("kill") !== undefined;
+  const stalled = awaitFailover("n1", "n2");
+
+  expect(await goesOn(stalled)).toBe(false);
+  expect(await goesOn({ ...stalled, until: "election" })).toBe(true);
+  expect(await goesOn({ ...stalled, until: undefined })).toBe(true);
+
+  const links = [{ from: "n1", to: "n2" }];
+  const delay = {
+    id: "slow",
+    atMs: 0,
+    forMs: 1,
+    fault: { f: "delay", links, latencyMs: 9 },
+  } as const;
+  expect(await goesOn({ faults: [delay], forMs: 1, until: 1 }), "no node was away").toBe(true);
+});
+
+test("beside a slow disk, only a write that was quicker than the disk triggers a kill", async () => {
+  const killBeside = async (delayMs: number) => {
+    const faults: Step["faults"] = [
+      {
+        id: "f1",
+        atMs: 0,
+        forMs: 900,
+        fault: { f: "disk", who: ["n1"], failure: { kind: "slow", on: "write", delayMs } },
+      },
+      {
+        id: "f2",
+        atMs: 200,
+        forMs: 100,
+        after: "write",
+        withinMs: 500,
+        fault: { f: "kill", who: ["n1"] },
+      },
+    ];
+    return (await runTrial("abd", { name: "crash", steps: [{ faults, forMs: 1000 }] }))("kill");
+  };
+
+  expect(await killBeside(100)).toHaveProperty("after", "write");
+  expect(await killBeside(0.1)).not.toHaveProperty("after");
+});
+
+test("a trial waits for a slow election before it gives out its roles, and records the next one", async () => {
+  const faults = pause("leader").faults.map((one) => ({ ...one, forMs: 60_000 }));
+  const trial: Trial = {
+    name: "churn",
+    hasRoles: true,
+    steps: [{ faults, forMs: 60_000, until: 1 }],
+  };
+  const slow = {
+    mode: "raft",
+    rate: 2,
+    set: { "election-timeout": "12000..20000", heartbeat: 2000 },
+  };
+
+  const events = await simulateEvents(
+    { ...planReference({ ...SMALL, ...slow }), written: [trial] },
+    { prepare() {} },
+  );
+
+  expect(events.find(({ f }) => f === "trial")!.value).toMatchObject({
+    cast: { isConfirmed: true },
+  });
+  expect(events.find(({ f }) => f === "failover")!.value).toEqual({ ms: expect.any(Number) });
 });

@@ -291,7 +291,7 @@ test("the trial of a follower never hits the leader, whichever node leads", asyn
   expect(leaders).toContain("n3");
 });
 
-test("faults are held as long as the cluster needs to replace its leader", async () => {
+test("a leader is isolated until it is replaced, and a follower until the timeouts have expired", async () => {
   const measureHoldMs = async (election: string, trials: string): Promise<number> => {
     const options = {
       ...SMALL,
@@ -302,13 +302,19 @@ test("faults are held as long as the cluster needs to replace its leader", async
     };
     const { history } = await runTest(planReference(options), { out: null });
     const [begin, end] = history.faults.filter(({ f }) => f === "partition");
-    return (end!.time - begin!.time) / 1e6;
+    const { ms = 0 } = (history.run!.find(({ f }) => f === "failover")?.value ?? {}) as {
+      ms?: number;
+    };
+    return (end!.time - begin!.time) / 1e6 - ms;
   };
-  // Without the trial that measures it, the failover time is taken from the settings.
-  expect(await measureHoldMs("2000..4000", "leader isolated")).toBeCloseTo(1.5 * 4000, -2);
-  const measuredMs = await measureHoldMs("2000..4000", "leader away, leader isolated");
-  expect(measuredMs).toBeGreaterThan(1.5 * 1900);
-  expect(measuredMs).toBeLessThan(1.5 * 3900);
+
+  expect(await measureHoldMs("2000..4000", "one follower isolated")).toBeCloseTo(1.5 * 4000, -2);
+  for (const election of ["200..400", "12000..24000"]) {
+    expect(await measureHoldMs(election, "leader isolated"), "after the failover").toBeCloseTo(
+      1000,
+      -2,
+    );
+  }
 });
 
 test("a leader that comes back before anybody has replaced it is no failover", async () => {
@@ -335,4 +341,14 @@ test("the reference store passes the whole plan", async () => {
   expect(`${verdict.status}: ${verdict.because}`).toMatch(
     /^valid: .*restart after many writes.*each of [23],\d{3} keys/,
   );
+});
+
+test("the quiet time lasts until the leader is cut off and the follower is back", async () => {
+  const options = { ...SMALL, mode: "raft", trials: "after a quiet time" };
+  const { history } = await runTest(planReference(options), { out: null });
+
+  const quiet = history.run!.find(({ f }) => f === "quiet")!;
+  const resumed = history.faults.findLast(({ f }) => f === "pause")!;
+  const next = history.operations.find(({ invoked }) => invoked > quiet.index)!;
+  expect(next.invoked).toBeGreaterThan(resumed.index);
 });

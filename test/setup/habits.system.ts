@@ -12,7 +12,7 @@ async function init(variables: string, flags: readonly string[] = CURL, dir = fr
   copyFileSync(join(import.meta.dirname, "habits.mjs"), join(dir, "store.mjs"));
   const start = `${variables} node store.mjs {name} {port} {n1.host}:{n1.port}`;
   const { exitCode, stdout, stderr } = await kvtestAsUser(
-    ["init", "--start", start, ...flags],
+    ["init", "--failover", "never", "--start", start, ...flags],
     dir,
   );
   const file = join(dir, "kvtest.config.yaml");

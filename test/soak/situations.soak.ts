@@ -52,11 +52,11 @@ test.each(["raft", "pre-vote"])(
 const SEEDS = 6;
 
 test.each([
-  ["no-op-unconfirmed", "cut off with impatient clients"],
+  ["no-op-unconfirmed", "churn"],
   ["slots-leak", "no quorum for impatient clients"],
   ["empty-log-has-no-term", "lost after a quiet time"],
   ["read-joins-old-round", "all links slow"],
-  ["read-before-noop", "lost with slow links"],
+  ["read-before-noop", "churn"],
   ["retry-at-new-leader", "late replies"],
 ])("%s is found by the trial %s", async (bug, trial) => {
   const codes: (number | undefined)[] = [];
@@ -67,8 +67,7 @@ test.each([
   expect(codes).toContain(1);
 });
 
-// The defect forgets-vote is missing, because its trial wins the race in only about one run of
-// fifteen.
+// The defect forgets-vote is missing, because it needs a fault between two particular messages.
 test.each([
   "commits-stale-tail",
   "skips-timed-out-write",

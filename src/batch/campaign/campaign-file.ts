@@ -94,7 +94,7 @@ const blockSchema = z.object({
   costMs: z.number(),
   tookMs: z.number(),
   exercised,
-  /** For each valid run of the checklist, the situations that it has tested. */
+  /** For each valid run of the checklist, the trials that it has tested. */
   passed: z.array(checklistRunSchema),
   /** The reason and the command of the first run without a verdict. */
   inconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),

@@ -2,6 +2,11 @@
 
 import { formatCount } from "../../../checker/base/text.js";
 import {
+  sumReached,
+  groupSituations,
+  listSituationLines,
+} from "../../../checker/run/situations.js";
+import {
   formatDuration,
   formatList,
   formatNumber,
@@ -10,6 +15,7 @@ import {
 } from "../../diagnosis/format.js";
 import { type Content, type Html, html } from "../../report/chart/html.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
+import { renderSituations } from "../../report/sections.js";
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
 import { type CampaignReport, type TestReport, type ViolationReport } from "./campaign-report.js";
 import { judgeCampaign, listOpenQuestions, listRepeated } from "./judge-campaign.js";
@@ -70,7 +76,7 @@ export function renderCampaign(report: CampaignReport): string {
         "exercised",
         "Exercised",
         EXERCISED_NOTE,
-        html`<dl>${describeRuns(tests).map(([what, amount]) => html`<dt>${what}</dt><dd>${amount}</dd>`)}</dl>`,
+        html`<dl>${describeRuns(tests).map(([what, amount]) => html`<dt>${what}</dt><dd>${amount}</dd>`)}</dl>${renderSituations(groupSituations(sumSituations(tests)))}`,
       ),
       ...(commits.length === 0
         ? []
@@ -180,10 +186,14 @@ const listCounts = (counts: Exercised["faults"]): string =>
     .map(([name, count]) => `${formatNumber(count)} ${name}`)
     .join(", ");
 
+const sumSituations = (tests: readonly TestReport[]) =>
+  sumReached(tests.map(({ exercised }) => exercised.reached));
+
 /** What the runs did to the database, as labels and texts. */
 function describeRuns(tests: readonly TestReport[]): readonly (readonly [string, string])[] {
   const all = sumExercised(tests.map(({ exercised }) => exercised));
-  const { workloads, nodes, faults, idle, restarts, leaderChanges, operations, succeeded } = all;
+  const { workloads, nodes, faults, idle, restarts, operations, succeeded } = all;
+  const leaderChanges = all.reached?.leaderChanges ?? null;
   const minutes = tests.reduce((sum, { tookMs }) => sum + tookMs, 0) / 60_000;
   const perMinute = (count: number, what: string): string => {
     const rate = count / minutes;
@@ -243,16 +253,16 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
 function countPairs(workloads: readonly WorkloadCoverage[]): string {
   const covered = workloads.flatMap((one) => one.covered).length;
   const all = covered + workloads.flatMap((one) => one.missing).length;
-  return `${formatNumber(covered)} of ${formatCount(all, "pair")} of a workload and a situation`;
+  return `${formatNumber(covered)} of ${formatCount(all, "pair")} of a workload and a trial`;
 }
 
-const countSituations = ({ covered, missing }: WorkloadCoverage): string =>
+const countCovered = ({ covered, missing }: WorkloadCoverage): string =>
   `${covered.length} of ${covered.length + missing.length}`;
 
-/** Sentences about the workloads and the situations that were never tested. */
+/** Sentences about the workloads and the trials that were never tested. */
 function describeGaps(workloads: readonly WorkloadCoverage[]): readonly string[] {
   const tested = new Set(workloads.flatMap(({ covered }) => covered));
-  const situations = new Set(
+  const trials = new Set(
     workloads.flatMap(({ missing }) => missing).filter((name) => !tested.has(name)),
   );
   const idle = workloads
@@ -260,16 +270,16 @@ function describeGaps(workloads: readonly WorkloadCoverage[]): readonly string[]
     .map(({ workload }) => workload);
   return [
     idle.length === 0
-      ? "Every workload has met a situation."
+      ? "Every workload has met a trial."
       : `Workloads not covered: ${idle.join(", ")}.`,
-    situations.size === 0
-      ? "Every situation has met a workload."
-      : `Situations not covered: ${[...situations].join(", ")}.`,
+    trials.size === 0
+      ? "Every trial has met a workload."
+      : `Trials not covered: ${[...trials].join(", ")}.`,
   ];
 }
 
-/** Names the situations that were covered or those that were not, whichever are fewer. */
-function nameSituations({ covered, missing }: WorkloadCoverage): string {
+/** Names the trials that were covered or those that were not, whichever are fewer. */
+function nameTrials({ covered, missing }: WorkloadCoverage): string {
   if (missing.length === 0) return "all";
   return covered.length < missing.length
     ? `only: ${covered.join(", ")}`
@@ -282,8 +292,8 @@ function renderChecklist({ name, checklist }: TestReport, id: string): Html | nu
   const begun = workloads.filter(({ covered }) => covered.length > 0);
   const table = renderExperimentTable(
     `Checklist of ${name}`,
-    [{ title: "Workload" }, { title: "Covered", isNumber: true }, { title: "Situations" }],
-    begun.map((one) => [one.workload, countSituations(one), nameSituations(one)]),
+    [{ title: "Workload" }, { title: "Covered", isNumber: true }, { title: "Trials" }],
+    begun.map((one) => [one.workload, countCovered(one), nameTrials(one)]),
   );
   return renderSection(
     id,
@@ -477,10 +487,10 @@ function formatChecklist({ checklist }: TestReport): readonly string[] {
   if (checklist === null) return [];
   const { cluster, workloads } = checklist;
   const begun = workloads.filter(({ covered }) => covered.length > 0);
-  const counts = begun.map((one) => `${one.workload} ${countSituations(one)}`);
+  const counts = begun.map((one) => `${one.workload} ${countCovered(one)}`);
   return [
     `    checklist: ${countPairs(workloads)}, with ${cluster}`,
-    ...(begun.length === 0 ? [] : [`      Situations covered: ${counts.join(", ")}.`]),
+    ...(begun.length === 0 ? [] : [`      Trials covered: ${counts.join(", ")}.`]),
     ...describeGaps(workloads).map((text) => `      ${text}`),
   ];
 }
@@ -519,6 +529,7 @@ export function formatCampaign(report: CampaignReport): string {
     ]),
     "",
     ...describeRuns(tests).map(([label, text]) => `  ${label.padEnd(10)}  ${text}`),
+    ...listSituationLines(sumSituations(tests)).map((line) => `  ${escapeInvisible(line)}`),
   ]
     .join("\n")
     .replaceAll("\u00a0", " ");

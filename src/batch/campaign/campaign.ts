@@ -14,6 +14,7 @@ import type { Hazard } from "../../core/database.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import { hideInOptions, hideInCommand } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
+import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import {
   type CampaignBudget,
   openShardFile,
@@ -51,7 +52,7 @@ export interface CampaignTest {
   readonly plan: (request: Omit<DrawRequest, "hazard">) => CampaignRun;
 }
 
-export interface CampaignRun extends Pick<RunRequest, "mayShareCluster"> {
+export interface CampaignRun extends Pick<RunRequest, "mayShareCluster" | "usesLearned"> {
   readonly test: PlannedTest;
   /** Repeats the run, for the user. */
   readonly command: string;
@@ -308,7 +309,10 @@ class ShardRun {
         this.#repeats.flatMap(({ test, title }) => (test === index ? title : [])),
       );
       const isNew = ({ title }: CampaignFailure): boolean => titles.size < titles.add(title).size;
-      const failures = progress.failures.toSorted((a, b) => a.seed - b.seed);
+      // A finding about unusual data needs no trial, and was confirmed before the first one.
+      const failures = progress.failures
+        .filter(({ checker }) => !DATA_CHECKERS.includes(checker))
+        .toSorted((a, b) => a.seed - b.seed);
       return progress.test.drawn
         ? failures.filter(isNew).map((failure) => ({ progress, failure }))
         : [];
@@ -338,7 +342,7 @@ class ShardRun {
       const run = test.plan({ seed, leftMs, listed: test.findListed(seed) });
       // What an unpromised fault has broken must not be held against the database in a later run.
       const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
-      const ended = await this.#runOnce(test, { ...run, mayShareCluster });
+      const ended = await this.#runOnce(test, { ...run, mayShareCluster, usesLearned: test.drawn });
       if (ended === null) return;
       unfinished.delete(place);
       unwritten.push(ended);
@@ -374,7 +378,7 @@ class ShardRun {
     const runSeries = async (one: PlannedTest, isKept: boolean): Promise<Ended | null> => {
       const ended = await this.#runOnce(
         test,
-        { ...drawn, test: one, command: formatLikeCommand(one) },
+        { ...drawn, test: one, usesLearned: true, command: formatLikeCommand(one) },
         isKept,
       );
       if (ended?.findings.some((found) => found.checker === checker)) return ended;
@@ -500,7 +504,7 @@ class ShardRun {
       exercised: sumExercised(outcomes.map(({ exercised }) => exercised)),
       passed: ended.flatMap(({ listed, result }) =>
         listed && result?.status === "valid"
-          ? { workload: listed.workload, situations: [...result.situations] }
+          ? { workload: listed.workload, trials: [...result.trials] }
           : [],
       ),
       inconclusive: open?.result ? { because: open.result.because, command: open.command } : null,
@@ -543,12 +547,12 @@ class ShardRun {
     run: CampaignRun,
     isKept = !test.simulated,
   ): Promise<Ended | null> {
-    const { test: planned, command, suite, listed, mayShareCluster } = run;
+    const { test: planned, command, suite, listed, mayShareCluster, usesLearned } = run;
     const like = formatLikeCommand(planned);
     const out = join(dirname(this.#file), "runs");
     // After a violation the cluster may be broken, and a new one tells more.
     const about = test.drawn ? { command: like, failFast: !test.simulated } : { command, suite };
-    const request = { test: planned, kept: isKept ? { ...about, out } : null };
+    const request = { test: planned, usesLearned, kept: isKept ? { ...about, out } : null };
     const stop = test.simulated ? undefined : this.#found.signal;
     let ended = await this.#runner.evaluate({ ...request, mayShareCluster }, "outcome", stop);
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.

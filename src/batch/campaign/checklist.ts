@@ -1,5 +1,5 @@
 /**
- * The checklist of a campaign pairs each workload with each situation of the standard plan. This
+ * The checklist of a campaign pairs each workload with each trial of the standard plan. This
  * file divides it into runs, and says how much of it they have covered. Pure.
  */
 
@@ -26,9 +26,7 @@ export const checklistSchema = z.object({
        * The families of trials in its standard plan, each with the longest time that its trials may
        * take.
        */
-      situations: z.array(
-        z.object({ name: z.string(), forMs: z.number(), isFullSpeed: z.boolean() }),
-      ),
+      trials: z.array(z.object({ name: z.string(), forMs: z.number(), isFullSpeed: z.boolean() })),
     }),
   ),
 });
@@ -39,7 +37,7 @@ type Workload = Checklist["workloads"][number];
 export const checklistRunSchema = z.object({
   workload: z.string(),
   options: optionsSchema,
-  situations: z.array(z.string()),
+  trials: z.array(z.string()),
 });
 export type ChecklistRun = Readonly<z.output<typeof checklistRunSchema>>;
 
@@ -53,9 +51,9 @@ const RUN_MS = 20_000;
  * The first runs of a campaign, which have each pair once. Null: this run is drawn at random, as
  * are all after the last.
  *
- * At first the workloads of a kind share its situations, so that every workload has a turn and
- * every kind meets every situation. The other pairs can take hours, so they alternate with random
- * runs. The kinds always take turns, and begin with the situations at full speed, which give races
+ * At first the workloads of a kind share its trials, so that every workload has a turn and
+ * every kind meets every trial. The other pairs can take hours, so they alternate with random
+ * runs. The kinds always take turns, and begin with the trials at full speed, which give races
  * the most chances in the least time.
  */
 export function orderChecklist(
@@ -71,22 +69,22 @@ export function orderChecklist(
     takeTurns(
       [...kinds].map(([kind, members]) => {
         const all = new Map(
-          members.flatMap(({ situations }) => situations.map((one) => [one.name, one] as const)),
+          members.flatMap(({ trials }) => trials.map((one) => [one.name, one] as const)),
         );
         const order = shuffle([...all.values()], pick, kind).toSorted(
           (a, b) => Number(b.isFullSpeed) - Number(a.isFullSpeed),
         );
         return takeTurns(
-          members.map(({ name: workload, options, situations }, member) => {
+          members.map(({ name: workload, options, trials }, member) => {
             const own = order.flatMap(({ name }, i) =>
               (i % members.length === member) === isShare
-                ? situations.filter((one) => one.name === name)
+                ? trials.filter((one) => one.name === name)
                 : [],
             );
             return divide(own).map((names) => ({
               workload,
               ...(options && { options }),
-              situations: names,
+              trials: names,
             }));
           }),
         );
@@ -102,11 +100,11 @@ const takeTurns = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
     .toSorted((a, b) => a.turn - b.turn)
     .map(({ item }) => item);
 
-/** The names of the situations for each run. A run takes situations until its time is full. */
-function divide(situations: Workload["situations"]): readonly string[][] {
+/** The names of the trials for each run. A run takes trials until its time is full. */
+function divide(trials: Workload["trials"]): readonly string[][] {
   const runs: string[][] = [];
   let leftMs = 0;
-  for (const { name, forMs } of situations) {
+  for (const { name, forMs } of trials) {
     if (leftMs <= 0) {
       runs.push([]);
       leftMs = RUN_MS;
@@ -117,23 +115,21 @@ function divide(situations: Workload["situations"]): readonly string[][] {
   return runs;
 }
 
-/** The names of the situations of one workload. */
+/** The names of the trials of one workload. */
 export interface WorkloadCoverage {
   readonly workload: string;
   readonly covered: readonly string[];
   readonly missing: readonly string[];
 }
 
-/** `passed`: the situations that valid runs have tested. */
+/** `passed`: the trials that valid runs have tested. */
 export const measureCoverage = (
   { workloads }: Checklist,
   passed: readonly ChecklistRun[],
 ): readonly WorkloadCoverage[] =>
-  workloads.map(({ name: workload, situations }) => {
-    const tested = new Set(
-      passed.flatMap((run) => (run.workload === workload ? run.situations : [])),
-    );
-    const names = situations.map(({ name }) => name);
+  workloads.map(({ name: workload, trials }) => {
+    const tested = new Set(passed.flatMap((run) => (run.workload === workload ? run.trials : [])));
+    const names = trials.map(({ name }) => name);
     return {
       workload,
       covered: names.filter((name) => tested.has(name)),

@@ -31,7 +31,7 @@ import {
   replanTest,
 } from "../../config/plan.js";
 import { createPlan } from "../../config/choose-plan.js";
-import { PLANNED_KINDS } from "../../plan/situations.js";
+import { PLANNED_KINDS } from "../../plan/scripts.js";
 import {
   expectsSomething,
   findHazard,
@@ -41,7 +41,7 @@ import {
 } from "../../config/possible-faults.js";
 import type { Choices, Hazard } from "../../core/database.js";
 import type { TestSpec, ParseResult } from "../../core/test-spec.js";
-import { sumDurations, type Trial } from "../../core/trial.js";
+import { estimateDuration, type Trial } from "../../core/trial.js";
 import { readMeta } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";
@@ -66,7 +66,7 @@ export interface DrawRequest {
   /** The time that is left, ms. It shortens a real run. Default: enough. */
   readonly leftMs?: number;
   /**
-   * The test has this workload and these situations, on the cluster of the checklist. Default: they
+   * The test has this workload and these trials, on the cluster of the checklist. Default: they
    * are drawn too.
    */
   readonly listed?: ChecklistRun;
@@ -97,30 +97,30 @@ export function drawTest(
 }
 
 /**
- * Each workload that a campaign may draw, with the situations of its standard plan. One of them
+ * Each workload that a campaign may draw, with the trials of its standard plan. One of them
  * also gets all other kinds of faults, and the other numbers of nodes that the database offers.
  *
  * Null: the options say which trials a run has or how long it takes, or it is simulated.
- * Simulations are so many that random trials soon have every situation, at a lower cost.
+ * Simulations are so many that random trials soon have every trial, at a lower cost.
  */
 export function createChecklist(source: LoadedTest, given: Setting): Checklist | null {
   // Nothing is drawn yet: this request only selects the cluster of the checklist.
   const pick = createDraw(0, 0, "test");
-  const request = { seed: 0, listed: { workload: "", situations: [] } };
+  const request = { seed: 0, listed: { workload: "", trials: [] } };
   const subject = new Draft(source, given, request, { pick, spread: pick }).describeChecklist();
   if (subject === null) return null;
-  const listSituations = (workload: string, options?: Setting) => {
+  const listTrials = (workload: string, options?: Setting) => {
     const whole = drawTest(source, given, {
       seed: 0,
-      listed: { workload, options, situations: ["all"] },
+      listed: { workload, options, trials: ["all"] },
     });
     const families = new Map<string, Trial[]>();
     for (const trial of whole.ok ? createPlan(whole.value.planned).known : []) {
-      addTo(families, trial.family ?? trial.name, trial);
+      if (!trial.measuresFailover) addTo(families, trial.family ?? trial.name, trial);
     }
     return [...families].map(([name, trials]) => ({
       name,
-      forMs: sumDurations(trials),
+      forMs: estimateDuration(trials),
       isFullSpeed: trials[0]!.load !== undefined,
     }));
   };
@@ -128,9 +128,9 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
     .map((test) => ({
       name: test.workload.name,
       kind: findKind(test),
-      situations: listSituations(test.workload.name),
+      trials: listTrials(test.workload.name),
     }))
-    .filter(({ situations }) => situations.length > 0);
+    .filter(({ trials }) => trials.length > 0);
   // Other sizes and other faults test what lies below all workloads. So one is enough, and distinct
   // values show every lost write.
   const base = workloads.find(({ name }) => name === "unique-register") ?? workloads[0];
@@ -140,10 +140,10 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
     const isUsual = size === usualSize;
     const name = `${base.name} ${isUsual ? "with other faults" : `on ${formatCount(size, "node")}`}`;
     const options = { workload: base.name, nodes: String(size), nemesis: "all" };
-    const situations = listSituations(name, options).filter(
-      (one) => !isUsual || base.situations.every((other) => other.name !== one.name),
+    const trials = listTrials(name, options).filter(
+      (one) => !isUsual || base.trials.every((other) => other.name !== one.name),
     );
-    return situations.length === 0 ? [] : { name, kind: name, options, situations };
+    return trials.length === 0 ? [] : { name, kind: name, options, trials };
   });
   return { cluster: subject.cluster, workloads: [...workloads, ...variants] };
 }
@@ -458,7 +458,7 @@ class Draft {
       this.#options = {
         ...this.#options,
         ...(nemesis && { nemesis }),
-        trials: listed.situations.join(","),
+        trials: listed.trials.join(","),
       };
       return null;
     }

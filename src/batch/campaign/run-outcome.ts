@@ -10,14 +10,16 @@ import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
 import { findProofBefore, isEvidence, type RunVerdict } from "../../../checker/judge.js";
 import type { CompletionDetails } from "../../../checker/run/completion.js";
-import { listLeaderships } from "../../../checker/run/leaders.js";
 import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
+import { sumReached } from "../../../checker/run/situations.js";
 import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
+import { findReached } from "../../diagnosis/outline.js";
 import { diagnose } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
 import { HAZARDOUS } from "../../config/possible-faults.js";
+import { reachedSchema } from "../results-file.js";
 
 export const violation = z.object({
   /** The checker that found it. */
@@ -44,8 +46,7 @@ export const exercised = z.object({
   idle: counts,
   /** Nodes that were stopped by a fault and started again. */
   restarts: z.int().nonnegative(),
-  /** Null: not measured. */
-  leaderChanges: z.int().nonnegative().nullable(),
+  reached: reachedSchema,
   trials: z.int().nonnegative(),
   /**
    * Trials that waited for the cluster to go on without a node: those in which it did, their sum in
@@ -62,8 +63,8 @@ export type Exercised = Readonly<z.output<typeof exercised>>;
 
 export function sumExercised(all: readonly Exercised[]): Exercised {
   const sum = (
-    field: Exclude<keyof Exercised, "workloads" | "nodes" | "faults" | "idle">,
-  ): number => all.reduce((total, one) => total + (one[field] ?? 0), 0);
+    field: Exclude<keyof Exercised, "reached" | "workloads" | "nodes" | "faults" | "idle">,
+  ): number => all.reduce((total, one) => total + one[field], 0);
   const merge = (field: "workloads" | "nodes" | "faults" | "idle"): Exercised["faults"] => {
     const merged = new Map<string, number>();
     for (const [name, count] of all.flatMap((one) => Object.entries(one[field]))) {
@@ -77,9 +78,7 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
     faults: merge("faults"),
     idle: merge("idle"),
     restarts: sum("restarts"),
-    leaderChanges: all.some(({ leaderChanges }) => leaderChanges !== null)
-      ? sum("leaderChanges")
-      : null,
+    reached: sumReached(all.map(({ reached }) => reached)),
     trials: sum("trials"),
     failovers: sum("failovers"),
     failoversMs: sum("failoversMs"),
@@ -120,7 +119,7 @@ export interface RunOutcome {
    * The families of trials in which every fault took effect, and which got all the writes that they
    * need.
    */
-  readonly situations: readonly string[];
+  readonly trials: readonly string[];
 }
 
 const PICTURE_COLUMNS = 80;
@@ -149,8 +148,8 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
             picture: [],
             trial: trials.length - 1,
           },
-    exercised: measureExercised(config, history),
-    situations: listEffectiveFamilies(history),
+    exercised: measureExercised({ config, history, verdict }),
+    trials: listEffectiveFamilies(history),
     status: verdict.status,
     vacuous:
       verdict.status === "unknown" && coverage?.status === "unknown" ? coverage.because : null,
@@ -215,13 +214,13 @@ function listEffectiveFamilies(history: History): readonly string[] {
   return [...families].flatMap(([family, isEffective]) => (isEffective ? family : []));
 }
 
-function measureExercised(config: JudgedHistory["config"], history: History): Exercised {
+function measureExercised({ config, history, verdict }: JudgedHistory): Exercised {
   const effective = listEnded(history, true);
   const ids = new Set(effective.map(({ fault }) => fault));
   const stopped = history.faults
     .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && RESTARTING.includes(f))
     .map(({ value }) => fieldOf(value, "nodes"));
-  const leaders = listLeaderships(history).map(({ node }) => node);
+
   const waits = (history.run ?? [])
     .filter(({ f }) => f === "failover")
     .map(({ value }) => fieldOf(value, "ms"));
@@ -233,10 +232,7 @@ function measureExercised(config: JudgedHistory["config"], history: History): Ex
     faults: Object.fromEntries(countEach(effective.map(({ f }) => f))),
     idle: Object.fromEntries(countEach(listEnded(history, false).map(({ f }) => f))),
     restarts: stopped.reduce<number>((sum, nodes) => sum + (isArray(nodes) ? nodes.length : 0), 0),
-    leaderChanges:
-      leaders.length === 0
-        ? null
-        : leaders.filter((node, i) => i > 0 && node !== leaders[i - 1]).length,
+    reached: findReached([verdict]),
     trials: listTrials(history).length,
     failovers: failovers.length,
     failoversMs: failovers.reduce((sum, ms) => sum + ms, 0),

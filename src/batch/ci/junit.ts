@@ -1,5 +1,6 @@
 /** Formats the results as JUnit XML for CI servers. */
 
+import { listSituationLines } from "../../../checker/run/situations.js";
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { type Attempt, listLogged } from "./policy.js";
 import type { TestResult } from "./run-suite.js";
@@ -50,10 +51,11 @@ function formatTestCase(
     last = [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
   }
 
-  const { outcomes = "", untested = [] } = attempts.at(-1)?.outline ?? {};
+  const { outcomes = "", untested = [], reached = null } = attempts.at(-1)?.outline ?? {};
   const out = [
     ...(expect.length === 0 ? [] : [`expected: ${expect.join("; ")}`]),
     ...(outcomes === "" ? [] : [`load: ${outcomes}`]),
+    ...listSituationLines(reached),
     ...untested.map(({ what, why }) => `not tested: ${what.join(", ")} (${why})`),
     ...attempts.map(
       ({ dir, otherDirs, seed, because, command }) =>

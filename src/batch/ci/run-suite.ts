@@ -2,6 +2,7 @@
 
 import { basename, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
+import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { requirePlan } from "../../config/plan.js";
@@ -12,7 +13,12 @@ import type { RunObserver } from "../../core/observer.js";
 import { hideInCommand } from "../../core/secrets.js";
 import { UsageError } from "../../core/usage-error.js";
 import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
-import { describeLoad, describeLogged, outlineVerdict } from "../../diagnosis/outline.js";
+import {
+  describeLoad,
+  describeLogged,
+  outlineVerdict,
+  findReached,
+} from "../../diagnosis/outline.js";
 import { joinTables } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import { REFERENCE } from "../../reference/reference.js";
@@ -178,6 +184,7 @@ async function runAttempt(
       ? await shareTrials(run, {
           ...common,
           jobs: await limitJobs(planned, jobs),
+          canRestart: planned.test.database.isAttached !== true,
           isWanted,
           onProgress,
           onRun,
@@ -219,14 +226,26 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   const table = joinTables(runs.map((run) => run.table));
   const outlines = worst.map((run) => outlineVerdict({ ...run, violations }));
   const allowed = [...new Set(outlines.flatMap((outline) => outline.allowed))];
+
+  // A pass would say more than was tested.
+  const reached = findReached(runs.map((run) => run.verdict));
+  const missed = verdict.status === "valid" ? describeMissed(listMissed(reached)) : "";
+  const status = missed === "" ? verdict.status : "unknown";
+
   return {
     dir,
     otherDirs: runs.map((run) => run.dir).filter((other) => other !== dir),
-    verdict: judgeWithoutLimits(verdict),
-    ...decideOutcome(test, { status: verdict.status, because }),
+    verdict: missed === "" ? judgeWithoutLimits(verdict) : status,
+    ...decideOutcome(test, { status, because: missed || because }),
     details: [...formatTrialTable(table), ...formatFindings(violations, DETAIL_COLUMNS, true)],
     outline: {
       ...outlines[0]!,
+      ...(missed !== "" && {
+        title: "neither passed nor failed",
+        reason: missed,
+        nextStep: "a-situation-was-not-reached" as const,
+      }),
+      reached,
       allowed,
       untested: outlines.flatMap(({ untested }) => untested),
       outcomes: describeLoad(runs.map((run) => run.verdict)),

@@ -5,23 +5,30 @@
  */
 
 import { rmSync } from "node:fs";
-import { availableParallelism, cpus, freemem } from "node:os";
+import { cpus } from "node:os";
+import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import { describeRunError } from "../../config/worker.js";
-import { sumDurations, type Trial } from "../../core/trial.js";
+import { type Learned, completeObserver } from "../../core/observer.js";
+import { estimateDuration, type Trial } from "../../core/trial.js";
+import { findReached } from "../../diagnosis/outline.js";
 import type { RunResult } from "../../run/result.js";
-import { runSideBySide } from "../side-by-side.js";
+import { runSideBySide, countCores } from "../side-by-side.js";
 import { type TrialProgress, TrialQueue } from "./trial-queue.js";
 
 export interface Sharing {
   /** The number of clusters. Null: as many as the machine has room for. */
   readonly jobs: number | null;
+  /** Whether a new cluster is a fresh one. A database that was already running stays as it is. */
+  readonly canRestart: boolean;
   /** Whether a trial belongs to this shard. */
   readonly isWanted: (trial: Trial) => boolean;
   readonly onProgress: (progress: TrialProgress, clusters: number) => void;
   /** Gets the run of each cluster, also of one whose trials are repeated. */
   readonly onRun: (run: RunResult) => void;
 }
+
+type Grow = (count: number) => void;
 
 /** Runs the test on a new cluster. */
 type RunOnCluster = (options: RunTestOptions) => Promise<RunResult>;
@@ -39,15 +46,15 @@ export async function shareTrials(
   options: RunTestOptions & Sharing,
 ): Promise<readonly RunResult[]> {
   const shared = new SharedTest(run, options);
-  const { jobs } = options;
-  await runSideBySide(
-    jobs ?? 1,
-    async (grow) => void (await shared.runCluster(jobs === null ? grow : null)),
-  );
+  await runSideBySide(1, (grow) => shared.runClusters(grow));
+
+  const isInterrupted = (): boolean => options.signal?.aborted === true;
   const counted =
-    shared.clusters.length === 1 || options.signal?.aborted === true
-      ? shared.clusters
-      : await shared.settle();
+    shared.clusters.length === 1 || isInterrupted() ? [...shared.clusters] : await shared.settle();
+  if (counted.every(isValid) && !isInterrupted()) {
+    counted.push(...(await shared.repeatMissed(counted)));
+  }
+
   const failed = counted.some(isInvalid)
     ? undefined
     : counted.find(({ result }) => result === null);
@@ -77,6 +84,10 @@ class SharedTest {
   readonly #run: RunOnCluster;
   readonly #options: RunTestOptions & Sharing;
   readonly #queue: TrialQueue<Cluster>;
+  /** The titles of the violations so far. */
+  readonly #findings = new Set<string>();
+  #learned: Learned = {};
+  #growing: NodeJS.Timeout | undefined;
 
   constructor(run: RunOnCluster, options: RunTestOptions & Sharing) {
     this.#run = run;
@@ -85,27 +96,66 @@ class SharedTest {
   }
 
   /**
-   * Starts a cluster, and runs trials on it until none is left. `grow` raises the number of
-   * clusters; null: that is fixed.
+   * Runs trials until none is left. If a new finding has ended a cluster early, another one goes
+   * on, so that one defect does not hide the next. `grow` raises the number of clusters that run at
+   * once.
    */
-  async runCluster(grow: ((count: number) => void) | null): Promise<Cluster> {
-    const { jobs: _jobs, isWanted: _isWanted, onProgress, onRun, ...options } = this.#options;
+  async runClusters(grow: Grow): Promise<void> {
+    for (;;) {
+      const cluster = await this.#runCluster(grow);
+
+      const known = this.#findings.size;
+      for (const { violation } of cluster.result?.violations ?? []) {
+        this.#findings.add(violation.title);
+      }
+      if (this.#findings.size === known || this.#isOver || !this.#options.canRestart) return;
+
+      this.#queue.release((taken) => taken.cluster === cluster && taken.tookMs === null);
+      if (this.#queue.progress.open === 0) return;
+    }
+  }
+
+  get #isOver(): boolean {
+    const { signal, failFast } = this.#options;
+    return signal?.aborted === true || (failFast === true && this.clusters.some(isInvalid));
+  }
+
+  /**
+   * Starts a cluster, which takes trials for as long as it can. `grow` is null if it must stay
+   * alone.
+   */
+  async #runCluster(grow: Grow | null): Promise<Cluster> {
+    const {
+      jobs: _jobs,
+      isWanted: _isWanted,
+      canRestart: _canRestart,
+      onProgress,
+      onRun,
+      ...options
+    } = this.#options;
     const stop = new AbortController();
     const cluster: Cluster = {
       stop,
       startedMs: performance.now(),
-      freeBytes: freemem(),
+      freeBytes: process.availableMemory(),
       endedMs: null,
       result: null,
       error: null,
     };
     this.clusters.push(cluster);
     let growing: NodeJS.Timeout | undefined;
+    let startMs: number | undefined;
     const pickTrial = async (trials: readonly Trial[]): Promise<number | null> => {
+      startMs ??= performance.now() - cluster.startedMs;
       const index = this.#queue.pick(cluster, trials, performance.now());
       const { progress } = this.#queue;
-      if (grow !== null && cluster === this.clusters[0]) {
-        growing ??= this.#keepGrowing(grow, trials);
+      // The other clusters start when the first has found out what they all need to know.
+      if (
+        grow !== null &&
+        this.#growing === undefined &&
+        !trials.some((one) => one.measuresFailover)
+      ) {
+        growing = this.#growing = this.#keepGrowing(grow, trials, startMs);
       }
       if (!this.#queue.hasTaken(cluster)) stop.abort();
       onProgress(progress, this.clusters.filter(isRunning).length);
@@ -116,6 +166,11 @@ class SharedTest {
         ...options,
         signal: stop.signal,
         pickTrial,
+        learned: this.#learned,
+        observer: {
+          ...completeObserver(options.observer),
+          learned: (facts) => void (this.#learned = { ...this.#learned, ...facts }),
+        },
       });
       onRun(cluster.result);
     } catch (error) {
@@ -130,20 +185,23 @@ class SharedTest {
   }
 
   /**
-   * Called when the first cluster is ready. Adds one cluster at a time, so that each shows its cost
-   * before the next one starts.
+   * Adds one cluster at a time, so that each shows its cost before the next one starts. `startMs`:
+   * how long the first one took to start.
    */
-  #keepGrowing(grow: (count: number) => void, trials: readonly Trial[]): NodeJS.Timeout {
-    const startMs = performance.now() - this.clusters[0]!.startedMs;
+  #keepGrowing(grow: Grow, trials: readonly Trial[], startMs: number): NodeJS.Timeout {
+    const { jobs } = this.#options;
+    if (jobs !== null) grow(jobs);
+
     const countAffordable = watchMachine(this.clusters);
     return setInterval(() => {
       // A cluster that started after the others were stopped would run all remaining trials.
-      if (this.clusters[0]!.stop.signal.aborted || this.#options.signal?.aborted === true) return;
+      if (jobs !== null || this.#isOver) return;
 
       const { open, meanMs } = this.#queue.progress;
       // A cluster is worth starting only if there is at least as much work for it as its start
       // takes.
-      const useful = open * Math.min(1, (meanMs ?? sumDurations(trials) / trials.length) / startMs);
+      const useful =
+        open * Math.min(1, (meanMs ?? estimateDuration(trials) / trials.length) / startMs);
       grow(Math.min(this.clusters.length + 1, Math.round(Math.min(useful, countAffordable()))));
     }, GROWTH_INTERVAL_MS);
   }
@@ -152,7 +210,7 @@ class SharedTest {
    * After several clusters have ended: returns those that count, and makes up for those without a
    * verdict.
    */
-  async settle(): Promise<readonly Cluster[]> {
+  async settle(): Promise<Cluster[]> {
     const needed = this.clusters.filter((one) => isInvalid(one) || !one.stop.signal.aborted);
     for (const { result } of this.clusters.filter((one) => !needed.includes(one))) {
       if (result !== null) rmSync(result.dir, { recursive: true, force: true });
@@ -170,8 +228,22 @@ class SharedTest {
     observer?.note?.(
       "The trials without a verdict run again on a single cluster. --jobs 1 does that from the start.",
     );
-    for (const cluster of undecided) this.#queue.release(cluster);
-    return [...valid, await this.runCluster(null)];
+    this.#queue.release(({ cluster }) => undecided.includes(cluster));
+    return [...valid, await this.#runCluster(null)];
+  }
+
+  /**
+   * Runs the trials again whose situations did not come about. Returns the cluster, if one was
+   * needed.
+   */
+  async repeatMissed(counted: readonly Cluster[]): Promise<readonly Cluster[]> {
+    const missed = listMissed(findReached(counted.map(({ result }) => result!.verdict)));
+    if (missed.length === 0) return [];
+
+    this.#options.observer?.note?.(`${describeMissed(missed)} These trials run once more.`);
+    this.#queue.release(({ trial }) => missed.some(({ id }) => trial.aims?.includes(id)));
+    // A trial that every cluster runs is not in the queue.
+    return this.#queue.progress.open === 0 ? [] : [await this.#runCluster(null)];
   }
 }
 
@@ -186,6 +258,7 @@ const MEMORY_SHARE = 0.5;
  * is busy anyway gets few.
  */
 function watchMachine(clusters: readonly Cluster[]): () => number {
+  const cores = countCores();
   const sumIdleMs = (): number => cpus().reduce((ms, { times }) => ms + times.idle, 0);
   const since = { ms: performance.now(), idleMs: sumIdleMs() };
   return () => {
@@ -195,11 +268,12 @@ function watchMachine(clusters: readonly Cluster[]): () => number {
       (ms, one) => ms + (one.endedMs ?? nowMs) - Math.max(one.startedMs, since.ms),
       0,
     );
-    const bytesEach = (clusters[0]!.freeBytes - freemem()) / clusters.filter(isRunning).length;
-    // The first trial runs at full speed and takes all that the machine has. Most others wait,
-    // which leaves room for a second cluster.
+    const bytesEach =
+      (clusters[0]!.freeBytes - process.availableMemory()) / clusters.filter(isRunning).length;
+    // A trial at full speed takes all that the machine has. Most others wait, so a whole core has
+    // room for a second cluster.
     return Math.min(
-      Math.max(2, (availableParallelism() * clusterMs) / Math.max(1, busyMs)),
+      Math.max(Math.min(2, 2 * cores), (cores * clusterMs) / Math.max(1, busyMs)),
       (MEMORY_SHARE * clusters[0]!.freeBytes) / Math.max(1, bytesEach),
     );
   };

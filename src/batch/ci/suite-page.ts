@@ -2,6 +2,7 @@
 
 import { basename, join } from "node:path";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
+import { groupSituations } from "../../../checker/run/situations.js";
 import type { Validity } from "../../../checker/verdict.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
@@ -18,6 +19,7 @@ import {
 } from "../../report/runs-page.js";
 import { createDirectory, formatRunId, writeFileAtomically } from "../../directory/create-run.js";
 import { updateIndex } from "../../directory/update-index.js";
+import { renderSituations } from "../../report/sections.js";
 import { type TestOutcome, listLogged } from "./policy.js";
 import type { TestResult } from "./run-suite.js";
 
@@ -176,6 +178,7 @@ function renderEvidence({ name, because, attempts }: TestResult, id: string): Ht
     null,
     html`<p>${isClean ? `It held: ${outline.title}.` : because}</p>
 ${outline?.outcomes ? html`<p>${outline.outcomes}.</p>` : null}
+${renderSituations(groupSituations(outline?.reached ?? null))}
 ${listLogged(attempts).map((text) => html`<p>${text}</p>`)}
 ${untested.size === 0 ? null : html`<p>Not tested: ${[...untested].join("; ")}.</p>`}
 <p>${renderLink(last.dir, "Open the report")}</p>

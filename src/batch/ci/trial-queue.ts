@@ -13,6 +13,7 @@ export interface TrialProgress {
 
 interface Taken<Cluster> {
   readonly cluster: Cluster;
+  readonly trial: Trial;
   readonly beganMs: number;
   tookMs: number | null;
 }
@@ -37,11 +38,16 @@ export class TrialQueue<Cluster> {
       ({ name }, i) => `${name} ${trials.slice(0, i).filter((one) => one.name === name).length}`,
     );
     const open = [...trials.keys()].filter(
-      (i) => this.#isWanted(trials[i]!) && !this.#trials.get(keys[i]!),
+      // A plan has the measurement only while its result is missing, and every shard needs that.
+      (i) =>
+        trials[i]!.measuresFailover || (this.#isWanted(trials[i]!) && !this.#trials.get(keys[i]!)),
     );
     const index = open[0] ?? null;
     for (const i of open) {
-      this.#trials.set(keys[i]!, i === index ? { cluster, beganMs: nowMs, tookMs: null } : null);
+      this.#trials.set(
+        keys[i]!,
+        i === index ? { cluster, trial: trials[i]!, beganMs: nowMs, tookMs: null } : null,
+      );
     }
     return index;
   }
@@ -50,10 +56,12 @@ export class TrialQueue<Cluster> {
     return this.#listTaken(cluster).length > 0;
   }
 
-  /** Lets another cluster run the trials of this one again. */
-  release(cluster: Cluster): void {
+  /** Lets a cluster take these trials again. */
+  release(isMeant: (taken: Readonly<Taken<Cluster>>) => boolean): void {
     for (const [key, taken] of this.#trials) {
-      if (taken?.cluster === cluster) this.#trials.set(key, null);
+      if (taken !== null && !taken.trial.measuresFailover && isMeant(taken)) {
+        this.#trials.set(key, null);
+      }
     }
   }
 

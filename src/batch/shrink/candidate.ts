@@ -9,7 +9,7 @@ import { restoreTest } from "../../config/plan.js";
 import { createPlan } from "../../config/choose-plan.js";
 import { limitTime } from "../../plan/written-plan.js";
 import type { TestSpec } from "../../core/test-spec.js";
-import { changeFaults, listFaults, sumDurations } from "../../core/trial.js";
+import { changeFaults, listFaults, sumDurations, type Trial } from "../../core/trial.js";
 import { restrictToNodes } from "./fewer-nodes.js";
 
 export interface Candidate {
@@ -125,7 +125,7 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
       };
     }),
   );
-  const written = limitTime(shortened, tenths * 100);
+  const written = limitTime(shortened, tenths * 100).map(dropIdleWaits);
   const { workload } = test;
   const smaller: TestSpec = {
     ...test,
@@ -138,3 +138,11 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
   const restored = restoreTest(planned.loaded, { test: smaller, written });
   return restored.ok ? restrictToNodes(restored.value, nodes) : null;
 }
+
+/** A step that has lost its faults has no event to wait for. */
+const dropIdleWaits = (trial: Trial): Trial => ({
+  ...trial,
+  steps: trial.steps.map((step) =>
+    step.until !== undefined && step.faults.length === 0 ? { ...step, forMs: 1 } : step,
+  ),
+});

@@ -13,7 +13,9 @@ import { NO_FAULT } from "../../core/trial.js";
 import { truncate } from "../../diagnosis/format.js";
 import { readCheckerDetails } from "../../diagnosis/checker-details.js";
 import { ADVICE, findNextStep } from "../../diagnosis/next-step.js";
+import { findReached } from "../../diagnosis/outline.js";
 import type { JudgedHistory } from "../../run/result.js";
+import { reachedSchema } from "../results-file.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
 const latencyValue = z.object({
@@ -65,6 +67,7 @@ export const runFigures = z.object({
   /** What to do about an unknown verdict. Absent for others. */
   advice: z.string().optional(),
   faults: z.number(),
+  reached: reachedSchema,
   /** Here and below, null means "not measured". */
   read: kindFigures.nullable(),
   write: kindFigures.nullable(),
@@ -120,6 +123,7 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
           },
     ...(nextStep !== null && { advice: ADVICE[nextStep] }),
     faults: faults.length,
+    reached: findReached([verdict]),
     read: read && selectFigures(read, listTrials(history)),
     write: write && selectFigures(write, listTrials(history)),
     stale:

@@ -8,6 +8,7 @@ import { addTo } from "../../../checker/base/lists.js";
 import { toKebabCase } from "../../../checker/base/text.js";
 import type { LatencyValue, OperationKind } from "../../../checker/run/performance-details.js";
 import type { TrialServices } from "../../../checker/run/performance-text.js";
+import { sumReached, type Reached } from "../../../checker/run/situations.js";
 import { type Validity, worstValidity } from "../../../checker/verdict.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { explainProperty } from "../../diagnosis/meanings.js";
@@ -73,6 +74,8 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly invalid: string | null;
   /** For the clients in each data centre, if there are several. */
   readonly datacenters: readonly (ByKind<PlaceSummary> & { readonly name: string })[];
+  /** The situations of all its runs. Null: they had no faults. */
+  readonly reached: Reached | null;
   /** Folders of its runs within `runs/`. */
   readonly folders: readonly string[];
 }
@@ -160,6 +163,7 @@ export function summarizeSweep(
       assumes,
       invalid: own.filter(({ status }) => status === "invalid").map(explainInvalid)[0] ?? null,
       datacenters: summarizeDatacenters(own),
+      reached: sumReached(own.map(({ reached }) => reached)),
       folders: own.flatMap(({ dir }) => dir ?? []),
     };
   });

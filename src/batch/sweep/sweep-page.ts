@@ -5,6 +5,7 @@
 
 import { formatCount, formatNumber, formatPercent } from "../../../checker/base/text.js";
 import { describeTrialService, FEW_SAMPLES_NOTE } from "../../../checker/run/performance-text.js";
+import { groupSituations } from "../../../checker/run/situations.js";
 import { capitalize, formatList } from "../../diagnosis/format.js";
 import { type Content, html, type Html } from "../../report/chart/html.js";
 import { renderChart } from "../../report/chart/svg-chart.js";
@@ -15,6 +16,7 @@ import {
   renderExperimentTable,
   renderSection,
 } from "../../report/runs-page.js";
+import { renderSituations } from "../../report/sections.js";
 import type { Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { formatArguments } from "./settings.js";
@@ -73,6 +75,7 @@ export async function renderSweep(report: SweepReport): Promise<string> {
           describeTrialService(read, write) || NONE,
         ]),
       ),
+      ...renderReached(settings),
       ...renderParts("datacenters", "By data centre", DATACENTERS_NOTE, settings, (one) =>
         one.datacenters.map(({ name, read, write }) => [
           name,
@@ -157,6 +160,19 @@ function renderProperty({ state, text, detail, amount, example }: Property, plan
   }
   const command = formatTaskCommand(plan, example);
   return html`<details><summary>${label}</summary><pre tabindex="0">${command}</pre></details>${facts}`;
+}
+
+/** What each setting went through; nothing if there were no faults. */
+function renderReached(settings: readonly SettingSummary[]): readonly Html[] {
+  const lists = settings.flatMap(({ name, reached }) =>
+    reached === null
+      ? []
+      : html`<details><summary>${name}</summary>${renderSituations(groupSituations(reached))}</details>`,
+  );
+  const note = "A setting was tested only in the situations that its runs have reached.";
+  return lists.length === 0
+    ? []
+    : [renderSection("situations", "Situations", note, html`${lists}`)];
 }
 
 /** A table with a column for each part that the settings have; nothing if they have none. */

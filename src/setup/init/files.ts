@@ -57,7 +57,9 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   promises:
     "What a run requires: linearizable (no stale read), sequential, causal, monotonic-reads, ... or null. In any case\n" +
     "the replicas that clients can read must agree in the end and lose no acknowledged write. One run can differ: --expect converges",
-  campaign: "The data is only in memory, so a majority of the nodes always stays up.",
+  campaign:
+    "failoverMs: how soon writes go on without the leader; null: they never do. If that changes, remove it, and runs measure it.\n" +
+    "withoutFaults: faults that it need not survive. With kill-all, for data in memory, a majority of the nodes always stays up.",
   run:
     "The defaults of every run, such as the operations per second, and how long a client waits for a reply.\n" +
     "If `expect` is among them, it replaces all that is said about `promises`.",
@@ -135,12 +137,8 @@ export function formatOwnSuite(
     ...learned,
     // No value would be right for every user, so this one stops a run.
     ...((openPath === "clientNodes" || openPath === "writeNodes") && { [openPath]: OPEN }),
-    // Under load, and with a larger quorum, operations take longer than in the preflight.
-    run: {
-      ...learned.run,
-      rate: learned.shell === undefined ? 200 : 20,
-      timeout: `${Math.min(10, 2 + Math.floor((3 * slowestMs) / 1000))}s`,
-    },
+
+    run: chooseRunDefaults(learned, slowestMs),
   };
   const lines = Object.entries(COMMENTS).flatMap(([field, comment]) => {
     const value: unknown = Reflect.get(definition, field);
@@ -159,6 +157,15 @@ ${lines.map((line) => `  ${line}\n`).join("")}
 run: ${formatFlow(nodes === null ? {} : { nodes })} # options of \`kvtest run\`
 ${ABOUT_TRIALS}`;
 }
+
+/**
+ * Under load, and with a larger quorum, operations take longer than the slowest of the preflight.
+ */
+export const chooseRunDefaults = (learned: DatabaseDefinition, slowestMs: number) => ({
+  ...learned.run,
+  rate: learned.shell === undefined ? 200 : 20,
+  timeout: `${Math.min(10, 2 + Math.floor((3 * slowestMs) / 1000))}s`,
+});
 
 interface WorkflowSteps {
   /** Lines of the workflow that build or install the database. */

@@ -39,10 +39,14 @@ async function share(
 
     const status = signal!.aborted && ending === "valid" ? "unknown" : ending;
     // Nothing else of a result is read.
-    return { dir: "no-such-run", verdict: { status, because: taken } } as RunResult;
+    return {
+      dir: "no-such-run",
+      verdict: { status, because: taken, verdicts: [] },
+      violations: [],
+    } as unknown as RunResult;
   };
 
-  const sharing = { jobs: 2, isWanted: () => true, onProgress() {}, onRun() {} };
+  const sharing = { jobs: 2, isWanted: () => true, onProgress() {}, canRestart: true, onRun() {} };
   const runs = await shareTrials(runOnCluster, { ...sharing, ...options });
   return runs.map(({ verdict }) => `${verdict.status} ${verdict.because}`.trim()).join(", ");
 }
@@ -64,11 +68,7 @@ test.each<[string, readonly Fate[], string]>([
   ],
   ["a cluster that never starts is not missed", ["valid", "never starts"], "valid abc"],
   ["a cluster that comes too late does not count", ["valid", "slow"], "valid abc"],
-  [
-    "if no cluster starts, one is tried alone",
-    ["never starts", "never starts", "valid"],
-    "valid abc",
-  ],
+
   ["after a violation the other trials still run", ["invalid", "slow"], "invalid a, valid bc"],
 ])("%s", async (_, fates, counted) => {
   expect(await share(fates)).toBe(counted);
@@ -119,13 +119,23 @@ test("the directories of the runs that count remain, and no others", async () =>
     const dir = join(out, `trial-${await pickTrial!(TRIALS)}`);
     mkdirSync(dir);
     // Nothing else of a result is read.
-    return { dir, verdict: { status: "valid" } } as RunResult;
+    return { dir, verdict: { status: "valid", verdicts: [] } } as unknown as RunResult;
   };
 
   try {
-    await shareTrials(runOnCluster, { jobs: 4, isWanted: () => true, onProgress() {}, onRun() {} });
+    await shareTrials(runOnCluster, {
+      jobs: 4,
+      canRestart: true,
+      isWanted: () => true,
+      onProgress() {},
+      onRun() {},
+    });
     expect(readdirSync(out)).toEqual(["trial-0", "trial-1", "trial-2"]);
   } finally {
     rmSync(out, { recursive: true });
   }
+});
+
+test("if the first cluster does not start, no other one is tried", async () => {
+  await expect(share(["never starts", "valid"])).rejects.toEqual(new Error("never starts"));
 });

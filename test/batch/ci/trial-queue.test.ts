@@ -42,7 +42,7 @@ test("the trials of a cluster that is released are handed out again, and no othe
     5,
     null,
   ]);
-  queue.release("b");
+  queue.release(({ cluster }) => cluster === "b");
   expect([1, 2, 3].map(() => queue.pick("c", TRIALS, 0))).toEqual([1, 2, null]);
 });
 

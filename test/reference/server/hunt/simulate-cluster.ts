@@ -126,7 +126,8 @@ export async function simulateCluster(
     ...options.network,
   } as const;
   const events = await simulateEvents(
-    { ...planned, test, workload },
+    // The slow oracles can cope only with one open operation for each client.
+    { ...planned, test, workload: { ...workload, isSessionless: undefined } },
     { network, prepare, store: { nodes: test.nodes, protocol } },
   );
   for (const event of events) {

@@ -1,0 +1,96 @@
+/** What the clients did while faults kept nodes away. The situations are predicates over this. */
+
+import { countWhile } from "../base/lists.js";
+import type { History, Operation } from "../history/operation.js";
+import { columnsOf } from "../history/operation-columns.js";
+import type { Absence, RunRecord } from "./run-record.js";
+import { listKinds } from "./services.js";
+import { effectsOf } from "./vacuity.js";
+
+/** An operation, as far as situations need it. `sent` and `ended` are event indexes. */
+export interface Request {
+  readonly node: string | null;
+  readonly key: string | null;
+  readonly isWrite: boolean;
+  readonly isDelete: boolean;
+  readonly type: Operation["type"];
+  readonly sent: number;
+  readonly ended: number;
+}
+
+/** An absence, with the requests around it in the order in which they were sent. */
+export interface Scene extends Absence {
+  /** The event after which the fault was reverted. */
+  readonly to: number;
+  /** The requests that were open at some time during the absence. */
+  readonly during: readonly Request[];
+  /** The writes that were sent and acknowledged during it: at the other nodes, and at its own. */
+  readonly missed: readonly Request[];
+  readonly own: readonly Request[];
+  /** The event at which its nodes first served again. Infinite: they never did. */
+  readonly servedAgain: number;
+  /** The requests that were open at its nodes between its end and that event. */
+  readonly atReturn: readonly Request[];
+}
+
+export interface Timeline {
+  readonly record: RunRecord;
+  readonly scenes: readonly Scene[];
+  /** By key: the event at which its last successful read was sent. */
+  readonly lastReads: ReadonlyMap<string | null, number>;
+}
+
+export const isAt = ({ nodes }: Absence, { node }: Request): boolean => nodes.includes(node ?? "");
+
+export function createTimeline(history: History, record: RunRecord): Timeline {
+  const requests = record.absences.length === 0 ? [] : listRequests(history, record);
+  const lastReads = new Map<string | null, number>();
+  for (const { key, isWrite, type, sent } of requests) {
+    if (!isWrite && type === "ok") lastReads.set(key, sent);
+  }
+
+  const countSent = (index: number) =>
+    countWhile(requests.length, (i) => requests[i]!.sent < index);
+  const scenes = record.absences.map((absence): Scene => {
+    const { from, index: to } = absence;
+    const trial = record.trials.findLast((one) => one.from < from);
+    const around = requests.slice(countSent(trial?.from ?? 0), countSent(trial?.to ?? Infinity));
+
+    const during = around.filter(({ sent, ended }) => sent < to && ended >= from);
+    const acknowledged = during.filter(
+      ({ isWrite, type, sent, ended }) => isWrite && type === "ok" && sent >= from && ended < to,
+    );
+    const later = around.filter((one) => one.ended > to && isAt(absence, one));
+    const servedAgain = later.reduce(
+      (first, { type, ended }) => (type === "ok" ? Math.min(first, ended) : first),
+      Infinity,
+    );
+    return {
+      ...absence,
+      to,
+      during,
+      missed: acknowledged.filter((one) => !isAt(absence, one)),
+      own: acknowledged.filter((one) => isAt(absence, one)),
+      servedAgain,
+      atReturn: later.filter(({ sent }) => sent < servedAgain),
+    };
+  });
+  return { record, scenes, lastReads };
+}
+
+function listRequests(history: History, { operations }: RunRecord): readonly Request[] {
+  const columns = columnsOf(history);
+  return Array.from({ length: columns.count }, (_, row) => {
+    const op = columns.operation(row);
+
+    return {
+      node: op.node,
+      key: op.key,
+      isWrite: effectsOf(op.f, op.value, operations).writes,
+      isDelete: listKinds(op).includes("delete"),
+      type: op.type,
+      sent: op.invoked,
+      ended: op.completed ?? Infinity,
+    };
+  });
+}

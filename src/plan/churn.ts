@@ -1,0 +1,273 @@
+/**
+ * Churn: outages that follow each other as fast as the database recovers. Pure.
+ *
+ * An episode begins when writes succeed and the leader is known. It takes a node away until the
+ * others have acknowledged a few writes. Further nodes may follow before the first one is back.
+ * The steps name roles and events, so the same trial fits whichever node wins an election.
+ */
+
+import type { SituationId } from "../../checker/run/situations.js";
+import type { Fault } from "../../nemesis/fault.js";
+import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
+import { createDraw, type LabelledDraw, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
+import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
+import {
+  type Cast,
+  cut,
+  cutIncoming,
+  cutOff,
+  cutOutgoing,
+  hasElections,
+  type Hold,
+  IMPATIENT_MS,
+  listLinks,
+  listOthers,
+  type Script,
+  slowLinks,
+  type PlanInput,
+} from "./cast.js";
+import { describeDraws } from "./drawn-faults.js";
+
+export const CHURN = "churn";
+
+/** A way to take a node away. */
+interface Outage {
+  /** `other` is a second node. Of two faults, the first outlasts the second by a moment. */
+  readonly faults: (cast: Cast, node: string, other: string) => readonly Fault[];
+  /** A leader may stay in office, so there is no failover to wait for. */
+  readonly isPartial?: true;
+  readonly aims?: readonly SituationId[];
+}
+
+const OUTAGES: readonly Outage[] = [
+  { faults: (_, node) => [{ f: "kill", who: [node] }] },
+  { faults: (_, node) => [{ f: "pause", who: [node] }], aims: ["resumed-read", "returning-read"] },
+  {
+    faults: (cast, node) => [cutOff(cast, node)],
+    aims: ["deposed-read", "open-write", "isolated-read"],
+  },
+  { faults: (cast, node) => [cutOutgoing(cast, node)] },
+  // The node wakes up alone, so that it hears from clients before it hears from its peers.
+  { faults: (cast, node) => [cutOff(cast, node), { f: "pause", who: [node] }] },
+  { faults: (cast, node) => [cutIncoming(cast, node)], isPartial: true },
+  // Two nodes compete for the others. Writes that one passes on are committed, but no reply says
+  // so.
+  { faults: (_, node, other) => [cut({ [other]: [node] })], isPartial: true },
+  {
+    faults: ({ holdMs }, node, other) => [
+      { f: "delay", links: listLinks([node], [other]), latencyMs: 2 * holdMs },
+    ],
+    isPartial: true,
+  },
+];
+
+/** How an episode goes on after its first outage. */
+const SEQUELS = [
+  "none",
+  "each other node",
+  "a follower before",
+  "a loss at once",
+  "a loss in the election",
+] as const;
+type Sequel = (typeof SEQUELS)[number];
+
+/** Latency stretches the moments of an election, so that requests and faults arrive within them. */
+const LATENCIES_MS = [0, 0, 5, 20, 50, 100];
+/** With a longer latency than this share of a failover, elections may never end. */
+const LATENCY_SHARE = 0.1;
+/**
+ * The writes that an absent node misses. Without elections an outage costs no time, and needs more
+ * of them for a conflict.
+ */
+const WRITES = { withElections: [3, 3, 10, 30], without: [3, 10, 30, 100] };
+/** For how long two outages overlap, or a second node is away. */
+const MOMENTS_MS = [1, 1, 50, 200, 500];
+/** Enough for some clients to reach a node. */
+const ASKING_MS = 200;
+const IMPATIENT_SHARE = 0.25;
+
+/**
+ * The episodes from number `first` on, as one trial. `writes`: how many the first absent node
+ * misses; default: a few. Null: the test has no fault that takes a node away.
+ */
+export function drawChurn(
+  input: PlanInput,
+  cast: Cast,
+  { first, count, writes }: { first: number; count: number; writes?: number },
+): Script | null {
+  const outages = OUTAGES.filter((one) =>
+    one
+      .faults(cast, cast.nodes[0]!, cast.nodes.at(-1)!)
+      .every((fault) => isAllowed(input, cast, fault)),
+  );
+  const whole = outages.filter(({ isPartial }) => !isPartial);
+  if (whole.length === 0 || cast.nodes.length < 2) return null;
+
+  const episodes = Array.from({ length: count }, (_, i) => new Episode(input, cast, first + i));
+  // A partial outage seldom changes the leader, so it is half as frequent.
+  const steps = episodes.flatMap((episode) =>
+    episode.draw([...whole, ...outages], episode === episodes[0] ? writes : undefined),
+  );
+
+  return {
+    name: CHURN,
+    family: CHURN,
+    hasRoles: cast.hasRoles || undefined,
+    steps,
+    aims: [...new Set(episodes.flatMap(({ aims }) => aims))],
+  };
+}
+
+function isAllowed({ test: { nemesis }, database }: PlanInput, cast: Cast, fault: Fault): boolean {
+  // A node that keeps its data in memory must have caught up before another one is lost.
+  if (fault.f === "kill" && cast.againstKillingAll !== undefined) return false;
+  if (fault.f === "partition" && !nemesis.partitions.includes("one")) return false;
+  return (
+    nemesis.faults.includes(fault.f) &&
+    explainUnsupported(database.support.faults, { fault }) === null
+  );
+}
+
+class Episode {
+  readonly aims: SituationId[] = [];
+  readonly #input: PlanInput;
+  readonly #cast: Cast;
+  readonly #number: number;
+  readonly #pick: LabelledDraw;
+  /** The faults of each step, and when it ends. */
+  readonly #steps: (Omit<Hold, "fault"> & { readonly faults: readonly Fault[] })[] = [];
+
+  constructor(input: PlanInput, cast: Cast, number: number) {
+    this.#input = input;
+    this.#cast = cast;
+    this.#number = number;
+    this.#pick = createDraw(input.test.seed, number, CHURN);
+  }
+
+  draw(outages: readonly Outage[], writes?: number): readonly Hold[] {
+    const cast = this.#cast;
+    const elects = hasElections(cast);
+    const node = elects ? "leader" : this.#deal(cast.nodes, "node");
+    const [second, third] = shuffle(listOthers(cast, node), this.#pick, "others") as [
+      string,
+      string?,
+    ];
+    const outage = this.#deal(outages, "outage");
+    const whole = outages.filter(({ isPartial }) => !isPartial);
+    const drawOther = (label: string): Outage => pickOne(whole, this.#pick(label));
+    const sequel: Sequel =
+      third === undefined ? "none" : this.#deal(elects ? SEQUELS : SEQUELS.slice(0, 2), "sequel");
+
+    const faults = outage.faults(cast, node, second);
+    if (sequel === "a follower before") this.#takeAway(drawOther("before"), third!, node);
+    if (sequel === "a loss in the election") {
+      this.#steps.push({ faults, ...this.#await(outage, node), until: "election" });
+    }
+    if (sequel === "a loss in the election" || sequel === "a loss at once") {
+      const loss = drawOther("loss").faults(cast, third!, node);
+      const thenMs = pickOne(MOMENTS_MS, this.#pick("loss/ms"));
+      this.#steps.push({ faults: [...faults, ...loss], forMs: cast.holdMs, until: 0, thenMs });
+    }
+    this.#takeAway(outage, node, second, writes);
+    if (sequel === "each other node") {
+      this.#takeAway(drawOther("second"), second, node);
+      this.#takeAway(drawOther("third"), third!, node);
+    }
+
+    if (!outage.isPartial) this.aims.push("failover", "early-read", ...(outage.aims ?? []));
+    if (!outage.isPartial && sequel === "a follower before") this.aims.push("behind-votes");
+    if (!outage.isPartial && sequel === "a loss at once") this.aims.push("second-loss");
+    if (!elects && this.aims.includes("isolated-read")) {
+      this.aims.push("conflict", "delete-conflict");
+    }
+    return this.#listHolds(outage);
+  }
+
+  /** Like a draw, but every item has its turn before one has a second. */
+  #deal<T>(items: readonly T[], label: string): T {
+    const round = createDraw(
+      this.#input.test.seed,
+      Math.floor(this.#number / items.length),
+      "deck",
+    );
+    return shuffle(items, round, label)[this.#number % items.length]!;
+  }
+
+  #takeAway(outage: Outage, node: string, other: string, writes?: number): void {
+    const faults = outage.faults(this.#cast, node, other);
+    const overlapMs = pickOne(MOMENTS_MS, this.#pick(`overlap/${node}`));
+    this.#steps.push({ faults, overlapMs, ...this.#await(outage, node, writes) });
+    if (faults.length > 1) {
+      this.#steps.push({
+        faults: faults.slice(0, 1),
+        forMs: this.#cast.holdMs,
+        until: 0,
+        thenMs: ASKING_MS,
+      });
+    }
+  }
+
+  /** When the outage of this node ends. */
+  #await({ isPartial }: Outage, node: string, writes?: number): Omit<Hold, "fault"> {
+    const { holdMs, limitMs, failover, leaders } = this.#cast;
+    const mayStopWrites = failover?.ms === null && leaders.some((one) => one.node === node);
+    if (isPartial || mayStopWrites) return { forMs: holdMs };
+
+    const few = hasElections(this.#cast) ? WRITES.withElections : WRITES.without;
+    const thenMs = pickOne([0, ASKING_MS], this.#pick(`asking/${node}`));
+    return { forMs: limitMs!, until: writes ?? pickOne(few, this.#pick(`writes/${node}`)), thenMs };
+  }
+
+  /**
+   * Adds what all steps of the episode have in common: the latency, and the patience of the
+   * clients.
+   */
+  #listHolds({ isPartial }: Outage): readonly Hold[] {
+    const cast = this.#cast;
+    const latencyMaxMs = hasElections(cast)
+      ? LATENCY_SHARE * (cast.failover?.ms ?? Infinity)
+      : Infinity;
+    const latencyMs = Math.floor(Math.min(this.#deal(LATENCIES_MS, "latency"), latencyMaxMs));
+    const delay = slowLinks(cast, cast.nodes, latencyMs);
+    const slow = latencyMs > 0 && isAllowed(this.#input, cast, delay) ? [delay] : [];
+
+    // The outage is to come while messages are under way.
+    const steps =
+      slow.length === 0
+        ? this.#steps
+        : [{ faults: [], forMs: cast.holdMs, until: 1 }, ...this.#steps];
+    // In a partial outage, requests time out although they take effect. Impatient clients send more
+    // of those.
+    const isImpatient = isPartial || this.#pick("impatient") < IMPATIENT_SHARE;
+    return steps.flatMap(({ faults, ...step }, i) =>
+      [...slow, ...faults.map((fault) => this.#applySettings(fault))].map(
+        (fault, j): Hold => ({
+          ...step,
+          fault,
+          // The other nodes may not know yet that this write is committed.
+          after: faults === this.#steps[0]!.faults && j >= slow.length ? "write" : undefined,
+          isAfterRecovery: i === 0 || undefined,
+          overlapMs: i === 0 ? undefined : ((step as Hold).overlapMs ?? 0),
+          joinsAfterMs: j === 0 ? undefined : 0,
+          timeoutMs: isImpatient && faults.length > 0 ? IMPATIENT_MS : undefined,
+        }),
+      ),
+    );
+  }
+
+  /** Gives a fault the signal or the kind of cut that the test asks for. */
+  #applySettings(fault: Fault): Fault {
+    const [drawn] = drawFaults([fault.f], {
+      ...describeDraws(this.#input),
+      forMs: 1,
+      turn: this.#number,
+    });
+    if (fault.f === "kill" && drawn?.f === "kill" && drawn.signal) {
+      return { ...fault, signal: drawn.signal };
+    }
+    if (fault.f === "partition" && drawn?.f === "partition" && drawn.mode) {
+      return { ...fault, mode: drawn.mode };
+    }
+    return fault;
+  }
+}

@@ -1,0 +1,46 @@
+/** Finds out once whether a store goes on without its leader, so that no later run has to. */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type LoadedTest, withOptions } from "../../config/loaded-test.js";
+import { requirePlan } from "../../config/plan.js";
+import { runTest } from "../../config/run-test.js";
+import type { Learned } from "../../core/observer.js";
+import { MEASUREMENT } from "../../plan/scripts.js";
+
+/** One election is not like the next, so more digits would mean nothing. */
+const PRECISION_MS = 100;
+
+/**
+ * Runs the trial that measures the failover, and leaves no files. Resolves with the value for
+ * `campaign.failoverMs`; undefined if the trial had no result.
+ *
+ * @throws what `runTest` throws
+ */
+export async function measureFailoverOf(
+  loaded: LoadedTest,
+  signal: AbortSignal,
+): Promise<number | null | undefined> {
+  const planned = requirePlan(withOptions(loaded, { trials: [MEASUREMENT] }));
+  const out = mkdtempSync(join(tmpdir(), "kvtest-failover-"));
+  const measured = new AbortController();
+  let ms: number | null | undefined;
+
+  const learned = ({ failover }: Learned): void => {
+    if (failover === undefined) return;
+    ms = failover.ms === null ? null : PRECISION_MS * (1 + Math.floor(failover.ms / PRECISION_MS));
+    measured.abort();
+  };
+
+  try {
+    await runTest(planned, {
+      out,
+      signal: AbortSignal.any([signal, measured.signal]),
+      observer: { learned },
+    });
+    return ms;
+  } finally {
+    rmSync(out, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,311 @@
+/** Each situation is counted in a history that has it, and not in one that just misses it. */
+
+import { expect, test } from "vitest";
+import {
+  countSituations,
+  explainZero,
+  listMissed,
+  listSituationLines,
+  type SituationId,
+  sumReached,
+} from "../../../checker/run/situations.js";
+import { call, fault, type Line, note, toHistory } from "./complete-run.js";
+
+const NODES = ["n1", "n2", "n3"];
+const HOW = { cut: "cut off", pause: "paused", kill: "down" };
+
+/**
+ * A history from a story in which n1 leads. `cut n1`, `pause n1` and `kill n1+n2` take nodes away
+ * until `back n1`, or `back n1 10` if that was for ten seconds. `write n2`, `delete n2` and
+ * `read n2` succeed on one key, unless `fail`, `info` or `elsewhere` follows.
+ * With `slowly` they end only at `replies`, and with `keyless` they name no key.
+ */
+function tell(
+  story: string,
+  {
+    aims = [],
+    baseline = {},
+    start = {},
+    more = [],
+  }: { aims?: string[]; start?: Line; more?: readonly Line[]; baseline?: Line } = {},
+) {
+  const services = ["write", "delete"].map((kind) => ({ node: "n1", kind }));
+  const lines = [
+    ...note("start", {
+      nodes: NODES,
+      serving: NODES,
+      hasRegisters: true,
+      writesUntilSnapshot: 3,
+      ...start,
+    }),
+    ...note("baseline", { leader: "n1", services, failed: [], failAbsent: [], ...baseline }),
+    ...note("trial", { name: "churn", faults: [], aims }),
+  ];
+  const away = new Map<string, Line>();
+  const replies: Line[] = [];
+
+  for (const [verb = "", who = "", detail] of story.split(", ").map((part) => part.split(" "))) {
+    if (verb === "cut" || verb === "pause" || verb === "kill") {
+      const nodes = who.split("+");
+      // Faults that begin together take effect before the same event.
+      const from = lines.push(...(detail === "together" ? [] : fault(who, "begin")));
+      if (detail === "together") lines.push(...fault(who, "begin"));
+      away.set(who, {
+        fault: who,
+        nodes,
+        how: HOW[verb],
+        from,
+        isLeader: nodes.includes("n1"),
+        isAfterWrite: detail === "at-once",
+      });
+    } else if (verb === "back") {
+      lines.push(
+        ...note("absence", { ...away.get(who), ms: 1000 * Number(detail ?? 1) }),
+        ...fault(who, "end"),
+      );
+    } else if (verb === "replies") {
+      lines.push(...replies.splice(0));
+    } else if (verb === "trial") {
+      lines.push(...note("trial", { name: "next", faults: [] }));
+    } else if (verb === "leader") {
+      lines.push(...note("leader", who));
+    } else {
+      const key = detail === "keyless" ? null : `k${Number(detail === "elsewhere")}`;
+      const type = detail === "fail" || detail === "info" ? detail : "ok";
+      const events = call(
+        who,
+        verb === "read" ? verb : "write",
+        verb === "delete" ? null : 1,
+        type,
+      );
+      const [invocation, reply] = events.map((event) => ({ ...event, key, process: lines.length }));
+      lines.push(invocation!);
+      (detail === "slowly" ? replies : lines).push(reply!);
+    }
+  }
+
+  return countSituations(toHistory(lines, more, note("final"), note("final-reads")))!;
+}
+
+const STORIES: { [id in SituationId]: readonly [has: string, ...nearMisses: string[]] } = {
+  failover: [
+    "kill n1, write n2, back n1",
+    "kill n1, write n2 info, back n1, write n2",
+    "kill n3, write n2, back n3",
+    "cut n1, write n1, back n1",
+  ],
+  "deposed-read": [
+    "cut n1, write n2, read n1 fail, back n1",
+    "cut n1, read n1, write n2, back n1",
+    "cut n1, write n2, read n1 elsewhere, back n1",
+    "cut n1, write n2, back n1, read n1",
+    "kill n1, write n2, read n1 fail, back n1",
+  ],
+  "resumed-read": [
+    "pause n1, write n2, back n1, read n1",
+    "pause n1, write n2, back n1, write n1, read n1",
+    "pause n3, write n2, back n3, read n3",
+  ],
+  "open-write": [
+    "cut n1, write n1 info, write n2, back n1, read n2",
+    "cut n1, write n1 fail, write n2, back n1, read n2",
+    "cut n1, write n1 info, write n2, back n1, read n2 elsewhere",
+    "cut n1, write n2, write n1 info, back n1, read n2",
+  ],
+  "early-read": [
+    "kill n1, read n2, write n2, back n1",
+    "read n2, kill n1, write n2, read n2, back n1",
+    "kill n1, read n2 fail, write n2, back n1",
+  ],
+  "behind-votes": [
+    "cut n3, write n2, kill n1, back n3, write n2, back n1",
+    "cut n3, kill n1, back n3, write n2, back n1",
+    "cut n3, write n2, back n3, kill n1, write n2, back n1",
+  ],
+  "second-loss": [
+    "kill n1, cut n3, back n3, write n2, back n1",
+    "kill n1, write n2, cut n3, back n3, back n1",
+  ],
+  conflict: [
+    "cut n3, write n3, write n2, back n3",
+    "cut n3, write n3 elsewhere, write n2, back n3",
+    "cut n3, write n3 info, write n2, back n3",
+  ],
+  "delete-conflict": [
+    "cut n3, delete n3, write n2, back n3",
+    "cut n3, delete n3, delete n2, back n3",
+  ],
+  "isolated-read": ["cut n3, write n1, read n3, back n3", "write n1, cut n3, read n3, back n3"],
+  "long-isolated-read": [
+    "cut n3, write n1, read n3, back n3 10",
+    "cut n3, write n1, read n3, back n3 9",
+  ],
+  "returning-read": [
+    "kill n3, write n1, back n3, read n3",
+    "kill n3, write n1, back n3, read n3 elsewhere, read n3",
+  ],
+  "far-behind": [
+    "kill n3, write n1, write n1, write n1, back n3",
+    "kill n3, write n1, write n1, write n1 info, back n3",
+  ],
+  "no-majority": [
+    "kill n2+n3, write n1 info, back n2+n3",
+    "kill n2+n3, read n1, write n2 fail, back n2+n3",
+    "kill n3, write n1, back n3",
+  ],
+  "all-down": [
+    "kill n1+n2+n3 at-once, back n1+n2+n3",
+    "kill n1+n2+n3, back n1+n2+n3",
+    "kill n1+n2 at-once, back n1+n2",
+  ],
+};
+
+test.each(Object.entries(STORIES))("%s counts only where it happened", (id, [has, ...misses]) => {
+  const count = (story: string) => tell(story).situations.find((one) => one.id === id)!.count;
+
+  expect(count(has)).toBe(1);
+  for (const story of misses) expect(count(story), story).toBe(0);
+});
+
+const STALLED = "kill n1, write n2 info, back n1";
+const AIMED = { aims: ["failover"] };
+
+test("each zero has its reason, and only a possible situation that a trial waited for is missed", () => {
+  const explain = (options: Parameters<typeof tell>[1]) => {
+    const reached = tell(STALLED, options);
+    return [explainZero(reached.situations[0]!), listMissed(reached).length];
+  };
+
+  expect(explain(AIMED)).toEqual(['it did not come about in "churn"', 1]);
+  expect(explain({})).toEqual(["no trial of this test waits for it", 0]);
+  expect(explain({ ...AIMED, baseline: { leader: null } })).toEqual(["no leader was found", 0]);
+  expect(explain({ ...AIMED, baseline: { failover: { ms: null, waitedMs: 60_000 } } })).toEqual([
+    "no node took over from the leader within 60 s",
+    0,
+  ]);
+});
+
+test("a situation counts on whichever cluster it happened, and no other cluster excuses a miss", () => {
+  const listWith = (other: ReturnType<typeof tell>) =>
+    listMissed(sumReached([other, tell(STALLED, AIMED)])).map(({ id }) => id);
+
+  expect(listWith(tell(STORIES.failover[0]))).toEqual([]);
+  expect(listWith(tell(STALLED, { ...AIMED, baseline: { leader: null } }))).toEqual(["failover"]);
+});
+
+test.each([
+  ["leader n1, kill n3, write n2, back n3, leader n1", 0],
+  ["leader n1, kill n1, write n2, back n1, leader n2", 1],
+  ["leader n1, kill n1, write n2, back n1, leader n1", 2],
+])("%s: the leader has changed %i times", (story, changes) => {
+  expect(tell(story).leaderChanges).toBe(changes);
+});
+
+test.each<[SituationId, string, number]>([
+  ["failover", "write n2 slowly, kill n1, replies, back n1", 0],
+  ["failover", "kill n1, write n2 slowly, back n1, replies", 0],
+  ["failover", "write n2, trial, kill n1, write n2, back n1, trial, write n2", 1],
+  ["failover", "kill n1, write n2, back n1, kill n1, write n2, back n1", 2],
+  ["resumed-read", "kill n1, write n2, back n1, read n1", 0],
+  ["resumed-read", "pause n1, write n2, read n1 slowly, back n1, replies", 1],
+  ["open-write", "write n1, cut n1, write n2, back n1, read n2", 0],
+  ["open-write", "cut n1, write n1 info, write n2, back n1, write n2, read n2 fail", 0],
+  ["open-write", "cut n1, write n1 keyless, write n2, back n1, read n2 keyless", 0],
+  ["early-read", "read n2 slowly, kill n1, replies, write n2, back n1", 0],
+  ["behind-votes", "cut n3, write n2, kill n1, write n2, back n3, back n1", 0],
+  ["second-loss", "cut n3, back n3, kill n1, write n2, back n1", 0],
+  ["second-loss", "kill n1, cut n1+n3, back n1+n3, write n2, back n1", 0],
+  ["conflict", "cut n3, write n3, write n2, write n2 elsewhere, back n3", 1],
+  ["second-loss", "kill n1, cut n3 together, back n3, write n2, back n1", 1],
+  ["open-write", "write n1 slowly, cut n1, replies, write n2, back n1, read n2", 1],
+  ["conflict", "cut n3, write n3 keyless, write n2 keyless, back n3", 0],
+  ["delete-conflict", "cut n3, delete n3, write n3, write n2, write n2 elsewhere, back n3", 1],
+  ["returning-read", "read n3, kill n3, write n1, back n3, read n2, write n3 fail, read n3", 1],
+  ["returning-read", "kill n3, write n1, back n3, trial, read n3", 0],
+  ["no-majority", "pause n2+n3, write n1 info, back n2+n3", 0],
+  ["no-majority", "kill n2+n3, read n1, write n1 info, back n2+n3", 1],
+  ["all-down", "pause n1+n2+n3 at-once, back n1+n2+n3", 0],
+])("%s is counted rightly in: %s", (id, story, count) => {
+  expect(tell(story).situations.find((one) => one.id === id)!.count).toBe(count);
+});
+
+test("where clients look for a node themselves, any write counts while a majority is down", () => {
+  const count = (nodes: string) =>
+    tell(`kill ${nodes}, write n2 fail, back ${nodes}`, { start: { serving: [] } }).situations.find(
+      ({ id }) => id === "no-majority",
+    )!.count;
+
+  expect([count("n2+n3"), count("n1+n2+n3")]).toEqual([1, 0]);
+});
+
+const WITH_ROLES = note("trial", {
+  name: "next",
+  faults: [],
+  cast: { node: "n1", isConfirmed: true },
+});
+const TOO_SLOW = note("left-out", {
+  untested: [{ what: "churn", why: "too few writes" }],
+  faults: [],
+});
+
+test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
+  ["failover", "only one node", STALLED, { start: { nodes: ["n1"] } }],
+  ["failover", null, STALLED, { start: { nodes: ["n1", "n2"] } }],
+  ["failover", "never replaced", STALLED, { baseline: { failover: { ms: null } } }],
+  ["failover", null, STALLED, { baseline: { leader: null }, more: WITH_ROLES }],
+  ["isolated-read", "register workloads", STALLED, { start: { hasRegisters: false } }],
+  ["isolated-read", "do not stay with each node", STALLED, { start: { serving: ["n1"] } }],
+  ["far-behind", "no write succeeds", "kill n3, write n1 info, back n3"],
+  ["far-behind", null, "kill n2+n3, write n1 info, back n2+n3"],
+  ["far-behind", null, "kill n3, back n3, kill n2, write n1, back n2"],
+  ["far-behind", "too few writes", STALLED, { aims: ["far-behind"], more: TOO_SLOW }],
+  ["far-behind", null, STALLED, { more: TOO_SLOW }],
+  ["conflict", "only one side", "cut n3, write n1, back n3, cut n1, write n1, back n1"],
+  ["conflict", null, "cut n2, back n2, cut n3, write n3 elsewhere, write n1, back n3"],
+  ["delete-conflict", null, STALLED],
+  [
+    "delete-conflict",
+    "no deletes",
+    STALLED,
+    { baseline: { services: [{ node: "n1", kind: "write" }] } },
+  ],
+])("the obstacle of %s is %j in: %s", (id, why, story, options) => {
+  const { obstacle } = sumReached([tell(story, options)])!.situations.find((one) => one.id === id)!;
+
+  expect(obstacle).toEqual(why && expect.stringContaining(why));
+});
+
+test("a cluster that has not tried a situation does not make it possible", () => {
+  const tried = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
+
+  expect(listMissed(sumReached([tell(STALLED), tried]))).toEqual([]);
+  expect(listMissed(null)).toEqual([]);
+});
+
+test("the summary adds up the clusters, and groups the zeros by their reason", () => {
+  const one = tell("leader n1, kill n1, write n2, back n1");
+
+  expect(listSituationLines(sumReached([one, null, one])).slice(0, 3)).toEqual([
+    "1 of 15 possible situations reached, 2 changes of leader seen",
+    "   2  another node acknowledged a write while the leader was away",
+    "not reached, because no trial of this test waits for it:",
+  ]);
+});
+
+test("a history without faults, or from elsewhere, has no situations", () => {
+  expect(countSituations(toHistory(note("start", { nodes: NODES })))).toBeNull();
+  expect(countSituations(toHistory(note("start", {}), fault("f1", "begin")))).toBeNull();
+  expect(countSituations(toHistory(fault("f1", "begin")))).toBeNull();
+});
+
+test("a history that has lost its baseline and its trials is still counted", () => {
+  const absence = note("absence", { fault: "f1", nodes: ["n1"], how: "down", from: 0 });
+  const history = toHistory(
+    note("start", { nodes: NODES }),
+    fault("f1", "begin"),
+    absence,
+    note("trial", { name: "later" }),
+  );
+
+  expect(countSituations(history)).toMatchObject({ leaderChanges: null });
+});
