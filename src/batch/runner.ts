@@ -139,6 +139,8 @@ export class Runner {
       const result = EVALUATIONS[evaluation].evaluate(await readRun(dir)) as EvaluationResult<Name>;
       return { result, error: null, dir, costMs: performance.now() - began };
     } catch (error) {
+      // A finding about unusual data has reached no verdict, so the next run must make it again.
+      this.#learned.delete(identifyDatabase(test));
       if (signal.aborted) return null;
       return {
         result: null,

@@ -95,7 +95,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
 }
 
 /**
- * A trial that is about many writes has not arranged its script if its time ran out before them.
+ * A trial that is about many writes has not reached its situation if its time ran out before them.
  */
 function describeMissingWrites(
   { name, load, warmUpWrites, steps }: Trial,

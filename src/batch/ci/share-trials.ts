@@ -175,6 +175,9 @@ class SharedTest {
       onRun(cluster.result);
     } catch (error) {
       cluster.error = error;
+      // Its finding about unusual data has reached no verdict, so the next cluster must make it
+      // again.
+      this.#learned = { failover: this.#learned.failover };
     }
     clearInterval(growing);
     cluster.endedMs = performance.now();

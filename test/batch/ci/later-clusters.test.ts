@@ -86,3 +86,24 @@ test.each([{ failFast: true }, { canRestart: false }, { signal: AbortSignal.abor
     expect(await share({ stops: { a: "crash" } }, options)).toBe("ma");
   },
 );
+
+test("data that a cluster failed with is tried again if that cluster ends without a verdict", async () => {
+  const leftOut: unknown[] = [];
+  const runOnCluster = async ({ pickTrial, observer, learned }: RunTestOptions) => {
+    const isFirst = leftOut.push(learned?.failedShapes) === 1;
+    if (isFirst) observer!.learned!({ failedShapes: ["large values"] });
+    await pickTrial!(TRIALS);
+    if (isFirst) throw new Error("killed");
+    return { verdict: { status: "valid", verdicts: [] } } as unknown as RunResult;
+  };
+
+  await shareTrials(runOnCluster, {
+    jobs: 2,
+    canRestart: true,
+    isWanted: () => true,
+    onProgress() {},
+    onRun() {},
+  });
+
+  expect(leftOut).toEqual([undefined, ["large values"], undefined]);
+});
