@@ -293,10 +293,8 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
     const counts = all.flatMap((run) => run.situations.filter((one) => one.id === id));
     // A run that has tried to reach it knows best whether that is possible.
     const tried = counts.filter(({ trials }) => trials.length > 0);
-    const telling =
-      tried.find((one) => one.obstacle === null) ??
-      tried[0] ??
-      counts.find((one) => one.obstacle !== null);
+    const witnesses = tried.length > 0 ? tried : counts;
+    const telling = witnesses.find((one) => one.obstacle === null) ?? witnesses[0];
     return {
       id,
       name,

@@ -309,3 +309,9 @@ test("a history that has lost its baseline and its trials is still counted", () 
 
   expect(countSituations(history)).toMatchObject({ leaderChanges: null });
 });
+
+test("a run on one node does not make a situation impossible for the other runs", () => {
+  const single = tell(STALLED, { start: { nodes: ["n1"] } });
+
+  expect(sumReached([single, tell(STALLED)])!.situations[0]!.obstacle).toBeNull();
+});
