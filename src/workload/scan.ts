@@ -32,6 +32,8 @@ export const scan = defineWorkload("scan", {
       }),
     ),
     scans: true,
+    // The search for an order of many open scans takes too long.
+    isSessionless: undefined,
     check: { name: "rw-register", consistency: ["strict-serializable"] },
   }),
 });
