@@ -27,9 +27,8 @@ export interface Scene extends Absence {
   /** The writes that were sent and acknowledged during it: at the other nodes, and at its own. */
   readonly missed: readonly Request[];
   readonly own: readonly Request[];
-  /** The event at which its nodes first served again. Infinite: they never did. */
-  readonly servedAgain: number;
-  /** The requests that were open at its nodes between its end and that event. */
+
+  /** The requests that were open at its nodes between its end and their first success. */
   readonly atReturn: readonly Request[];
 }
 
@@ -71,7 +70,6 @@ export function createTimeline(history: History, record: RunRecord): Timeline {
       during,
       missed: acknowledged.filter((one) => !isAt(absence, one)),
       own: acknowledged.filter((one) => isAt(absence, one)),
-      servedAgain,
       atReturn: later.filter(({ sent }) => sent < servedAgain),
     };
   });

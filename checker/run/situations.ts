@@ -182,7 +182,7 @@ const SITUATIONS = {
     occursIn: (scene) => asksForMissed(scene, scene.atReturn),
   },
   "far-behind": {
-    name: "a node missed as many writes as need a snapshot",
+    name: "a node missed many writes (campaign.writesUntilSnapshot)",
     obstacles: [needsPeers, needsWritesWithoutNode],
     occursIn: ({ missed }, { record }) => missed.length >= record.writesUntilSnapshot,
   },

@@ -183,7 +183,7 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       (node) => ({ fault: cut(completeGrudge(splitOff(cast, node))) }),
     );
 
-    // Nodes without roles are alike, and churn takes each of them away in every way.
+    // Nodes without roles are alike, so the first and the last stand for all.
     const samples = subjects.filter((_, i) => i === 0 || i === subjects.length - 1);
     const oneWay = samples.flatMap((subject) => [
       ...forEach(

@@ -235,7 +235,7 @@ function shortLived(
 }
 
 /**
- * Each write with an unknown outcome may double the search for its key. Jepsen has the same limit.
+ * Each write with an unknown outcome may double the search for its key.
  */
 const UNKNOWN_WRITES_MAX = 20;
 

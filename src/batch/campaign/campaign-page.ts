@@ -97,7 +97,7 @@ const RATE_NOTE = "Rate: violations among the runs that proved something, with t
 const VACUOUS_NOTE =
   "Vacuous runs proved nothing, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
-  "Faults count if they took effect. Restarts and leader changes are lower bounds: a crash loop counts once, and the leader is asked up to ten times a second. A minute is one of a shard, with all its parallel runs.";
+  "Faults count if they took effect. Restarts and leader changes are lower bounds: a crash loop counts once, and the leader is asked several times a second. A minute is one of a shard, with all its parallel runs.";
 const CHECKLIST_NOTE =
   "A pair is covered once its faults have taken effect in a valid run of the checklist. Runs with random faults do not count.";
 const HISTORY_NOTE = "Runs with a violation, of those that proved something.";

@@ -101,7 +101,7 @@ export function drawTest(
  * also gets all other kinds of faults, and the other numbers of nodes that the database offers.
  *
  * Null: the options say which trials a run has or how long it takes, or it is simulated.
- * Simulations are so many that random trials soon have every trial, at a lower cost.
+ * Simulations are so many that random trials soon reach every situation, at a lower cost.
  */
 export function createChecklist(source: LoadedTest, given: Setting): Checklist | null {
   // Nothing is drawn yet: this request only selects the cluster of the checklist.
