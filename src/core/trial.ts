@@ -114,7 +114,7 @@ export const estimateDuration = (trials: readonly Trial[]): number =>
     .flatMap(({ steps }) => steps)
     .reduce(
       (ms, { forMs, until, thenMs = 0 }) =>
-        ms + (until === undefined ? forMs : Math.min(forMs, EVENT_MS + thenMs)),
+        ms + (until === undefined ? forMs : Math.min(forMs, (until === 0 ? 0 : EVENT_MS) + thenMs)),
       0,
     );
 

@@ -198,13 +198,19 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       ),
     ]);
 
+    // The long time counts from an event, because a busy machine may need a second for the cut.
+    const holdLong = (node: string): Omit<Hold, "fault"> => {
+      const longMs = Math.max(LONG_MS, forMs);
+      if (limitMs === null) return { forMs: longMs };
+
+      return node === "leader" && hasElections(cast)
+        ? { forMs: limitMs + LONG_MS, until: "failover", thenMs: LONG_MS }
+        : { forMs: limitMs + longMs, until: 0, thenMs: longMs };
+    };
     const long = forEach(
       subjects.toReversed(),
       (name) => `long partition of ${name}`,
-      (node) =>
-        node === "leader" && hasElections(cast) && limitMs !== null
-          ? { ...isolating(node), forMs: limitMs + LONG_MS, until: "failover", thenMs: LONG_MS }
-          : { ...isolating(node), forMs: Math.max(LONG_MS, forMs) },
+      (node) => ({ ...isolating(node), ...holdLong(node) }),
     );
 
     // Unlike a node that was killed, it still has its old state in memory. A store that reads at
