@@ -180,7 +180,8 @@ export interface Network {
   /** Effects that `packet` supports. Default: all. */
   readonly packetEffects?: readonly (keyof PacketEffects)[];
   packet?(from: NodeName, to: NodeName, effects: PacketEffects | null): Promise<void>;
-  counters(): Promise<readonly LinkCounters[]>;
+  /** Counters that are not `wanted` may be zero, if that is quicker. Default: all are wanted. */
+  counters(wanted?: readonly (keyof LinkCounters)[]): Promise<readonly LinkCounters[]>;
 }
 
 /** Observes whether nodes reach each other although their links are cut. */

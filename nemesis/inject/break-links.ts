@@ -45,8 +45,9 @@ export async function breakLinks<V>(
       apply(link, setting),
     ),
   );
+  const wanted = [...counts, ...otherCounts].map(([counter]) => counter);
   const read = (): Promise<readonly LinkCounters[]> =>
-    context.withTimeout("counters", network.counters());
+    context.withTimeout("counters", network.counters(wanted));
   const before = await read();
   const applied = await context.apply(states, value);
   if (flap !== undefined) applied.flap(flap);

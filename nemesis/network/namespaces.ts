@@ -387,7 +387,12 @@ const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({
   packet: (...args) => kernel.packet(...args),
   delay: (...args) => links.delay(...args),
   bandwidth: (...args) => links.bandwidth(...args),
-  counters: async () => {
+  counters: async (wanted) => {
+    // Asking the kernel starts a program for each node.
+    if (wanted?.every((counter) => counter === "delayedBytes" || counter === "throttledBytes")) {
+      return links.counters();
+    }
+
     const [filtered, relayed] = await Promise.all([kernel.counters(), links.counters()]);
     return filtered.map((own) => {
       const { delayedBytes, throttledBytes } = relayed.find(
