@@ -166,6 +166,13 @@ const SITUATIONS = {
     occursIn: ({ own, missed }) =>
       own.some((a) => missed.some((b) => a.isDelete !== b.isDelete && shareKey(a, b))),
   },
+  "isolated-write": {
+    name: "a write was sent to a node that was cut off from the majority",
+    obstacles: [needsPeers],
+    occursIn: (scene) =>
+      scene.how === "cut off" &&
+      scene.during.some((one) => one.isWrite && one.sent >= scene.from && isAt(scene, one)),
+  },
   "isolated-read": {
     name: "a node that was cut off was asked for a key that the others had written",
     obstacles: [...OF_READS, needsWritesWithoutNode],

@@ -135,6 +135,12 @@ const STORIES: { [id in SituationId]: readonly [has: string, ...nearMisses: stri
     "cut n3, delete n3, write n2, back n3",
     "cut n3, delete n3, delete n2, back n3",
   ],
+  "isolated-write": [
+    "cut n1, write n1 info, back n1",
+    "cut n1, read n1, write n2, back n1",
+    "write n1 slowly, cut n1, replies, back n1",
+    "kill n1, write n1 fail, back n1",
+  ],
   "isolated-read": ["cut n3, write n1, read n3, back n3", "write n1, cut n3, read n3, back n3"],
   "long-isolated-read": [
     "cut n3, write n1, read n3, back n3 10",
@@ -286,7 +292,7 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
   const one = tell("leader n1, kill n1, write n2, back n1");
 
   expect(listSituationLines(sumReached([one, null, one])).slice(0, 3)).toEqual([
-    "1 of 15 possible situations reached, 2 changes of leader seen",
+    "1 of 16 possible situations reached, 2 changes of leader seen",
     "   2  another node acknowledged a write while the leader was away",
     "not reached, because no trial of this test waits for it:",
   ]);
