@@ -8,13 +8,14 @@ import { isConditional } from "../../checker/run/services.js";
 import { UNKNOWN_NODE } from "../core/client.js";
 import { homeOfThread } from "../core/datacenters.js";
 import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
-import { findLeader } from "./find-leader.js";
+import { findLeader, lookForLeader } from "./find-leader.js";
 import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
 import { type ConnectedRun, LOAD_SHARE } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
 
 /** A node that is ready may still need this long to join the others. */
 const JOIN_MS = 5000;
+const RETRY_MS = 100;
 
 /**
  * Sends only probes, so the history of the workload is not affected. It takes a moment if the
@@ -46,8 +47,27 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
     failed,
     failAbsent: readers.filter((_, i) => absent[i]!.type !== "ok"),
     rate: await measureRate(run, prober),
-    leader: await findLeader(run),
+    leader: await measureLeader(run),
   };
+}
+
+/** The plan depends on whether there is a leader, so an attempt that has failed is repeated. */
+async function measureLeader(run: ConnectedRun): Promise<string | null> {
+  let leader: string | null | undefined;
+  const isMeasured = async () => (leader = await lookForLeader(run)) !== undefined;
+
+  const { isDone } = await waitFor(
+    run,
+    () => JOIN_MS,
+    isMeasured,
+    () => RETRY_MS,
+  );
+  if (!isDone && !run.signal.aborted) {
+    run.observer.warning(
+      "writes failed while kvtest looked for a leader, so the trials hit each node in turn",
+    );
+  }
+  return leader ?? null;
 }
 
 /** Writes through each home, and reads there what was written. */
@@ -91,7 +111,7 @@ async function measureServices(
     run,
     () => Math.max(JOIN_MS, 2 * test.timeoutMs),
     isMeasured,
-    () => 100,
+    () => RETRY_MS,
   );
 
   for (const kind of prober.kinds.filter(isConditional)) {

@@ -7,7 +7,11 @@ import type { ConnectedRun, Run } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
 
 /** Null: no node leads now, or kvtest cannot tell which. */
-export async function findLeader(run: ConnectedRun): Promise<string | null> {
+export const findLeader = async (run: ConnectedRun): Promise<string | null> =>
+  (await lookForLeader(run)) ?? null;
+
+/** Like `findLeader`. Undefined: a write failed, as in an election, so nothing was measured. */
+export async function lookForLeader(run: ConnectedRun): Promise<string | null | undefined> {
   const { system, test, prober, database, plan } = run;
   if (system.leader !== undefined) {
     const leader = await system.leader().catch(() => null);
@@ -74,13 +78,16 @@ const WRITES = 12;
  * Followers that pass writes on accept them too. But they exchange messages only with the leader,
  * and not with each other.
  */
-async function findByTraffic(run: ConnectedRun, prober: Prober): Promise<string | null> {
+async function findByTraffic(
+  run: ConnectedRun,
+  prober: Prober,
+): Promise<string | null | undefined> {
   const { test, clients } = run;
   const before = test.nodes.length < 3 ? [] : await readCounters(run);
   if (before.length === 0) return null;
   for (let n = 0; n < WRITES; n++) {
     if ((await prober.send("write", homeOfThread(clients.homes, n), "routed")).type !== "ok") {
-      return null;
+      return undefined;
     }
   }
   const after = await readCounters(run);
