@@ -8,7 +8,7 @@ import { createPlan } from "../config/choose-plan.js";
 import { requirePlan } from "../config/plan.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
-import { listSharedTrials, type Trial } from "../core/trial.js";
+import { listSharedTrials, type Trial, dropRepeated } from "../core/trial.js";
 import { integer, parseValue } from "../option.js";
 import { writeOutput } from "../directory/create-run.js";
 import type { Shard } from "../batch/campaign/campaign-file.js";
@@ -136,9 +136,8 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   }
   if (flags.list === true) {
     for (const { test, isWanted } of tests) {
-      process.stdout.write(
-        `${[test.name, ...listTrials(test, isWanted).map((name) => `  ${name}`)].join("\n")}\n`,
-      );
+      const names = listTrials(test, (trials) => dropRepeated(trials.filter(isWanted)));
+      process.stdout.write(`${[test.name, ...names.map((name) => `  ${name}`)].join("\n")}\n`);
     }
     return EXIT.valid;
   }
@@ -224,15 +223,17 @@ type Indexed = Omit<SelectedTest, "isWanted">;
 /**
  * The tests of this shard. Those with `trials` are divided among all shards, and the others take
  * turns. Trials that differ only in their node stay together, because the baseline decides whether
- * they name nodes or roles.
+ * they name nodes or roles. A trial also stays with the one that may repeat it.
  */
 function selectShard(tests: readonly Indexed[], shard: Shard): readonly SelectedTest[] {
   return tests.flatMap(({ index, test }) => {
     const isOwn = (place: number): boolean => (index + place) % shard.count === shard.index;
-    const nameFamily = ({ family, name }: Trial): string => family ?? name;
-    const shared = canShareTrials(test.planned)
-      ? listSharedTrials(createPlan(test.planned).known).filter((one) => !one.measuresFailover)
-      : [];
+    const plan = canShareTrials(test.planned) ? createPlan(test.planned) : null;
+    const withLeader = plan?.arrange?.({ leader: "leader" }).trials ?? [];
+    const nameFamily = ({ name, family = name }: Trial): string =>
+      withLeader.find((one) => (one.family ?? one.name) === family)?.repeatedIn ?? family;
+
+    const shared = listSharedTrials(plan?.known ?? []).filter((one) => !one.measuresFailover);
     const families = shared.length > 0 ? [...new Set(shared.map(nameFamily))].sort() : [""];
     const others = families.filter((_, place) => !isOwn(place));
     const isWanted = (trial: Trial): boolean => !others.includes(nameFamily(trial));
@@ -265,17 +266,11 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
 /** Of a test that has `trials`. */
 const listTrials = (
   { planned }: SuiteTest,
-  isWanted: SelectedTest["isWanted"] = () => true,
+  select = (trials: readonly Trial[]) => trials,
 ): readonly string[] =>
   planned.test.nemesis.trials === undefined
     ? []
-    : [
-        ...new Set(
-          createPlan(planned)
-            .known.filter(isWanted)
-            .map(({ name }) => name),
-        ),
-      ].sort();
+    : [...new Set(select(createPlan(planned).known).map(({ name }) => name))].sort();
 
 /** If --only selects one test, --seed is its seed, so that the printed command repeats a run. */
 function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): readonly Indexed[] {

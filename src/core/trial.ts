@@ -43,6 +43,8 @@ export interface Trial {
    * them does.
    */
   readonly isOnEveryCluster?: true;
+  /** The family of other trials that have its outage too. A gate that runs those skips this one. */
+  readonly repeatedIn?: string;
   /** Its result says whether the cluster fails over, and the rest of the plan depends on that. */
   readonly measuresFailover?: true;
   /** The ids of the situations that it is to bring about; see `checker/run/situations.ts`. */
@@ -136,6 +138,8 @@ export interface TrialResult {
   readonly steps: readonly StepResult[];
   /** How many of its `warmUpWrites` were not acknowledged in time. Default: none. */
   readonly missingWrites?: number;
+  /** Whether it left out steps because the writes did not go on. Default: no. */
+  readonly hasStalled?: boolean;
   /** What a trial with `measuresFailover` has found. */
   readonly failover?: Failover;
   /** The time since the first trial of the run began. */
@@ -187,6 +191,12 @@ export interface Plan {
 export interface SharedPlan extends Omit<Plan, "trials"> {
   trials(baseline: Measured): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
 }
+
+/** Leaves out each trial whose outage another of these trials has too. */
+export const dropRepeated = (trials: readonly Trial[]): readonly Trial[] =>
+  trials.filter(
+    ({ repeatedIn }) => !trials.some(({ name, family = name }) => family === repeatedIn),
+  );
 
 /** The trials that clusters divide among themselves. */
 export function listSharedTrials(trials: readonly Trial[]): readonly Trial[] {

@@ -219,6 +219,7 @@ function describeTrial(names: readonly string[]) {
       name: z.string("a name").max(10_000, "a short name"),
       steps: z.array(step, "a list of steps").min(1, "a list of steps"),
       family: z.string("a name").max(10_000, "a short name").exactOptional(),
+      repeatedIn: z.string("a name").max(10_000, "a short name").exactOptional(),
       hasRoles: z.literal(true, "true").exactOptional(),
       subject: z.string().max(100).exactOptional(),
       warmUpWrites: z.int("a count").nonnegative("a count").exactOptional(),

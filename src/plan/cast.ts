@@ -151,6 +151,13 @@ export const slowLinks = ({ nodes }: Cast, to: readonly string[], latencyMs: num
   jitterMs: Math.ceil(latencyMs / 2),
 });
 
+/** The messages from one node to another arrive only when their requests have timed out. */
+export const delayPastTimeouts = ({ holdMs }: Cast, from: string, to: string): Fault => ({
+  f: "delay",
+  links: [{ from, to }],
+  latencyMs: 2 * holdMs,
+});
+
 /**
  * Clients with this timeout give up at once and try again, so that failed requests pile up at a
  * node that cannot answer.

@@ -20,11 +20,11 @@ import {
   hasElections,
   type Hold,
   IMPATIENT_MS,
-  listLinks,
   listOthers,
   type Script,
   slowLinks,
   type PlanInput,
+  delayPastTimeouts,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
 
@@ -53,12 +53,7 @@ const OUTAGES: readonly Outage[] = [
   // Two nodes compete for the others. Writes that one passes on are committed, but no reply says
   // so.
   { faults: (_, node, other) => [cut({ [other]: [node] })], isPartial: true },
-  {
-    faults: ({ holdMs }, node, other) => [
-      { f: "delay", links: listLinks([node], [other]), latencyMs: 2 * holdMs },
-    ],
-    isPartial: true,
-  },
+  { faults: (cast, node, other) => [delayPastTimeouts(cast, node, other)], isPartial: true },
 ];
 
 /** How an episode goes on after its first outage. */

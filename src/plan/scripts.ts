@@ -25,7 +25,9 @@ import {
   type Script,
   slowLinks,
   type Subject,
+  delayPastTimeouts,
 } from "./cast.js";
+import { CHURN } from "./churn.js";
 
 /** Down for no longer than a supervisor takes to restart a node. */
 const RESTART_MS = 500;
@@ -67,6 +69,14 @@ const pause = (node: string, forMs: number): Hold => ({
  */
 const busy = ({ limitMs }: Cast): Pick<Trial, "load" | "warmUpWrites"> =>
   limitMs === null ? {} : { load: "max", warmUpWrites: BUSY_WRITES };
+
+/** Marks scripts whose outages also occur in the trials of another family. */
+const repeatedIn = (family: string | undefined, scripts: readonly Script[]): readonly Script[] =>
+  scripts.map((script) => ({ ...script, repeatedIn: family }));
+
+/** Only with elections do the outages of churn last until timeouts expire. */
+const repeatedInChurn = (cast: Cast, scripts: readonly Script[]): readonly Script[] =>
+  repeatedIn(hasElections(cast) ? CHURN : undefined, scripts);
 
 /** A script that occurs once in a plan. */
 const single = (name: string, ...steps: readonly Hold[]): Script => ({ family: name, name, steps });
@@ -222,7 +232,10 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
     const farBehind = missManyWrites(cast, (name) => `${name} cut off for many writes`, isolating);
 
     return [
-      ...takeEachAway(cast, (name) => `${name} isolated`, isolating, ["deposed-read"]),
+      ...repeatedInChurn(
+        cast,
+        takeEachAway(cast, (name) => `${name} isolated`, isolating, ["deposed-read"]),
+      ),
       ...minorities,
       ...oneWay,
       ...long.map(
@@ -266,12 +279,18 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
 
     // Whether the kill of all nodes loses a write is a matter of chance, so it is repeated.
     return [
-      ...takeEachAway(cast, (name) => `${name} down`, killing),
+      ...repeatedInChurn(
+        cast,
+        takeEachAway(cast, (name) => `${name} down`, killing),
+      ),
       all,
       ...(nodes.length < 3 ? [] : [majorityLost]),
       { ...single("all nodes stopped", stop), obstacle },
       all,
-      ...missManyWrites(cast, (name) => `${name} misses many writes`, killing),
+      ...repeatedIn(
+        interrupted[0]?.family,
+        missManyWrites(cast, (name) => `${name} misses many writes`, killing),
+      ),
       ...(nodes.length < 3 ? [] : [impatient]),
       ...interrupted,
       // What other trials have left only in memory, such as a snapshot or a shortened log, shows
@@ -301,14 +320,12 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
         },
       ],
     );
-    return [
-      ...takeEachAway(
-        cast,
-        (name) => `${name} paused`,
-        (node) => pause(node, 0),
-      ),
-      ...quiet,
-    ];
+    const paused = takeEachAway(
+      cast,
+      (name) => `${name} paused`,
+      (node) => pause(node, 0),
+    );
+    return [...repeatedInChurn(cast, paused), ...quiet];
   },
   delay(cast) {
     const { nodes, subjects, holdMs: forMs } = cast;
@@ -337,14 +354,14 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       elected,
       (name) => `late replies from ${name} to one other`,
       (leader) => ({
-        fault: { f: "delay", links: listLinks([leader], ["follower"]), latencyMs: 2 * forMs },
+        fault: delayPastTimeouts(cast, leader, "follower"),
         forMs,
         timeoutMs: IMPATIENT_MS,
       }),
     );
 
     return [
-      single("slow links", slow(nodes, LATENCY_MS.slow)),
+      ...repeatedInChurn(cast, [single("slow links", slow(nodes, LATENCY_MS.slow))]),
       ...[...toOne, ...uneven].map((one) => ({ ...one, ...busy(cast) })),
       ...lateReplies,
     ];

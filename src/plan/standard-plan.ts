@@ -4,7 +4,7 @@
  * are.
  */
 
-import { formatNumber, invalidValue } from "../../checker/base/text.js";
+import { formatNumber, invalidValue, formatDuration } from "../../checker/base/text.js";
 import type { Remark } from "../../checker/run/run-record.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, shuffle } from "../../nemesis/schedule/draw.js";
@@ -82,7 +82,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
       let { trials, untested } = arrange(baseline);
       for (let i = 0; i < trials.length; i++) {
         const result = yield number(trials[i]!);
-        untested = [...untested, ...describeMissingWrites(trials[i]!, result)];
+        untested = [...untested, ...describeShortfall(trials[i]!, result)];
         // The new plan begins with the same trials, and lacks the measurement.
         if (result.failover !== undefined) {
           ({ trials, untested } = arrange({ ...baseline, failover: result.failover }));
@@ -94,13 +94,17 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   };
 }
 
-/**
- * A trial that is about many writes has not reached its situation if its time ran out before them.
- */
-function describeMissingWrites(
+/** What a trial has left out, because the database did not acknowledge writes in time. */
+function describeShortfall(
   { name, load, warmUpWrites, steps }: Trial,
   result: TrialResult,
 ): readonly Remark[] {
+  if (result.hasStalled === true) {
+    return [
+      { what: `some outages of ${name}`, why: "no write succeeded in time after an earlier one" },
+    ];
+  }
+
   const wanted = load === "fill" ? warmUpWrites : steps[0]!.until;
   const missing = (load === "fill" ? result : result.steps[0])?.missingWrites ?? 0;
   if (load === undefined || typeof wanted !== "number" || missing === 0) return [];
@@ -133,7 +137,7 @@ export const sharePlan = (plan: Plan, pick: PickTrial): SharedPlan => ({
       if (trial === undefined) return [...untested, ...remarks];
 
       const result = yield number(trial);
-      remarks.push(...describeMissingWrites(trial, result));
+      remarks.push(...describeShortfall(trial, result));
       failover ??= result.failover;
       needsRestart = trial.load !== "fill";
     }
@@ -209,6 +213,9 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
   const reasons = new Map(
     chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])),
   );
+  const isFailoverGuessed = roomMs !== undefined && cast.hasRoles && cast.failover === undefined;
+  if (isFailoverGuessed) reasons.set(`failovers of more than ${formatDuration(holdMs)}`, NO_TIME);
+
   return { trials, untested: [...reasons].map(([what, why]): Remark => ({ what, why })) };
 }
 
@@ -393,7 +400,8 @@ function select(
   const wanted = including.flatMap(find);
   const chosen = [...plan, ...new Set(wanted.filter((one) => !plan.includes(one)))].map((one) =>
     wanted.includes(one) && !unwanted.includes(one)
-      ? one
+      ? // A trial that is asked for by name runs in any case.
+        { ...one, repeatedIn: including.includes("all") ? one.repeatedIn : undefined }
       : {
           ...one,
           name: including.includes("all") ? one.name : "the other trials",

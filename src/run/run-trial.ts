@@ -79,6 +79,7 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
       steps,
       failover,
       missingWrites,
+      hasStalled: isComplete && !tracker.hasFailed && steps.length < trial.steps.length,
       hasRecovered: (await awaitRecovery(run, clients.ended)) && isComplete,
     };
   } finally {

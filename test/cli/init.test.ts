@@ -79,7 +79,7 @@ test("kvtest init --db writes a suite that needs no changes", async () => {
     /sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n[^]*- run: npx kvtest ci/,
   );
   expect((await kvtestHere(["ci", "--list"], dir)).stdout).toMatch(
-    /^all trials\n.*  all nodes killed\n.*  leader isolated\n/s,
+    /^all trials\n.*  all nodes killed\n.*  long partition of leader\n/s,
   );
   const unknown = await kvtestHere(["init", "--db", "oracle"], freshDir());
   expect([unknown.exitCode, unknown.stderr]).toEqual([

@@ -7,7 +7,7 @@ import { requirePlan } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
 import { sharePlan } from "../../src/plan/standard-plan.js";
-import { listFaults, sumDurations, type Trial } from "../../src/core/trial.js";
+import { listFaults, sumDurations, type Trial, dropRepeated } from "../../src/core/trial.js";
 import { listKnownFaults, listProblems, planReference } from "../config/plan-test.js";
 
 /** The trials of a run whose baseline has this leader, and what it leaves out. */
@@ -271,3 +271,31 @@ test.each([
     ).toEqual(reasons);
   },
 );
+
+test("a gate leaves the short outages to churn, unless it has no elections or they are asked for", async () => {
+  const hasShortOutage = async (trials: string, failoverMs: number | null = 1000) =>
+    dropRepeated(unfold(await planStore({}, { trials }), "n1", failoverMs).trials).some(
+      ({ name }) => name === "leader isolated",
+    );
+
+  expect(await hasShortOutage("all")).toBe(false);
+  expect(await hasShortOutage("all", null)).toBe(true);
+  expect(await hasShortOutage("not churn")).toBe(true);
+  expect(await hasShortOutage("churn, leader isolated")).toBe(true);
+});
+
+test("a long partition has its whole time after the cut, however long that takes", async () => {
+  const { trials } = unfold(await planStore({}, { trials: "long partition of n3" }));
+
+  expect(trials[0]!.steps).toMatchObject([{ until: 0, thenMs: 10_000 }]);
+});
+
+test("a short run says how slow a failover it has not waited for, unless the time is stated", async () => {
+  const listRemarks = async (campaign: object) =>
+    createPlan(await planStore({ campaign }, { nemesis: "kill" })).arrange!({ leader: "n1" })
+      .untested.map(({ what }) => what)
+      .join();
+
+  expect(await listRemarks({})).toMatch(/failovers of more than 3/);
+  expect(await listRemarks({ failoverMs: 1000 })).not.toContain("failovers");
+});

@@ -169,3 +169,44 @@ test("the centre of the traffic is the node with which all others talk, if they 
     null,
   ]);
 });
+
+test("churn that stalls is listed as not tested in full, and churn that goes on is not", async () => {
+  const listUntested = async (needsAllNodes: boolean) => {
+    const planned = planReference({
+      simulate: true,
+      mode: "quorum",
+      nodes: 3,
+      readQuorum: 2,
+      writeQuorum: needsAllNodes ? 3 : 2,
+      rate: 30,
+      nemesis: "pause",
+      trials: "churn",
+    });
+    return readRunRecord(pairEvents(await simulateEvents(planned)))!.untested?.map(
+      ({ what }) => what,
+    );
+  };
+
+  expect(await listUntested(true)).toContain("some outages of churn");
+  expect(await listUntested(false)).not.toContain("some outages of churn");
+});
+
+test.each([
+  ["serializable", false],
+  ["strong-session-serializable", true],
+])("if %s is expected, each client keeps one session: %s", async (level, hasSessions) => {
+  const planned = planReference({
+    simulate: true,
+    mode: "raft",
+    nodes: 3,
+    workload: "list-append",
+    expect: level,
+    concurrency: 3,
+    rate: 20,
+    timeLimit: "1s",
+    nemesis: "none",
+  });
+  const start = (await simulateEvents(planned)).find(({ f }) => f === "start");
+
+  expect(start?.value).toMatchObject({ load: { threads: hasSessions ? 3 : 24 } });
+});

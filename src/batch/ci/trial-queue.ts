@@ -1,6 +1,6 @@
 /** Hands out the trials of one test to the clusters that run them, each trial once. Pure. */
 
-import type { Trial } from "../../core/trial.js";
+import { type Trial, dropRepeated } from "../../core/trial.js";
 
 export interface TrialProgress {
   readonly done: number;
@@ -37,10 +37,11 @@ export class TrialQueue<Cluster> {
     const keys = trials.map(
       ({ name }, i) => `${name} ${trials.slice(0, i).filter((one) => one.name === name).length}`,
     );
+    const wanted = dropRepeated(trials.filter(this.#isWanted));
     const open = [...trials.keys()].filter(
       // A plan has the measurement only while its result is missing, and every shard needs that.
       (i) =>
-        trials[i]!.measuresFailover || (this.#isWanted(trials[i]!) && !this.#trials.get(keys[i]!)),
+        trials[i]!.measuresFailover || (wanted.includes(trials[i]!) && !this.#trials.get(keys[i]!)),
     );
     const index = open[0] ?? null;
     for (const i of open) {

@@ -55,3 +55,17 @@ test("a trial is done when its cluster asks for the next one", () => {
   queue.pick("b", TRIALS, 7000);
   expect(queue.progress).toEqual({ done: 2, all: 6, open: 2, meanMs: 5000 });
 });
+
+test("a trial is skipped only if the one that repeats its outage runs in the same shard", () => {
+  const trials: readonly Trial[] = [
+    { name: "leader down", repeatedIn: "churn", steps: [] },
+    ...plan("churn"),
+  ];
+  const pickTwice = (isWanted: (trial: Trial) => boolean) => {
+    const queue = new TrialQueue<string>(isWanted);
+    return [1, 2].map(() => queue.pick("a", trials, 0));
+  };
+
+  expect(pickTwice(() => true)).toEqual([1, null]);
+  expect(pickTwice(({ name }) => name !== "churn")).toEqual([0, null]);
+});
