@@ -56,15 +56,21 @@ const OUTAGES: readonly Outage[] = [
   { faults: (cast, node, other) => [delayPastTimeouts(cast, node, other)], isPartial: true },
 ];
 
-/** How an episode goes on after its first outage. */
-const SEQUELS = [
-  "none",
-  "each other node",
-  "a follower before",
-  "a loss at once",
-  "a loss in the election",
-] as const;
-type Sequel = (typeof SEQUELS)[number];
+/**
+ * How an episode goes on after its first outage. The loss of each other node is twice as frequent,
+ * because only that makes a deposed leader lead again while another node is behind.
+ */
+const SEQUELS = {
+  withElections: [
+    "each other node",
+    "each other node",
+    "a follower before",
+    "a loss at once",
+    "a loss in the election",
+  ],
+  without: ["none", "each other node"],
+} as const;
+type Sequel = (typeof SEQUELS)[keyof typeof SEQUELS][number];
 
 /** Latency stretches the moments of an election, so that requests and faults arrive within them. */
 const LATENCIES_MS = [0, 0, 5, 20, 50, 100];
@@ -151,7 +157,9 @@ class Episode {
     const whole = outages.filter(({ isPartial }) => !isPartial);
     const drawOther = (label: string): Outage => pickOne(whole, this.#pick(label));
     const sequel: Sequel =
-      third === undefined ? "none" : this.#deal(elects ? SEQUELS : SEQUELS.slice(0, 2), "sequel");
+      third === undefined
+        ? "none"
+        : this.#deal<Sequel>(elects ? SEQUELS.withElections : SEQUELS.without, "sequel");
 
     const faults = outage.faults(cast, node, second);
     if (sequel === "a follower before") this.#takeAway(drawOther("before"), third!, node);
