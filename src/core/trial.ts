@@ -73,7 +73,7 @@ export interface Step {
   readonly isAfterRecovery?: true;
   /**
    * How long clients wait for a reply, from just before the first fault until the end of the step.
-   * Absent: as in the test.
+   * If the last fault hits the links to one node, only its clients do. Absent: as in the test.
    */
   readonly timeoutMs?: number;
   /**

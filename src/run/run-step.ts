@@ -2,12 +2,13 @@
 
 import { majorityOf } from "../../checker/base/quorum.js";
 import type { Absence } from "../../checker/run/run-record.js";
-import { listClients } from "../../nemesis/fault.js";
+import { listClients, type Fault } from "../../nemesis/fault.js";
 import { Injector } from "../../nemesis/inject/injector.js";
 import { runSchedule, type ScheduleEvent } from "../../nemesis/run-schedule.js";
 import type { Grudge } from "../../nemesis/schedule/grudge.js";
 import { numberOfClient } from "../../nemesis/system.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
+import { homeOfThread } from "../core/datacenters.js";
 import type { Step, StepResult } from "../core/trial.js";
 import { awaitElection, forgetLeader } from "./find-leader.js";
 import type { Run } from "./run-context.js";
@@ -232,17 +233,21 @@ function listCutOff(
 }
 
 /** Gives the clients the timeouts and the load of a step. Returns a function that ends this. */
-function adjustClients({ test, time, history, threads, pacer }: Run, step: Step): () => void {
+function adjustClients(run: Run, step: Step): () => void {
+  const { test, time, history, threads, pacer, clients } = run;
   const { faults, forMs, until, timeoutMs, quietFromMs, waitingClients = [] } = step;
   const startMs = time.nowMs();
   const impatientFromMs = startMs + (faults[0]?.atMs ?? 0) - (timeoutMs ?? 0);
+  const deaf = listDeafNodes(faults.at(-1)?.fault);
   threads.chooseTimeout = (client) => {
     if (waitingClients.includes(client)) {
       return Math.max(0, startMs + forMs - time.nowMs()) + test.timeoutMs;
     }
     // The writes that end the step need their usual time, so every other client keeps it.
     const isNeeded = Boolean(until) && client % 2 === 1;
-    return time.nowMs() >= impatientFromMs && !isNeeded ? timeoutMs : undefined;
+    // If a single node misses replies, the clients of the others must see what its writes did.
+    const isWitness = deaf.length === 1 && homeOfThread(clients.homes, client) !== deaf[0];
+    return time.nowMs() >= impatientFromMs && !isNeeded && !isWitness ? timeoutMs : undefined;
   };
   pacer.wantsWrites = Number(until) > 0;
 
@@ -258,6 +263,14 @@ function adjustClients({ test, time, history, threads, pacer }: Run, step: Step)
     pacer.wantsWrites = false;
     cancelRest?.();
   };
+}
+
+/** The nodes at which a fault of the network keeps messages from arriving. */
+function listDeafNodes(fault: Fault | undefined): readonly string[] {
+  if (fault?.f === "delay") return [...new Set(fault.links.map(({ to }) => to))];
+  return fault?.f === "partition" && typeof fault.grudge === "object"
+    ? Object.keys(fault.grudge)
+    : [];
 }
 
 /**
