@@ -40,7 +40,9 @@ export async function haltNodes(
   }: { readonly state: NodeFault; readonly record?: JsonObject; readonly flap?: Flap },
   begin: Begin,
 ): Promise<InjectionResult> {
-  const selected = await context.selectTargets(who, (target) => explainUnusable(target, state));
+  const selected = await context.selectTargets(who, (target) => explainUnusable(target, state), {
+    prolongs: state === "paused" ? undefined : state,
+  });
   if ("why" in selected) return selected;
   const { targets } = selected;
   const nodes = targets.map((target) => context.nodeFault(target));

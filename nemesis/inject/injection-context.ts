@@ -183,11 +183,12 @@ export class InjectionContext {
 
   /**
    * Selects the nodes for which `explain` returns null, and that are up unless they `mayBeDown`.
+   * `prolongs`: a node that another fault keeps in this state is selected too.
    */
   async selectTargets(
     who: NodeSelector,
     explain: (target: Target) => string | null,
-    { mayBeDown = false } = {},
+    { mayBeDown = false, prolongs }: { mayBeDown?: boolean; prolongs?: NodeFault } = {},
   ): Promise<SelectedTargets | Unsupported> {
     const resolved = await this.resolveNodes(who);
     if ("why" in resolved) return unsupported(resolved.why);
@@ -200,7 +201,7 @@ export class InjectionContext {
       const why =
         target === undefined
           ? `unknown node "${name}"`
-          : (explain(target) ?? (mayBeDown ? null : await this.#isGone(target)));
+          : (explain(target) ?? (mayBeDown ? null : await this.#isGone(target, prolongs)));
       if (target === undefined || why !== null) skipped.push(`${why}`);
       else targets.push(target);
     }
@@ -209,8 +210,9 @@ export class InjectionContext {
     return { targets, skipped, ...(leader === undefined ? {} : { leader }) };
   }
 
-  async #isGone(target: Target): Promise<string | null> {
+  async #isGone(target: Target, prolongs?: NodeFault): Promise<string | null> {
     const node = this.nodeFault(target);
+    if (prolongs !== undefined && node.isRequested(prolongs)) return null;
     if (node.isRequested("killed") || node.isRequested("terminated")) {
       return `${target.name} is down already`;
     }

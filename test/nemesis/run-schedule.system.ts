@@ -147,7 +147,7 @@ test("ineffective and impossible faults are reported as such", async () => {
     [0, 100, { f: "pause", who: "leader" }],
     [0, 100, { f: "kill", who: ["n9"] }],
     [0, 2_500, { f: "kill", who: ["n3"] }],
-    [1_200, 50, { f: "kill", who: ["n3"] }],
+    [1_200, 50, { f: "pause", who: ["n3"] }],
     [1_200, 50, { f: "pause", who: ["n3", "n1"] }],
     [9_000, 50, { f: "partition", shape: "one", grudge: { n9: ["n1"] } }],
   ).map((timed) => (timed.atMs === 9_000 ? { ...timed, atMs: 10 } : timed));
