@@ -179,14 +179,26 @@ function describeEffect(
   return [hasStopped(fault, hit) ? " stopped " : " hit ", ...name(hit), ...rest];
 }
 
-/** With more, the evidence points to none of them. */
+/** With more, the evidence points to none of them, so they are only listed. */
 const NAMED_MAX = 2;
+/** So many fit into a line. */
+const LISTED_MAX = 4;
 
 export function describeCauses(causes: readonly Cause[]): Sentence {
   const named = causes.filter(({ effect }) => effect.length > 0);
-  return named.length > NAMED_MAX
-    ? []
-    : joinSentences(...named.map(({ effect }) => finishSentence(effect)));
+  if (named.length <= NAMED_MAX) {
+    return joinSentences(...named.map(({ effect }) => finishSentence(effect)));
+  }
+
+  // Churn adds a delay to many of its outages.
+  const outages = named.filter(({ fault }) => fault.kind !== "delay");
+  const listed = (outages.length > 0 ? outages : named).slice(0, LISTED_MAX);
+  const others = named.length - listed.length;
+  return finishSentence([
+    "several faults hit these nodes in that time: ",
+    ...listed.flatMap(({ fault }, i) => [...(i === 0 ? [] : [", "]), faultPhrase(fault)]),
+    ...(others === 0 ? [] : [` and ${others} more`]),
+  ]);
 }
 
 /** The nodes that lost the most links in a partition: its smaller side. */

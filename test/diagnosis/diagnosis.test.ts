@@ -85,6 +85,16 @@ test("a write that another node had returned was not lost to the partition, but 
   expect(found[0]!.example).toMatch(/write\. Kill f2 stopped n1 and 2 other nodes in between\.$/);
 });
 
+test("of many faults none is blamed, but the outages are listed", () => {
+  const slow = during("delay", "f0", { links: [{ from: "n1", to: "n2" }] }, []);
+  const outages = [hit("kill", "f1", "n1"), isolate("f2", "n1"), hit("pause", "f3", "n2")];
+  const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
+
+  expect(found[0]!.example).toMatch(
+    /Several faults hit these nodes in that time: kill f1, partition f2, pause f3 and 1 more\.$/,
+  );
+});
+
 test("a kill is not named for a write that was acknowledged after the restart", () => {
   const [invocation, completion] = write("n1", "x", 1);
   const { found } = explain([invocation!], hit("kill", "f1", "n1"), [completion!], gone("n1", "x"));
