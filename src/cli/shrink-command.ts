@@ -44,9 +44,13 @@ export function shrinkCommand(): Command {
     .argument("<run>", "directory of an invalid run")
     .option(
       "--runs <n>",
-      `runs per candidate before it counts as valid (default: ${TRIES.simulated} simulated, ${TRIES.real} real), and of the result (default: ${TRIES.result})`,
+      `runs per candidate before it counts as valid (default: ${TRIES.simulated} simulated, ${TRIES.real} real), and of the result (default: ${TRIES.result}; ${TRIES.real} real ones if the time is over)`,
     )
-    .option("--within <s>", "time limit, such as 90 or 5m", "60")
+    .option(
+      "--within <s>",
+      "time for the search, such as 90 or 5m; the runs of the result follow",
+      "60",
+    )
     .option(
       "--database, --db <file>",
       "the definition or suite that the run was made with; its code is executed",
@@ -216,12 +220,9 @@ function printResult(
       "",
       `before    ${describeSize(invalidRun.plannedTest)}`,
       `smallest  ${describeSize(plannedTest)}${isSmallest ? "" : `   (${shutdown.signal.aborted ? "interrupted" : "time limit reached"}: a smaller test may exist)`}`,
-      ...faults.map(
-        ({ id, atMs, forMs, fault }) =>
-          `          ${id} at ${formatDuration(atMs)} for ${formatDuration(forMs)}: ${fault.f}: ${describeFault(fault)}`,
-      ),
+      ...listStepLines(plannedTest).map((line) => `          ${line}`),
       `violates  ${invalidRun.violated.join(", ")}; ${describeFailureRate(result)}`,
-      `tried     ${formatCount(tried, "smaller test")}, ${formatCount(tries, isSimulated ? "simulated run" : "run")} each`,
+      `tried     ${formatCount(tried, "test")}, ${formatCount(tries, isSimulated ? "simulated run" : "run")} each`,
       "",
       ...(dir === null
         ? []
@@ -231,6 +232,21 @@ function printResult(
     ].join("\n"),
   );
   return exitCode;
+}
+
+/** The times of a fault count from the beginning of its step. */
+function listStepLines(planned: PlannedTest): readonly string[] {
+  const steps = createPlan(planned)
+    .known.flatMap((trial) => trial.steps)
+    .filter(({ faults }) => faults.length > 0);
+
+  return steps.flatMap(({ faults, until }, i) =>
+    faults.map(({ id, atMs, forMs, fault }) => {
+      const step = steps.length > 1 ? `step ${i + 1}: ` : "";
+      const length = `${until === undefined ? "" : "at most "}${formatDuration(forMs)}`;
+      return `${step}${id} at ${formatDuration(atMs)} for ${length}: ${fault.f}: ${describeFault(fault)}`;
+    }),
+  );
 }
 
 function describeFailureRate({ isSimulated, seed, runs, failures }: ShrinkResult): string {

@@ -48,7 +48,7 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly failover?: Failover;
   /** Where the nodes and the run keep their files. Absent: they have none. */
   readonly dir?: string;
-  /** Gets the trials so far whenever one begins. */
+  /** Gets the trials so far whenever one begins or ends. */
   readonly onTrials?: (trials: readonly Trial[]) => void;
   /**
    * Called after each read-back between two trials. `isSettled`: the replicas had come to rest

@@ -66,6 +66,10 @@ async function runTrials(run: Run): Promise<void> {
     done.push(trial);
     run.onTrials?.(done);
     const { hasRecovered, ...result } = await runTrial(run, trial);
+    // Whoever repeats or shrinks the run needs only the steps that began.
+    done[done.length - 1] = { ...trial, steps: trial.steps.slice(0, result.steps.length) };
+    run.onTrials?.(done);
+
     if (result.failover !== undefined) run.baseline = { ...baseline, failover: result.failover };
     next = await trials.next({ ...result, elapsedMs: time.nowMs() - startMs });
     canGoOn = hasRecovered && next.done !== true && (await readBack(run)) && !run.endTrials.aborted;

@@ -125,7 +125,7 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
       };
     }),
   );
-  const written = limitTime(shortened, tenths * 100).map(dropIdleWaits);
+  const written = limitTime(shortened, tenths * 100).map(restoreWaits);
   const { workload } = test;
   const smaller: TestSpec = {
     ...test,
@@ -139,10 +139,14 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
   return restored.ok ? restrictToNodes(restored.value, nodes) : null;
 }
 
-/** A step that has lost its faults has no event to wait for. */
-const dropIdleWaits = (trial: Trial): Trial => ({
+/**
+ * A step that waits for an event gets no shorter by a lower limit, so it has as long as its faults.
+ * Without faults it has nothing to wait for.
+ */
+const restoreWaits = (trial: Trial): Trial => ({
   ...trial,
-  steps: trial.steps.map((step) =>
-    step.until !== undefined && step.faults.length === 0 ? { ...step, forMs: 1 } : step,
-  ),
+  steps: trial.steps.map((step) => {
+    const forMs = Math.max(1, ...step.faults.map((fault) => fault.atMs + fault.forMs));
+    return step.until === undefined ? step : { ...step, forMs };
+  }),
 });

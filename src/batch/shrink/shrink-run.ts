@@ -117,7 +117,8 @@ async function shrinkInRuns(context: ShrinkContext): Promise<ShrinkResult | null
     onCandidate,
   });
   if (found === null) return null;
-  const confirm = tries ?? TRIES.result;
+  // A search that ran out of time may have left a long test.
+  const confirm = tries ?? (stop.aborted ? TRIES.real : TRIES.result);
   let failures = 0;
   let dir: string | null = null;
   let runs = 0;
@@ -154,7 +155,10 @@ function runOnce(
     seed,
     nemesis: { ...test.nemesis, faults: listFaultNames(createPlan(planned).known) },
   };
-  return runTest({ ...planned, test: own }, { ...run, suite, out });
+  return runTest(
+    { ...planned, test: own },
+    { ...run, suite, out, failFast: test.simulated !== true },
+  );
 }
 
 /** The claims that a verdict refutes. A smaller test must refute one of them too. */
