@@ -27,10 +27,10 @@ interface Situation {
 
 const needsPeers: Obstacle = ({ record }) => record.nodes.length < 2 && "there is only one node";
 
-const needsElections: Obstacle = ({ record: { baseline, failover, trials } }) => {
+const needsElections: Obstacle = ({ record: { baseline, failover, trials }, scenes }) => {
   const hasLeader = Boolean(baseline?.leader) || trials.some(({ cast }) => cast !== undefined);
   if (!hasLeader) return "no leader was found";
-  if (failover?.ms !== null) return false;
+  if (failover?.ms !== null || scenes.some(hasFailedOver)) return false;
   return failover.waitedMs === undefined
     ? "the database states that its leader is never replaced"
     : `no node took over from the leader within ${Math.round(failover.waitedMs / 1000)} s`;

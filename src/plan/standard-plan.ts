@@ -213,6 +213,13 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
   const reasons = new Map(
     chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])),
   );
+  const waitedMs = cast.hasRoles ? cast.failover?.waitedMs : undefined;
+  if (waitedMs !== undefined) {
+    reasons.set(
+      "elections",
+      `no node took over within ${formatDuration(waitedMs)}; --recovery-timeout waits longer`,
+    );
+  }
   const isFailoverGuessed = roomMs !== undefined && cast.hasRoles && cast.failover === undefined;
   if (isFailoverGuessed) reasons.set(`failovers of more than ${formatDuration(holdMs)}`, NO_TIME);
 

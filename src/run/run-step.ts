@@ -23,6 +23,7 @@ export class StepRunner {
   /** The steps share it, so that a link or node that two of them hit stays hit in between. */
   readonly #injector: Injector;
   #revertLatest: Revert | null = null;
+  #latest: Progress | null = null;
 
   constructor(run: Run, endEarly: AbortSignal) {
     this.#run = run;
@@ -40,7 +41,8 @@ export class StepRunner {
     if (overlapMs === undefined) await this.revert();
 
     const startMs = time.nowMs();
-    const progress = new Progress(this.#run, step);
+    const lostLeader = overlapMs === undefined ? null : (this.#latest?.lostLeader ?? null);
+    const progress = (this.#latest = new Progress(this.#run, step, lostLeader));
     const restoreClients = adjustClients(this.#run, step);
     const quickMs = limitTriggerLatency(faults);
     const reverting = new AbortController();
@@ -112,6 +114,8 @@ class Progress {
   /** Aborted when the first fault is in effect, and when the event has happened. */
   readonly hasBegun = new AbortController();
   readonly hasHappened = new AbortController();
+  /** The leader that this step or the one before took away, until the others go on without it. */
+  lostLeader: string | null;
   readonly #run: Run;
   readonly #until: Step["until"];
   readonly #leader: string | null;
@@ -123,7 +127,8 @@ class Progress {
   #since = { index: Infinity, ms: 0 };
   #waitedMs: number | null = null;
 
-  constructor(run: Run, { until, faults }: Step) {
+  constructor(run: Run, { until, faults }: Step, lostLeader: string | null) {
+    this.lostLeader = lostLeader;
     this.#run = run;
     this.#until = until;
     this.#leader = run.tracker.leader;
@@ -142,10 +147,11 @@ class Progress {
   holdFault(begin: ScheduleEvent, reverting: AbortSignal): () => void {
     const { history, time, tracker, test } = this.#run;
     const since = { index: history.events, ms: time.nowMs() };
-    const leader = tracker.leader ?? this.#leader;
+    const leader = tracker.leader ?? this.#leader ?? this.lostLeader;
     const absence = describeAbsence(begin, test.nodes, leader);
 
     for (const node of absence?.nodes ?? []) this.#away.add(node);
+    if (absence?.isLeader === true) this.lostLeader = leader;
     this.#heldFaults++;
     this.hasBegun.abort();
     if (--this.#pendingFaults === 0) this.#since = since;
@@ -173,7 +179,16 @@ class Progress {
   /** Only a write that the absent nodes have missed shows that the others go on. */
   countWrite(invoked: number, node: string): void {
     const counts = invoked >= this.#since.index && this.#heldFaults > 0 && !this.#away.has(node);
-    if (!counts || this.#missingWrites === 0) return;
+    if (!counts) return;
+
+    if (this.#away.has(this.lostLeader ?? "") && this.#run.baseline.failover?.ms === null) {
+      this.#run.observer.warning(
+        "writes succeeded without the leader, but this test has no trials about elections; state the time of a failover as campaign.failoverMs",
+      );
+    }
+    this.lostLeader = null;
+
+    if (this.#missingWrites === 0) return;
     this.#waitedMs ??= Math.ceil(this.#run.time.nowMs() - this.#since.ms);
     if (--this.#missingWrites === 0) this.hasHappened.abort();
   }
@@ -184,6 +199,7 @@ class Progress {
     if (isLeaderReplaced || (this.#until === "failover" && (failoverMs !== null || isTimeOver))) {
       this.#run.history.record("failover", { ms: failoverMs });
     }
+
     const missingWrites = isTimeOver ? this.#missingWrites : 0;
     return {
       failoverMs,

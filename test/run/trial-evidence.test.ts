@@ -220,3 +220,46 @@ test("a trial waits for a slow election before it gives out its roles, and recor
   });
   expect(events.find(({ f }) => f === "failover")!.value).toEqual({ ms: expect.any(Number) });
 });
+
+test("a leader that several steps in a row kill stays down, and counts as the leader in each", async () => {
+  const kill = (id: string, until: number): Step => ({
+    faults: [{ id, atMs: 0, forMs: 3000, fault: { f: "kill", who: ["leader"] } }],
+    forMs: 3000,
+    until,
+    thenMs: 20,
+    overlapMs: 0,
+  });
+  const trial: Trial = {
+    name: "churn",
+    hasRoles: true,
+    steps: [kill("f1", 0), kill("f2", 0), kill("f3", 1)],
+  };
+  const planned = { ...planReference({ ...SMALL, mode: "raft" }), written: [trial] };
+  const events = await simulateEvents(planned, { prepare() {} });
+
+  expect(events.filter(({ f }) => f === "absence").map(({ value }) => value)).toMatchObject(
+    ["f1", "f2", "f3"].map((fault) => ({ fault, how: "down", isLeader: true })),
+  );
+});
+
+test("if one node misses replies, only its clients are impatient", async () => {
+  const fault = { f: "delay", links: [{ from: "n1", to: "n3" }], latencyMs: 500 } as const;
+  const step = { faults: [{ id: "f1", atMs: 0, forMs: 1000, fault }], forMs: 1000, timeoutMs: 50 };
+  const impatient = new Set<string>();
+
+  await runTrial("abd", { name: "late replies", steps: [step] }, (clients) => ({
+    ...clients,
+    open(home, mapping) {
+      const client = clients.open(home, mapping);
+      return {
+        nodeFor: () => home,
+        close: () => client.close(),
+        invoke(op) {
+          if (op.timeoutMs !== undefined) impatient.add(home);
+          return client.invoke(op);
+        },
+      };
+    },
+  }));
+  expect([...impatient]).toEqual(["n3"]);
+});

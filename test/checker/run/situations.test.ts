@@ -257,6 +257,7 @@ const TOO_SLOW = note("left-out", {
 test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
   ["failover", "only one node", STALLED, { start: { nodes: ["n1"] } }],
   ["failover", null, STALLED, { start: { nodes: ["n1", "n2"] } }],
+  ["second-loss", null, STORIES.failover[0], { baseline: { failover: { ms: null } } }],
   ["failover", "never replaced", STALLED, { baseline: { failover: { ms: null } } }],
   ["failover", null, STALLED, { baseline: { leader: null }, more: WITH_ROLES }],
   ["isolated-read", "register workloads", STALLED, { start: { hasRegisters: false } }],
