@@ -8,7 +8,7 @@
  */
 
 import { addTo } from "../../checker/base/lists.js";
-import { readTcpTable, type TableEntry } from "../host/sockets.js";
+import { listensAt, readTcpTable, type TableEntry } from "../host/sockets.js";
 
 /** By local port. */
 type Sockets = ReadonlyMap<number, readonly TableEntry[]>;
@@ -31,16 +31,23 @@ export class Destinations {
 
   /** The port of `host` that the node has dialled from `localPort`. Null: that socket is gone. */
   async findPort(host: string, localPort: number): Promise<number | null> {
-    const found: TableEntry[] = [];
+    const sockets: TableEntry[] = [];
+    const isToHost = ({ remote }: TableEntry): boolean =>
+      remote?.host === host || remote?.host === "127.0.0.1";
+    // A server may have the same port at another address, and its connections were accepted.
+    const isDialled = (socket: TableEntry): boolean =>
+      isToHost(socket) &&
+      socket.inode !== 0 &&
+      !sockets.some((other) => listensAt(other, socket.local));
+
     for (const read of this.#tables) {
-      const sockets = (await read()).get(localPort) ?? [];
-      found.push(
-        ...sockets.filter(({ remote }) => remote?.host === host || remote?.host === "127.0.0.1"),
-      );
-      if (found.some(({ inode }) => inode !== 0)) break;
+      sockets.push(...((await read()).get(localPort) ?? []));
+      if (sockets.some(isDialled)) break;
     }
-    // A closed connection may have had the same port.
-    return found.toSorted((a, b) => b.inode - a.inode)[0]?.remote?.port ?? null;
+
+    // Otherwise the connection is closed already, or the program dials from its listener's port.
+    const newestFirst = sockets.filter(isToHost).toSorted((a, b) => b.inode - a.inode);
+    return (newestFirst.find(isDialled) ?? newestFirst[0])?.remote?.port ?? null;
   }
 }
 

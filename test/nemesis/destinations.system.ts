@@ -42,6 +42,21 @@ test("a connection that arrives during a reading gets its destination too", asyn
   await Promise.all(checks);
 });
 
+test("a connection that was accepted at the same port of another address is not the one dialled", async () => {
+  const { from, port } = await dial();
+  const otherAddress = { host: "127.0.0.77", port: from };
+  const server = createServer().listen(otherAddress);
+  await once(server, "listening");
+  const caller = connect({ ...otherAddress, localAddress: host });
+  await once(server, "connection");
+  onTestFinished(() => {
+    caller.destroy();
+    server.close();
+  });
+
+  expect(await new Destinations(process.pid).findPort(host, from)).toBe(port);
+});
+
 test("a port from which nobody has dialled has no destination", async () => {
   expect(await new Destinations(process.pid).findPort(host, 1)).toBeNull();
 });
