@@ -82,6 +82,11 @@ async function parse(args: readonly string[]): Promise<void> {
   const words = args[0] === "help" ? [...args.slice(1), "--help"] : args;
   await addCommands(program, words);
   configure(program);
+  if (words[0] === "compare") {
+    program.error(
+      "kvtest: settings are compared by kvtest sweep, such as: kvtest sweep --mode quorum",
+    );
+  }
   await program.parseAsync(words, { from: "user" });
 }
 

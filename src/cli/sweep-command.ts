@@ -58,7 +58,7 @@ import {
 import { formatSweepTable } from "../batch/sweep/sweep-text.js";
 import { integer, parseValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
+import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { DEFAULT_STORE_NODES } from "../reference/settings.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
@@ -515,7 +515,9 @@ async function planSweep(
  */
 function chooseUsualSweep(flags: Flags): Setting {
   const { mode = "leader", nodes, datacenters, hosts, network, nemesis, faults, set } = flags;
-  const usual = MODE_NAMES.filter((name) => name === mode).map((name) => MODES[name].sweep)[0];
+  const usual = MODE_NAMES.filter((name) => name === findMode(mode)).map(
+    (name) => MODES[name].sweep,
+  )[0];
   const isComparing = readAxes(flags, []).axes.some(({ flag }) => !isAboutFaults(flag));
   const count = Number(nodes ?? usual?.nodes);
   if (
@@ -552,7 +554,8 @@ function commonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags):
     .split(",")
     .every((name) => WORKLOADS.get(name)?.options["cas"] !== undefined);
   if (!hasCas || String(set).includes("workload.mix=")) return {};
-  const modes = typeof mode === "string" ? mode.split(",").map((name) => name.trim()) : [];
+  const modes =
+    typeof mode === "string" ? mode.split(",").map((name) => findMode(name.trim())) : [];
   return MODE_NAMES.some((name) => modes.includes(name) && MODES[name].cas !== "atomic")
     ? { "set workload.cas": "off" }
     : {};
@@ -560,7 +563,9 @@ function commonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags):
 
 /** A write quorum with more followers than the default cluster has requires a larger cluster. */
 function followersFor({ mode = "leader", nodes, writeQuorum }: Flags): { readonly nodes?: string } {
-  if (mode !== "leader" || nodes !== undefined || typeof writeQuorum !== "string") return {};
+  if (findMode(mode) !== "leader" || nodes !== undefined || typeof writeQuorum !== "string") {
+    return {};
+  }
   const values = parseValues(writeQuorum, false);
   const most =
     "problem" in values

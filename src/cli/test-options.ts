@@ -17,7 +17,7 @@ import {
 } from "../config/options.js";
 import { findKinds } from "../plan/drawn-faults.js";
 import { type Options, readMeta } from "../option.js";
-import { MODE_NAMES, MODES } from "../reference/modes/modes.js";
+import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { findModes, SHARED_SETTINGS } from "../reference/settings.js";
 import { type PlantedBug, PLANTED_BUGS } from "../reference/server/protocol/planted-bugs.js";
 import { WORKLOADS } from "../workload/presets.js";
@@ -113,7 +113,8 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
       )
     );
   }).addHelpText("after", () => {
-    const modes = MODE_NAMES.filter((mode) => isAll() || valuesOf("mode").includes(mode));
+    const named = valuesOf("mode").map(findMode);
+    const modes = MODE_NAMES.filter((mode) => isAll() || named.includes(mode));
     const parts = [
       ...modes.map((mode) => formatSettings(`--mode ${mode}`, MODES[mode].settings)),
       modes.length === 0 ? "" : formatSettings("all modes", SHARED_SETTINGS),
@@ -164,7 +165,9 @@ export function formatWorkloads(): string {
 
 /** `mode`: only the bugs of this mode. */
 export function formatBugs(mode: string | undefined): string {
-  const bugs: readonly PlantedBug[] = PLANTED_BUGS.filter((bug) => bug.mode === (mode ?? bug.mode));
+  const bugs: readonly PlantedBug[] = PLANTED_BUGS.filter(
+    (bug) => mode === undefined || bug.mode === findMode(mode),
+  );
   if (bugs.length === 0) {
     throw new UsageError("invalid options:", [
       invalidValue("--mode", mode ?? "", `expected one of ${MODE_NAMES.join(", ")}`),

@@ -165,6 +165,7 @@ async function readSuite(given = ".") {
   if (file === null) {
     throw new UsageError("no suite found:", [
       `${given === "." ? "this folder" : given}: expected a suite file, or a directory with one of ${SUITE_FILES.join(", ")}`,
+      "to write one for your store, run: npx kvtest init",
     ]);
   }
   const read = await readConfigFile(file);

@@ -28,7 +28,7 @@ import type { Dial } from "./connection.js";
 import { ElectedLeaderClient } from "./elected-leader-client.js";
 import { MATRIX_FAULTS } from "./modes/claims.js";
 import { scaleTimeout } from "./modes/mode.js";
-import { MODE_NAMES, modeOf, MODES } from "./modes/modes.js";
+import { findMode, MODE_NAMES, modeOf, MODES } from "./modes/modes.js";
 import { RegisterClient } from "./register-client.js";
 import {
   findModes,
@@ -208,7 +208,9 @@ function listChoices(settings: Given): readonly Choices[] {
   const { given, bug = "", protocol } = configureStore(settings, {}, []);
   const isConfigured = Object.keys(given).some((name) => findModes(name).length > 0);
   const mode =
-    given["mode"] ?? findPlantedBug(bug)?.mode ?? (isConfigured ? protocol.mode : undefined);
+    findMode(given["mode"]) ??
+    findPlantedBug(bug)?.mode ??
+    (isConfigured ? protocol.mode : undefined);
   return MODE_NAMES.filter((name) => name === (mode ?? name)).flatMap((name) =>
     MODES[name].campaign
       // Other settings may not keep what these expect.

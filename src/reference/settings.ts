@@ -25,7 +25,7 @@ import type { ProtocolConfig } from "./server/protocol/wire.js";
 import type { GOSSIP_SETTINGS } from "./modes/gossip.js";
 import type { LEADER_SETTINGS } from "./modes/leader.js";
 import { MODE_OPTIONS, scaleTimeout, readModeSettings } from "./modes/mode.js";
-import { MODE_NAMES, type ModeName, MODES } from "./modes/modes.js";
+import { findMode, MODE_NAMES, type ModeName, MODES } from "./modes/modes.js";
 import type { QUORUM_SETTINGS } from "./modes/quorum.js";
 import type { RAFT_SETTINGS } from "./modes/raft.js";
 import type { SEQUENCER_SETTINGS } from "./modes/sequencer.js";
@@ -43,13 +43,11 @@ function explainMode(word: string): string {
   return `expected one of ${MODE_NAMES.join(", ")}${spellings.length === 0 ? "" : `; did you mean ${spellings.join(", or ")}?`}`;
 }
 
-const MODE = defineType<ModeName, ModeName>("<mode>", explainMode, (word) =>
-  MODE_NAMES.find((mode) => mode === word),
-);
+const MODE = defineType<ModeName, ModeName>("<mode>", explainMode, findMode);
 
 /** The settings of the reference store that also have flags of their own. */
 export const REFERENCE_OPTIONS = {
-  mode: option("leader, quorum, raft, ...", MODE, {
+  mode: option("leader (or leader-follower), quorum, raft, ...", MODE, {
     default: "leader",
     group: "Cluster:",
   }),

@@ -262,7 +262,13 @@ const PROGRESS_MS = 100;
 /** Workload, database, faults and seed. */
 function idParts({ workload, database, nemesis: { faults }, seed }: TestSpec): readonly string[] {
   const kinds = faults.length > 5 ? `${faults.length}-faults` : faults.join("+") || "no-faults";
-  return [workload.name, database.name.replaceAll(/[^\w.]+/g, "-").slice(0, 40), kinds, `s${seed}`];
+  // The settings of other people's databases may be secret.
+  const mode = database.isBuiltIn ? (database.settings["mode"] ?? "") : "";
+  const store = `${database.name} ${mode}`
+    .trim()
+    .replaceAll(/[^\w.]+/g, "-")
+    .slice(0, 40);
+  return [workload.name, store, kinds, `s${seed}`];
 }
 
 /**

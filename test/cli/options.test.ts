@@ -30,12 +30,29 @@ test("a repeated list is joined", async () => {
   );
 });
 
+test("leader-follower is the leader mode, and the folder of a run is named after its mode", async () => {
+  const run = async (mode: string) => {
+    await here(`run ${SHORT} --mode ${mode} --seed 1`);
+    return [(JSON.parse(readLatest("config.json")) as RunConfig).id, readLatest("history.jsonl")];
+  };
+  const [, history] = await run("leader");
+  expect(await run("leader-follower")).toEqual([expect.stringContaining("-leader-"), history]);
+  expect((await run("quorum"))[0]).toMatch(/Z-register-reference-quorum-no-faults-s1$/);
+
+  for (const words of ["sweep --list", "sweep --write-quorum 1..5 --list", "run --bug"]) {
+    const { stdout } = await here(`${words} --mode leader`);
+    expect((await here(`${words} --mode leader-follower`)).stdout).toBe(stdout);
+  }
+});
+
 test.each([
   ["run --nodes 3 --nodes 5", "--nodes 3 contradicts --nodes 5"],
   ["run --duration 3 --time-limit 5", "--time-limit 3 contradicts --time-limit 5"],
   ["run --set workload.cas=on --set workload.cas=off", "workload.cas has several values"],
   ["run --messages all --messages none", "--messages all contradicts --messages none"],
   ["check a.jsonl --model queue --model lock", "--model queue contradicts --model lock"],
+  ["compare --mode quorum", "settings are compared by kvtest sweep"],
+  ["ci no-such-folder", "run: npx kvtest init"],
   ["run --mode strong", "did you mean --mode gossip --set propagation=strong?"],
   [
     "shell --mode eventual",

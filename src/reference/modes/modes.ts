@@ -22,4 +22,8 @@ export const MODES: { readonly [mode in ModeName]: Mode } = {
 
 export const MODE_NAMES = Object.keys(MODES) as [ModeName, ...ModeName[]]; // the keys of a table with every mode
 
+/** The mode that a user means by this word. Textbooks call the leader mode "leader-follower". */
+export const findMode = (word: unknown): ModeName | undefined =>
+  word === "leader-follower" ? "leader" : MODE_NAMES.find((mode) => mode === word);
+
 export const modeOf = ({ mode }: ProtocolConfig): Mode => MODES[mode];
