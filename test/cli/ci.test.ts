@@ -213,3 +213,14 @@ database:
 
   expect(stdout, stderr).toContain("leader lost after a quiet time");
 });
+
+test("a failure begins with its counterexample, and lists only the trials that failed", async () => {
+  const dir = project(`
+run: { simulate: true, nodes: 3, rate: 100, workload: unique-register, read-from: any, write-quorum: 1 }
+tests: [{ name: followers, run: { trials: [isolated, all nodes killed] }, expect: fresh }]
+`);
+  const { exitCode, stdout } = await kvtestHere(["ci", "--quiet", "--seed", "1"], dir);
+  expect(exitCode).toBe(1);
+  expect(stdout).toMatch(/1\. Reads returned old values[^]*\n +trial +[^]*follower isolated/);
+  expect(stdout).not.toMatch(/^ +leader isolated/m);
+});

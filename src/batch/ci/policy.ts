@@ -20,7 +20,7 @@ export interface Attempt {
   readonly verdict: Validity;
   readonly outcome: TestOutcome;
   readonly because: string;
-  /** The table of its trials, and its defects with their pictures, as lines. */
+  /** Its defects with their pictures, and the table of its trials, as lines. */
   readonly details: readonly string[];
   /** The failures that nodes have logged, in a sentence for each cluster that has any. */
   readonly logged: readonly string[];

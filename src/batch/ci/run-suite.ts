@@ -19,7 +19,7 @@ import {
   outlineVerdict,
   findReached,
 } from "../../diagnosis/outline.js";
-import { joinTables } from "../../diagnosis/trial-table.js";
+import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import { REFERENCE } from "../../reference/reference.js";
 import type { RunResult } from "../../run/result.js";
@@ -237,7 +237,10 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
     otherDirs: runs.map((run) => run.dir).filter((other) => other !== dir),
     verdict: missed === "" ? judgeWithoutLimits(verdict) : status,
     ...decideOutcome(test, { status, because: missed || because }),
-    details: [...formatTrialTable(table), ...formatFindings(violations, DETAIL_COLUMNS, true)],
+    details: [
+      ...formatFindings(violations, DETAIL_COLUMNS, true),
+      ...formatTrialTable(status === "invalid" ? keepFailedTrials(table) : table),
+    ],
     outline: {
       ...outlines[0]!,
       ...(missed !== "" && {
@@ -251,6 +254,16 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
       outcomes: describeLoad(runs.map((run) => run.verdict)),
     },
   };
+}
+
+/** Null if no trial is to blame, as when a limit of the whole run was missed. */
+function keepFailedTrials(table: TrialTable | null): TrialTable | null {
+  if (table === null) return null;
+
+  const rows = table.rows.filter(({ cells }) =>
+    cells.some(({ status }, i) => status === "invalid" && table.columns[i]!.isRequired),
+  );
+  return rows.length === 0 ? null : { ...table, rows };
 }
 
 /**
