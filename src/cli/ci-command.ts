@@ -135,9 +135,9 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     ]);
   }
   if (flags.list === true) {
-    for (const { test, isWanted } of tests) {
-      const names = listTrials(test, (trials) => dropRepeated(trials.filter(isWanted)));
-      process.stdout.write(`${[test.name, ...names.map((name) => `  ${name}`)].join("\n")}\n`);
+    for (const selected of tests) {
+      const trials = listWantedTrials(selected).map((name) => `  ${name}`);
+      process.stdout.write(`${[selected.test.name, ...trials].join("\n")}\n`);
     }
     return EXIT.valid;
   }
@@ -158,10 +158,18 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   );
   const listUnfinished = (): readonly SuiteTest[] =>
     runs.slice(ended.length).map(({ test }) => test);
+  // The trials that have not ended, by the place of their test in `runs`.
+  const remaining = runs.map(listWantedTrials);
+  const listRemainingTrials = (): readonly string[] =>
+    runs.flatMap(({ test }, i) => remaining[i]!.map((trial) => `${test.name}: ${trial}`));
   const listAsInterrupted = (): readonly TestResult[] => [
     ...ended,
     ...listUnfinished().map((test) => describeFailure(INTERRUPTED, test.name, command(test))),
   ];
+  // If kvtest is killed, the file must not still show an earlier pass.
+  const writeUnfinishedJunit = (): void =>
+    writeJunit(listAsInterrupted(), file, flags, listRemainingTrials());
+
   try {
     await requireResourcesOfAll(
       tests.map(({ test }) => test.planned),
@@ -174,12 +182,17 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       out: flags.out,
       signal: shutdown.signal,
       jobs,
-      onProgress: (progress, clusters) => status.summarize(describeTrials(progress, clusters)),
+      onProgress: (progress, clusters) => {
+        status.summarize(describeTrials(progress, clusters));
+        // A trial that was cut short has ended too, but has not tested what it should.
+        if (shutdown.signal.aborted) return;
+        remaining[ended.length] = progress.remaining;
+        writeUnfinishedJunit();
+      },
       runObserver: status.observe(shutdown),
       observer: {
         begin: (test, index, attempt) => {
-          // If kvtest is killed, the file must not still show an earlier pass.
-          writeJunit(listAsInterrupted(), file, flags);
+          writeUnfinishedJunit();
           status.summarize(null);
           if (!quiet) {
             process.stderr.write(
@@ -188,6 +201,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
           }
         },
         end: (result) => {
+          if (!shutdown.signal.aborted) remaining[ended.length] = [];
           ended.push(result);
           if (flags.json !== true) {
             process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
@@ -203,7 +217,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     const interrupted = shutdown.signal.aborted;
     const unfinished = listUnfinished().map(({ name }) => name);
     // A CI server shows skipped tests as green, which is right only if another test has failed.
-    if (interrupted) writeFiles(listAsInterrupted(), file, flags);
+    if (interrupted) writeFiles(listAsInterrupted(), file, flags, listRemainingTrials());
     else writeFiles(results, file, flags, unfinished);
     const page = writeSuitePage(
       flags.out,
@@ -271,6 +285,9 @@ const listTrials = (
   planned.test.nemesis.trials === undefined
     ? []
     : [...new Set(select(createPlan(planned).known).map(({ name }) => name))].sort();
+
+const listWantedTrials = ({ test, isWanted }: SelectedTest): readonly string[] =>
+  listTrials(test, (trials) => dropRepeated(trials.filter(isWanted)));
 
 /** If --only selects one test, --seed is its seed, so that the printed command repeats a run. */
 function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): readonly Indexed[] {

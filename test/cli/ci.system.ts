@@ -135,6 +135,34 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
   });
 });
 
+test("an interrupted gate lists the trials that have not ended in JUnit", async () => {
+  const dir = project(`
+run: { nodes: 3, rate: 50 }
+tests:
+  - { name: first, run: { trials: all } }
+  - { name: second, run: { trials: all nodes killed } }
+`);
+  const junit = join(dir, "junit.xml");
+  const listSkipped = (): readonly string[] => {
+    const text = existsSync(junit) ? readFileSync(junit, "utf8") : "";
+    return [...text.matchAll(/ name="([^"]+)"><skipped/g)].map(([, name]) => name!);
+  };
+  const running = kvtest(["ci", "--junit", "junit.xml", "--jobs", "1", "--seed", "1"], dir);
+  await until(
+    "the trial without faults has ended",
+    listSkipped,
+    (names) => names.length > 0 && !names.includes("first: no fault"),
+  );
+
+  running.kill("SIGINT");
+  expect((await running).exitCode).toBe(2);
+  expect(listSkipped()).toEqual(
+    expect.arrayContaining(["first: churn", "second: all nodes killed"]),
+  );
+  expect(listSkipped()).not.toContain("first: no fault");
+  expect(readFileSync(junit, "utf8")).toContain('failures="0" errors="2"');
+});
+
 test("a database that does not start makes its test unknown, and the other tests still run", async () => {
   const dir = project(`
 run: { nodes: 2, time-limit: 1s }

@@ -7,7 +7,7 @@ import type { TestResult } from "./run-suite.js";
 
 /**
  * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.
- * `skipped`: the names of tests.
+ * `skipped`: the names of tests or trials.
  */
 export function formatJunit(
   suite: string,

@@ -9,6 +9,8 @@ export interface TrialProgress {
   readonly open: number;
   /** The mean time of those that are done, with their read-backs. Null: none is. */
   readonly meanMs: number | null;
+  /** The names of the trials that are not done. */
+  readonly remaining: readonly string[];
 }
 
 interface Taken<Cluster> {
@@ -74,6 +76,9 @@ export class TrialQueue<Cluster> {
       all: this.#trials.size,
       open: this.#trials.size - taken.length,
       meanMs: times.length === 0 ? null : times.reduce((sum, ms) => sum + ms) / times.length,
+      remaining: [...this.#trials]
+        .filter(([, one]) => one === null || one.tookMs === null)
+        .map(([key]) => key.slice(0, key.lastIndexOf(" "))),
     };
   }
 

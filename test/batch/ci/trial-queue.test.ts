@@ -50,10 +50,16 @@ test("a trial is done when its cluster asks for the next one", () => {
   const queue = new TrialQueue<string>(() => true);
   queue.pick("a", TRIALS, 0);
   queue.pick("b", TRIALS, 1000);
-  expect(queue.progress).toEqual({ done: 0, all: 6, open: 4, meanMs: null });
+  expect(queue.progress).toMatchObject({ done: 0, all: 6, open: 4, meanMs: null });
   queue.pick("a", TRIALS, 4000);
   queue.pick("b", TRIALS, 7000);
-  expect(queue.progress).toEqual({ done: 2, all: 6, open: 2, meanMs: 5000 });
+  expect(queue.progress).toEqual({
+    done: 2,
+    all: 6,
+    open: 2,
+    meanMs: 5000,
+    remaining: TRIALS.slice(2).map(({ name }) => name),
+  });
 });
 
 test("a trial is skipped only if the one that repeats its outage runs in the same shard", () => {
