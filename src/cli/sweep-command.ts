@@ -94,6 +94,8 @@ const WORKLOAD = "unique-register";
  * reply of a fast one.
  */
 const KEYS = "50";
+/** Quorums matter only while some nodes cannot be reached. */
+const DEFAULT_FAULTS = ["partition", "kill"];
 const JOBS_MAX = 64;
 const PROBLEMS_MAX = 20;
 /**
@@ -136,20 +138,21 @@ The options of kvtest run are accepted too, with one or more values:
   --write-quorum 1..5        five settings; 100..500/100 counts in steps
   --nemesis none,kill+pause  + joins what kvtest run separates by commas
   --set WRITE_QUORUM=1..3    three settings of the database; also lists
-Without any of these, --mode leader and --mode quorum compare their quorums
-in a simulation. The recommended setting guarantees what --expect says; by
-default that no acknowledged write is lost or missed by a read.
+Without any of these, --mode leader and --mode quorum compare their quorums.
+Unless faults are named, each setting gets --nemesis ${DEFAULT_FAULTS.join("+")}.
+The recommended setting meets what --expect says; by default that no
+acknowledged write is lost or missed by a read.
 The default workload is ${WORKLOAD} on ${KEYS} keys, without compare-and-set
 if a mode does not promise it.
 
 Examples:
-  kvtest sweep --mode quorum
+  kvtest sweep --mode quorum --simulate
   kvtest sweep --db redis --set wait=0..2 --nemesis partition,kill
   kvtest sweep --mode leader,raft --nodes 3,5 --rate max --plot throughput.svg
   kvtest sweep --resume runs/20261121T120000Z-sweep-writeQuorum
 
-Exit codes: 0 every run is valid, 1 a run is invalid, 2 a run is unknown or
-missing, 254 invalid input`,
+Exit codes: 0 a setting is recommended, 1 no setting meets the expectation,
+2 the runs cannot tell, 254 invalid input`,
     )
     .action(async (flags: Flags) => {
       allowOnly(command, "resume", [...PROGRAM_OPTIONS, "jobs", "plot", "json", "quiet"]);
@@ -202,7 +205,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   process.stdout.write(
     `${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, report)}\n`,
   );
-  return exitCodeOf(report.status);
+  return exitCodeOf(report.recommendation.status);
 }
 
 function formatResult(dir: string, report: SweepReport): string {
@@ -470,14 +473,18 @@ async function planSweep(
     ...(isDefault && { "set workload.keys": KEYS }),
     ...(isReference && commonOperations(flags)),
   });
-  const fixed: Setting = {
+  const shared: Setting = {
     ...Object.fromEntries(defaults.filter(([field]) => !axes.some(({ flag }) => flag === field))),
     ...read.fixed,
   };
   const many = axes.reduce((all, { values }) => all * values.length, 1);
   if (many > SETTINGS_MAX) problems.push(`${many} settings: more than ${SETTINGS_MAX}`);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  const settings = equalizeTrials(databases, { fixed, settings: combineSettings(axes), seed });
+
+  const combined = combineSettings(axes);
+  const faults = chooseDefaultFaults(databases, { fixed: shared, settings: combined, seed });
+  const fixed = { ...shared, ...faults };
+  const settings = equalizeTrials(databases, { fixed, settings: combined, seed });
   problems.push(...problemsOfPlot(flags.plot, { settings }));
   const tests = resolveSettings(databases, { fixed, settings, seed }, problems);
   if (problems.length > 0) {
@@ -485,6 +492,9 @@ async function planSweep(
   }
   if (Object.keys(usual).length > 0) {
     log(`no setting has several values, so adding ${formatArguments(usual)}`);
+  }
+  if ("nemesis" in faults) {
+    log(`no fault is named, so adding --nemesis ${faults["nemesis"].replaceAll(",", "+")}`);
   }
   if (settings.some((setting) => "trials" in setting) && flags["trials"] === undefined) {
     log(
@@ -506,15 +516,14 @@ async function planSweep(
     repeat,
     seed,
   };
-  return { plan, databases, tests, mayRepeat: (flags.runs ?? usual["runs"]) === undefined };
+  return { plan, databases, tests, mayRepeat: flags.runs === undefined };
 }
 
 /**
- * If the user names nothing to compare: the sensible settings of the mode, under the usual faults.
- * Given options stay.
+ * If the user names nothing to compare: the sensible settings of the mode. Given options stay.
  */
 function chooseUsualSweep(flags: Flags): Setting {
-  const { mode = "leader", nodes, datacenters, hosts, network, nemesis, faults, set } = flags;
+  const { mode = "leader", nodes, datacenters, hosts, set } = flags;
   const usual = MODE_NAMES.filter((name) => name === findMode(mode)).map(
     (name) => MODES[name].sweep,
   )[0];
@@ -533,16 +542,28 @@ function chooseUsualSweep(flags: Flags): Setting {
   }
   const axes = usual.axes(count);
   if (Object.keys(axes).some((option) => option in flags)) return {};
-  const all = {
-    nodes: String(count),
-    ...axes,
-    ...(network === undefined && { simulate: "" }),
-    ...((nemesis ?? faults) === undefined && { nemesis: "none,partition,kill" }),
-    timeLimit: "15",
-    rate: "100",
-    runs: "1",
-  };
+  const all = { nodes: String(count), ...axes };
   return Object.fromEntries(Object.entries(all).filter(([option]) => !(option in flags)));
+}
+
+/**
+ * The default faults that every setting can have. Nothing is added if the user, or the file of a
+ * database, names faults.
+ */
+function chooseDefaultFaults(
+  databases: Databases,
+  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
+): Setting {
+  const loaded = [...databases.values()];
+  const isNamed = [fixed, ...settings, ...loaded.map(({ options }) => options)].some((options) =>
+    ["nemesis", "faults", "trials", "random"].some((name) => name in options),
+  );
+  if (isNamed || loaded.some(({ faults }) => faults.length > 0)) return {};
+
+  const possible = DEFAULT_FAULTS.filter((nemesis) =>
+    settings.every((setting) => planSetting(databases, { ...fixed, ...setting, nemesis }, seed).ok),
+  );
+  return possible.length === 0 ? {} : { nemesis: possible.join() };
 }
 
 /**

@@ -233,7 +233,7 @@ const OWN = [1, 2, 3].map((w) => ({
 test("no setting of a database that promises nothing is called safe", async () => {
   const report = sweep({ nemesis: "kill" }, OWN, await defineStore());
   expect(report.text).toContain(
-    "No setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads)",
+    "Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads)",
   );
   const page = await renderSweep(report);
   expect(page).toContain('<a href="runs/run-0/report.html"><span class="verdict invalid">');
@@ -301,13 +301,30 @@ test("the advice mentions a violation of something that was not asked for", () =
   );
 });
 
+const STALE_RUN = { stale: 20, run: { status: "invalid" } } as const;
+const UNDECIDED_RUN = { run: { status: "unknown" } } as const;
+const NO_WRITES = { run: { status: "unknown", write: { ...kindOf(1)!, ok: 0 } } } as const;
+
+test.each([
+  ["valid", "a weak setting fails beside a safe one", STALE_RUN, {}],
+  ["valid", "a weak setting is undecided beside a safe one", UNDECIDED_RUN, {}],
+  ["invalid", "every setting fails", STALE_RUN, STALE_RUN],
+  ["unknown", "the run of the safe setting is undecided", STALE_RUN, UNDECIDED_RUN],
+  ["unknown", "one setting fails, and the other was hardly tested", STALE_RUN, NO_WRITES],
+])("a sweep is %s if %s", (status, _, weak, safe) => {
+  const { recommendation } = sweep(QUORUM, [
+    { setting: quorums(1, 1), ms: 2, ...weak },
+    { setting: quorums(2, 2), ms: 4, ...safe },
+  ]);
+  expect(recommendation.status).toBe(status);
+});
+
 test("a setting that promises nothing says why its run is unknown, and what to do", () => {
-  const { status, settings, text } = sweep(QUORUM, [
+  const { settings, text } = sweep(QUORUM, [
     { setting: quorums(1, 1), ms: 2, run: { status: "unknown", advice: "Add --expect." } },
     { setting: quorums(2, 2), ms: 4 },
   ]);
-  expect([status, ...settings.map(({ unknown }) => unknown)]).toEqual([
-    "unknown",
+  expect(settings.map(({ unknown }) => unknown)).toEqual([
     "the database promises nothing with this setting and these faults. Add --expect.",
     null,
   ]);

@@ -105,7 +105,9 @@ test.each([
 
 test("workers end when the harness is killed", async () => {
   const endless =
-    "sweep --simulate --write-quorum 1,2 --time-limit 10000 --runs 1 --jobs 1 --out".split(" ");
+    "sweep --simulate --write-quorum 1,2 --nemesis none --time-limit 10000 --runs 1 --jobs 1 --out".split(
+      " ",
+    );
   const harness = spawn(process.execPath, [program, ...endless, label], { cwd: repoRoot });
   await until("a worker has started", listWorkers, (found) => found.length === 1);
   execFileSync("kill", ["-9", String(harness.pid)]);

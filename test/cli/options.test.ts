@@ -111,14 +111,15 @@ test("a failure in ci prints the command that repeats its last attempt", async (
   );
 });
 
-test("a sweep exits with the worst verdict of its runs", async () => {
+test("a sweep exits with 0 only if it can recommend a setting", async () => {
   const sweep = async (flags: string) =>
-    (await here(`sweep ${SHORT} --runs 1 --seed 1 ${flags}`)).exitCode;
+    (await here(`sweep ${SHORT} --nemesis none --runs 1 --seed 1 ${flags}`)).exitCode;
   expect(await sweep("--write-quorum 0,1")).toBe(0);
-  expect(await sweep("--read-from leader,any --write-quorum 0 --replication-delay 200")).toBe(1);
+  expect(await sweep("--read-from leader,any --write-quorum 0 --replication-delay 200")).toBe(0);
+  expect(await sweep("--read-from any --write-quorum 0 --replication-delay 200,300")).toBe(1);
   // No write is ever acknowledged.
   expect(
-    await sweep("--write-quorum 0,2 --replication-delay 60000 --timeout 1000"),
+    await sweep("--write-quorum 1,2 --replication-delay 60000 --timeout 1000"),
   ).toBeGreaterThan(0);
 });
 

@@ -18,6 +18,8 @@ test("Ctrl-C leaves no process behind, and --resume continues the sweep", async 
     "2",
     "--rate",
     "100",
+    "--nemesis",
+    "none",
   ];
   const running = kvtest([...words, "--seed", "1"], dir);
   const sweeps = (): readonly string[] =>

@@ -20,7 +20,7 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   // A write shares the reply of a later one to the same key, so there are far more keys than open
   // writes.
   const words =
-    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --seed 1";
+    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1";
   await kvtestHere(words.split(" "), dir);
   const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
   const page = readFileSync(join(folder, "sweep.html"), "utf8");
@@ -80,8 +80,8 @@ test("the table of three replicas fits a terminal, and says what theory says", a
 test("a mode alone is compared in its sensible settings, and given options stay", async () => {
   const list = async (words: string) =>
     (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");
-  expect(await list("--mode quorum")).toHaveLength(3 * 3 * 3);
-  expect(await list("--mode leader")).toHaveLength(5 * 2 * 3);
+  expect(await list("--mode quorum")).toHaveLength(3 * 3);
+  expect(await list("--mode leader")).toHaveLength(5 * 2);
   expect(await list("--mode quorum --nodes 5 --nemesis kill")).toHaveLength(5 * 5);
   expect(await list("--mode quorum --write-quorum 2")).toEqual(["as given"]);
   expect(await list("--mode raft,quorum --simulate --nemesis kill --time-limit 6")).toEqual([
@@ -95,6 +95,19 @@ test("a mode alone is compared in its sensible settings, and given options stay"
   ]);
 });
 
+test.each([
+  ["--mode quorum", "partition+kill"],
+  ["--mode quorum --nodes 3 --read-quorum 1..3 --write-quorum 1..3", "partition+kill"],
+  ["--db redis --set wait=0..2", "partition+kill"],
+  ["--nodes 1 --rate 50,100", "kill"],
+  ["--mode quorum --nemesis none", undefined],
+  ["--mode quorum --trials all", undefined],
+])("sweep %s adds the faults %s, and never a simulation", async (words, faults) => {
+  const { stderr } = await kvtestHere(`sweep --list ${words}`.split(" "));
+  expect(/--nemesis (\S+)/.exec(stderr)?.[1]).toBe(faults);
+  expect(stderr).not.toContain("--simulate");
+});
+
 test("with --rate max, throughput is plotted on the page and in a separate file", async () => {
   const dir = freshDir();
   const words = [
@@ -104,6 +117,8 @@ test("with --rate max, throughput is plotted on the page and in a separate file"
     "abd,raft",
     "--nodes",
     "3",
+    "--nemesis",
+    "none",
     "--rate",
     "max",
     "--time-limit",

@@ -129,7 +129,16 @@ tests:
 
 test("a sweep compares settings, and --resume does not load a database file that only the stored plan names", async () => {
   const dir = createProject();
-  const flags = ["--db", "ledger.ts", "--workload", "bank", "--set", "checks=on,off"];
+  const flags = [
+    "--db",
+    "ledger.ts",
+    "--workload",
+    "bank",
+    "--set",
+    "checks=on,off",
+    "--nemesis",
+    "none",
+  ];
   const listed = await kvtestHere(["sweep", ...flags, "--list"], dir);
   expect(listed.stdout).toBe("set checks=on\nset checks=off");
   const { stdout } = await kvtest(["sweep", ...flags, "--time-limit", "1", "--json"], dir);

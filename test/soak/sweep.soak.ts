@@ -20,6 +20,8 @@ const QUORUMS = [
   "1..2",
 ];
 const CALM = [
+  "--nemesis",
+  "none",
   "--set",
   "read-repair=off",
   "--replication-delay",
@@ -34,7 +36,7 @@ test.each([
   ["quorum", /^Use R=2 W=2$/],
   ["leader", /^Use W=[12] read-from=leader$/],
 ])("kvtest sweep --mode %s alone recommends the textbook's setting", async (mode, title) => {
-  const { stdout } = await kvtest(["sweep", "--mode", mode, "--json"], freshDir());
+  const { stdout } = await kvtest(["sweep", "--mode", mode, "--simulate", "--json"], freshDir());
   const { recommendation, plan } = JSON.parse(stdout) as SweepOutput;
   expect(recommendation.title, plan.command).toMatch(title);
 });
@@ -45,7 +47,7 @@ test("a sweep measures the staleness of every quorum", async () => {
     [...QUORUMS, ...CALM, "--time-limit", "4", "--seed", "3", "--json"],
     dir,
   );
-  expect(exitCode).toBe(1);
+  expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
   expect(report.settings.map(({ name }) => name)).toEqual([
     "R=1 W=1",

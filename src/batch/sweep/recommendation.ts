@@ -7,10 +7,16 @@
  */
 
 import { formatList, formatPercent } from "../../../checker/base/text.js";
+import type { Validity } from "../../../checker/verdict.js";
 import { LOST, type Property, STALE } from "./properties.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
 
 export interface Recommendation {
+  /**
+   * Decides the exit code. Valid: a setting is named, and all its runs were valid. Invalid: there
+   * is evidence against every setting. Unknown: the runs cannot tell.
+   */
+  readonly status: Validity;
   /** Index of the setting that is guaranteed to do what is expected; null: there is none. */
   readonly setting: number | null;
   /** If there is none: the best one that showed no violation. */
@@ -59,14 +65,15 @@ export function recommendSetting({
         sumAmounts,
       ),
     );
-    const isViolated = working.length > 0 && working.every((one) => count(one, "violated") > 0);
-    const isInvalid = working.length > 0 && working.every((one) => one.invalid !== null);
+    const isViolated = settings.every((one) => count(one, "violated") > 0);
+    const isInvalid = settings.every((one) => one.invalid !== null || count(one, "violated") > 0);
     const [problem] = settings.flatMap(({ problems }) => problems);
     let title = "No recommendation";
     if (isViolated) title = `No setting gives ${goal}`;
     else if (isInvalid) title = "No setting is valid";
 
     return {
+      status: isInvalid ? "invalid" : "unknown",
       setting: null,
       unproven: null,
       title,
@@ -84,9 +91,13 @@ export function recommendSetting({
   const isGuaranteed = count(chosen, "not seen") === 0;
   const index = settings.indexOf(chosen);
   return {
+    // A setting whose runs are missing may be better.
+    status: chosen.unknown === null && finished >= planned ? "valid" : "unknown",
     setting: isGuaranteed ? index : null,
     unproven: isGuaranteed ? null : index,
-    title: isGuaranteed ? `Use ${chosen.name}` : `No setting guarantees ${goal}`,
+    title: isGuaranteed
+      ? `Use ${chosen.name}`
+      : `Try ${chosen.name}, but no setting guarantees ${goal}`,
     sentences: [
       isGuaranteed
         ? describeGuarantees(chosen)
@@ -181,13 +192,13 @@ function describeRisks(setting: SettingSummary): string {
 }
 
 /**
- * The table does not show every check of a run, so this says why the exit code is 1, and why a good
+ * The table does not show every check of a run, so this says why a good
  * row may be passed over.
  */
 function describeInvalid(settings: readonly SettingSummary[]): readonly string[] {
   return [...new Set(settings.flatMap(({ invalid }) => invalid ?? []))].map((reason) => {
     const names = listNames(settings.filter(({ invalid }) => invalid === reason));
-    return `A run was INVALID with ${names}, so the exit code is 1: ${reason}.`;
+    return `A run was INVALID with ${names}: ${reason}.`;
   });
 }
 

@@ -9,7 +9,6 @@ import { toKebabCase } from "../../../checker/base/text.js";
 import type { LatencyValue, OperationKind } from "../../../checker/run/performance-details.js";
 import type { TrialServices } from "../../../checker/run/performance-text.js";
 import { sumReached, type Reached } from "../../../checker/run/situations.js";
-import { type Validity, worstValidity } from "../../../checker/verdict.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { explainProperty } from "../../diagnosis/meanings.js";
 import type { MeasuredRun } from "./figures.js";
@@ -92,8 +91,6 @@ export interface SweepSummary {
   readonly format: 4;
   readonly plan: SweepPlan;
   readonly database: string;
-  /** The worst verdict of the runs. A run that is missing counts as unknown. */
-  readonly status: Validity;
   /** Number of planned and of finished runs. */
   readonly planned: number;
   readonly finished: number;
@@ -172,10 +169,6 @@ export function summarizeSweep(
     format: 4,
     plan: hideInOptions(plan),
     database: [...new Set(described.map(({ database }) => database))].join("; "),
-    status: worstValidity([
-      ...runs,
-      ...(runs.length < planned ? [{ status: "unknown" as const }] : []),
-    ]),
     planned,
     finished: runs.length,
     faults: [

@@ -44,7 +44,7 @@ export async function renderSweep(report: SweepReport): Promise<string> {
     tested: database,
     settings: settings.map(({ name }) => name).join(" · "),
     faults,
-    status: recommendation.setting === null ? "unknown" : "valid",
+    status: recommendation.status,
     title: recommendation.title,
     because: first,
     more: others,
