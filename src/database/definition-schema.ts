@@ -76,6 +76,9 @@ const replyRules = {
       'expected a JSON pointer such as "/value", or a text such as "OK {value}"',
     )
     .exactOptional(),
+  base64: z
+    .array(z.enum(["key", "value"]), "expected [key], [value] or [key, value]")
+    .exactOptional(),
   ok: replies,
   absent: replies,
   absentOrFailed: replies,

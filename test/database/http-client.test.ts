@@ -137,3 +137,53 @@ test("a huge or deeply nested reply is an error of its operation, and a long val
   );
   expect(await client.read("long", options)).toMatch(/^"x{119}\.\.\. \(500002 characters\)$/);
 });
+
+test("a client numbers its writes without gaps, and takes a new id after one that failed", async () => {
+  const sent: { client: number; seq: number; id: number }[] = [];
+  const at = await serve(({ method, body }) => {
+    if (method === "GET") return [404];
+    sent.push(JSON.parse(body) as (typeof sent)[number]);
+    return [sent.length === 3 ? 503 : 200];
+  });
+  const body = '{"client":{clientId},"seq":{sequence},"id":{requestId},"value":{value}}';
+  const http = { read: PLAIN, write: { ...PLAIN, body } };
+
+  const client = createHttpClient(http, at);
+  for (const value of [1, 2, 3, 4]) {
+    await Promise.allSettled([client.write("a", value, options)]);
+    await client.read("a", options);
+  }
+  await createHttpClient(http, at).write("a", 5, options);
+
+  const clients = [...new Set(sent.map((one) => one.client))];
+  expect(sent.map((one) => `${clients.indexOf(one.client)}.${one.seq}`)).toEqual([
+    "0.1",
+    "0.2",
+    "0.3",
+    "1.1",
+    "2.1",
+  ]);
+  expect(new Set(sent.map(({ id }) => id)).size).toBe(5);
+});
+
+test("keys and values are sent in base64, and a value that is read is decoded", async () => {
+  const seen: string[] = [];
+  const at = await serve(({ path, body }) => {
+    seen.push(`${path} ${body}`);
+    return [200, { value: "NQ==" }];
+  });
+  const base64 = ["key", "value"] as const;
+  const client = createHttpClient(
+    {
+      read: { ...PLAIN, value: "/value", base64 },
+      write: { ...PLAIN, base64 },
+      cas: { ...PLAIN, base64: ["value"] },
+    },
+    at,
+  );
+
+  await client.write("foo", 5, options);
+  await client.cas!("foo", 5, 6, options);
+  expect(await client.read("foo", options)).toBe(5);
+  expect(seen).toEqual(['/Zm9v "NQ=="', '/foo {"from":"NQ==","to":"Ng=="}', "/Zm9v "]);
+});

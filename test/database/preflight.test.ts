@@ -195,7 +195,7 @@ test.each<[string, object, RegExp, object?, Follower?]>([
   [
     "a wrong placeholder",
     { write: { ...write, body: '{"value":"{val}"}' } },
-    /unknown placeholder \{val\} \(expected \{key\}, \{value\}\)/,
+    /unknown placeholder \{val\} \(expected \{key\}, \{value\}, \{requestId\}/,
   ],
   [
     "a body that is not JSON",
@@ -267,6 +267,28 @@ test("if no node accepts a write, the failure of the leader is shown beside the 
     },
     /no node accepted a write[^]*n1 > 403 ask n2[^]*n2 > 500 disk full/,
   ));
+
+/** Acknowledges and drops a write whose id it has seen before. */
+function createDeduplicating(): Follower {
+  const seen = new Set<unknown>();
+  return (data, request) => {
+    if (request.method === "GET") return answer(data, request);
+
+    const id = request.headers["x-request-id"];
+    if (seen.has(id)) return [200, { status: "ok" }];
+    seen.add(id);
+    return answer(data, request);
+  };
+}
+
+test("a constant id is a mistake of the definition, and the same store passes with {requestId}", async () => {
+  const withId = (id: string): Store => ({
+    http: { write: { ...write, headers: { "X-Request-Id": id } } },
+    leader: createDeduplicating(),
+  });
+  await expectRefusal(withId("1"), /the next one was acknowledged and lost[^]*write \{requestId\}/);
+  expect((await runStore(withId("{requestId}"))).status).toBe("valid");
+});
 
 test("the right definition passes, and no write goes to the follower that refuses them", async () => {
   const { status, warnings, history } = await runStore({

@@ -36,6 +36,7 @@ import { readCommands } from "../../src/setup/init/commands.js";
 import type { Pasted } from "../../src/setup/init/curl.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
 import { freshDir, isDecided, kvtest, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { serve } from "../database/http-store.js";
 
 const cwd = join(repoRoot, "test/database/fixture");
 const { signal } = new AbortController();
@@ -116,6 +117,28 @@ function createLineStore(end = "\n") {
     return reply;
   };
 }
+
+test("base64: values are decoded, and an empty one that the reply leaves out is not called lost", async () => {
+  const data = new Map<string, string>();
+  // Like the JSON gateway of etcd.
+  const { port } = await serve(({ path, body }) => {
+    const { key, value = "" } = JSON.parse(body) as { key: string; value?: string };
+    if (path === "/put") data.set(key, value);
+    if (path === "/put" || !data.has(key)) return [200, { header: {} }];
+    return [200, { header: {}, kvs: [{ key, value: data.get(key) || undefined }] }];
+  });
+
+  const { definition, tryShapes } = await learn([port], {
+    write: `curl localhost/put -d '{"key":"Zm9v","value":"YmFy"}'`,
+    read: `curl localhost/range -d '{"key":"Zm9v"}'`,
+  });
+  expect(definition.http?.read).toMatchObject({
+    value: "/kvs/0/value",
+    base64: ["key", "value"],
+    absent: [{ "/kvs": null }],
+  });
+  expect((await tryShapes()).changed).toEqual([]);
+});
 
 const nc = (line: string): string => `echo ${line} | nc localhost 7000`;
 const NETCAT = { write: nc("SET a b"), read: nc("GET a") };

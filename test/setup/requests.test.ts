@@ -272,3 +272,33 @@ test.each(["null", '"strong"'])(
     expect([http?.write.path, http?.read.path]).toEqual(["/kv/{key}", "/kv/{key}"]);
   },
 );
+
+test.each<[string, object]>([
+  [
+    `-H 'X-Request-Id: 123e4567-e89b-42d3-a456-426614174000' -d bar`,
+    { headers: { "X-Request-Id": "123e4567-e89b-42d3-a456-{requestId}" }, body: "{value}" },
+  ],
+  [
+    `-d '{"value": "bar", "client_id": "c1", "seq": 1}'`,
+    { body: '{"value":"{value}","client_id":"{clientId}","seq":{sequence}}' },
+  ],
+  [
+    "-d 'value=bar&ClientId=7&RequestId=1'",
+    { body: "value={value}&ClientId={clientId}&RequestId={requestId}" },
+  ],
+  ["-d 'value=bar&client_id=shop'", { body: "value={value}&client_id=shop" }],
+])("ids that tell requests apart get placeholders: %s", (options, write) => {
+  const { http } = readCurlLines(
+    `curl -X PUT localhost/kv/foo ${options}`,
+    "curl localhost/kv/foo",
+  );
+  expect(http).toEqual({ read: BY_PATH, write: { ...BY_PATH, ...write } });
+});
+
+test("examples in base64 make the requests use it", () => {
+  const { http } = readCurlLines(
+    `curl localhost:2379/v3/kv/put -d '{"key": "Zm9v", "value": "YmFy"}'`,
+    `curl localhost:2379/v3/kv/range -d '{"key": "Zm9v"}'`,
+  );
+  expect([http.write.base64, http.read.base64]).toEqual([["key", "value"], ["key"]]);
+});

@@ -6,6 +6,8 @@ import { addDefaults, type HttpRequest } from "../templates/http.js";
 import type { Templates } from "../templates/protocols.js";
 import {
   extractValue,
+  fromBase64,
+  ID_NAMES,
   isJsonTemplate,
   isOk,
   isSuccess,
@@ -74,14 +76,15 @@ function findRequestMistake(
   const { value = "" } = spec;
   const body = texts.find(([field]) => field === "body")?.[1];
   const expected = OPERANDS[f].map((name) => `{${name}}`);
+  const allowed = [...expected, ...ID_NAMES.map((name) => `{${name}}`)];
   for (const [field, text] of texts) {
     const unknown = text
       .match(PLACEHOLDER)
-      ?.find((one) => !expected.includes(isJsonTemplate(text) ? one : one.replace("Length}", "}")));
+      ?.find((one) => !allowed.includes(isJsonTemplate(text) ? one : one.replace("Length}", "}")));
     if (unknown !== undefined) {
       return {
         field: [field],
-        problem: `unknown placeholder ${unknown} (expected ${expected.join(", ") || "none"})`,
+        problem: `unknown placeholder ${unknown} (expected ${allowed.join(", ")})`,
       };
     }
   }
@@ -154,8 +157,10 @@ function listMembers(json: Json, key: string, pointer = ""): readonly (readonly 
 export function findValue(reply: ParsedReply, key: string, value: number): string | null {
   const { json, text, code } = reply;
   // A reply with all keys may have the same value under the key of an earlier preflight.
+  const isValue = (one: Json): boolean =>
+    sameJson(decodeText(one), value) || isEncodedValue(one, value);
   const found = listMembers(json ?? null, key).find(
-    ([pointer, one]) => !pointer.includes(OWN_PREFIX) && sameJson(decodeText(one), value),
+    ([pointer, one]) => !pointer.includes(OWN_PREFIX) && isValue(one),
   );
   if (found !== undefined) return found[0];
   const parts = textOf(reply).replaceAll(key, "{key}").split(String(value));
@@ -163,6 +168,10 @@ export function findValue(reply: ParsedReply, key: string, value: number): strin
     ? (code === undefined ? parts : parts.map(hideNumbers)).join("{value}")
     : null;
 }
+
+/** Whether this is the value in base64. */
+export const isEncodedValue = (found: Json | undefined, value: number): boolean =>
+  typeof found === "string" && sameJson(decodeText(fromBase64(found)), value);
 
 const hideNumbers = (text: string): string => text.replaceAll(/\d+(?:\.\d+)*/g, "{number}");
 
@@ -277,7 +286,12 @@ export function describeAbsence(
     if (typeof held === "number" && held >= 0) return null;
     if (held !== null) return typeof held === "object" ? null : { ...withStatus, [place]: held };
     const echo = members.find(([, one]) => one === key);
-    return { ...withStatus, ...(echo && { [echo[0]]: "{key}" }), [place]: null };
+    // Many stores leave out an empty value too, but then the reply has the member that holds it.
+    const parents = place.split("/").map((_, i, segments) => segments.slice(0, i).join("/"));
+    const lacking = parents.find(
+      (one) => one !== "" && members.every(([pointer]) => pointer !== one),
+    );
+    return { ...withStatus, ...(echo && { [echo[0]]: "{key}" }), [lacking ?? place]: null };
   }
   const line = text.trim().replaceAll(key, "{key}");
   if (line === "") return status;

@@ -31,6 +31,7 @@ import { awaitConnected, requireJson } from "../adapter-client.js";
 import { findTemplates, type Templates } from "../templates/protocols.js";
 import { type FindEndpoint, isMismatch, lacksValue } from "../templates/template-client.js";
 import {
+  extractValue,
   isOk,
   isSuccess,
   matches,
@@ -49,6 +50,7 @@ import {
   describeReply,
   findTemplateMistake,
   findValue,
+  isEncodedValue,
   listWriteVariants,
   type Mistake,
   saysAbsent,
@@ -269,6 +271,9 @@ class Preflight {
     const reads = await this.#readBack(writes);
     const shown = reads.filter(shows);
     const missing = await this.#checkReplies(writes, reads);
+    if (writes.some(({ of }) => !shown.some((read) => read.of === of))) {
+      await this.#refuseIfOnlyFirstIsKept(shown[0]!);
+    }
     await this.#findUnreadable(shown[0]!.of, missing);
     this.#checkReaders(reads);
     this.#checkReplication(reads);
@@ -638,6 +643,11 @@ class Preflight {
     if (place !== (read.value ?? "")) {
       return { ...mistake, field: this.#field("read", "value"), correction: place };
     }
+    const { base64 = [] } = read;
+    const found = extractValue(read.value, reply!, of.key);
+    if (isEncodedValue(found, of.value) && !base64.includes("value")) {
+      return { ...mistake, field: this.#field("read", "base64"), correction: [...base64, "value"] };
+    }
     const field = isOk(read, reply!, of.key) ? "absent" : "ok";
     if (read[field] !== undefined) {
       return { ...mistake, field: this.#field("read", field), correction: "" };
@@ -849,8 +859,34 @@ class Preflight {
         advice,
       });
     }
+    await this.#refuseIfOnlyFirstIsKept(shown[0]!);
     this.#warn(`${first.value} was replaced by ${NEW_VALUE}, which has not shown yet`, reads[0]!);
     return null;
+  }
+
+  /**
+   * A store that takes every write for a repetition of the first acknowledges it and drops it.
+   * `first`: a read that has returned a value. The second write and its read go to the same nodes.
+   */
+  async #refuseIfOnlyFirstIsKept(first: Keyed): Promise<void> {
+    const second = { ...first.of, key: `${first.of.key}y` };
+    const write = await this.#write(second);
+    if (!hasSucceeded(write)) return;
+
+    const readAgain = () => this.#read(first.node, second);
+    const [read] = await this.#repeat([null], readAgain, { isDone: shows });
+    if (read!.value !== null) return;
+
+    const addIds = this.#advise(
+      "if the request has an id or a sequence number, write {requestId} in its place, or {clientId} and {sequence}",
+      "if the store wants an id or a sequence number, send a new one with each write",
+    );
+    throw new Refusal({
+      field: this.#field("write"),
+      problem: `the first write to ${second.writer} was kept, but the next one was acknowledged and lost, without any fault`,
+      evidence: [...write.lines, ...read!.lines],
+      advice: `${addIds}; if this is a defect of the store, preflight: false tests it`,
+    });
   }
 
   async #tryDump({ writer, key, value }: Written): Promise<void> {

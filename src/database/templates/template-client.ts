@@ -1,5 +1,6 @@
 /** The client of request templates, for every protocol. */
 
+import { randomInt } from "node:crypto";
 import { isObject, type Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
@@ -12,6 +13,7 @@ import type { Templates } from "./protocols.js";
 import {
   type ClientFiles,
   type Connection,
+  encodeOperands,
   findRedirect,
   FOLLOWER,
   isAbsent,
@@ -189,12 +191,26 @@ function requireValue(spec: ReplyRules, reply: ParsedReply, key: string): Json {
   throw new Error(lacks + describe(reply));
 }
 
+/**
+ * Identifiers have twelve digits, like the last part of a UUID. They begin at a random number,
+ * because a database that was running already remembers those of earlier runs.
+ */
+let nextId = randomInt(1e11, 9e11);
+
+/** The numbers under which a client sends its requests. */
+interface Session {
+  readonly clientId: number;
+  readonly sequence: number;
+}
+
 /** One connection per client and node, so that clients fail independently. */
 class Connections {
   readonly #templates: Templates;
   readonly #home: Endpoint;
   readonly #context: Context;
   readonly #open = new Map<string, Connection>();
+  /** Those of the next request. Null: it begins a new session. */
+  #session: Session | null = null;
 
   constructor(templates: Templates, home: Endpoint, context: Context) {
     this.#templates = templates;
@@ -202,15 +218,39 @@ class Connections {
     this.#context = context;
   }
 
-  /** Follows redirects within the cluster. */
+  /**
+   * A session goes on only after a success. Otherwise its number may never have arrived, and a
+   * store that allows no gaps would refuse all later ones.
+   */
   async send(f: Operation, operands: Operands, options: OperationOptions): Promise<ParsedReply> {
     const spec = this.#templates.requests[f]!;
+    const session = this.#session ?? { clientId: nextId++, sequence: 1 };
+    this.#session = null;
+
+    const filled = { ...encodeOperands(spec, operands), ...session, requestId: nextId++ };
+    const request = this.#templates.protocol.buildRequest(f, spec, filled);
+    const reply = await this.#followRedirects(spec, request, operands, options);
+
+    if (!JSON.stringify(spec).includes("{sequence}")) this.#session = session;
+    else if (isOk(spec, reply, operands.key ?? "")) {
+      this.#session = { ...session, sequence: session.sequence + 1 };
+    }
+    return reply;
+  }
+
+  /** Sends the request, and repeats it wherever a redirect within the cluster leads. */
+  async #followRedirects(
+    spec: ReplyRules,
+    first: Exchange["request"],
+    operands: Operands,
+    options: OperationOptions,
+  ): Promise<ParsedReply> {
     const bytesMax =
       operands.key === undefined || spec.value?.includes("/{key}") === true
         ? LONG_REPLY_BYTES_MAX
         : REPLY_BYTES_MAX;
     let at = this.#home;
-    let request = this.#templates.protocol.buildRequest(f, spec, operands);
+    let request = first;
     for (let redirects = 0; ; redirects++) {
       const { location: given, ...raw } = await this.#sendTo(at, request, bytesMax, options);
       const reply = parseReply(raw);

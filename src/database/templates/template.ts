@@ -29,6 +29,11 @@ export interface ReplyRules {
    */
   readonly value?: string;
   /**
+   * What is in base64: `key`, `value`, or both. That applies to the request, and to the value in
+   * the reply to a read. Default: nothing.
+   */
+  readonly base64?: readonly ("key" | "value")[];
+  /**
    * Replies without an error status that mean success. Default: all but those like { success: false
    * } or { error: "..." }.
    */
@@ -140,7 +145,30 @@ export type Operands = {
   readonly value?: Json;
   readonly from?: Json;
   readonly to?: Json;
-};
+} & { readonly [name in (typeof ID_NAMES)[number]]?: number };
+
+/**
+ * Any request may carry these numbers, by which a store recognizes one that it has already executed
+ * (Ongaro, "Consensus: Bridging Theory and Practice", section 6.3).
+ */
+export const ID_NAMES = ["requestId", "clientId", "sequence"] as const;
+
+const toBase64 = (value: Json): string => Buffer.from(toText(value)).toString("base64");
+
+/** Null: the text is not in base64. */
+export function fromBase64(text: string): string | null {
+  const bytes = Buffer.from(text, "base64");
+  return bytes.toString("base64") === text ? bytes.toString() : null;
+}
+
+/** The operands as this request carries them. */
+export function encodeOperands({ base64 = [] }: ReplyRules, operands: Operands): Operands {
+  const entries = Object.entries(operands).map(([name, operand]) => {
+    const isEncoded = base64.includes(name === "key" ? "key" : "value");
+    return [name, isEncoded ? toBase64(operand) : operand];
+  });
+  return Object.fromEntries(entries);
+}
 
 export const PLACEHOLDER = /\{(\w+)\}/g;
 
@@ -151,7 +179,7 @@ export const fillText = (
   encode: (text: string) => string = String,
 ): string =>
   text.replace(
-    /\{(key|value|from|to)(Length)?\}/g,
+    /\{(key|value|from|to|requestId|clientId|sequence)(Length)?\}/g,
     (whole, name: keyof Operands, length?: string) => {
       const operand = operands[name];
       if (operand === undefined) return whole;
@@ -166,8 +194,18 @@ const toText = (value: Json): string => {
   return value === null ? "" : JSON.stringify(value);
 };
 
+const SAMPLE_OPERANDS: Required<Operands> = {
+  key: "",
+  value: 0,
+  from: 0,
+  to: 0,
+  requestId: 0,
+  clientId: 0,
+  sequence: 0,
+};
+
 export const isJsonTemplate = (body: string): boolean =>
-  parseJson(fillJson(body, { key: "", value: 0, from: 0, to: 0 })) !== undefined;
+  parseJson(fillJson(body, SAMPLE_OPERANDS)) !== undefined;
 
 export function fillJson(body: string, operands: { readonly [name: string]: Json }): string {
   const encodeAll = (encode: (value: Json) => string) =>
@@ -343,7 +381,10 @@ export function readReply(spec: ReplyRules, reply: ParsedReply, key: string): Re
     return { kind: "error" };
   }
   const value = extractValue(spec.value, reply, key);
-  return value === undefined ? { kind: "missing" } : { kind: "value", value };
+  if (value === undefined) return { kind: "missing" };
+
+  const isEncoded = typeof value === "string" && spec.base64?.includes("value") === true;
+  return { kind: "value", value: isEncoded ? (fromBase64(value) ?? value) : value };
 }
 
 export function extractValue(

@@ -9,6 +9,7 @@ import { isObject, type Json, parseJson } from "../../../checker/base/json.js";
 import { errorMessage, invalidValue } from "../../../checker/base/text.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { HttpRequest, HttpTemplate } from "../../database/templates/http.js";
+import { fromBase64 } from "../../database/templates/template.js";
 
 /** The names under which APIs take a key and a value. */
 const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;
@@ -16,6 +17,13 @@ const VALUE_NAME = /^(?:x-)?(?:value|val|v|data|content)$/i;
 
 const FROM_NAME = /^(?:x-)?(?:from$|old|prev|expect|current)/i;
 const TO_NAME = /^(?:x-)?(?:to$|new|next)/i;
+
+/** The names under which APIs take the numbers that tell a new request from a repeated one. */
+const ID_NAMES = {
+  requestId: /^(?:x-)?(?:(?:req|request|op|operation|cmd|command)[-_]?id|idempotency[-_]?key)$/i,
+  clientId: /^(?:x-)?client[-_]?id$/i,
+  sequence: /^(?:x-)?(?:seq|sequence|serial)[-_]?(?:num|number|no|id)?$/i,
+};
 
 export const EXAMPLES = {
   write: `curl -X PUT localhost:8000/kv/foo -d '{"value":"bar"}'`,
@@ -229,29 +237,77 @@ export function readCurlLines(
   readLine: string,
   others: { readonly delete?: string; readonly cas?: string } = {},
 ): { readonly http: HttpTemplate; readonly port: number } {
-  const requests = markRequests({ ...others, write: writeLine, read: readLine }, parseCurl);
-  return {
-    http: mapPasted(requests, (request, f) => ({
+  const encoded = new Set<string>();
+  const lines = { ...others, write: writeLine, read: readLine };
+  const requests = markRequests(lines, parseCurl, (name, example) => {
+    if (isEncodedText(example)) encoded.add(name);
+  });
+
+  const http = mapPasted(requests, (request, f) => {
+    // The preflight sees in the reply to a read whether its value is in base64.
+    const operands =
+      f === "write" || f === "cas" ? (["key", "value"] as const) : (["key"] as const);
+    const base64 = operands.filter((name) => encoded.has(name));
+    return {
       ...toTemplate(request, USUAL_METHODS[f]),
+      ...(base64.length > 0 && { base64 }),
       ...(!has(request, "{key}") && { value: "/{key}" }),
-    })),
-    port: requests.write.port,
+    };
+  });
+  return { http, port: requests.write.port };
+}
+
+/** Whether an example is a word in base64, such as Zm9v for foo. */
+const isEncodedText = (example: string): boolean => /^[\w ./:-]+$/.test(fromBase64(example) ?? "");
+
+/** Puts placeholders in the place of ids and sequence numbers. A UUID keeps its form. */
+function markIds(request: CurlRequest): CurlRequest {
+  const markText = (text: string, ids: readonly (readonly [string, RegExp])[]): string =>
+    text.replaceAll(
+      /([\w-]+)("?[:=]"?)([\w.-]+)/g,
+      (whole, name: string, separator: string, example: string) => {
+        const [id] = ids.find(([, pattern]) => pattern.test(name)) ?? [];
+        const uuidStart = /^[\da-f-]{24}(?=[\da-f]{12}$)/i.exec(example)?.[0] ?? "";
+        return id === undefined ? whole : `${name}${separator}${uuidStart}{${id}}`;
+      },
+    );
+  const markAll = (ids: readonly (readonly [string, RegExp])[]): CurlRequest => {
+    const headers = Object.entries(request.headers).map(([name, text]) =>
+      parseHeader(markText(`${name}:${text}`, ids)),
+    );
+    return {
+      ...request,
+      path: markText(request.path, ids),
+      headers: Object.fromEntries(headers),
+      body: markText(request.body, ids),
+    };
   };
+
+  // The id of a client alone identifies no request. It is more likely a credential.
+  const marked = markAll(Object.entries(ID_NAMES));
+  return has(marked, "{requestId}") || has(marked, "{sequence}") ? marked : request;
 }
 
 const USUAL_METHODS = { read: "GET", write: "PUT", delete: "DELETE", cas: "POST" };
 
-/** Puts placeholders in the place of the key and the values. @throws UsageError */
+/**
+ * Puts placeholders in the place of the key, the values and ids. `onExample` gets the text that a
+ * placeholder has replaced.
+ * @throws UsageError
+ */
 export function markRequests(
   lines: Pasted<string>,
   parse: (f: Operation, line: string) => CurlRequest,
+  onExample?: (name: string, text: string) => void,
 ): Pasted<CurlRequest> {
   let write = parse("write", lines.write);
   let read = parse("read", lines.read);
   const mark = (f: Operation, request: CurlRequest, index: number, name: string): CurlRequest => {
     if (has(request, `{${name}}`)) return request;
-    if (index >= 0) return fillSlot(request, index, `{${name}}`);
-    throw new UnclearRequest(f, lines[f]!, name);
+    if (index < 0) throw new UnclearRequest(f, lines[f]!, name);
+
+    onExample?.(name, listSlots(request)[index]!.text);
+    return fillSlot(request, index, `{${name}}`);
   };
   const readSlots = listSlots(read);
   const writeSlots = listSlots(write);
@@ -341,8 +397,8 @@ export function markRequests(
     return mapSlots(request, () => new Map(names).get(next++) ?? null);
   };
   return mapPasted(lines, (line, f) => {
-    if (f === "read") return read;
-    return f === "write" ? write : readOther(f, line);
+    if (f === "read") return markIds(read);
+    return markIds(f === "write" ? write : readOther(f, line));
   });
 }
 
