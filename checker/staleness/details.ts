@@ -24,6 +24,9 @@ export interface StalenessDetails {
    */
   readonly reads: number;
   readonly stale: number;
+  /** Of `reads`: successful compare-and-sets, and reads outside the trials that were not fresh. */
+  readonly compares?: number;
+  readonly readBacks?: number;
   /**
    * Reads that missed no acknowledged write, but one that another read had already returned. They
    * are not stale.

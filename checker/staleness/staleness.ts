@@ -2,6 +2,7 @@
 
 import { formatValue } from "../history/canonical.js";
 import { clientOf, eventsOf, type History, type Operation } from "../history/operation.js";
+import { columnsOf } from "../history/operation-columns.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import { valueRead, valueWritten } from "../model/register.js";
 import { type Verdict, toValidity } from "../verdict.js";
@@ -35,9 +36,10 @@ const WORST_MAX = 1000;
  */
 export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   const registers = registersOf(history);
-  const isLoad = markLoad(history);
   const tally: Tally = {
     reads: 0,
+    compares: 0,
+    readBacks: 0,
     ambiguous: 0,
     several: 0,
     inversions: 0,
@@ -46,7 +48,7 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
   };
   for (const register of registers) {
     if (register.isForeign) tally.ambiguous += register.reads.length;
-    else judgeReads(register, tally, isLoad);
+    else judgeReads(register, tally, history);
   }
   tally.found.sort(
     (a, b) => b.stale.staleForMs - a.stale.staleForMs || a.stale.invoked - b.stale.invoked,
@@ -81,6 +83,8 @@ interface Found {
 
 interface Tally {
   reads: number;
+  compares: number;
+  readBacks: number;
   ambiguous: number;
   several: number;
   inversions: number;
@@ -88,7 +92,9 @@ interface Tally {
   readonly found: Found[];
 }
 
-const judgeReads = (register: Register, tally: Tally, isLoad: Uint8Array): void => {
+const judgeReads = (register: Register, tally: Tally, history: History): void => {
+  const isLoad = markLoad(history);
+  const { f, names } = columnsOf(history);
   const bounds = computeReadBounds(register);
   for (let i = 0; i < bounds.overwriter.length; i++) {
     const position = bounds.overwriter[i]!;
@@ -98,8 +104,12 @@ const judgeReads = (register: Register, tally: Tally, isLoad: Uint8Array): void 
       continue;
     }
     // The many reads after a trial, when nothing is written, would lower the share of stale ones.
-    if (position === FRESH && isLoad[register.readSpans.rows[i]!] === 0) continue;
+    const row = register.readSpans.rows[i]!;
+    if (position === FRESH && isLoad[row] === 0) continue;
+
     tally.reads++;
+    if (isLoad[row] === 0) tally.readBacks++;
+    else if (names[f[row]!] === "cas") tally.compares++;
     if (bounds.candidates[i]! > 1) tally.several++;
     if (bounds.missed[i] !== FRESH) tally.found.push(describeStaleRead(register, bounds, i));
     else if (position !== FRESH) tally.inversions++;
@@ -134,6 +144,8 @@ const detailsOf = (tally: Tally): StalenessDetails => {
   return {
     reads,
     stale: found.length,
+    compares: tally.compares,
+    readBacks: tally.readBacks,
     inversions: tally.inversions,
     share: reads === 0 ? null : found.length / reads,
     interval: reads === 0 ? null : wilsonInterval(found.length, reads),

@@ -14,6 +14,7 @@ import { describeSubject } from "../diagnosis/describe.js";
 import { addFindings } from "../diagnosis/diagnosis-text.js";
 import { chooseMessageFormat } from "../diagnosis/message-format.js";
 import { selectMessages } from "../diagnosis/messages.js";
+import { scoreVerdict } from "../diagnosis/scorecard.js";
 import type { NodeLog } from "../report/report-input.js";
 import { renderReport } from "../report/report.js";
 import { type Diagnosis, diagnose, proofOf } from "../diagnosis/violations.js";
@@ -118,6 +119,7 @@ export async function judgeRun(
         const stored: StoredVerdict = {
           ...verdict,
           subject: describeSubject(config, verdict),
+          scorecard: scoreVerdict(verdict),
           violations: described,
           table,
           history: { events: read.history.events, sha256: hashFile(file) },

@@ -8,6 +8,7 @@ import { inputInWords } from "../check/check-input.js";
 import { type CheckFlags, MAP_OPTION } from "../check/check-options.js";
 import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../check/check-subject.js";
 import { addFindings } from "../diagnosis/diagnosis-text.js";
+import { scoreVerdict } from "../diagnosis/scorecard.js";
 import type { Diagnosis } from "../diagnosis/violations.js";
 import { requireNoInput } from "../core/inputs.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
@@ -84,7 +85,7 @@ export function checkCommand(): Command {
       const style = readTerminalStyle();
       process.stdout.write(
         flags.json === true
-          ? `${JSON.stringify({ ...verdict, violations: violations.map(({ violation }) => violation), table, input })}\n`
+          ? `${JSON.stringify({ ...verdict, scorecard: scoreVerdict(verdict), violations: violations.map(({ violation }) => violation), table, input })}\n`
           : `${formatSummary({ verdict, config, ...diagnosis }, style, flags.verbose)}\n\n${inputInWords(input)}\n`,
       );
       process.exitCode = exitCodeOf(verdict.status);

@@ -13,6 +13,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { describeSubject } from "../diagnosis/describe.js";
+import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { RUN_FILES } from "../directory/archive.js";
 import type { MessageRetention } from "../check/judge-run.js";
 import type { RunResult } from "../run/result.js";
@@ -228,5 +229,5 @@ function formatJson({
 }: RunResult): string {
   const described = violations.map(({ violation }) => violation);
   const { seed, command } = config;
-  return `${JSON.stringify({ dir, seed, command, interrupted, subject: describeSubject(config, verdict), ...verdict, violations: described, table, logs })}\n`;
+  return `${JSON.stringify({ dir, seed, command, interrupted, subject: describeSubject(config, verdict), ...verdict, scorecard: scoreVerdict(verdict), violations: described, table, logs })}\n`;
 }

@@ -14,6 +14,7 @@ import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig, ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import type { Subject } from "../diagnosis/describe.js";
+import type { Scorecard } from "../diagnosis/scorecard.js";
 import type { Trace } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { Violation } from "../diagnosis/violations.js";
@@ -45,6 +46,8 @@ export interface StoredVerdict extends RunVerdict {
   /** The distinct defects, the most harmful first. Absent in files of earlier versions. */
   readonly violations?: readonly Violation[];
   readonly table?: TrialTable | null;
+  /** For other programs. kvtest computes it anew from the verdict that it reads. */
+  readonly scorecard?: Scorecard;
 }
 
 export function readConfig(dir: string): ParseResult<RunConfig> {

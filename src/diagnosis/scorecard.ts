@@ -1,0 +1,224 @@
+/**
+ * The scorecard: the answer for each property of a history, whatever was expected of it. The
+ * terminal, the pages, sweeps and JSON all show this one value.
+ */
+
+import {
+  formatCount,
+  formatDuration,
+  formatList,
+  formatNumber,
+  formatPercent,
+} from "../../checker/base/text.js";
+import { isEvidence, listProperties, nameProperty, type RunVerdict } from "../../checker/judge.js";
+import { findDetails, type Validity, type Verdict } from "../../checker/verdict.js";
+import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
+import { truncate } from "./format.js";
+import { explainProperty } from "./meanings.js";
+import { explainPattern } from "./patterns.js";
+
+export const STALE = "stale reads";
+export const LOST = "lost writes";
+
+/** One row of the scorecard. */
+export interface Score {
+  /** Such as `linearizable`, `stale reads`, `converges`, `serializable` or `p99 < 50ms`. */
+  readonly name: string;
+  /** Valid is the good answer, whether that is `yes` or `none`. */
+  readonly status: Validity;
+  /** `yes`, `no`, `none`, a number such as `1,204`, `not decided` or `not measured`. */
+  readonly answer: string;
+  /** Continues the answer, such as `of 5,754 reads`. May be empty. */
+  readonly detail: string;
+  /** Whether the test expects it by name, so that it decides the exit code. */
+  readonly isExpected: boolean;
+  /** The number of stale reads or lost writes. Absent for other rows, and if it was not measured. */
+  readonly count?: number;
+  /** The number of operations among which they were counted, if that is known. */
+  readonly total?: number;
+}
+
+export type Scorecard = readonly Score[];
+
+const NOT_DECIDED = "not decided";
+const NOT_MEASURED = "not measured";
+const ANSWERS = { valid: "yes", invalid: "no", unknown: NOT_DECIDED } as const;
+
+/** The checkers of the four rows that every history of registers has. */
+const STANDARD_CHECKERS = ["linearizable", "fresh", "durable", "converges"];
+
+/** The report has the whole sentence of each checker. */
+const DETAIL_LENGTH_MAX = 300;
+
+/**
+ * Registers always get the rows `linearizable`, `stale reads`, `lost writes` and `converges`. Other
+ * workloads get the row of their own checker, and those of the four that apply to them. Whatever
+ * else the test expects follows.
+ */
+export function scoreVerdict(verdict: RunVerdict): Scorecard {
+  const { verdicts, claims } = verdict;
+  const isOwn = ({ checker }: Verdict<unknown>): boolean =>
+    checker === "linearizable" || WORKLOAD_CHECKERS.some((name) => name === checker);
+  const isAdded = (one: Verdict<unknown>): boolean =>
+    claims.includes(one.checker) &&
+    !isEvidence(one) &&
+    !isOwn(one) &&
+    !STANDARD_CHECKERS.includes(one.checker);
+
+  const hasRegisters = (readNumber(verdict, "fresh", "reads") ?? 0) > 0;
+  const standard = [
+    scoreStaleReads(verdict),
+    scoreLostWrites(verdict, hasRegisters),
+    scoreConvergence(verdict),
+  ].filter(({ answer, isExpected }) => hasRegisters || isExpected || answer !== NOT_MEASURED);
+
+  const rows = [
+    ...verdicts.filter(isOwn).map((one) => scoreCheck(one, verdict)),
+    ...standard,
+    ...verdicts.filter(isAdded).map((one) => scoreCheck(one, verdict)),
+  ];
+  // Two checkers decide linearizability if the test expects it as a model.
+  const byName = new Map(rows.map((row) => [row.name, qualify(row, verdict)]));
+  return [...byName.values()];
+}
+
+/** Takes back a good answer that rests on nothing, and marks a bad one that did not fail the test. */
+function qualify(row: Score, verdict: RunVerdict): Score {
+  const { name, status, detail, isExpected } = row;
+  const isPass = verdict.status === "valid";
+  const isIdle = ["okReads", "okWrites"].some(
+    (field) => readNumber(verdict, "not-vacuous", field) === 0,
+  );
+  if (status === "valid" && isIdle && !isPass) {
+    return markUnmeasured(name, isExpected, "that needs successful reads and writes");
+  }
+
+  const prefix = status === "invalid" && isPass ? "allowed: " : "";
+  return { ...row, detail: truncate(prefix + detail.replace(/\.$/, ""), DETAIL_LENGTH_MAX) };
+}
+
+const markUnmeasured = (name: string, isExpected: boolean, detail = ""): Score => ({
+  name,
+  status: "unknown",
+  answer: NOT_MEASURED,
+  detail,
+  isExpected,
+});
+
+function scoreCheck(check: Verdict<unknown>, verdict: RunVerdict): Score {
+  const { checker, status, because } = check;
+  let detail: string | null = null;
+  if (status === "valid" && listProperties(check).length === 1) {
+    detail = explainProperty(checker, nameProperty(check));
+  } else if (status === "invalid") {
+    const pattern = readField(verdict, checker, "counterexamples", "0", "pattern");
+    detail = typeof pattern === "string" ? explainPattern(pattern).definition : null;
+  }
+
+  return {
+    name: nameProperty(check),
+    status,
+    answer: ANSWERS[status],
+    detail: detail ?? because,
+    isExpected: verdict.claims.includes(checker),
+  };
+}
+
+function scoreStaleReads(verdict: RunVerdict): Score {
+  const check = verdict.verdicts.find(({ checker }) => checker === "fresh");
+  const isExpected = verdict.claims.includes("fresh");
+  const read = (...path: string[]): number => readNumber(verdict, "fresh", ...path) ?? 0;
+  const total = read("reads");
+  if (check === undefined || total === 0) return markUnmeasured(STALE, isExpected, check?.because);
+  if (check.status === "unknown") return { ...scoreCheck(check, verdict), name: STALE };
+
+  // The reads of the clients are named apart, because the figures of latency count only those.
+  const compares = read("compares");
+  const readBacks = read("readBacks");
+  const checked = formatList([
+    formatCount(total - compares - readBacks, "read"),
+    ...(compares === 0 ? [] : [formatCount(compares, "compare-and-set")]),
+    ...(readBacks === 0 ? [] : [formatCount(readBacks, "read-back")]),
+  ]);
+
+  const count = read("stale");
+  const extent = ` (${formatPercent(count / total)}), up to ${formatDuration(read("staleForMs", "max"))} out of date`;
+  return {
+    name: STALE,
+    status: check.status,
+    answer: formatFound(count),
+    detail: `of ${checked}${count === 0 ? "" : extent}`,
+    isExpected,
+    count,
+    total,
+  };
+}
+
+function scoreLostWrites(verdict: RunVerdict, hasRegisters: boolean): Score {
+  const check = verdict.verdicts.find(({ checker }) => checker === "durable");
+  const isExpected = verdict.claims.includes("durable");
+  if (verdict.lostWrites === null) return markUnmeasured(LOST, isExpected, check?.because);
+
+  const { count, possibly } = verdict.lostWrites;
+  const missed = `reads missed ${formatCount(possibly, count === 0 ? "write" : "more write")} that may have been lost`;
+  // A test that expects `durable` asks only what is missing at the end.
+  const isUndecided = check === undefined ? possibly > 0 : check.status === "unknown";
+  if (count === 0 && isUndecided) {
+    const detail = check?.because ?? `none is missing at the end, but ${missed}`;
+    return { name: LOST, status: "unknown", answer: NOT_DECIDED, detail, isExpected };
+  }
+
+  // Other workloads lose elements, of which one operation may write several.
+  const total = hasRegisters ? readNumber(verdict, "not-vacuous", "okWrites") : undefined;
+  const checked = describeWrites(total, readNumber(verdict, "statistics", "write", "ok"));
+  return {
+    name: LOST,
+    status: count === 0 ? "valid" : "invalid",
+    answer: formatFound(count),
+    detail: possibly === 0 ? checked : `${checked}; ${missed}`,
+    isExpected,
+    count,
+    total,
+  };
+}
+
+/** `inTrials`: the writes of the clients, which are those that the figures of latency count. */
+function describeWrites(total: number | undefined, inTrials = total): string {
+  if (total === undefined || inTrials === undefined) return "of the acknowledged writes";
+
+  const outside =
+    total > inTrials ? ` and ${formatNumber(total - inTrials)} outside the trials` : "";
+  return `of ${formatCount(inTrials, "write")}${outside}`;
+}
+
+function scoreConvergence(verdict: RunVerdict): Score {
+  const check = verdict.verdicts.find(({ checker }) => checker === "converges");
+  const isExpected = verdict.claims.includes("converges");
+  const wasRead = readNumber(verdict, "converges", "rounds") !== 0;
+  if (check === undefined || (check.status === "unknown" && !wasRead)) {
+    return markUnmeasured("converges", isExpected, isExpected ? check?.because : "");
+  }
+
+  const row = scoreCheck(check, verdict);
+  const timeMs = readNumber(verdict, "converges", "timeToAgreeMs");
+  if (check.status !== "valid" || timeMs === undefined) return row;
+
+  // A node may pass a read on, so equal answers do not show that the nodes store the same.
+  const isByReads = readField(verdict, "converges", "source") === "reads";
+  const detail = `${isByReads ? "reads" : "replicas"} agreed within ${formatDuration(timeMs)} of the last fault and write`;
+  return { ...row, detail };
+}
+
+const formatFound = (count: number): string => (count === 0 ? "none" : formatNumber(count));
+
+/** A field of a checker's details. They may come from a file, so they can have any shape. */
+const readField = ({ verdicts }: RunVerdict, checker: string, ...path: string[]): unknown =>
+  path.reduce<unknown>(
+    (value, field) => Reflect.get(Object(value), field),
+    findDetails(verdicts, checker),
+  );
+
+function readNumber(verdict: RunVerdict, checker: string, ...path: string[]): number | undefined {
+  const value = readField(verdict, checker, ...path);
+  return typeof value === "number" ? value : undefined;
+}
