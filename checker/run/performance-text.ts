@@ -58,6 +58,18 @@ const NAMES = { read: "Reads", write: "Writes" } as const;
 export const describeAvailability = (details: PerformanceDetails): string =>
   (describeOutages(details) + describeSlowest(details)).trim();
 
+/** Like `describeAvailability`, with only the longest outages, so that it fits into a line. */
+export function summarizeAvailability(details: PerformanceDetails): string {
+  const outages = (["write", "read"] as const).flatMap((kind) => {
+    const figures = details[kind];
+    if (!figures?.longestOutageMs) return [];
+    return `${kind}s ${formatDuration(figures.longestOutageMs)}${locateOutage(figures, details.faults)}`;
+  });
+  if (outages.length === 0) return describeAvailability(details);
+
+  return `Longest outage: ${outages.join(", ")}.${describeSlowest(details)}`;
+}
+
 /** A service that returned later than the fault had lasted, and than any outage of the cluster. */
 function describeSlowest({ slowest, faults, read, write }: PerformanceDetails): string {
   if (slowest === undefined) return "";

@@ -1,11 +1,10 @@
 /**
- * What `kvtest ci` prints of its results: a line for a test that passed, the details of any other,
+ * What `kvtest ci` prints of its results: the scorecard of each test, the details of one that did not pass,
  * and notes on all.
  */
 
 import { join, relative, resolve } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
-import { formatList } from "../../checker/base/text.js";
 import { listSituationLines } from "../../checker/run/situations.js";
 import { listLogged } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-suite.js";
@@ -14,7 +13,7 @@ import { wrap } from "../diagnosis/diagnosis-text.js";
 import { abbreviateUntested, type Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
 import { describeNextStep } from "./pages.js";
-import { formatField } from "./summary.js";
+import { formatField, formatScorecard } from "./summary.js";
 import { paint, type Style } from "./verdict-text.js";
 
 const MARKS = { pass: "valid", fail: "invalid", unknown: "unknown" } as const;
@@ -31,7 +30,12 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
   // Beside a counterexample the situations would only distract.
   const situations = verdict === "invalid" ? [] : listSituationLines(outline?.reached ?? null);
-  const facts = [outline?.outcomes || [], situations, listLogged(attempts)]
+  const scorecard = formatScorecard(
+    outline?.scorecard ?? [],
+    verdict,
+    style.columns - INDENT.length,
+  );
+  const facts = [scorecard, outline?.outcomes || [], situations, listLogged(attempts)]
     .flat()
     .map((text) => INDENT + escapeInvisible(text));
   const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");
@@ -61,20 +65,16 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   return [head, ...lines.map((line) => line && INDENT + line)].join("\n");
 }
 
-function describeOutline(
-  { expected, outcome }: TestResult,
-  { title, reason, allowed }: Outline,
-): string {
+function describeOutline({ expected, outcome }: TestResult, { title, reason }: Outline): string {
   if (reason !== "") return outcome === "pass" ? `${title}, which the suite accepts` : title;
   if (expected === "invalid") {
     return outcome === "pass" ? `${title}, as the suite expects` : "no violation was found";
   }
-  return allowed.length === 0 ? title : `${title}; seen, but not forbidden: ${formatList(allowed)}`;
+  return title;
 }
 
 /**
- * Explains the words of the results, says what the tests that passed do not cover, and names the
- * page. Ends with an empty line.
+ * Says what the tests that passed do not cover, and names the page. Ends with an empty line.
  */
 export function formatSuiteNotes(
   results: readonly TestResult[],
@@ -82,9 +82,6 @@ export function formatSuiteNotes(
   style: Style,
 ): readonly string[] {
   const outlines = results.flatMap(({ attempts }) => attempts.at(-1)?.outline ?? []);
-  const meanings = outlines
-    .flatMap(({ expected }) => expected)
-    .flatMap(({ name, meaning }) => (meaning === null ? [] : `${name}: ${meaning}`));
   const byReason = new Map<string, string[]>();
   for (const { what, why } of outlines.flatMap(({ untested }) => untested)) {
     for (const one of what) addTo(byReason, why, one);
@@ -94,7 +91,6 @@ export function formatSuiteNotes(
   );
   const scope = untested.length > 0 && outlines.length > 1 ? "in at least one of the tests:" : "";
   const lines = [
-    ...formatField("glossary", [...new Set(meanings)], style),
     ...formatField("not tested", [scope, ...untested], style),
     ...(page === null ? [] : [`  page       ${relative(".", page)}`]),
   ];

@@ -1,81 +1,99 @@
 /**
- * Summarizes a verdict for the terminal: what was tested, and then each defect, the missing
- * evidence, or what a pass rests on.
+ * Summarizes a verdict for the terminal: what was tested, the scorecard, and then each defect, the
+ * missing evidence, or what a pass rests on.
  */
 
-import { formatList } from "../../checker/base/text.js";
-import { describeLostWrites } from "../../checker/run/lost-writes.js";
+import { formatCount } from "../../checker/base/text.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
-import { describeAvailability, describeUnsent } from "../../checker/run/performance-text.js";
-import { listSituationLines } from "../../checker/run/situations.js";
-import { findDetails } from "../../checker/verdict.js";
-import { escapeInvisible } from "../diagnosis/format.js";
+import { describeUnsent, summarizeAvailability } from "../../checker/run/performance-text.js";
+import { listSituationLines, summarizeSituations } from "../../checker/run/situations.js";
+import { hasAllowedExits } from "../../checker/run/survival.js";
+import { findDetails, type Validity } from "../../checker/verdict.js";
+import { escapeInvisible, truncate } from "../diagnosis/format.js";
+import { formatFindings, formatTrialTable, wrap } from "../diagnosis/diagnosis-text.js";
 import {
-  formatFindings,
-  formatTrialTable,
-  listUndecided,
-  wrap,
-} from "../diagnosis/diagnosis-text.js";
-import {
-  abbreviateList,
   abbreviateUntested,
   describeLogged,
   type Diagnosed,
   outlineVerdict,
 } from "../diagnosis/outline.js";
+import type { Scorecard } from "../diagnosis/scorecard.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 
 /** `isVerbose`: with the table of trials and every check, whatever the verdict is. */
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
   const { verdict, violations, table, config } = run;
-  const { status, verdicts, lostWrites } = verdict;
-  const { subject, title, reason, nextStep, expected, allowed, untested, outcomes, reached } =
+  const { status, verdicts } = verdict;
+  const { subject, title, reason, nextStep, scorecard, expected, untested, outcomes, reached } =
     outlineVerdict(run);
   const field = (name: string, ...texts: readonly string[]) => formatField(name, texts, style);
   const columns = limitColumns(style);
   const isValid = status === "valid";
   const isInvalid = status === "invalid";
-  const hasOtherLoss =
-    !isValid &&
-    (lostWrites?.count ?? 0) > 0 &&
-    violations.every(({ violation }) => violation.pattern !== "lost write");
+
+  // The title of a pass names what was expected, and so does a scorecard without any other row.
+  const isExpectationPlain = isValid || scorecard.every(({ isExpected }) => isExpected);
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
+  const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
+  const [situationTotal = "", ...situations] = listSituationLines(reached);
+  const trials = table === null ? "" : `, in ${formatCount(table.rows.length, "trial")}`;
+
+  // Operations that were not sent change no answer of the scorecard, but they may change a limit.
   const statistics = findDetails(verdicts, "statistics") as PerformanceDetails | null;
-  const counts = verdicts.find(({ checker }) => checker === "not-vacuous")?.because ?? "";
-  // A short run waits for no situation, so the list would mostly be zeros.
-  const [headline = "", ...situations] = listSituationLines(reached);
-  const showsEach = !isInvalid && (isVerbose || config?.nemesis.trials !== undefined);
-  const describeExpected = ({ name, meaning, found }: (typeof expected)[number]): string =>
-    meaning === null && !isValid ? name : `${name} (${meaning ?? found})`;
+  const hasLimits = verdicts.some(({ role }) => role === "limit");
+  const showsUnsent = statistics !== null && (isVerbose || (hasLimits && statistics.lateMs > 0));
+
   return [
     `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`,
     ...(reason === "" ? [] : wrap(escapeInvisible(reason), columns)),
-    ...(isInvalid && table === null && !isVerbose ? [] : [""]),
+    ...formatScorecard(scorecard, status, columns - 2).map((line) => `  ${line}`),
+    ...(isValid && !isVerbose ? [] : [""]),
     ...(isInvalid || isVerbose ? formatTrialTable(table) : []),
     ...(isVerbose ? [formatChecks(verdict, style), ""] : formatFindings(violations, columns)),
     ...field("what now", ...describeNextStep(nextStep)),
-    ...field("undecided", ...(isInvalid ? listUndecided(verdict) : [])),
-    ...field("lost", hasOtherLoss ? describeLostWrites(lostWrites) : ""),
-    ...field(isValid ? "held" : "expected", ...expected.map(describeExpected)),
-    ...field(
-      "allowed",
-      allowed.length === 0 ? "" : `${formatList(allowed)}: seen, but not forbidden by this test`,
-    ),
+    ...field("expected", isExpectationPlain ? "" : expected.join(", ")),
+    ...field("allowed", exits ?? ""),
     ...field("logs", isLogShown ? "" : (describeLogged(verdict) ?? "")),
     ...field("settings", config?.database.description.join("; ") ?? ""),
-    ...field("trials", isValid ? abbreviateList(table?.rows.map(({ trial }) => trial) ?? []) : ""),
-    ...field("situations", isInvalid ? "" : headline),
-    ...(showsEach ? situations.map((line) => `  ${escapeInvisible(line)}`) : []),
-    ...field("load", isValid ? counts : outcomes),
-    // Beside a counterexample it would only distract.
-    ...field("service", statistics === null || isInvalid ? "" : describeAvailability(statistics)),
-    ...field(
-      "not sent",
-      statistics !== null && (isVerbose || statistics.lateMs > 0) ? describeUnsent(statistics) : "",
-    ),
+    // Beside a counterexample, the situations and the service would only distract.
+    ...(isInvalid
+      ? []
+      : field("situations", isVerbose ? situationTotal : summarizeSituations(reached))),
+    ...(isVerbose && !isInvalid ? situations.map((line) => `  ${escapeInvisible(line)}`) : []),
+    ...field("load", outcomes && outcomes + trials),
+    ...field("service", statistics === null || isInvalid ? "" : summarizeAvailability(statistics)),
+    ...field("not sent", showsUnsent ? describeUnsent(statistics) : ""),
     ...field("not tested", ...abbreviateUntested(untested)),
   ].join("\n");
+}
+
+/** A long name, such as that of a limit, does not push the answers of the other rows aside. */
+const NAME_COLUMNS_MAX = 20;
+const DETAIL_COLUMNS_MIN = 30;
+
+/** A line for each property, or more if its detail is long. `verdict`: that of the whole test. */
+export function formatScorecard(
+  scorecard: Scorecard,
+  verdict: Validity,
+  columns: number,
+): readonly string[] {
+  const lengths = scorecard.map(({ name }) => name.length);
+  const nameWidth = Math.max(0, ...lengths.filter((length) => length <= NAME_COLUMNS_MAX));
+  const answerWidth = Math.max(0, ...scorecard.map(({ answer }) => answer.length));
+
+  return scorecard.flatMap(({ name, status, answer, detail, isExpected }) => {
+    const head = `${escapeInvisible(name).padEnd(nameWidth)}  ${answer.padEnd(answerWidth)}  `;
+    const width = Math.max(DETAIL_COLUMNS_MIN, columns - head.length);
+    const isAllowed = status === "invalid" && verdict === "valid";
+    const text = escapeInvisible(isAllowed ? `allowed: ${detail}` : detail);
+
+    // The defect behind a broken expectation is explained in full below the scorecard.
+    const lines = status === "invalid" && isExpected ? [truncate(text, width)] : wrap(text, width);
+    return lines.map((line, i) =>
+      ((i === 0 ? head : " ".repeat(head.length)) + line).replaceAll("\u00a0", " ").trimEnd(),
+    );
+  });
 }
 
 const limitColumns = ({ columns }: Style): number => Math.max(40, Math.min(100, columns));

@@ -37,6 +37,8 @@ export interface Subject {
   /** Null: not known. */
   readonly version: string | null;
   readonly nodes: number;
+  /** Absent: the nodes were real processes. */
+  readonly simulated?: true;
   readonly settings: readonly string[];
   readonly expected: readonly string[];
 }
@@ -56,10 +58,11 @@ export function describeSubject(config: RunConfig, verdict: RunVerdict | null = 
     version,
     settings: description,
     nodes: nodes.length,
+    simulated: config.simulated,
     expected: [...new Set([...named, ...checkers, ...limits])],
   };
 }
 
 /** `etcd 3.4.23, 3 nodes`. */
-export const formatSubject = ({ database, version, nodes }: Subject): string =>
-  `${database}${version === null ? "" : ` ${version}`}, ${formatCount(nodes, "node")}`;
+export const formatSubject = ({ database, version, nodes, simulated }: Subject): string =>
+  `${database}${version === null ? "" : ` ${version}`}, ${formatCount(nodes, "node")}${simulated ? ", simulated" : ""}`;

@@ -4,8 +4,7 @@ import type { ConsistencyName } from "../../checker/consistency/models.js";
 import { LEVELS, REPEATABLE_READ, type Rule } from "../../checker/isolation/levels.js";
 
 export const MODEL_MEANINGS: { readonly [name in ConsistencyName]: string } = {
-  linearizable:
-    "the data behaves like a single copy, so no read misses a write that has completed or been read",
+  linearizable: "the data behaves like a single copy",
   sequential: "all clients see one order of the operations, which may lag behind real time",
   "causal-convergence":
     "a client that sees a write also sees those that led to it, and all agree on their order",

@@ -2,7 +2,7 @@
  * The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others.
  */
 
-import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
+import { formatList, formatNumber } from "../../checker/base/text.js";
 import {
   describeVerdict,
   isEvidence,
@@ -11,15 +11,13 @@ import {
 } from "../../checker/judge.js";
 import type { CompletionDetails, Untested } from "../../checker/run/completion.js";
 import { type Reached, sumReached } from "../../checker/run/situations.js";
-import type { SurvivalDetails } from "../../checker/run/survival.js";
 import { type VacuityDetails, describeOutcomes } from "../../checker/run/vacuity.js";
-import { findDetails, hasThrown, type Verdict } from "../../checker/verdict.js";
-import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
+import { findDetails, hasThrown } from "../../checker/verdict.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { capitalize } from "./format.js";
 import { describeSubject, formatSubject } from "./describe.js";
-import { explainProperty } from "./meanings.js";
 import { findNextStep, type NextStep } from "./next-step.js";
+import { type Scorecard, scoreVerdict } from "./scorecard.js";
 import type { Diagnosis } from "./violations.js";
 
 /** A verdict with its diagnosis. `config` is null if kvtest did not record the history. */
@@ -36,16 +34,9 @@ export interface Outline {
   /** Why the verdict is unknown; otherwise empty. */
   readonly reason: string;
   readonly nextStep: NextStep | null;
-  /**
-   * `meaning` is null if the name is that of a limit or a checker. `found`: what its check says.
-   */
-  readonly expected: readonly {
-    readonly name: string;
-    readonly meaning: string | null;
-    readonly found: string;
-  }[];
-  /** What went wrong in a pass, although the test does not forbid it, such as `stale reads`. */
-  readonly allowed: readonly string[];
+  readonly scorecard: Scorecard;
+  /** The names of the properties that decide the verdict. */
+  readonly expected: readonly string[];
   /** What a pass does not cover. */
   readonly untested: readonly Untested[];
   /** How many operations succeeded, failed and have an unknown outcome; empty if not counted. */
@@ -66,17 +57,14 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
       (one) =>
         claims.includes(one.checker) && !isEvidence(one) && !DATA_CHECKERS.includes(one.checker),
     )
-    .flatMap((one) =>
-      listProperties(one).map((name) => ({
-        name,
-        meaning: explainProperty(one.checker, name),
-        found: one.because,
-      })),
-    );
-  const titles =
-    status === "valid"
-      ? expected.map(({ name }) => name)
-      : violations.map(({ violation }) => violation.title);
+    .flatMap(listProperties);
+
+  // The scorecard counts only the losses that the final state proves, and the title must agree.
+  const isLossProven = (verdict.lostWrites?.count ?? 0) > 0;
+  const defects = violations.map(({ violation: { pattern, title } }) =>
+    pattern === "lost write" && !isLossProven ? "acknowledged writes seem to be lost" : title,
+  );
+  const titles = status === "valid" ? expected : defects;
 
   return {
     subject: config && formatSubject(describeSubject(config)),
@@ -85,7 +73,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
       : { title: titles.join(status === "valid" ? ", " : "; "), reason: "" }),
     nextStep: findNextStep(verdict),
     expected,
-    allowed: status === "valid" ? listAllowed(verdict) : [],
+    scorecard: scoreVerdict(verdict),
     untested: status === "valid" ? listUntested(verdict) : [],
     outcomes: describeLoad([verdict]),
     reached: findReached([verdict]),
@@ -138,25 +126,6 @@ function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title"
   return { title: "neither passed nor failed", reason: reasons.join(" ") };
 }
 
-function listAllowed({ verdicts, lostWrites }: RunVerdict): readonly string[] {
-  const describe = (one: Verdict<unknown>): string | [] => {
-    if (WORKLOAD_CHECKERS.some((name) => name === one.checker)) {
-      return `a violation of the check "${one.checker}"`;
-    }
-    // A model that is stronger than the expected one is no news.
-    return ["fresh", "converges"].includes(one.checker) ? describeVerdict(one) : [];
-  };
-  const lost = lostWrites?.count ?? 0;
-  const missed = verdicts.find(({ checker }) => checker === "isolation")?.lostWrites?.possibly ?? 0;
-  const exits = (findDetails(verdicts, "survived") as SurvivalDetails | null)?.allowedCount ?? 0;
-  return [
-    ...verdicts.filter(({ status }) => status === "invalid").flatMap(describe),
-    ...(lost === 0 ? [] : [formatCount(lost, "lost write")]),
-    ...(missed === 0 ? [] : [`${formatCount(missed, "append")} that the last reads missed`]),
-    ...(exits === 0 ? [] : [`${formatCount(exits, "exit")} of a node`]),
-  ];
-}
-
 function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   const completion = findDetails(verdicts, "completed") as CompletionDetails | null;
   if (completion === null) return [];
@@ -165,23 +134,19 @@ function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   return [...(hasNoFault ? [faults] : []), ...completion.untested];
 }
 
-const NAMED_MAX = 3;
+const REASONS_MAX = 3;
 
-/** `a, b, c and 9 more`. */
-export const abbreviateList = (items: readonly string[]): string =>
-  formatList(
-    items.length <= NAMED_MAX + 1
-      ? items
-      : [...items.slice(0, NAMED_MAX), `${formatNumber(items.length - NAMED_MAX)} more`],
-  );
+/** `a and b`, or `a and 9 more`. */
+const abbreviateList = (items: readonly string[]): string =>
+  items.length <= 2 ? formatList(items) : `${items[0]} and ${formatNumber(items.length - 1)} more`;
 
 /** A line for each of the first reasons, and one for all the others. */
 export function abbreviateUntested(untested: readonly Untested[]): readonly string[] {
   const others = {
-    what: untested.slice(NAMED_MAX).flatMap(({ what }) => what),
+    what: untested.slice(REASONS_MAX).flatMap(({ what }) => what),
     why: "--verbose says why",
   };
   const shown =
-    untested.length <= NAMED_MAX + 1 ? untested : [...untested.slice(0, NAMED_MAX), others];
+    untested.length <= REASONS_MAX + 1 ? untested : [...untested.slice(0, REASONS_MAX), others];
   return shown.map(({ what, why }) => `${abbreviateList(what)} (${why})`);
 }

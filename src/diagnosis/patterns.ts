@@ -144,7 +144,7 @@ const PATTERNS = new Map<string, Words>(
       "a read misses a write that had completed before it began",
     ],
     "new-old inversion": [
-      "reads returned old values",
+      "reads went back in time",
       "a read returns an older value than an earlier read did",
     ],
     "conflicting reads": [

@@ -11,7 +11,7 @@ import {
   formatPercent,
 } from "../../checker/base/text.js";
 import { isEvidence, listProperties, nameProperty, type RunVerdict } from "../../checker/judge.js";
-import { findDetails, type Validity, type Verdict } from "../../checker/verdict.js";
+import { findDetails, SEVERITY, type Validity, type Verdict } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { truncate } from "./format.js";
 import { explainProperty } from "./meanings.js";
@@ -82,19 +82,15 @@ export function scoreVerdict(verdict: RunVerdict): Scorecard {
   return [...byName.values()];
 }
 
-/** Takes back a good answer that rests on nothing, and marks a bad one that did not fail the test. */
+/** Takes back a good answer that rests on nothing, unless the test has allowed that. */
 function qualify(row: Score, verdict: RunVerdict): Score {
-  const { name, status, detail, isExpected } = row;
-  const isPass = verdict.status === "valid";
   const isIdle = ["okReads", "okWrites"].some(
     (field) => readNumber(verdict, "not-vacuous", field) === 0,
   );
-  if (status === "valid" && isIdle && !isPass) {
-    return markUnmeasured(name, isExpected, "that needs successful reads and writes");
+  if (row.status === "valid" && isIdle && verdict.status !== "valid") {
+    return markUnmeasured(row.name, row.isExpected, "that needs successful reads and writes");
   }
-
-  const prefix = status === "invalid" && isPass ? "allowed: " : "";
-  return { ...row, detail: truncate(prefix + detail.replace(/\.$/, ""), DETAIL_LENGTH_MAX) };
+  return { ...row, detail: truncate(row.detail.replace(/\.$/, ""), DETAIL_LENGTH_MAX) };
 }
 
 const markUnmeasured = (name: string, isExpected: boolean, detail = ""): Score => ({
@@ -112,7 +108,8 @@ function scoreCheck(check: Verdict<unknown>, verdict: RunVerdict): Score {
     detail = explainProperty(checker, nameProperty(check));
   } else if (status === "invalid") {
     const pattern = readField(verdict, checker, "counterexamples", "0", "pattern");
-    detail = typeof pattern === "string" ? explainPattern(pattern).definition : null;
+    const definition = typeof pattern === "string" ? explainPattern(pattern).definition : null;
+    detail = definition ?? because.split(". ")[0]!;
   }
 
   return {
@@ -160,25 +157,24 @@ function scoreLostWrites(verdict: RunVerdict, hasRegisters: boolean): Score {
   if (verdict.lostWrites === null) return markUnmeasured(LOST, isExpected, check?.because);
 
   const { count, possibly } = verdict.lostWrites;
+  // Other workloads lose elements, of which one operation may write several.
+  const total = hasRegisters ? readNumber(verdict, "not-vacuous", "okWrites") : undefined;
+  const row = { name: LOST, isExpected, count, total };
   const missed = `reads missed ${formatCount(possibly, count === 0 ? "write" : "more write")} that may have been lost`;
+
   // A test that expects `durable` asks only what is missing at the end.
   const isUndecided = check === undefined ? possibly > 0 : check.status === "unknown";
   if (count === 0 && isUndecided) {
     const detail = check?.because ?? `none is missing at the end, but ${missed}`;
-    return { name: LOST, status: "unknown", answer: NOT_DECIDED, detail, isExpected };
+    return { ...row, status: "unknown", answer: NOT_DECIDED, detail };
   }
 
-  // Other workloads lose elements, of which one operation may write several.
-  const total = hasRegisters ? readNumber(verdict, "not-vacuous", "okWrites") : undefined;
   const checked = describeWrites(total, readNumber(verdict, "statistics", "write", "ok"));
   return {
-    name: LOST,
+    ...row,
     status: count === 0 ? "valid" : "invalid",
     answer: formatFound(count),
     detail: possibly === 0 ? checked : `${checked}; ${missed}`,
-    isExpected,
-    count,
-    total,
   };
 }
 
@@ -221,4 +217,28 @@ const readField = ({ verdicts }: RunVerdict, checker: string, ...path: string[])
 function readNumber(verdict: RunVerdict, checker: string, ...path: string[]): number | undefined {
   const value = readField(verdict, checker, ...path);
   return typeof value === "number" ? value : undefined;
+}
+
+/** One scorecard for several runs of a test. */
+export function joinScorecards(all: readonly Scorecard[]): Scorecard {
+  const names = new Set(all.flat().map(({ name }) => name));
+  return [...names].map((name) => joinScores(name, all));
+}
+
+/** The worst answer of these runs for one property, with the sums of their counts. */
+export function joinScores(name: string, all: readonly Scorecard[]): Score {
+  const unmeasured = markUnmeasured(name, false);
+  const rows = all.map((scorecard) => scorecard.find((row) => row.name === name) ?? unmeasured);
+  const [worst = unmeasured] = rows.toSorted((a, b) => SEVERITY[b.status] - SEVERITY[a.status]);
+  const joined = { ...worst, isExpected: rows.some(({ isExpected }) => isExpected) };
+  const counted = rows.filter(({ count }) => count !== undefined);
+  if (rows.length === 1 || counted.length === 0) return joined;
+
+  const count = counted.reduce((sum, row) => sum + row.count!, 0);
+  const total = counted.reduce((sum, row) => sum + (row.total ?? 0), 0) || undefined;
+  if (worst.status === "unknown") return { ...joined, count, total };
+
+  const checked = total === undefined ? "" : `of ${formatNumber(total)} `;
+  const detail = `${checked}in ${formatCount(counted.length, "run")}`;
+  return { ...joined, answer: formatFound(count), detail, count, total };
 }

@@ -29,18 +29,21 @@ tests:
     );
   });
 
-  test("prints two lines for a test that passes, and explains its words once", async () => {
+  test("prints the scorecard and the load of a test that passes", async () => {
     const run = async (...args: readonly string[]): Promise<string> =>
       (await kvtestHere(["ci", "--quiet", "--seed", "1", "--only", "leader", ...args], dir)).stdout;
     expect(
       (await run())
         .replace(/\d+T\d+Z-suite[-\d]*/, "ID")
-        .replace(/[\d,]+ (operations|rejected)/g, "N $1"),
-    ).toBe(`pass     leader (kvtest's own reference store, leader mode, 3 nodes): linearizable
+        .replace(/[\d,]+ (operations|rejected|reads|compare|writes|outside)/g, "N $1")
+        .replace(/[\d.]+ ms/, "N ms"),
+    ).toBe(`pass     leader (kvtest's own reference store, leader mode, 3 nodes, simulated): linearizable
+         linearizable  yes   the data behaves like a single copy
+         stale reads   none  of N reads and N compare-and-sets
+         lost writes   none  of N writes and N outside the trials
+         converges     yes   replicas agreed within N ms of the last fault and write
          N operations succeeded, N rejected, 0 failed, 0 unknown
 
-  glossary   linearizable: the data behaves like a single copy, so no read misses a write that has
-             completed or been read
   not tested faults (none was injected; see --nemesis)
   page       runs/ID/suite.html
 

@@ -31,6 +31,11 @@ test("a stale read is explained with clients and values, and drawn", () => {
     }),
   ).toBe(
     `INVALID  reads returned old values
+  linearizable  no            a read misses a write that had completed before i…
+  stale reads   1             of 1 read (100 %), up to 2.0 ms out of date
+  lost writes   not measured
+  converges     not measured
+
 Client 1 read 1 after client 0's write of 2 had completed.
 
 client 0  |-write 1-||-write 2-|
@@ -40,8 +45,7 @@ event     0         1          3            5
 Stale read (not linearizable): a read misses a write that had completed before
 it began. It affects 1 read.
 
-  expected   linearizable (the data behaves like a single copy, so no read
-             misses a write that has completed or been read)
+  expected   linearizable
   load       3 operations succeeded, 0 failed, 0 unknown`,
   );
 });
@@ -62,7 +66,7 @@ test("a stale read does not hide that the replicas have diverged", () => {
     verdicts: [...stale.verdicts.filter(({ checker }) => checker !== "converges"), diverged],
   };
   expect(summarize({ history, verdict })).toContain(
-    "  undecided  Unknown whether the replicas converge. Replicas disagree on 1 key.",
+    "  converges     not decided   Replicas disagree on 1 key",
   );
 });
 
@@ -83,7 +87,7 @@ test("a summary of one defect fits on a screen", () => {
   }
 });
 
-test("the summary of a valid run shows the model, the operations and the faults", () => {
+test("the summary of a valid run says what held, what was not measured, and counts the operations", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-r1-|"));
   const verdict = judgeHistory(history, {
     ...OPTIONS,
@@ -91,11 +95,11 @@ test("the summary of a valid run shows the model, the operations and the faults"
     claims: ["linearizable"],
   });
   expect(summarize({ history, verdict })).toBe(`VALID  linearizable
-
-  held       linearizable (the data behaves like a single copy, so no read
-             misses a write that has completed or been read)
-  load       1 read and 1 write succeeded, 0 failed, 0 unknown; there was no
-             fault.
+  linearizable  yes           the data behaves like a single copy
+  stale reads   none          of 1 read
+  lost writes   not measured
+  converges     not measured
+  load       2 operations succeeded, 0 failed, 0 unknown
   service    Reads and writes were always available.`);
 });
 
@@ -108,8 +112,14 @@ test("the summary of a valid run lists violations that its claims allow", () => 
   const workload = { name: "bank", accounts: ["a", "b"], total: 100, negative: false } as const;
   const verdict = judgeHistory(history, { ...OPTIONS, workload, claims: [] });
   expect(summarize({ history, verdict: { ...verdict, status: "valid" } })).toContain(
-    '  allowed    a violation of the check "bank": seen, but not forbidden',
+    "  bank  no  allowed: ",
   );
+});
+
+test("a history without a successful read gets no good answer", () => {
+  const history = pairEvents(eventsOfPicture("0: |-w1-| |-w2-|"));
+  const verdict = judgeHistory(history, { claims: ["linearizable"] });
+  expect(summarize({ history, verdict })).toMatch(/^UNKNOWN [^]* linearizable +not measured/);
 });
 
 test("no two isolation levels have the same explanation", () => {
@@ -125,10 +135,10 @@ test("a long list of what was not tested is shortened, and says how much it leav
     why: `no ${name}`,
   }));
   expect(abbreviateUntested([trials, ...shapes])).toEqual([
-    "a, b, c and 2 more (no time)",
+    "a and 4 more (no time)",
     "s1 (no s1)",
     "s2 (no s2)",
-    "s3, s4, s5 and 2 more (--verbose says why)",
+    "s3 and 4 more (--verbose says why)",
   ]);
 });
 
@@ -143,10 +153,13 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   const brief = await simulate("--nemesis partition --time-limit 2");
   const lines = brief.split("\n");
   expect(lines[0]).toBe(
-    "VALID  kvtest's own reference store, leader mode, 3 nodes: linearizable, converges",
+    "VALID  kvtest's own reference store, leader mode, 3 nodes, simulated: linearizable, converges",
   );
   expect(lines.length).toBeLessThanOrEqual(15);
-  expect(brief).toMatch(/not tested one follower isolated, .* and \d+ more\s+\(no\s+time/);
+  expect(brief).toMatch(/not tested one follower isolated and \d+ more \(no time/);
+  expect(brief.replaceAll(/\s+/g, " ")).toMatch(
+    /\d of \d possible situations reached; not reached: 7 \(the database states that its leader is never replaced\), /,
+  );
   const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
     /\s+/g,
     " ",
@@ -167,11 +180,18 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   }
 });
 
+test("a pass with a weaker model, outages and trials that are left out fits into 15 lines", async () => {
+  const quorums = "--mode quorum --read-quorum 1 --write-quorum 3";
+  const text = await simulate(`${quorums} --nemesis partition --time-limit 4`);
+  expect(text).toMatch(/^VALID [^]* regular +yes [^]* Longest outage: writes [^]* not tested /);
+  expect(text.split("\n").length).toBeLessThanOrEqual(15);
+});
+
 test("a pass says that it had no fault, and which anomalies the test has allowed", async () => {
   const text = await simulate(
     "--time-limit 1 --write-quorum 0 --read-from any --replication-delay 50 --expect converges",
   );
-  expect(text).toContain("  allowed    stale reads: seen, but not forbidden by this test");
+  expect(text).toMatch(/^ {2}stale reads +\d+ +allowed: of \d+ reads/m);
   expect(text).toContain("  not tested faults (none was injected");
 });
 

@@ -192,7 +192,7 @@ test("lock: the summary of a pass has the grants and refusals", async () => {
   const { dir } = await run(createLockService(null), LOCK);
   const { stdout } = await kvtest(["check", dir], dir);
   expect(stdout).toMatch(
-    /held +lock \(each lock had one holder[^]*\(\d+\s+grants,\s+\d+\s+refusals\)/,
+    /lock +yes +each lock had one holder[^]*\(\d+\s+grants,\s+\d+\s+refusals\)/,
   );
 });
 

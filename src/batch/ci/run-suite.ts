@@ -19,6 +19,7 @@ import {
   outlineVerdict,
   findReached,
 } from "../../diagnosis/outline.js";
+import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import { REFERENCE } from "../../reference/reference.js";
@@ -225,7 +226,6 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
     );
   const table = joinTables(runs.map((run) => run.table));
   const outlines = worst.map((run) => outlineVerdict({ ...run, violations }));
-  const allowed = [...new Set(outlines.flatMap((outline) => outline.allowed))];
 
   // A pass would say more than was tested.
   const reached = findReached(runs.map((run) => run.verdict));
@@ -249,7 +249,7 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
         nextStep: "a-situation-was-not-reached" as const,
       }),
       reached,
-      allowed,
+      scorecard: joinScorecards(runs.map((run) => scoreVerdict(run.verdict))),
       untested: outlines.flatMap(({ untested }) => untested),
       outcomes: describeLoad(runs.map((run) => run.verdict)),
     },
