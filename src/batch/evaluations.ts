@@ -15,7 +15,10 @@ import { hideSecrets } from "../core/secrets.js";
 /** `checkers`: those whose verdicts the evaluation needs. */
 export const EVALUATIONS = {
   /** For `kvtest sweep`. */
-  figures: { checkers: ["linearizable", "fresh", "converges"], evaluate: measureRun },
+  figures: {
+    checkers: ["linearizable", "fresh", "converges", "statistics", "not-vacuous"],
+    evaluate: measureRun,
+  },
   /** For `kvtest campaign`. The claims decide. */
   outcome: { checkers: [], evaluate: summarizeOutcome },
 } as const satisfies {

@@ -9,6 +9,7 @@ import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
 import { formatSweepTable } from "../../src/batch/sweep/sweep-text.js";
+import type { Score } from "../../src/diagnosis/scorecard.js";
 
 interface Row {
   readonly setting: Setting;
@@ -19,8 +20,25 @@ interface Row {
   /** The trials in which its writes stop. */
   readonly stops?: readonly string[];
   readonly trials?: readonly string[];
+  /** Further rows of its scorecard. */
+  readonly scores?: readonly Score[];
   readonly run?: Partial<MeasuredRun>;
 }
+
+function countFindings(name: string, count: number | null): Score {
+  const row = { name, detail: "", isExpected: false };
+  if (count === null) return { ...row, status: "unknown", answer: "not measured" };
+  if (count === 0) return { ...row, status: "valid", answer: "none", count, total: 1000 };
+  return { ...row, status: "invalid", answer: String(count), count, total: 1000 };
+}
+
+const expectThat = (name: string, holds: boolean, detail = ""): Score => ({
+  name,
+  status: holds ? "valid" : "invalid",
+  answer: holds ? "yes" : "no",
+  detail,
+  isExpected: true,
+});
 
 const REFERENCE_SOURCE = await requireDatabase();
 
@@ -59,16 +77,18 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
   const settings = rows.map(({ setting }) => setting);
   const described = settings.map((setting) => plan(source, { ...fixed, ...setting }));
   const runs = rows.map(
-    ({ ms, stale = 0, lost = 0, stops, trials, run }, i): MeasuredRun => ({
+    ({ ms, stale = 0, lost = 0, stops, trials, scores = [], run }, i): MeasuredRun => ({
       reached: null,
       status: "valid",
-      checks: [],
+      scorecard: [
+        countFindings("stale reads", stale),
+        countFindings("lost writes", lost),
+        ...scores,
+      ],
       problem: null,
       faults: described[i]!.config.nemesis.faults.length,
       read: kindOf(1, [], trials),
       write: kindOf(ms, stops, trials),
-      stale: { reads: 1000, count: stale, inversions: 0, maxMs: stale === 0 ? null : 530 },
-      lost: lost === null ? null : { count: lost, possibly: 0 },
       config: described[i]!.config,
       setting: i,
       repeat: 0,
@@ -125,14 +145,12 @@ test("quorums that do not overlap are not recommended, although no stale read wa
       "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. " +
       "2 settings are equally safe. Of these, it is the fastest among those that survive the most failures.",
   );
-  expect(
-    table.split("\n\n")[0],
-  ).toBe(`setting  stale reads      lost writes  write   read    survives
-R=1 W=1  15.8 % of reads  not seen     2.0 ms  1.0 ms  one node down, majority lost
-R=2 W=1  not seen         not seen     2.0 ms  1.0 ms  one node down, majority lost
-R=3 W=1  ruled out        not seen     2.0 ms  1.0 ms  one node down, majority lost
-R=2 W=2  ruled out        ruled out    6.0 ms  1.0 ms  one node down
-R=1 W=3  ruled out        ruled out    5.0 ms  1.0 ms  nothing: writes stop`);
+  expect(table.split("\n\n")[0]).toBe(`setting  stale reads  lost writes  write   read    survives
+R=1 W=1  15.8 %       not seen     2.0 ms  1.0 ms  one node down, majority lost
+R=2 W=1  not seen     not seen     2.0 ms  1.0 ms  one node down, majority lost
+R=3 W=1  ruled out    not seen     2.0 ms  1.0 ms  one node down, majority lost
+R=2 W=2  ruled out    ruled out    6.0 ms  1.0 ms  one node down
+R=1 W=3  ruled out    ruled out    5.0 ms  1.0 ms  nothing: writes stop`);
 });
 
 test("settings with and without a leader are compared in the trials that both had, whichever node was hit", () => {
@@ -203,12 +221,9 @@ test("a setting with a crash or without a successful write is not recommended", 
 });
 
 test("what the user expects replaces the default", () => {
-  const limit = (status: "valid" | "invalid") => ({
-    checks: [{ checker: "p99 < 5ms", name: "p99 < 5ms", status, because: "", isClaimed: true }],
-  });
   const { text } = sweep({ ...QUORUM, expect: "p99 < 5ms" }, [
-    { setting: quorums(1, 1), ms: 2, stale: 100, run: limit("valid") },
-    { setting: quorums(2, 2), ms: 6, run: limit("invalid") },
+    { setting: quorums(1, 1), ms: 2, stale: 100, scores: [expectThat("p99 < 5ms", true)] },
+    { setting: quorums(2, 2), ms: 6, scores: [expectThat("p99 < 5ms", false)] },
   ]);
   expect(text).toMatch(/^Use R=1 W=1\. .* met p99 < 5ms in every run\./);
 });
@@ -233,7 +248,7 @@ const OWN = [1, 2, 3].map((w) => ({
 test("no setting of a database that promises nothing is called safe", async () => {
   const report = sweep({ nemesis: "kill" }, OWN, await defineStore());
   expect(report.text).toContain(
-    "Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads)",
+    "Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 operations)",
   );
   const page = await renderSweep(report);
   expect(page).toContain('<a href="runs/run-0/report.html"><span class="verdict invalid">');
@@ -248,10 +263,10 @@ test("lost writes are those of the verdict, and are never 0 if they were not mea
     OWN.map((row, i) => ({ ...row, lost: [883, null, 4][i] })),
     await defineStore(),
   );
-  expect(settings.map(({ properties }) => properties[1]?.text)).toEqual([
-    "883 writes",
+  expect(settings.map(({ properties }) => properties[1]?.answer)).toEqual([
+    "883",
     "not measured",
-    "4 writes",
+    "4",
   ]);
   expect(text).toMatch(/^No recommendation\./);
 });
@@ -286,18 +301,10 @@ test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>
 });
 
 test("the advice mentions a violation of something that was not asked for", () => {
-  const checks = [
-    {
-      checker: "linearizable",
-      name: "linearizable",
-      status: "invalid",
-      because: "",
-      isClaimed: true,
-    },
-  ] as const;
-  const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, run: { checks: [...checks] } }]);
+  const scores = [expectThat("linearizable", false, "a read went back in time")];
+  const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, scores }]);
   expect(text).toContain(
-    "You did not ask for linearizable, and it does not provide that (violated in 1 of 1 run)",
+    "You did not ask for linearizable, and it does not provide that: a read went back in time.",
   );
 });
 

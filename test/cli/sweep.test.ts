@@ -38,7 +38,7 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   const { settings, recommendation } = JSON.parse(
     readFileSync(join(folder, "sweep.json"), "utf8"),
   ) as SweepReport;
-  expect(settings.map(({ properties }) => properties[0]?.state)).toEqual([
+  expect(settings.map(({ properties }) => properties[1]?.state)).toEqual([
     ...Array(4).fill("violated"),
     "guaranteed",
   ]);
@@ -48,9 +48,7 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   expect(recommendation.sentences[0]).toMatch(
     /^W=5 .*comes closest: .* but breaks another promise/,
   );
-  expect(recommendation.sentences[1]).toMatch(
-    /INVALID with .*W=5.*: it violated "linearizable", the promise that/,
-  );
+  expect(recommendation.sentences[1]).toMatch(/INVALID with .*W=5.*: it violated "linearizable"/);
   const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
   expect(links.length).toBeGreaterThanOrEqual(4);
   for (const [, link] of links) {
@@ -69,9 +67,18 @@ test("the table of three replicas fits a terminal, and says what theory says", a
   expect(
     lines.slice(2, 5).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms"))),
   ).toEqual([
-    ["setting", "stale reads", "lost writes", "write", "read", "survives"],
-    ["W=2", "ruled out", "ruled out", "one node down"],
-    ["W=3", "ruled out", "ruled out", "nothing: writes stop"],
+    [
+      "setting",
+      "linearizable",
+      "stale reads",
+      "lost writes",
+      "converges",
+      "write",
+      "read",
+      "survives",
+    ],
+    ["W=2", "yes", "ruled out", "ruled out", "yes", "one node down"],
+    ["W=3", "yes", "ruled out", "ruled out", "yes", "nothing: writes stop"],
   ]);
   expect(lines).toContain("Use W=2");
   expect(lines.filter((line) => line.length > 100)).toEqual([]);

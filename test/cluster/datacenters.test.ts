@@ -34,9 +34,10 @@ test("a consistency level decides which data centres an operation waits for", as
     });
   const medians: { [level: string]: readonly number[] } = {};
   for (const level of ["LOCAL_QUORUM", "QUORUM", "EACH_QUORUM"]) {
-    const { read, stale } = await run(level);
+    const { read, scorecard } = await run(level);
     medians[level] = mediansOf(read);
-    expect(stale!.count > 0, level).toBe(level === "LOCAL_QUORUM");
+    const stale = scorecard.find(({ name }) => name === "stale reads");
+    expect(stale!.count! > 0, level).toBe(level === "LOCAL_QUORUM");
   }
   const [local = [], quorum = [], each = []] = [
     medians["LOCAL_QUORUM"],

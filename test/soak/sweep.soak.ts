@@ -55,7 +55,12 @@ test("a sweep measures the staleness of every quorum", async () => {
     "R=1 W=2",
     "R=2 W=2",
   ]);
-  const share = (n: number): number => report.settings[n]?.properties[0]?.amount ?? Number.NaN;
+  const share = (n: number): number => {
+    const { count, total } = report.settings[n]!.properties.find(
+      (one) => one.name === "stale reads",
+    )!;
+    return count! / total!;
+  };
   // R=1 W=1 is measurably stale. Overlapping quorums are not.
   expect(share(0)).toBeGreaterThan(0.05);
   expect(share(3)).toBe(0);

@@ -4,16 +4,16 @@
  */
 
 import * as z from "zod";
-import { isEvidence, nameProperty } from "../../../checker/judge.js";
+import { isEvidence } from "../../../checker/judge.js";
 import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
 import { listTrials, type RecordedTrial } from "../../../checker/run/run-record.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { NO_FAULT } from "../../core/trial.js";
 import { truncate } from "../../diagnosis/format.js";
-import { readCheckerDetails } from "../../diagnosis/checker-details.js";
 import { ADVICE, findNextStep } from "../../diagnosis/next-step.js";
 import { findReached } from "../../diagnosis/outline.js";
+import { scoreVerdict } from "../../diagnosis/scorecard.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { reachedSchema } from "../results-file.js";
 
@@ -49,16 +49,19 @@ const kindFigures = z.object({
 /** They are stored in the folder of the sweep, which may come from somebody else. */
 export const runFigures = z.object({
   status,
-  /** What the run required, and linearizability. */
-  checks: z.array(
-    z.object({
-      checker: z.string(),
-      name: z.string(),
-      status,
-      because: z.string(),
-      isClaimed: z.boolean(),
-    }),
-  ),
+  scorecard: z
+    .array(
+      z.object({
+        name: z.string(),
+        status,
+        answer: z.string(),
+        detail: z.string(),
+        isExpected: z.boolean(),
+        count: z.number().optional(),
+        total: z.number().optional(),
+      }),
+    )
+    .readonly(),
   /**
    * Why the run is no evidence, such as a fault without effect; null: it is. `isFailure`: a node
    * crashed.
@@ -71,10 +74,6 @@ export const runFigures = z.object({
   /** Here and below, null means "not measured". */
   read: kindFigures.nullable(),
   write: kindFigures.nullable(),
-  stale: z
-    .object({ reads: z.number(), count: z.number(), inversions: z.number(), maxMs: measured })
-    .nullable(),
-  lost: z.object({ count: z.number(), possibly: z.number() }).nullable(),
 });
 export type RunFigures = Readonly<z.output<typeof runFigures>>;
 
@@ -92,12 +91,9 @@ const BECAUSE_MAX = 300;
 
 export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   const { read, write, faults } = measurePerformance(history);
-  const { fresh } = readCheckerDetails(verdict);
-  const isClaimed = ({ checker }: { readonly checker: string }): boolean =>
-    verdict.claims.includes(checker);
   // A database that promises nothing is compared like any other.
   const evidence = verdict.verdicts.filter(
-    (one) => isEvidence(one) && isClaimed(one) && one.checker !== "expected",
+    (one) => isEvidence(one) && verdict.claims.includes(one.checker) && one.checker !== "expected",
   );
   const problem =
     evidence.find((one) => one.status === "invalid") ??
@@ -105,15 +101,7 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   const nextStep = findNextStep(verdict);
   return {
     status: verdict.status,
-    checks: verdict.verdicts
-      .filter((one) => !isEvidence(one) && (isClaimed(one) || one.checker === "linearizable"))
-      .map((one) => ({
-        checker: one.checker,
-        name: nameProperty(one),
-        status: one.status,
-        because: truncate(one.because, BECAUSE_MAX),
-        isClaimed: isClaimed(one),
-      })),
+    scorecard: scoreVerdict(verdict),
     problem:
       problem === undefined
         ? null
@@ -126,16 +114,6 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
     reached: findReached([verdict]),
     read: read && selectFigures(read, listTrials(history)),
     write: write && selectFigures(write, listTrials(history)),
-    stale:
-      fresh === null || fresh.reads === 0
-        ? null
-        : {
-            reads: fresh.reads,
-            count: fresh.stale,
-            inversions: fresh.inversions,
-            maxMs: fresh.staleForMs?.max ?? null,
-          },
-    lost: verdict.lostWrites,
   };
 }
 

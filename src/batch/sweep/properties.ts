@@ -1,42 +1,22 @@
 /**
- * Decides for each setting of a sweep whether a property is guaranteed, was violated, or was only
- * not seen.
+ * Joins the scorecards of the runs of each setting, and adds what no run can show: whether the
+ * setting guarantees a property.
  */
 
-import {
-  formatCount,
-  formatDuration,
-  formatNumber,
-  formatPercent,
-} from "../../../checker/base/text.js";
+import { formatPercent } from "../../../checker/base/text.js";
 import { parseConsistencyName } from "../../../checker/consistency/models.js";
-import { describeLostWrites } from "../../../checker/run/lost-writes.js";
 import { parseExpectation } from "../../core/expectation.js";
 import type { Guarantees } from "../../core/guarantees.js";
+import { joinScores, LOST, type Score, STALE } from "../../diagnosis/scorecard.js";
 import type { MeasuredRun } from "./figures.js";
 import type { SweepPlan, SweepTask } from "./sweep-plan.js";
 
-export const STALE = "stale reads";
-export const LOST = "lost writes";
-
-export interface Property {
-  /**
-   * `stale reads`, `lost writes`, or what a run checked, such as `linearizable` or `p99 < 50ms`.
-   */
-  readonly name: string;
-  /** Whether the recommended setting must have it. */
-  readonly isExpected: boolean;
+/** A row of the scorecard, for all runs of a setting. `isExpected`: a recommendation needs it. */
+export interface Property extends Score {
   /** met: a limit on speed or availability, which only a measurement can decide. */
   readonly state: "guaranteed" | "violated" | "not seen" | "met" | "not measured";
-  /** Such as `not seen in 4,120 reads`, or `12.4 % of reads`. */
-  readonly text: string;
-  /** Why it is guaranteed, or more about what was seen. May be empty. */
-  readonly detail: string;
-  /**
-   * The share of stale reads, or the number of lost writes; null for other properties, and if it
-   * was not measured.
-   */
-  readonly amount: number | null;
+  /** Why it is guaranteed; null if it is not. */
+  readonly guarantee: string | null;
   /** A run that violates it. `dir`: its folder within `runs/`, if it has one. */
   readonly example: (SweepTask & { readonly dir: string | null }) | null;
 }
@@ -47,165 +27,116 @@ export interface SettingRuns {
   readonly guarantees: readonly Guarantees[];
 }
 
-/** What the runs of a setting show of a property. */
-interface Evidence extends Pick<Property, "name" | "isExpected" | "amount" | "detail"> {
-  readonly violating: readonly MeasuredRun[];
-  /** Describes the violations. */
-  readonly found: string;
-  /** What was checked, such as `4,120 reads`; null: nothing. */
-  readonly checked: string | null;
-  /** What would guarantee it. "limit": a measurement is enough. Null: nothing that kvtest knows. */
-  readonly needs: "fresh" | "durable" | "linearizable" | "limit" | null;
-}
-
 /** All settings get the same properties, in the same order. */
 export function judgeProperties(
   plan: SweepPlan,
   settings: readonly SettingRuns[],
 ): readonly (readonly Property[])[] {
-  const all = settings.flatMap(({ runs }) => runs);
-  const isDefault = plan.fixed["expect"] === undefined;
-  const hasRegisters = all.some(({ stale }) => stale !== null);
-  const checks = new Map<string, boolean>();
-  for (const { name, checker, isClaimed } of all.flatMap((run) => run.checks)) {
-    // Other workloads than registers have no stale reads, but a check of their own.
-    const isBuiltIn = ["linearizable", "consistency", "converges", "durable"].includes(checker);
-    const isExpected =
-      isClaimed && (!isDefault || !isBuiltIn || (!hasRegisters && checker !== "converges"));
-    const isViolated = all.some((run) =>
-      run.checks.some((one) => one.name === name && one.status === "invalid"),
-    );
-    if (isExpected || checker === "linearizable" || (checker === "converges" && isViolated)) {
-      checks.set(name, isExpected || checks.get(name) === true);
-    }
-  }
-  const hasLosses = hasRegisters || checks.size === 0 || all.some(({ lost }) => lost !== null);
-  const evidence = settings.map(({ runs }) => [
-    ...(hasRegisters ? [collectStaleReads(runs, isDefault)] : []),
-    ...(hasLosses ? [collectLostWrites(runs, isDefault)] : []),
-    ...[...checks]
-      .filter(([name]) => name !== STALE && name !== LOST)
-      .map(([name, isExpected]) => collectChecks(runs, name, isExpected)),
-  ]);
-  const reasonOf = ({ needs }: Evidence, i: number): string | null => {
-    const reasons = settings[i]!.guarantees.map((one) =>
-      needs === null || needs === "limit" ? undefined : one[needs],
-    );
-    return reasons.includes(undefined) ? null : (reasons[0] ?? null);
-  };
-  // A promise that one setting broke is worth nothing for the others.
-  const broken = new Set(
-    evidence.flatMap((own, i) =>
-      own.filter(({ violating }) => violating.length > 0).map((one) => reasonOf(one, i)),
-    ),
+  const rows = settings.flatMap(({ runs }) => runs.flatMap(({ scorecard }) => scorecard));
+  const expected = listExpected(plan, rows);
+
+  // A weaker model that only some settings promise was not checked for the others.
+  const names = [...new Set([...rows.map(({ name }) => name), ...expected])].filter(
+    (name) => expected.includes(name) || name === "linearizable" || !isModel(name),
   );
-  return evidence.map((own, i) =>
-    own.map((one) => judgeProperty(one, broken.has(reasonOf(one, i)) ? null : reasonOf(one, i))),
+
+  // A promise that one setting broke is worth nothing for the others.
+  const broken = settings.flatMap((setting) =>
+    names
+      .filter((name) => setting.runs.some((run) => violates(run, name)))
+      .map((name) => findGuarantee(name, setting)),
+  );
+
+  return settings.map((setting) =>
+    names.map((name) => {
+      const guarantee = findGuarantee(name, setting);
+      const property = judgeProperty(name, setting, broken.includes(guarantee) ? null : guarantee);
+      return { ...property, isExpected: expected.includes(name) };
+    }),
   );
 }
 
-function judgeProperty(evidence: Evidence, guarantee: string | null): Property {
-  const { name, isExpected, amount, detail, violating, found, checked, needs } = evidence;
-  const common = { name, isExpected, amount, detail, example: null };
+/**
+ * Without `--expect`, each run expects what its setting promises. All settings are then measured by
+ * stale reads and lost writes, and by the check of their workload unless that has registers.
+ */
+function listExpected(plan: SweepPlan, rows: readonly Score[]): readonly string[] {
+  const hasRegisters = rows.some(({ name }) => name === STALE);
+  const isNeeded = ({ name, isExpected }: Score): boolean => {
+    if (plan.fixed["expect"] !== undefined) return isExpected;
+    if (name === STALE || name === LOST) return true;
+    return isExpected && name !== "converges" && !(hasRegisters && isModel(name));
+  };
+
+  const names = rows.filter(isNeeded).map(({ name }) => name);
+  return names.length === 0 ? [LOST] : names;
+}
+
+const violates = ({ scorecard }: MeasuredRun, name: string): boolean =>
+  scorecard.some((row) => row.name === name && row.status === "invalid");
+
+function judgeProperty(name: string, { runs }: SettingRuns, guarantee: string | null): Property {
+  const score = joinScores(
+    name,
+    runs.map(({ scorecard }) => scorecard),
+  );
+
+  const violating = runs.filter((run) => violates(run, name));
   const run = violating.find(({ dir }) => dir !== null) ?? violating[0];
   if (run !== undefined) {
-    return {
-      ...common,
-      state: "violated",
-      text: found,
-      example: { setting: run.setting, repeat: run.repeat, dir: run.dir },
-    };
-  }
-  const promise = name === STALE || name === LOST ? "ruled out" : "guaranteed";
-  if (guarantee !== null) {
-    return { ...common, state: "guaranteed", text: promise, detail: guarantee };
-  }
-  if (checked === null) return { ...common, state: "not measured", text: "not measured" };
-  if (needs === "limit") return { ...common, state: "met", text: `met in ${checked}` };
-  return { ...common, state: "not seen", text: `not seen in ${checked}` };
-}
-
-const sum = (values: readonly number[]): number =>
-  values.reduce((total, value) => total + value, 0);
-
-function collectStaleReads(runs: readonly MeasuredRun[], isExpected: boolean): Evidence {
-  const all = runs.flatMap(({ stale }) => stale ?? []);
-  const reads = sum(all.map((one) => one.reads));
-  const count = sum(all.map((one) => one.count));
-  const inversions = sum(all.map((one) => one.inversions));
-  const maxMs = Math.max(0, ...all.map((one) => one.maxMs ?? 0));
-  let detail = "";
-  if (count > 0) {
-    detail = `${formatNumber(count)} of ${formatNumber(reads)}, up to ${formatDuration(maxMs)} out of date`;
-  } else if (inversions > 0) {
-    detail = `but ${formatCount(inversions, "read")} missed a write in progress that another read had returned`;
+    const example = { setting: run.setting, repeat: run.repeat, dir: run.dir };
+    return { ...score, state: "violated", guarantee: null, example };
   }
 
-  return {
-    name: STALE,
-    isExpected,
-    needs: "fresh",
-    amount: reads === 0 ? null : count / reads,
-    violating: runs.filter(({ stale }) => (stale?.count ?? 0) > 0),
-    found: `${formatPercent(count / Math.max(1, reads))} of reads`,
-    checked: reads === 0 ? null : formatCount(reads, "read"),
-    detail,
-  };
+  // A check that some run could not decide may hide a violation. A mere count needs only one run.
+  const isChecked = score.status === "valid" || (!score.isExpected && score.count !== undefined);
+  let state: Property["state"] = "not seen";
+  if (guarantee !== null) state = "guaranteed";
+  else if (!isChecked) state = "not measured";
+  else if (findNeeded(name) === "limit") state = "met";
+
+  return { ...score, state, guarantee, example: null };
 }
 
-function collectLostWrites(runs: readonly MeasuredRun[], isExpected: boolean): Evidence {
-  const measured = runs.filter(({ lost }) => lost !== null);
-  const count = sum(measured.map(({ lost }) => lost!.count));
-  const possibly = sum(measured.map(({ lost }) => lost!.possibly));
-  const writes = sum(measured.map(({ write }) => write?.ok ?? 0));
-  let detail: string;
-  if (possibly === 0) detail = "";
-  else if (count > 0) detail = `${formatNumber(possibly)} more may be lost`;
-  else detail = describeLostWrites({ count, possibly });
+/** The answer of the scorecard, in words that tell a guarantee from an observation. */
+export function formatProperty(property: Property): string {
+  const { name, state, status, answer } = property;
+  const isCount = name === STALE || name === LOST;
+  if (state === "guaranteed") return isCount ? "ruled out" : "guaranteed";
+  if (isCount && status === "valid") return "not seen";
 
-  return {
-    name: LOST,
-    isExpected,
-    needs: "durable",
-    amount: measured.length === 0 ? null : count,
-    violating: measured.filter(({ lost }) => lost!.count > 0),
-    found: formatCount(count, "write"),
-    checked: writes === 0 ? null : formatCount(writes, "write"),
-    detail,
-  };
+  // The settings may have answered different numbers of reads.
+  return name === STALE && state === "violated" ? formatPercent(measureHarm(property)) : answer;
 }
 
-function collectChecks(runs: readonly MeasuredRun[], name: string, isExpected: boolean): Evidence {
-  const checkOf = ({ checks }: MeasuredRun) => checks.find((one) => one.name === name);
-  const violating = runs.filter((run) => checkOf(run)?.status === "invalid");
-  const valid = runs.filter((run) => checkOf(run)?.status === "valid");
-  const operations = sum(valid.map(({ read, write }) => (read?.ok ?? 0) + (write?.ok ?? 0)));
-  const [first] =
-    violating.length > 0 ? violating : runs.filter((run) => checkOf(run)?.status === "unknown");
-  return {
-    name,
-    isExpected,
-    needs: findNeeded(name),
-    amount: null,
-    violating,
-    found: `violated in ${violating.length} of ${formatCount(runs.length, "run")}`,
-    // A run that could not be decided may hide a violation.
-    checked:
-      runs.length === 0 || valid.length < runs.length ? null : formatCount(operations, "operation"),
-    detail: first === undefined ? "" : checkOf(first)!.because,
-  };
+/** The share of stale reads, or the number of lost writes. It is 0 for other properties. */
+export const measureHarm = ({ name, count = 0, total = 1 }: Property): number =>
+  name === STALE ? count / total : count;
+
+/** Null unless the setting guarantees the property under each choice of faults. */
+function findGuarantee(name: string, { guarantees }: SettingRuns): string | null {
+  const needed = findNeeded(name);
+  if (needed === null || needed === "limit") return null;
+
+  const reasons = guarantees.map((one) => one[needed]);
+  return reasons.includes(undefined) ? null : (reasons[0] ?? null);
 }
 
-function findNeeded(name: string): Evidence["needs"] {
+/** What would guarantee it. "limit": a measurement is enough. Null: nothing that kvtest knows. */
+function findNeeded(name: string): "fresh" | "durable" | "linearizable" | "limit" | null {
+  if (name === STALE) return "fresh";
+  if (name === LOST) return "durable";
+
   const expected = parseExpectation(name);
   if (expected.kind === "limit") {
     if (expected.metric === "lost writes") return "durable";
     const isAboutStaleness = expected.metric === "stale reads" || expected.metric === "staleness";
     return isAboutStaleness && expected.bound === 0 ? "fresh" : "limit";
   }
-  if (name === "fresh" || name === "durable") return name;
+
   // Linearizability implies every model of registers.
-  return name.split(", ").every((model) => parseConsistencyName(model).kind !== "problem")
-    ? "linearizable"
-    : null;
+  return isModel(name) ? "linearizable" : null;
 }
+
+const isModel = (name: string): boolean =>
+  name.split(", ").every((model) => parseConsistencyName(model).kind !== "problem");

@@ -6,9 +6,10 @@
  * was seen is named only if none is guaranteed, and is never called safe.
  */
 
-import { formatList, formatPercent } from "../../../checker/base/text.js";
+import { formatCount, formatList, formatPercent } from "../../../checker/base/text.js";
 import type { Validity } from "../../../checker/verdict.js";
-import { LOST, type Property, STALE } from "./properties.js";
+import { LOST, STALE } from "../../diagnosis/scorecard.js";
+import { formatProperty, measureHarm, type Property } from "./properties.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
 
 export interface Recommendation {
@@ -111,8 +112,8 @@ export function recommendSetting({
       ...chosen.properties
         .filter(({ isExpected, state }) => !isExpected && state === "violated")
         .map(
-          ({ name, text }) =>
-            `You did not ask for ${describeWish({ name })}, and it does not provide that (${text}).`,
+          (one) =>
+            `You did not ask for ${describeWish(one)}, and it does not provide that: ${describeFinding(one)}.`,
         ),
       ...notes,
     ],
@@ -127,7 +128,7 @@ const count = (setting: SettingSummary, state: Property["state"]): number =>
 
 /** A lost write weighs as much as all reads being stale. */
 const sumAmounts = (setting: SettingSummary): number =>
-  expectedOf(setting).reduce((sum, { amount }) => sum + (amount ?? 0), 0);
+  expectedOf(setting).reduce((sum, one) => sum + measureHarm(one), 0);
 
 /** The time for a read and a write. */
 const latencyOf = ({ read, write }: SettingSummary): number =>
@@ -163,7 +164,7 @@ const describeGoal = (setting: SettingSummary | undefined): string =>
 function describeGuarantees(setting: SettingSummary): string {
   const guaranteed = expectedOf(setting).filter(({ state }) => state === "guaranteed");
   const met = expectedOf(setting).filter(({ state }) => state === "met");
-  const reasons = [...new Set(guaranteed.map(({ detail }) => detail))].join(", and ");
+  const reasons = [...new Set(guaranteed.map(({ guarantee }) => guarantee))].join(", and ");
   const claims = [
     ...(guaranteed.length === 0 ? [] : [`guarantees ${formatList(guaranteed.map(describeWish))}`]),
     ...(met.length === 0 ? [] : [`met ${formatList(met.map(describeWish))} in every run`]),
@@ -171,17 +172,26 @@ function describeGuarantees(setting: SettingSummary): string {
   return `${nameOf(setting)} ${claims.join(", and ")}${reasons === "" ? "" : `: ${reasons}`}.`;
 }
 
+/** What the runs showed of a violated property. */
+function describeFinding(property: Property): string {
+  const { name, detail } = property;
+  if (name === STALE) return `${formatProperty(property)} of reads were stale`;
+  return name === LOST ? `it lost ${formatCount(measureHarm(property), "write")}` : detail;
+}
+
 /** What is expected and not guaranteed. */
 function describeRisks(setting: SettingSummary): string {
-  const risks = expectedOf(setting).flatMap(({ name, state, text }) => {
+  const risks = expectedOf(setting).flatMap((property) => {
+    const { name, state, answer, total } = property;
     if (state === "guaranteed" || state === "met") return [];
-    if (state === "not measured") return `${name} could not be measured`;
-    const isCount = name === STALE || name === LOST;
+    if (state === "not measured") return `${name} was ${answer}`;
+
+    const isCount = property.count !== undefined;
     if (state === "not seen") {
-      return `${isCount ? name : `violations of ${name}`} are not ruled out (${text})`;
+      const among = total === undefined ? "" : ` (not seen in ${formatCount(total, "operation")})`;
+      return `${isCount ? name : `violations of ${name}`} are not ruled out${among}`;
     }
-    if (name === STALE) return `${text} were stale`;
-    return name === LOST ? `it lost ${text}` : `${name} was ${text}`;
+    return isCount ? describeFinding(property) : `${name} was violated`;
   });
   return (
     formatList(risks) ||

@@ -10,7 +10,6 @@ import type { LatencyValue, OperationKind } from "../../../checker/run/performan
 import type { TrialServices } from "../../../checker/run/performance-text.js";
 import { sumReached, type Reached } from "../../../checker/run/situations.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { explainProperty } from "../../diagnosis/meanings.js";
 import type { MeasuredRun } from "./figures.js";
 import { judgeProperties, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
@@ -88,7 +87,7 @@ export interface Dimension {
 }
 
 export interface SweepSummary {
-  readonly format: 4;
+  readonly format: 5;
   readonly plan: SweepPlan;
   readonly database: string;
   /** Number of planned and of finished runs. */
@@ -166,7 +165,7 @@ export function summarizeSweep(
   });
   const planned = plan.settings.length * plan.repeat;
   return {
-    format: 4,
+    format: 5,
     plan: hideInOptions(plan),
     database: [...new Set(described.map(({ database }) => database))].join("; "),
     planned,
@@ -249,23 +248,20 @@ function compareTrials(
   );
 }
 
-function explainInvalid({ problem, checks }: MeasuredRun): string {
-  const failed = checks.find(({ isClaimed, status }) => isClaimed && status === "invalid");
+function explainInvalid({ problem, scorecard }: MeasuredRun): string {
+  const failed = scorecard.find(({ isExpected, status }) => isExpected && status === "invalid");
   if (failed === undefined) return problem?.because.replace(/\.$/, "") ?? "a check failed";
-  const meaning = explainProperty(failed.checker, failed.name);
-  const isFresh = checks.some(({ checker, status }) => checker === "fresh" && status === "valid");
-  const hint =
-    isFresh && failed.name === "linearizable"
-      ? ". That can happen without a stale read: the report of the run shows how"
-      : "";
-  return `it violated "${failed.name}"${meaning === null ? "" : `, the promise that ${meaning}`}${hint}`;
+
+  return failed.count === undefined ? `it violated "${failed.name}"` : `it had ${failed.name}`;
 }
 
 /** A run is also unknown if nothing is expected of it. */
-function explainUnknown({ problem, checks, advice }: MeasuredRun): string {
+function explainUnknown({ problem, scorecard, advice }: MeasuredRun): string {
+  const open = scorecard.find(({ isExpected, status }) => isExpected && status === "unknown");
   const reason =
-    (problem ?? checks.find(({ isClaimed, status }) => isClaimed && status === "unknown"))
-      ?.because ?? "the database promises nothing with this setting and these faults";
+    problem?.because ??
+    open?.detail ??
+    "the database promises nothing with this setting and these faults";
   return `${reason.replace(/\.$/, "")}. ${advice ?? ""}`.trim();
 }
 

@@ -8,7 +8,8 @@ import { formatNumber, formatPercent, formatRate } from "../../../checker/base/t
 import type { OperationKind } from "../../../checker/run/performance-details.js";
 import { formatLatency } from "../../../checker/run/performance-text.js";
 import { CHART_COLOURS, CHART_CONFIG, type Chart } from "../../report/chart/svg-chart.js";
-import { LOST, STALE } from "./properties.js";
+import { LOST, STALE } from "../../diagnosis/scorecard.js";
+import { measureHarm } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { formatSettingShort } from "./settings.js";
 import type { Dimension, SettingSummary } from "./summary.js";
@@ -123,11 +124,12 @@ const propertyFigure = (
   unit,
   colour: "var(--bad)",
   of({ properties }) {
-    const { state, amount = null } = properties.find((one) => one.name === name) ?? {};
-    if (state === "guaranteed") return { value: 0, text: "ruled out", mark: "ruled out" };
-    if (state === "not seen") return { value: 0, text: state, mark: state };
-    if (state !== "violated" || amount === null) return null;
-    const [value, text] = convert(amount);
+    const property = properties.find((one) => one.name === name);
+    if (property?.state === "guaranteed") return { value: 0, text: "ruled out", mark: "ruled out" };
+    if (property?.status === "valid") return { value: 0, text: "not seen", mark: "not seen" };
+    if (property?.status !== "invalid") return null;
+
+    const [value, text] = convert(measureHarm(property));
     return { value, text, mark: "measured" };
   },
 });

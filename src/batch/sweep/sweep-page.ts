@@ -17,7 +17,7 @@ import {
   renderSection,
 } from "../../report/runs-page.js";
 import { renderSituations } from "../../report/sections.js";
-import type { Property } from "./properties.js";
+import { formatProperty, type Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { formatArguments } from "./settings.js";
 import type { PlaceSummary, SettingSummary } from "./summary.js";
@@ -148,13 +148,16 @@ function renderDetails({ settings, plan }: SweepReport): Html {
 const renderNote = (text: string): Html | null =>
   text === "" ? null : html`<small>${text}</small>`;
 
-function renderProperty({ state, text, detail, amount, example }: Property, plan: SweepPlan): Html {
-  if (state === "guaranteed" || state === "met") {
-    return html`<span class="verdict valid">${renderVerdictIcon("valid")} ${text}</span>${renderNote(detail)}`;
+function renderProperty(property: Property, plan: SweepPlan): Html {
+  const { status, answer, detail, guarantee, example } = property;
+  const facts = renderNote(detail);
+  if (guarantee !== null) {
+    const seen = renderNote(`in these runs: ${answer}`);
+    return html`<span class="verdict valid">${renderVerdictIcon("valid")} ${formatProperty(property)}</span>${renderNote(guarantee)}${seen}`;
   }
-  if (example === null) return html`<span class="none">${text}</span>${renderNote(detail)}`;
-  const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} violated</span>`;
-  const facts = renderNote(amount === null || detail === "" ? text : `${text}: ${detail}`);
+  if (example === null) return html`<span class="none">${answer}</span>${facts}`;
+
+  const label = html`<span class="verdict invalid">${renderVerdictIcon(status)} ${answer}</span>`;
   if (example.dir !== null) {
     return html`<a href="runs/${example.dir}/report.html">${label}</a>${facts}`;
   }

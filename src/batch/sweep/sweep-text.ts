@@ -7,7 +7,8 @@ import {
   formatLatency,
 } from "../../../checker/run/performance-text.js";
 import { wrap } from "../../diagnosis/diagnosis-text.js";
-import { LOST, type Property, STALE } from "./properties.js";
+import { LOST, STALE } from "../../diagnosis/scorecard.js";
+import { formatProperty } from "./properties.js";
 import { isClosedLoop } from "./sweep-plan.js";
 import type { MeanLatency, SettingSummary, SweepSummary } from "./summary.js";
 
@@ -22,13 +23,11 @@ interface SweepTable {
 const MISSING = "-";
 
 export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
-  const isShown = ({ name, isExpected }: Property): boolean =>
-    isExpected || name === STALE || name === LOST;
   const failures = listFailures(settings, faults);
   const hasTrials = settings.some(({ trials }) => trials.length > 0);
   const head = [
     "setting",
-    ...(settings[0]?.properties ?? []).filter(isShown).map(({ name }) => name),
+    ...(settings[0]?.properties ?? []).map(({ name }) => name),
     ...(isClosedLoop(plan) ? ["throughput"] : []),
     "write",
     "read",
@@ -36,10 +35,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   ];
   const rows = settings.map((one) => [
     one.name,
-    // The page says in how many operations it was not seen.
-    ...one.properties
-      .filter(isShown)
-      .map(({ state, text }) => (state === "not seen" || state === "met" ? state : text)),
+    ...one.properties.map(formatProperty),
     ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
     ...[one.write, one.read].map(({ latency }) =>
       latency === null ? MISSING : formatLatency(latency.p50),
@@ -52,11 +48,14 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
     first !== undefined &&
       first.meaning !== "" &&
       `For example, ${first.name} stands for: ${first.meaning}.`,
+    head.includes("linearizable") && "Linearizable: the data behaves like a single copy.",
     head.includes(STALE) && "A stale read misses a write that had completed before it began.",
     head.includes(LOST) && "A lost write was acknowledged, and is gone.",
+    head.includes("converges") && "Converges: the replicas agree once faults and writes stop.",
     "Write and read are median times without faults.",
     cells.includes("ruled out") && "Ruled out: the setting guarantees that it cannot happen.",
     cells.includes("not seen") && "Not seen: it did not happen in these runs, but it may.",
+    cells.includes("yes") && "Yes: it held in these runs, which is no guarantee.",
     hasTrials &&
       "Survives: reads and writes go on during this failure, whether or not they are right. The page lists every trial.",
     cells.some((cell) => cell.endsWith("s*")) && `${FEW_SAMPLES_NOTE}.`,
@@ -78,7 +77,7 @@ export function formatSweepTable(summary: SweepSummary, columns: number): readon
   return [...formatTable(lines), "", ...wrap(legend, columns)];
 }
 
-const LAST_COLUMN_MIN = 24;
+const LAST_COLUMN_MIN = 20;
 
 /**
  * The trials that tell the settings apart, the most often survived first. Trials that the same
