@@ -29,6 +29,11 @@ const pageSummary = z.object({
   tested: text(100),
   settings: text(200),
   faults: z.array(text(20)).transform((kinds): readonly string[] => kinds.slice(0, 20)),
+  /** Only the page of a run has it. */
+  scorecard: z
+    .array(z.object({ name: text(40), answer: text(20) }))
+    .transform((rows): Readonly<typeof rows> => rows.slice(0, 10))
+    .optional(),
 });
 export type PageSummary = Readonly<z.output<typeof pageSummary>>;
 
@@ -36,7 +41,7 @@ export type PageSummary = Readonly<z.output<typeof pageSummary>>;
  * The summary ends within so many bytes from the beginning of its page, because its texts are
  * truncated.
  */
-export const SUMMARY_BYTES_MAX = 16_384;
+export const SUMMARY_BYTES_MAX = 32_768;
 
 const START = '<meta name="kvtest-summary" content="';
 

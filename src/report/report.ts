@@ -14,6 +14,7 @@ import { capitalize, truncate } from "../diagnosis/format.js";
 import { html, jsonInScript } from "./chart/html.js";
 import { describeSubject } from "../diagnosis/describe.js";
 import { describeExample } from "../diagnosis/diagnosis-text.js";
+import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { renderDocument } from "./document.js";
 import type { PageSummary } from "./page-summary.js";
 import type { Payload } from "./payload.js";
@@ -39,13 +40,13 @@ export const renderReport = async (input: ReportInput): Promise<string> => {
 <script type="application/json" id="payload">${jsonInScript(payload)}</script>
 <script type="text/plain" id="columns">${columns.toString("base64")}</script>`,
     script,
-    summary: input.config === null ? undefined : summarizeRun(payload, input.config),
+    summary: input.config === null ? undefined : summarizeRun(payload, input.config, input.verdict),
   });
 };
 
-function summarizeRun(payload: Payload, config: RunConfig): PageSummary {
+function summarizeRun(payload: Payload, config: RunConfig, verdict: RunVerdict): PageSummary {
   const { status, violations, summary, faults } = payload;
-  const { database, version, nodes, settings } = describeSubject(config);
+  const { database, version, nodes, simulated, settings } = describeSubject(config);
   const defects = violations.map(({ violation }) =>
     violations.length === 1 ? describeExample(violation) : `${capitalize(violation.title)}.`,
   );
@@ -56,7 +57,10 @@ function summarizeRun(payload: Payload, config: RunConfig): PageSummary {
     title: `${capitalize(status)}: ${describeHeadline(payload)}`,
     because: defects.join(" ") || sentenceText(summary.what),
     tested: version === null ? database : `${database} ${version}`,
-    settings: [formatCount(nodes, "node"), ...settings].join(" · "),
+    settings: [formatCount(nodes, "node"), ...(simulated ? ["simulated"] : []), ...settings].join(
+      " · ",
+    ),
     faults: [...new Set(faults.map(({ kind }) => kind))],
+    scorecard: scoreVerdict(verdict),
   };
 }

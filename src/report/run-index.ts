@@ -47,7 +47,9 @@ const FILTERS: { readonly [name: string]: (entry: IndexEntry) => readonly string
   fault: ({ faults }) => faults,
 };
 
-const COLUMNS = ["Result", "Tested", "Faults", "Kind", "Started"].map((title) => ({ title }));
+const COLUMNS = ["Result", "Scorecard", "Tested", "Faults", "Kind", "Started"].map((title) => ({
+  title,
+}));
 
 export function renderRunIndex(entries: readonly IndexEntry[]): string {
   const selects = Object.entries(FILTERS).map(([name, listValues]) => {
@@ -66,12 +68,16 @@ ${renderExperimentTable("Runs", COLUMNS, entries.map(listCells))}
 
 function listCells(entry: IndexEntry): readonly Content[] {
   const { id, hasPage, kind, startedAt, status, title, because, tested, settings, faults } = entry;
+  const scores = (entry.scorecard ?? []).map(
+    ({ name, answer }) => html`<div>${name}: <b>${answer}</b></div> `,
+  );
   const link = `./${encodeURIComponent(id)}/${hasPage ? PAGE_FILES[kind] : ""}`;
   const data = Object.entries(FILTERS).map(
     ([name, listValues]) => html` data-${name}="${listValues(entry).join("\n")}"`,
   );
   return [
     html`<a href="${link}" class="${status}"${data}>${renderVerdictIcon(status)}${title}</a> <small>${because}</small> `,
+    scores.length === 0 ? NONE : scores,
     tested === "" ? NONE : html`${tested} <small>${settings}</small> `,
     faults.length === 0 ? NONE : `${faults.join(", ")} `,
     `${kind} `,
