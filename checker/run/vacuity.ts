@@ -55,9 +55,8 @@ export const checkVacuity = (
 ): Verdict<VacuityDetails> => {
   const { plannedFaults = [], optional = [] } = options ?? {};
   const faults = summarizeFaults(history, plannedFaults);
-  const { both, ...effects } = countEffects(history, options?.operations, model);
   const counts = {
-    ...effects,
+    ...countEffects(history, options?.operations, model),
     planned: plannedFaults.length,
     began: faults.filter(({ began }) => began).length,
     ended: faults.filter(({ ended }) => ended).length,
@@ -84,7 +83,7 @@ export const checkVacuity = (
     status: reasons.length === 0 ? "valid" : "unknown",
     because:
       reasons.length === 0
-        ? `${describeCounts({ ...counts, outcomes }, both)}; ${describeFaults(counts, faults, history)}.`
+        ? `${describeOutcomes(outcomes)}; ${describeFaults(counts, faults, history)}.`
         : `${reasons.join("; ")}.`,
     role: "evidence",
     witness: [],
@@ -148,7 +147,7 @@ const countEffects = (
   history: History,
   declared: Declared,
   model: Model<unknown> | undefined,
-): { readonly okReads: number; readonly okWrites: number; readonly both: number } => {
+): { readonly okReads: number; readonly okWrites: number } => {
   const columns = columnsOf(history);
   const { type, f, names, value, result } = columns;
   const byName = names.map((name) => {
@@ -161,7 +160,6 @@ const countEffects = (
   });
   let okReads = 0;
   let okWrites = 0;
-  let both = 0;
   for (let row = 0; row < type.length; row++) {
     if (type[row] !== OK) continue;
     const plain = (columns.transaction?.[row] ?? -1) === -1 ? byName[f[row]!]! : null;
@@ -172,9 +170,8 @@ const countEffects = (
       (plain?.mayAnswer === true && answer !== value[row] && answer !== NULL && answer !== OK_WORD);
     if (reads) okReads++;
     if (writes) okWrites++;
-    if (reads && writes) both++;
   }
-  return { okReads, okWrites, both };
+  return { okReads, okWrites };
 };
 
 const ERROR_LENGTH_MAX = 200;
@@ -229,12 +226,9 @@ function countOutcomes(columns: OperationColumns, isCounted = (_row: number) => 
 }
 
 /** Such as `90 operations succeeded, 4 rejected, 2 failed, 0 unknown`. */
-export function describeOutcomes(
-  { ok, rejected, fail, info }: Outcomes,
-  successes = formatCount(ok, "operation"),
-): string {
+export function describeOutcomes({ ok, rejected, fail, info }: Outcomes): string {
   const rejections = rejected === 0 ? "" : `${formatNumber(rejected)} rejected, `;
-  return `${successes} succeeded, ${rejections}${formatNumber(fail)} failed, ${formatNumber(info)} unknown`;
+  return `${formatCount(ok, "operation")} succeeded, ${rejections}${formatNumber(fail)} failed, ${formatNumber(info)} unknown`;
 }
 
 /** A kind of operation that was sent and never answered was not tested. */
@@ -369,18 +363,6 @@ const describeFaults = (
   if (logged.size === 0) return began === 0 ? "there was no fault" : during;
   const others = `the nemesis logged ${formatList([...logged])}, which kvtest does not interpret`;
   return began === 0 ? others : `${during}; ${others}`;
-};
-
-const describeCounts = (
-  { okReads, okWrites, outcomes }: Counts & Pick<VacuityDetails, "outcomes">,
-  both: number,
-): string => {
-  const operations = [
-    ...(okReads > both ? [formatCount(okReads - both, "read")] : []),
-    ...(okWrites > both ? [formatCount(okWrites - both, "write")] : []),
-    ...(both > 0 ? [formatCount(both, "read-write operation")] : []),
-  ];
-  return describeOutcomes(outcomes, formatList(operations));
 };
 
 const listKnownFaults = ({ faults }: History) => faults.filter((one) => !one.isUninterpreted);

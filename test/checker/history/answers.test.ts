@@ -189,7 +189,7 @@ test("the faults of another tool have an unknown effect", () => {
   expect(
     checkHistory(text).verdict.verdicts.find(({ checker }) => checker === "not-vacuous")!.because,
   ).toBe(
-    "1 read and 1 write succeeded, 0 failed, 0 unknown; 2 operations ran during 1 fault (1 of unknown effect).",
+    "2 operations succeeded, 0 failed, 0 unknown; 2 operations ran during 1 fault (1 of unknown effect).",
   );
 });
 

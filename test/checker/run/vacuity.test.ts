@@ -33,7 +33,7 @@ test("a run with reads, writes and an effective fault is not vacuous", () => {
     role: "evidence",
     status: "valid",
     because:
-      "1 read and 1 write succeeded, 0 failed, 0 unknown; 1 operation ran during 1 fault (1 took effect).",
+      "2 operations succeeded, 0 failed, 0 unknown; 1 operation ran during 1 fault (1 took effect).",
     witness: [],
     details: {
       outcomes: { ok: 2, rejected: 0, fail: 0, info: 0 },
@@ -136,7 +136,7 @@ test("a partition without effect is accepted if another partition took effect, b
   expect(runWith("partition")).toMatchObject({
     status: "valid",
     because:
-      "1 read and 1 write succeeded, 0 failed, 0 unknown; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
+      "2 operations succeeded, 0 failed, 0 unknown; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
   });
   expect(runWith("kill").details.reasons).toEqual([
     "fault f1 (partition) had no effect (0 bytes were held)",
