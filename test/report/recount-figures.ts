@@ -519,6 +519,43 @@ function recountStaleness({ all, calls }: Run) {
   return counts;
 }
 
+/** The counts of the scorecard, for registers with distinct values and without compare-and-set. */
+export function recountScores(history: string) {
+  const events = history
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line) as Event);
+  const run = readRun(events);
+  const { reads, stale } = recountStaleness(run);
+  const succeeded = (calls: readonly Call[], kind: Kind): readonly Call[] =>
+    calls.filter((call) => call.kind === kind && call.result === "served");
+
+  const dumps = events.filter(({ f, type }) => f === "dump" && type === "ok");
+  const replicas = [...new Map(dumps.map(({ node, value }) => [node, value])).values()] as {
+    readonly [key: string]: readonly unknown[] | undefined;
+  }[];
+
+  // A write is lost if every value that a replica has at the end was written before it began.
+  const isLost = ({ invocation: { key, index } }: Call): boolean =>
+    run.all.every(
+      ({ kind, invocation, completion }) =>
+        kind === "read" ||
+        invocation.key !== key ||
+        !replicas.some((held) => (held[key!] ?? [null]).includes(invocation.value)) ||
+        (completion.type !== "info" && completion.index < index),
+    );
+
+  const writes = succeeded(run.all, "write");
+  return {
+    stale: { count: stale, total: reads, ofClients: succeeded(run.calls, "read").length },
+    lost: {
+      count: writes.filter(isLost).length,
+      total: writes.length,
+      ofClients: succeeded(run.calls, "write").length,
+    },
+  };
+}
+
 /** Sums in another order differ in their last digits. */
 const approximately = (value: unknown): unknown => {
   if (typeof value === "number") return expect.closeTo(value, 6);

@@ -1,0 +1,117 @@
+/** Every output shows the same scorecard, and its counts are those of the history. */
+
+import { readFileSync, rmSync } from "node:fs";
+import { basename, join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { formatNumber } from "../../checker/base/text.js";
+import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
+import { formatTaskCommand } from "../../src/batch/sweep/sweep-plan.js";
+import type { Scorecard } from "../../src/diagnosis/scorecard.js";
+import { readPageSummary } from "../../src/report/page-summary.js";
+import { recountScores } from "../report/recount-figures.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
+
+const dir = freshDir();
+afterAll(() => rmSync(dir, { recursive: true, force: true }));
+
+const STANDARD = ["linearizable", "stale reads", "lost writes", "converges"];
+const SHORT =
+  "--simulate --seed 1 --nodes 3 --nemesis partition --time-limit 2 --rate 100 --replication-delay 5..40 --set workload.cas=off --set workload.keys=3";
+
+const kvtest = async (words: string): Promise<string> =>
+  (await kvtestHere(words.split(" "), dir)).stdout;
+const read = (...path: readonly string[]): string => readFileSync(join(dir, ...path), "utf8");
+const squeeze = (text: string): string => text.replaceAll(/\s+/g, " ");
+const stripTags = (page: string): string => squeeze(page.replaceAll(/<[^>]*>/g, " "));
+
+/** Runs a test, compares all its outputs with each other and with a recount, and returns one. */
+async function compareOutputs(command: string): Promise<Scorecard> {
+  const ran = JSON.parse(await kvtest(`${command} --json`)) as {
+    dir: string;
+    scorecard: Scorecard;
+  };
+  const { scorecard } = ran;
+  const folder = join("runs", basename(ran.dir));
+  expect(scorecard.slice(0, 4).map(({ name }) => name)).toEqual(STANDARD);
+
+  for (const json of [read(folder, "verdict.json"), await kvtest(`check ${folder} --json`)]) {
+    expect(JSON.parse(json), command).toMatchObject({ scorecard });
+  }
+
+  const terminal = squeeze(await kvtest(`check ${folder}`));
+  const rows = read("runs/index.html").split("<tr>");
+  const indexRow = stripTags(rows.find((row) => row.includes(`/${basename(folder)}/`))!);
+  for (const { name, answer } of scorecard) {
+    expect(terminal, command).toContain(` ${name} ${answer} `);
+    expect(indexRow, command).toContain(` ${name}: ${answer} `);
+  }
+  expect(readPageSummary(read(folder, "report.html"))!.scorecard).toEqual(
+    scorecard.map(({ name, answer }) => ({ name, answer })),
+  );
+
+  const { stale, lost } = recountScores(read(folder, "history.jsonl"));
+  expect(scorecard.slice(1, 3), command).toMatchObject([
+    { count: stale.count, total: stale.total },
+    { count: lost.count, total: lost.total },
+  ]);
+  expect(terminal, command).toContain(` of ${formatNumber(stale.ofClients)} reads`);
+  if (scorecard[2]!.status !== "unknown") {
+    expect(terminal, command).toContain(` of ${formatNumber(lost.ofClients)} writes`);
+  }
+  return scorecard;
+}
+
+/** The words that the table of a sweep may have for an answer that is no violation. */
+const SWEEP_WORDS: { readonly [answer: string]: readonly string[] } = {
+  yes: ["yes", "guaranteed"],
+  none: ["not seen", "ruled out"],
+  "not decided": ["not decided", "ruled out"],
+};
+
+test.each([
+  ["--mode quorum --read-quorum 1..3 --write-quorum 1..3", ["linearizable", "stale reads"]],
+  ["--mode sequencer --set reads=eventual --read-quorum 1..3 --write-quorum 1..3", ["stale reads"]],
+  ["--mode leader --read-from leader,any --write-quorum 0..2", ["stale reads"]],
+  ["--mode quorum --set read-repair=off --write-quorum 1 --expect fresh", ["converges"]],
+  ["--mode abd,raft,gossip", []],
+])("with %s, a sweep and its single runs agree, and find violations of %j", async (words, some) => {
+  const terminal = await kvtest(`sweep ${SHORT} --runs 1 ${words}`);
+  const folder = /runs\/[^/]+(?=\/sweep\.html)/.exec(terminal)![0];
+  const { plan, settings } = JSON.parse(read(folder, "sweep.json")) as SweepReport;
+  const page = stripTags(read(folder, "sweep.html"));
+  const [head = [], ...table] = terminal
+    .split("\n\n")[1]!
+    .split("\n")
+    .filter((line) => !line.startsWith(" "))
+    .map((line) => line.split(/ {2,}/).map(squeeze));
+  expect(head.slice(1, 5)).toEqual(STANDARD);
+
+  const violated: string[] = [];
+  for (const [setting, { properties }] of settings.entries()) {
+    const command = formatTaskCommand(plan, { setting, repeat: 0 }).replace("npx kvtest ", "");
+    const scorecard = await compareOutputs(command.replaceAll("'", ""));
+    const cells = table[setting]!.slice(1, 5);
+    expect(page).toContain(` ${cells.join(" ")} `);
+
+    for (const [i, { isExpected: _, ...score }] of scorecard.slice(0, 4).entries()) {
+      const { name, status, answer, count = 0, total = 1 } = score;
+      expect(properties[i], command).toMatchObject(score);
+      if (name === "stale reads" && count > 0) {
+        expect(Number.parseFloat(cells[i]!), command).toBeCloseTo((100 * count) / total, 0);
+      } else expect(SWEEP_WORDS[answer] ?? [answer], command).toContain(cells[i]);
+      if (status === "invalid") violated.push(name);
+    }
+  }
+  expect(violated).toEqual(expect.arrayContaining(some));
+});
+
+test("what is expected changes the verdict of a history, and no answer about it", async () => {
+  const quorums = "--mode quorum --read-quorum 1 --write-quorum 3 --workload unique-register";
+  const pass = await kvtest(`run ${SHORT} ${quorums}`);
+  const failure = await kvtest("check runs/latest --expect linearizable");
+
+  expect(pass).toMatch(/^VALID .*, simulated: regular, .*\n {2}linearizable +no +allowed: /);
+  expect(failure).toMatch(/^INVALID .*: reads went back in time\n {2}linearizable +no +a read /);
+  expect(failure.split("\n").slice(2, 5)).toEqual(pass.split("\n").slice(2, 5));
+  expect(failure).toMatch(/stale reads +none/);
+});
