@@ -1,6 +1,7 @@
 /** The measurements in words, for the terminal, the report and limits. */
 
 import { formatCount, formatDuration, formatList, formatNumber, formatRate } from "../base/text.js";
+import { nameFaultByTime } from "./fault-names.js";
 import {
   type FaultFigures,
   type Figures,
@@ -148,6 +149,8 @@ function locateOutage(
   const during = faults.filter(({ fromMs, toMs }) => fromMs < outage.toMs && toMs > outage.fromMs);
   const trial =
     trials.length > 1 ? trials.find((one) => one.longestOutageMs === longestOutageMs) : undefined;
-  const where = trial?.name ?? formatList(during.slice(0, 3).map(({ f, id }) => `${f} ${id}`));
+  const where =
+    trial?.name ??
+    formatList(during.slice(0, 3).map(({ f, fromMs }) => nameFaultByTime(f, fromMs)));
   return where === "" ? "" : ` (${where})`;
 }

@@ -16,6 +16,7 @@ import { WRITE } from "../history/transaction-columns.js";
 import { NULL, OK_WORD } from "../history/values.js";
 import { declares, type Model } from "../model/model.js";
 import { isReadStep, type Signature, signatureOf, answerOf } from "../model/signatures.js";
+import { nameFaults } from "./fault-names.js";
 import { overlapsAny, faultIntervals, mergeIntervals, type Interval } from "./fault-times.js";
 import type { Verdict } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
@@ -76,7 +77,7 @@ export const checkVacuity = (
       : [...explainUnansweredKinds(history), ...explainFewAnswers(history, outcomes)]),
     ...(options === undefined
       ? []
-      : [...collectReasons(counts, judged), ...explainEarlyCrashes(history, options)]),
+      : [...collectReasons(counts, judged, history), ...explainEarlyCrashes(history, options)]),
   ];
   return {
     checker: "not-vacuous",
@@ -300,14 +301,19 @@ function explainEarlyCrashes(history: History, { operations }: VacuityOptions): 
   }
   if (tried === 0) return [];
   return [
-    `none of ${formatCount(tried, "write")} succeeded before fault ${last.fault} (${last.f}), so there was nothing to lose`,
+    `none of ${formatCount(tried, "write")} succeeded before ${nameFaults(history).get(last.fault)}, so there was nothing to lose`,
   ];
 }
 
 /** Maximum number of faults that are named per reason; further ones are counted. */
 const NAMED_MAX = 5;
 
-const collectReasons = (counts: Counts, faults: readonly FaultFacts[]): string[] => {
+const collectReasons = (
+  counts: Counts,
+  faults: readonly FaultFacts[],
+  history: History,
+): string[] => {
+  const nameOf = ({ id }: FaultFacts): string => nameFaults(history).get(id) ?? `fault ${id}`;
   const reasons: string[] = [];
   const addReasons = (found: readonly string[], more: string): void => {
     reasons.push(...found.slice(0, NAMED_MAX));
@@ -342,8 +348,6 @@ const collectReasons = (counts: Counts, faults: readonly FaultFacts[]): string[]
   if (counts.began > 0 && counts.overlapped === 0) reasons.push("no operation overlapped a fault");
   return reasons;
 };
-
-const nameOf = ({ id, f }: FaultFacts): string => `fault ${id}${f === null ? "" : ` (${f})`}`;
 
 const describeFaults = (
   { began, effective, overlapped }: Counts,

@@ -249,11 +249,10 @@ export function cutLinks({
   );
 }
 
-/** `partition f1`. The faults of Jepsen have their kind in their id: `fault kill-1`. */
-const faultPhrase = ({ id, kind }: Pick<RecordedFault, "id" | "kind">): Phrase => ({
+const faultPhrase = ({ id, name }: Pick<RecordedFault, "id" | "name">): Phrase => ({
   kind: "fault",
   id,
-  text: `${id.startsWith(`${kind}-`) ? "fault" : kind} ${id}`,
+  text: name,
 });
 
 /** The message that should have brought a write to a node, and what delayed it. */
@@ -265,7 +264,7 @@ export interface Delivery {
   /** null: not before the end of the run. */
   readonly arrived: number | null;
   /** The fault that cut this link meanwhile; null if there was none. */
-  readonly fault: { readonly id: string; readonly kind: string } | null;
+  readonly fault: Pick<RecordedFault, "id" | "kind" | "name"> | null;
 }
 
 /**
@@ -314,7 +313,7 @@ export const findMessage = (
     to,
     sent,
     arrived,
-    fault: fault === undefined ? null : { id: fault.id, kind: fault.kind },
+    fault: fault === undefined ? null : { id: fault.id, kind: fault.kind, name: fault.name },
   };
 };
 

@@ -2,10 +2,13 @@
 
 import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
+import { nameFaults } from "../../checker/run/fault-names.js";
 
 export interface RecordedFault {
   readonly id: string;
   readonly kind: string;
+  /** Such as `the partition "leader isolated"`. */
+  readonly name: string;
   readonly begin: FaultEvent;
   /** null: it never ended. */
   readonly end: FaultEvent | null;
@@ -25,6 +28,7 @@ export const collectFaults = (history: History): readonly RecordedFault[] => {
       return {
         id: begin.fault,
         kind: begin.f,
+        name: nameFaults(history).get(begin.fault)!,
         begin,
         end: end !== null && end.index > begin.index ? end : null,
         done: begin.value,

@@ -23,7 +23,7 @@ interface NodePeriod {
   readonly state: NodeState;
   readonly from: number;
   readonly to: number;
-  /** How it is known, such as `partition f1`. */
+  /** How it is known, such as the name of a fault. */
   readonly source: string;
 }
 
@@ -39,7 +39,7 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
     ...collectFaults(history).flatMap((fault) => {
       const from = toSeconds(fault.begin.time);
       const to = toSeconds(fault.end?.time);
-      const source = `${fault.kind} ${fault.id}`;
+      const source = fault.name;
       return listStates(fault, nodes).map(([node, state]) => ({ node, state, from, to, source }));
     }),
     // When such a node runs again is not recorded.

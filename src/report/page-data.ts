@@ -239,6 +239,7 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
   return {
     id: truncate(id, 12),
     kind: truncate(kind, 14),
+    name: truncate(fault.name, 100),
     from: begin.time / 1e9,
     to: until / 1e9,
     description: describeRecordedFault(kind, done),

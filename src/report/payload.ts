@@ -93,6 +93,8 @@ export interface Check {
 export interface FaultOnPage {
   readonly id: string;
   readonly kind: string;
+  /** Such as `the partition "leader isolated"`. */
+  readonly name: string;
   /** Seconds. */
   readonly from: number;
   readonly to: number;

@@ -124,10 +124,7 @@ const drawPath = (
   const middle = (writer + 20 + reader) / 2;
   const cut = fault === undefined ? 0 : cutStart(fault, { source, write, left, x0, x1, bars });
   const held = confirmed - 8;
-  let faultName: string;
-  if (fault === undefined) faultName = "";
-  else if (small) faultName = fault.id;
-  else faultName = `${fault.kind} ${fault.id}`;
+  const faultName = fault?.kind ?? "";
 
   // The name must not hide the mark of the held message.
   const faultLeft = cut + faultName.length * CHARACTER + 30 > held ? held + 12 : cut + 4;

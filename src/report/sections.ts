@@ -125,7 +125,7 @@ ${renderMessages(payload.messages[chosen] ?? [])}
 ${payload.situations.length === 0 ? EMPTY_HTML : html`<h2>Situations</h2>${renderSituations(payload.situations)}`}
 ${coverage === "" ? EMPTY_HTML : html`<h2>What the run covers</h2><p class="note">${coverage}</p>`}
 ${untestedFaults.length === 0 ? EMPTY_HTML : html`<h2>Other faults</h2><p class="note">This run had no ${formatList(untestedFaults, "or")} faults. Add them with <code>--nemesis</code>.</p>`}
-${untested.length === 0 ? EMPTY_HTML : html`<h2>Faults without effect</h2><ul>${untested.map(({ id, kind, evidence }) => html`<li>${renderPhrase({ kind: "fault", id, text: `${kind} ${id}` })} <span class="note">${evidence}</span></li>`)}</ul>`}`;
+${untested.length === 0 ? EMPTY_HTML : html`<h2>Faults without effect</h2><ul>${untested.map(({ id, name, evidence }) => html`<li>${renderPhrase({ kind: "fault", id, text: name })} <span class="note">${evidence}</span></li>`)}</ul>`}`;
 };
 
 /** How often the database went through each situation, or why it never did. */
@@ -219,7 +219,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
     steps.push({
       time: fault.from * 1e9,
       sentence: [
-        { kind: "fault", id: fault.id, text: `${capitalize(fault.kind)} ${fault.id}` },
+        { kind: "fault", id: fault.id, text: capitalize(fault.name) },
         " begins.",
       ],
     });

@@ -74,7 +74,7 @@ test("a violation in churn names the outage around it, and shrinks to that outag
   const store = "--simulate --mode raft --nodes 3 --bug raft-no-read-index --rate 60 --seed 1";
   const churn = "--nemesis partition --trials churn --fail-fast";
   const { stdout } = await kvtestHere(["run", "--out", out, ...`${store} ${churn}`.split(" ")]);
-  expect(stdout.replaceAll(/\s+/g, " ")).toMatch(/during partition f\d+, which/);
+  expect(stdout.replaceAll(/\s+/g, " ")).toMatch(/during the partition at [\d.]+ s, which/);
 
   const shrunk = await kvtest(["shrink", join(out, "latest"), "--runs", "2"]);
   expect(shrunk.stdout, shrunk.stderr).toMatch(/^smallest +3 nodes, 1 fault,/m);

@@ -71,7 +71,7 @@ test("a lost write names the partition in which it was acknowledged, and not a l
   );
   expect(found).toMatchObject([{ title: "acknowledged writes were lost" }]);
   expect(found[0]!.example).toMatch(
-    /write\. Partition f1 had cut off n1 when it acknowledged that write\.$/,
+    /write\. The partition at 0\.000 s had cut off n1 when it acknowledged that write\.$/,
   );
 });
 
@@ -82,7 +82,9 @@ test("a write that another node had returned was not lost to the partition, but 
     read("n2", "x", 1),
   ];
   const { found } = explain(...earlier, hit("kill", "f2", "n1,n2,n3"), gone("n1", "x"));
-  expect(found[0]!.example).toMatch(/write\. Kill f2 stopped n1 and 2 other nodes in between\.$/);
+  expect(found[0]!.example).toMatch(
+    /write\. The kill at 0\.008 s stopped n1 and 2 other nodes in between\.$/,
+  );
 });
 
 test("of many faults none is blamed, but the outages are listed", () => {
@@ -91,7 +93,7 @@ test("of many faults none is blamed, but the outages are listed", () => {
   const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
 
   expect(found[0]!.example).toMatch(
-    /Several faults hit these nodes in that time: kill f1, partition f2, pause f3 and 1 more\.$/,
+    /Several faults hit these nodes in that time: the kill at 0\.004 s, the partition at 0\.006 s, the pause at 0\.008 s and 1 more\.$/,
   );
 });
 
@@ -127,7 +129,7 @@ test("a fault that touched no node that took part is not named, unless it touche
     "Client 0 read x = nil from n2 after client 0's write of 1 had completed.",
   );
   expect(explain(mark("leader", "n3"), stale).found[0]!.example).toContain(
-    "This happened during pause f1, which hit the leader n3.",
+    "This happened during the pause at 0.001 s, which hit the leader n3.",
   );
   const later = explain(stale, write("n1", "y", 1), read("n2", "y", null)).found[0]!;
   expect([later.key, later.circumstances]).toEqual([
@@ -178,7 +180,7 @@ test("a race that a trial without faults shows too is not attributed to a partit
     write("n1", "y", 1),
     read("n2", "y", 1),
   ).found;
-  expect(alone!.example).toContain("This happened during partition f1");
+  expect(alone!.example).toContain('This happened during the partition "n2 isolated"');
   expect(alone!.circumstances).not.toMatch(/without faults|no fault/);
 });
 

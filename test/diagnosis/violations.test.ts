@@ -142,7 +142,7 @@ test("a stale read names the reader, the writer, and the partition that held the
     [
       "stale read",
       "Client 8 read x = 4 from n3 after client 1's write of 1 had completed.",
-      "n3 had not received that write: partition f1 held its replication message for 889 ms.",
+      "n3 had not received that write: the partition at 0.005 s held its replication message for 889 ms.",
     ],
   ]);
   const [first] = describeViolations(input);
@@ -165,7 +165,9 @@ test("a stale read names the reader, the writer, and the partition that held the
 test("without that message, the report only says what the fault did", () => {
   for (const messages of [[], [REQUEST], [held("n3")], [REQUEST, held("n2")]]) {
     const [[, , why] = []] = describe(inputOf(historyOf(STALE, CUT), messages));
-    expect(why).toBe("This happened during partition f1, which cut the link from n1 to n3.");
+    expect(why).toBe(
+      "This happened during the partition at 0.005 s, which cut the link from n1 to n3.",
+    );
   }
 });
 
@@ -206,11 +208,11 @@ test("a kill that made the node miss writes is named, and a partition without ef
   const killed = [kill("begin", 1.6, { nodes: ["n3"] }), kill("end", 3.5, { effective: true })];
   expect(describe(inputOf(historyOf(calls, idle)))[0]?.[2]).toBe("");
   expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toBe(
-    "This began during kill f2, which stopped n3.",
+    "This began during the kill at 0.000 s, which stopped n3.",
   );
   const both = killed.with(0, kill("begin", 1.6, { nodes: ["n2", "n3"] }));
   expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toBe(
-    "This began during kill f2, which stopped n3 and 1 other node.",
+    "This began during the kill at 0.000 s, which stopped n3 and 1 other node.",
   );
 });
 
@@ -227,7 +229,7 @@ test("a write that a crash took with it is lost, although a later one replaces i
     [
       "lost write",
       "Client 2 read x = nil from n1 after client 1's write of 1 had completed.",
-      "No later read returned that write. Kill f2 stopped n1 in between.",
+      "No later read returned that write. The kill at 0.000 s stopped n1 in between.",
     ],
   ]);
 });

@@ -12,6 +12,7 @@ import type { IllustratedViolation, Picture, Violation } from "../../src/diagnos
 
 interface Event {
   readonly index: number;
+  readonly time: number;
   readonly process: number | "nemesis";
   readonly type: string;
   readonly f: string;
@@ -43,6 +44,8 @@ interface Fault {
   readonly nodes: readonly string[];
   readonly grudge: { readonly [to: string]: readonly string[] };
   readonly effective: boolean;
+  readonly trial: string;
+  readonly seconds: number;
 }
 
 interface Recorded {
@@ -84,7 +87,8 @@ function readRecorded(dir: string): Recorded {
   }
   const faults = events
     .filter(({ phase }) => phase === "begin")
-    .map(({ fault, index, value }) => {
+    .map(({ fault, index, time, value }) => {
+      const trial = events.findLast((event) => event.f === "trial" && event.index < index)!;
       const end = events.find((event) => event.phase === "end" && event.fault === fault);
       const { nodes = [], grudge = {} } = value as Partial<Fault>;
       const { effective = true } = (end?.value ?? {}) as Partial<Fault>;
@@ -95,6 +99,8 @@ function readRecorded(dir: string): Recorded {
         nodes,
         grudge,
         effective,
+        trial: (trial.value as { name: string }).name,
+        seconds: time / 1e6 / 1000,
       };
     });
   return { calls, faults };
@@ -199,11 +205,24 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
     }
   }
   const last = Math.max(...proof.map(({ begin }) => begin));
-  for (const [, id, rest] of text.matchAll(/\b(f\d+),? ([^.]*)/g)) {
+  const phrases = [...violation.what, " ", ...violation.why];
+  for (const [i, phrase] of phrases.entries()) {
+    if (typeof phrase === "string" || phrase.kind !== "fault") continue;
+    const { id } = phrase;
+    // What the sentence says after the name. Names of other faults may contain a full stop.
+    const rest = phrases
+      .slice(i + 1)
+      .map((one) => (typeof one === "string" ? one : one.text))
+      .join("")
+      .replace(/^,? ?(.*?)\.(?: .*)?$/, "$1");
     const fault = faults.find((each) => each.id === id);
     check(fault?.effective === true, `the effect of ${id}`);
-    const { begin, end, nodes, grudge } = fault!;
-    const said = rest!.replaceAll("the leader ", "");
+    const { begin, end, nodes, grudge, trial, seconds } = fault!;
+    check(
+      phrase.text.endsWith(` "${trial}"`) || phrase.text.endsWith(` at ${seconds.toFixed(3)} s`),
+      `the name of ${id}`,
+    );
+    const said = rest.replaceAll("the leader ", "");
     const [, from, to] = /cut the link from (\w+) to (\w+)/.exec(said) ?? [];
     if (to !== undefined) check(grudge[to]?.includes(from!) === true, `the link of ${id}`);
     const [, isolated] = /cut off (\w+)/.exec(said) ?? [];

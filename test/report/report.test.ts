@@ -88,7 +88,7 @@ test("convergence is not measured if no replica was read", async () => {
 });
 
 test("an inconclusive run reports the reason and what to change", async () => {
-  const reason = "fault f1 (partition) had no effect (0 bytes held).";
+  const reason = "the partition at 2.000 s had no effect (0 bytes held).";
   const input = {
     ...KINDS.valid,
     verdict: samples.runVerdict(
@@ -102,7 +102,7 @@ test("an inconclusive run reports the reason and what to change", async () => {
     ),
   };
   expect(await verdictOf(input)).toMatch(
-    /^Unknown: inconclusive test All [\d,]+ operations on 5 keys are linearizable, but fault f1 \(partition\) had no effect \(0 bytes held\)\. .*raise --time-limit/,
+    /^Unknown: inconclusive test All [\d,]+ operations on 5 keys are linearizable, but the partition at 2\.000 s had no effect \(0 bytes held\)\. .*raise --time-limit/,
   );
 });
 

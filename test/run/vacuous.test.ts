@@ -83,9 +83,8 @@ for (const fault of FAULTS) {
     const verdictOf = await runWith(fault, createNoOpSystem());
     const strict = verdictOf(false);
     expect(strict.status).toBe("unknown");
-    expect(strict.because).toContain(
-      `fault f1 (${fault.f === "custom" ? fault.name : fault.f}) had no effect`,
-    );
+    const kind = fault.f === "custom" ? fault.name : fault.f;
+    expect(strict.because).toMatch(new RegExp(`the ${kind}( fault)? at [\\d.]+ s had no effect`));
     expect(strict.verdicts.map(({ checker, status }) => `${checker} ${status}`)).toContain(
       "linearizable valid",
     );

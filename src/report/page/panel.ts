@@ -74,7 +74,7 @@ const renderFault = (id: string, { payload, operations }: PanelData): Html => {
     if (operations.staleMs[i]! > 0) stale++;
   }
   const yesOrNo = fault.isEffective ? "yes" : "no";
-  return html`${BACK}<h2>${capitalize(fault.kind)} ${fault.id}</h2><dl>${fact("What", fault.description)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
+  return html`${BACK}<h2>${capitalize(fault.name)}</h2><dl>${fact("What", fault.description)}${fact("In the files", html`<code>${fault.id}</code>`)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
 ${fact("Took effect", fault.isEffective === null ? "not recorded" : yesOrNo)}${fault.evidence === "" ? EMPTY_HTML : fact("Evidence", fault.evidence)}
 ${fact("Meanwhile", `${countText(fault.operations, "operation")}${stale === 0 ? "" : `, ${countText(stale, "stale read")}`}`)}
 ${OPERATION_KINDS.filter((kind) => payload.outages[kind] !== null).map((kind) => {

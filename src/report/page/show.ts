@@ -309,7 +309,7 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       if ("text" in hit) return hit.text.split("\n").map(escapeInvisible).join("\n");
       if ("fault" in hit) {
         return escapeInvisible(
-          `${hit.fault.kind} ${hit.fault.id}, ${formatDuration((hit.fault.to - hit.fault.from) * 1000)}\n${hit.fault.description}`,
+          `${hit.fault.name}, for ${formatDuration((hit.fault.to - hit.fault.from) * 1000)}\n${hit.fault.description}`,
         );
       }
       const i = hit.operation;

@@ -333,9 +333,9 @@ export class Timeline {
   }
 
   #drawFaults(context: CanvasRenderingContext2D, x: (seconds: number) => number): void {
-    for (const [i, { id, kind, from, to }] of this.#payload.faults.entries()) {
+    for (const [i, { name, kind, from, to }] of this.#payload.faults.entries()) {
       const y = this.#lanes.get("faults")!.y + this.#faultTracks[i]! * 20;
-      const labels = [`${kind} ${id}`, id];
+      const labels = [name, kind];
       this.#drawPeriod(context, [x(from), x(to)], {
         y,
         height: 18,

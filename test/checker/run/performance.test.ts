@@ -176,7 +176,7 @@ describe("an outage", () => {
         [2998, 4],
       );
       expect(describeService(given)).toMatch(
-        /^Writes were unavailable for 3.00 s \(partition f1\). Reads were always available.$/,
+        /^Writes were unavailable for 3.00 s \(the partition at 0.999 s\). Reads were always available.$/,
       );
     }
   });

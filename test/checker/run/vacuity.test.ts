@@ -115,7 +115,7 @@ test("a fault without effect is named, with the evidence", () => {
     plannedFaults: ["f1"],
   });
   expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toBe("fault f1 (partition) had no effect (0 bytes were held).");
+  expect(verdict.because).toBe("the partition at 0.002 s had no effect (0 bytes were held).");
 });
 
 test("a partition without effect is accepted if another partition took effect, but not if only another kind of fault did", () => {
@@ -139,7 +139,7 @@ test("a partition without effect is accepted if another partition took effect, b
       "2 operations succeeded, 0 failed, 0 unknown; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
   });
   expect(runWith("kill").details.reasons).toEqual([
-    "fault f1 (partition) had no effect (0 bytes were held)",
+    "the partition at 0.002 s had no effect (0 bytes were held)",
   ]);
 });
 
@@ -147,7 +147,7 @@ test("a fault that never ended is named", () => {
   const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin")]), {
     plannedFaults: ["f1"],
   });
-  expect(verdict.details.reasons).toEqual(["fault f1 (partition) never ended"]);
+  expect(verdict.details.reasons).toEqual(["the partition at 0.002 s never ended"]);
 });
 
 test("an end event without recorded effect does not make a run inconclusive", () => {
@@ -213,7 +213,7 @@ test("a kill tests nothing if every write before it failed or timed out", () => 
     );
   for (const type of ["fail", "info"] as const) {
     expect(judge({ ...w(1, 2, 1), type }, 3).because).toContain(
-      "none of 1 write succeeded before fault f1 (kill)",
+      "none of 1 write succeeded before the kill at 0.003 s",
     );
   }
   expect(judge(w(1, 2, 1), 3).status).toBe("valid");

@@ -1,0 +1,49 @@
+/** The names by which sentences and pages refer to faults. An id such as f1 tells a reader nothing. */
+
+import { addTo } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
+import type { FaultEvent } from "../history/event.js";
+import type { History } from "../history/operation.js";
+import { listTrials } from "./run-record.js";
+
+/** These kinds are nouns. The others need the word "fault" after them, as in "the clock fault". */
+const NOUNS = ["partition", "kill", "pause", "delay"];
+
+const nameKind = (kind: string): string => `the ${kind}${NOUNS.includes(kind) ? "" : " fault"}`;
+
+/** Such as `the partition at 3.204 s`. */
+export const nameFaultByTime = (kind: string, ms: number): string =>
+  `${nameKind(kind)} at ${(ms / 1000).toFixed(3)} s`;
+
+/**
+ * The name of each fault that began, by its id. It has the name of its trial if that tells it from
+ * the other faults, as in `the partition "leader isolated"`, and otherwise its time.
+ */
+export const nameFaults = memoize((history: History): ReadonlyMap<string, string> => {
+  const trials = listTrials(history);
+  const begins = history.faults.filter(({ phase }) => phase === "begin");
+
+  // In a history without times, all are 0.
+  const hasTimes = history.faults.some(({ time }) => time > 0);
+  const names = new Map(
+    begins.map(({ fault, f, time, index }) => [
+      fault,
+      hasTimes ? nameFaultByTime(f, time / 1e6) : `${nameKind(f)} at event ${index}`,
+    ]),
+  );
+  if (trials.length < 2) return names;
+
+  for (const { name, from, to } of trials) {
+    const byKind = new Map<string, FaultEvent[]>();
+    for (const begin of begins) {
+      if (from < begin.index && begin.index < to) addTo(byKind, begin.f, begin);
+    }
+
+    for (const [kind, own] of byKind) {
+      // A drawn trial has only the name of its kind.
+      const isTelling = own.length === 1 && name !== "" && name !== kind;
+      if (isTelling) names.set(own[0]!.fault, `${nameKind(kind)} "${name}"`);
+    }
+  }
+  return names;
+});

@@ -1,0 +1,34 @@
+import { expect, test } from "vitest";
+import type { HistoryEvent } from "../../../checker/history/event.js";
+import { pairEvents } from "../../../checker/history/pair.js";
+import { nameFaults } from "../../../checker/run/fault-names.js";
+
+/** A line is a trial, or else a fault that begins. Line i happens at `i * stepMs`. */
+function listNames(lines: readonly string[], stepMs = 1000): readonly string[] {
+  const events = lines.map((line, index) => ({
+    index,
+    time: index * stepMs * 1e6,
+    process: "nemesis",
+    type: "info",
+    ...(line.startsWith("trial ")
+      ? { f: "trial", phase: "run", value: { name: line.slice(6) } }
+      : { f: line, phase: "begin", fault: `f${index}`, value: null }),
+  }));
+  return [...nameFaults(pairEvents(events as HistoryEvent[])).values()];
+}
+
+test("a fault has the name of its trial, unless another fault of its kind would have it too", () => {
+  expect(
+    listNames(["trial leader isolated", "partition", "trial churn", "kill", "kill", "clock"]),
+  ).toEqual([
+    'the partition "leader isolated"',
+    "the kill at 3.000 s",
+    "the kill at 4.000 s",
+    'the clock fault "churn"',
+  ]);
+});
+
+test("the faults of a single trial have their times, or their events if there are no times", () => {
+  expect(listNames(["trial scheduled faults", "pause"])).toEqual(["the pause at 1.000 s"]);
+  expect(listNames(["trial scheduled faults", "pause"], 0)).toEqual(["the pause at event 1"]);
+});
