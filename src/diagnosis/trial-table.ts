@@ -15,6 +15,8 @@ export interface TrialTable {
   /** `isRequired`: the verdict depends on it. */
   readonly columns: readonly { readonly name: string; readonly isRequired: boolean }[];
   readonly rows: readonly {
+    /** The name of the trial, and that name with remarks such as the node that it hit. */
+    readonly name: string;
     readonly trial: string;
     readonly cells: readonly { readonly text: string; readonly status: Validity }[];
     /** Such as `yes` or `writes stop`; empty if that was not measured. */
@@ -116,6 +118,7 @@ export function tabulateTrials(
     const hasNoEffect = own.length > 0 && own.every(({ effective }) => effective === false);
     const remarks = [...new Set(runs.flatMap(describeCast)), ...(hasNoEffect ? ["no effect"] : [])];
     return {
+      name,
       trial: remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`,
       cells: columns.map(judgeCell),
       available: isMeasured
@@ -237,14 +240,14 @@ export function listTableCells({ columns, rows }: TrialTable): readonly (readonl
   ];
 }
 
-/** Explains the marks that the table has; may be empty. */
-export const explainTable = ({ columns, rows }: TrialTable): string =>
+/** Explains the marks that the table has; may be empty. The page shows availability in other columns. */
+export const explainTable = ({ columns, rows }: TrialTable, showsAvailable = true): string =>
   [
     ...(columns.some(({ isRequired }) => !isRequired) ? ["* not required"] : []),
     ...(rows.some(({ cells }) => cells.some(({ status }) => status === "unknown"))
       ? ["? not decided for this trial"]
       : []),
-    ...(rows.some(({ available }) => available !== "" && available !== "yes")
+    ...(showsAvailable && rows.some(({ available }) => available !== "" && available !== "yes")
       ? ['available: "after 1 s" is the longest outage, and "stop" means until the fault ended']
       : []),
   ].join("; ");

@@ -91,20 +91,6 @@ const LATENCY: TopLevelSpec = {
   layer: [
     faultBands(false),
     {
-      data: { name: "faults" },
-      transform: [{ filter: "datum.isNamed" }],
-      mark: {
-        type: "text",
-        clip: true,
-        align: "left",
-        dx: 4,
-        y: 8,
-        fontSize: 11,
-        color: "var(--fault)",
-      },
-      encoding: { x: time("namedAt", false), text: { field: "name" } },
-    },
-    {
       data: { name: "points" },
       mark: { type: "point", filled: true, clip: true },
       encoding: {

@@ -1,16 +1,15 @@
 /** Builds the data of a report page from config, faults, history, verdict and messages. */
 
 import { formatCount } from "../../checker/base/text.js";
-import type { Operation } from "../../checker/history/operation.js";
+import type { History } from "../../checker/history/operation.js";
 import { implies, LEVELS as ISOLATION_LEVELS } from "../../checker/isolation/levels.js";
 import { isEvidence } from "../../checker/judge.js";
-import { describeLostWrites } from "../../checker/run/lost-writes.js";
+import type { CompletionDetails } from "../../checker/run/completion.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
-import { describeAvailability } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { groupSituations } from "../../checker/run/situations.js";
-import { finishSentence } from "../../checker/sentence.js";
-import { type Verdict, toValidity } from "../../checker/verdict.js";
+import { finishSentence, joinSentences, type Sentence } from "../../checker/sentence.js";
+import { findDetails, type Verdict, toValidity } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -31,46 +30,50 @@ import { type CheckerDetails, readCheckerDetails } from "../diagnosis/checker-de
 import { describeLanes } from "./lanes.js";
 import { chooseMessageFormat } from "../diagnosis/message-format.js";
 import { listMessages, type MessageFormat } from "../diagnosis/messages.js";
-import { ADVICE, findNextStep } from "../diagnosis/next-step.js";
+import { ADVICE } from "../diagnosis/next-step.js";
 import { packOperations, type PackedOperations } from "./packed.js";
 import type { Check, FaultOnPage, MessageOnPage, Payload, StaleReads, Summary } from "./payload.js";
+import { groupCuts } from "./reach.js";
 import type { ReportInput } from "./report-input.js";
 import {
   diagnose,
+  type Diagnosis,
   type IllustratedViolation,
   levelName,
   proofOf,
 } from "../diagnosis/violations.js";
-import { readRunRecord } from "../../checker/run/run-record.js";
-import { describeLoad, findReached } from "../diagnosis/outline.js";
+import type { TrialTable } from "../diagnosis/trial-table.js";
+import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
+import { findReached, outlineVerdict } from "../diagnosis/outline.js";
 
 export interface PageContent {
   readonly payload: Payload;
   readonly packed: PackedOperations;
+  readonly table: TrialTable | null;
 }
 
 export const buildPageContent = (input: ReportInput): PageContent => {
   const { config, history, verdict, title } = input;
   const details = readCheckerDetails(verdict);
-  const recorded = collectFaults(history);
   const { operations } = history;
   const end = endOfHistory(history);
   const packed = packOperations(history);
   const performance = measurePerformance(history);
   const { bytes: _, ...head } = packed;
   const nodes = config?.nodes ?? [...new Set(operations.flatMap(({ node }) => node ?? []))].sort();
-  const faults = recorded.map((fault) =>
-    describeFaultOnPage(fault, { nodes, end, operations, performance }),
+  const faults = collectFaults(history).map((fault) =>
+    describeFaultOnPage(fault, { nodes, end, history, performance }),
   );
-  const { violations, table } = input.diagnosis ?? diagnose(input);
+  const diagnosis = input.diagnosis ?? diagnose(input);
+  const { violations, table } = diagnosis;
   const format = chooseMessageFormat(config);
   return {
     packed,
+    table,
     payload: {
       status: verdict.status,
-      summary: summarize(input, { details, recorded, operations }),
+      summary: summarize(input, diagnosis),
       violations,
-      table,
       undecided: violations.length === 0 ? [] : listUndecided(verdict),
       messages: violations.map((each) => describeMessages(each, input.messages ?? [], format)),
       traces: violations.map(({ violation }) => findTrace(violation, input)),
@@ -90,23 +93,10 @@ export const buildPageContent = (input: ReportInput): PageContent => {
           ? (config.database.weakSettings ?? [])
           : [],
       situations: groupSituations(findReached([verdict])),
-      coverage:
-        verdict.verdicts.find(
-          ({ checker, status }) => checker === "completed" && status === "valid",
-        )?.because ?? "",
-      untestedFaults:
-        config === null || verdict.status !== "valid"
-          ? []
-          : COMMON_FAULTS.filter((kind) => !faults.some((fault) => fault.kind === kind)),
+      ...describeCoverage(input, faults),
       setup: config === null ? [["History", title]] : describeSetup(config),
       logs: input.logs ?? [],
       logged: (readRunRecord(history)?.logged ?? []).map(({ node, text }) => `${node}: ${text}`),
-      service: describeAvailability(performance),
-      outages: {
-        read: performance.read?.outages ?? null,
-        write: performance.write?.outages ?? null,
-      },
-      totals: { read: countOutcomes(performance.read), write: countOutcomes(performance.write) },
       span: performance.span,
       packed: head,
     },
@@ -121,15 +111,6 @@ const ORDER_CHECKERS: ReadonlySet<string> = new Set([
   "isolation",
 ]);
 
-const countOutcomes = (figures: PerformanceDetails["read"]): readonly number[] | null =>
-  figures && [
-    figures.ok,
-    figures.rejected,
-    figures.fail - figures.rejected,
-    figures.info,
-    figures.unsent ?? 0,
-  ];
-
 /** The faults that databases most often promise to survive. */
 const COMMON_FAULTS = [
   "partition",
@@ -138,6 +119,28 @@ const COMMON_FAULTS = [
   "clock",
   "disk",
 ] as const satisfies readonly FaultKind[];
+
+function describeCoverage(
+  { config, history, verdict }: ReportInput,
+  faults: readonly FaultOnPage[],
+): Pick<Payload, "coverage" | "untested"> {
+  const completion = findDetails(verdict.verdicts, "completed") as CompletionDetails | null;
+  const coverage = Object.entries({
+    "Served by": completion?.served ?? "",
+    "Read back": completion?.readBack ?? "",
+    "Files from before the run": readRunRecord(history)?.earlierFiles?.join(", ") ?? "",
+  });
+
+  // Other tools may have injected faults without recording them.
+  const missing = COMMON_FAULTS.filter((kind) => faults.every((fault) => fault.kind !== kind));
+  const isMissingKnown = config !== null && verdict.status === "valid" && missing.length > 0;
+  const otherFaults = { what: [`${formatList(missing)} faults`], why: "add them with --nemesis" };
+
+  return {
+    coverage: coverage.filter(([, text]) => text !== ""),
+    untested: [...(completion?.untested ?? []), ...(isMissingKnown ? [otherFaults] : [])],
+  };
+}
 
 const describeName = (config: RunConfig): string => {
   const { nodes, nemesis, seed, database } = config;
@@ -222,15 +225,15 @@ interface FaultContext {
   readonly nodes: readonly string[];
   readonly end: number;
   readonly performance: PerformanceDetails;
-  readonly operations: readonly Operation[];
+  readonly history: History;
 }
 
 const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): FaultOnPage => {
-  const { nodes, end, operations, performance } = context;
+  const { nodes, end, history, performance } = context;
   const measured = performance.faults.find((one) => one.id === fault.id);
   const { id, kind, begin, done, evidence } = fault;
   const until = fault.end?.time ?? end;
-  const links = new Set(cutLinks(fault).map(({ from, to }) => [from, to].sort().join("\n")));
+  const links = cutLinks(fault);
   const affected = new Set(listNodes(fault));
   const proof =
     evidence !== null && typeof evidence === "object" && "evidence" in evidence
@@ -243,11 +246,12 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
     from: begin.time / 1e9,
     to: until / 1e9,
     description: describeRecordedFault(kind, done),
-    cut: [...links].map((link) => link.split("\n") as [string, string]),
-    nodes: links.size > 0 ? [] : nodes.filter((name) => affected.has(name)),
+    trial: listTrials(history).findLast(({ from }) => from < begin.index)?.name ?? "",
+    cuts: groupCuts(links),
+    nodes: links.length > 0 ? [] : nodes.filter((name) => affected.has(name)),
     isEffective: tookEffect(fault),
     evidence: typeof proof === "string" ? truncate(proof, 300) : "",
-    operations: operations.filter(
+    operations: history.operations.filter(
       (op) =>
         op.invokedTime <= until && (op.completedTime ?? Number.POSITIVE_INFINITY) >= begin.time,
     ).length,
@@ -304,22 +308,11 @@ const describeCheck = (
     checker === "isolation" && model !== undefined
       ? capitalize(levelName(model))
       : (CHECK_NAMES[checker] ?? capitalize(checker));
-  const agreed = details.converges?.timeToAgreeMs ?? null;
-  const isUnmeasured = checker === "converges" && details.converges?.replicas.length === 0;
-  let result = "holds";
-  if (status === "unknown") result = isUnmeasured ? "not measured" : "inconclusive";
-  else if (checker === "converges" && agreed !== null && status === "valid") {
-    result = `in ${formatDuration(agreed)}`;
-  } else if (status === "invalid") result = "violated";
-
-  const effective = faults.filter(({ isEffective }) => isEffective === true).length;
   const isEffectKnown = faults.some(({ isEffective }) => isEffective !== null);
   return {
     name: checker === "not-vacuous" && !isEffectKnown ? "Operations succeeded" : name,
     status,
     isRequired: claims.includes(checker),
-    result:
-      checker === "not-vacuous" && isEffectKnown ? `${effective} of ${faults.length}` : result,
     because: capitalize(truncate(because, 1500)),
   };
 };
@@ -355,112 +348,32 @@ const staleReads = ({ fresh }: CheckerDetails): StaleReads | null =>
   fresh === null
     ? null
     : {
-        reads: fresh.reads,
         count: fresh.stale,
         worst: fresh.worst.map(({ invoked, staleForMs }) => [invoked, staleForMs]),
       };
 
 /* Runs without a violation */
 
-interface SummaryContext {
-  readonly details: CheckerDetails;
-  readonly recorded: readonly RecordedFault[];
-  readonly operations: readonly Operation[];
+/** The title is that of the terminal. The scorecard beside it has the other properties. */
+function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summary {
+  const { title, reason, nextStep, outcomes } = outlineVerdict({ ...diagnosis, config, verdict });
+  if (nextStep !== null) {
+    const what = [reason || "No check has decided", outcomes].filter((text) => text !== "");
+    return { title, what: joinTexts(what), why: [ADVICE[nextStep]] };
+  }
+
+  // Linearizability is always proved. Of other properties, only the words of their checker say
+  // whether it has a proof, or has just found nothing.
+  const { verdicts, claims } = verdict;
+  const required = verdicts.filter((one) => claims.includes(one.checker) && !isEvidence(one));
+  const main = required.find(({ checker }) => checker !== "converges") ?? required[0];
+  const held =
+    main?.checker === "linearizable" ? [] : [main?.because ?? "No property was required"];
+  const load = verdicts.flatMap(({ checker, because }) =>
+    checker === "not-vacuous" ? because : [],
+  );
+  return { title, what: joinTexts([...held, ...load]), why: [] };
 }
 
-const summarize = (input: ReportInput, context: SummaryContext): Summary => {
-  const { verdict } = input;
-  const required = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
-  const main =
-    required.find((one) => !isEvidence(one) && one.checker !== "converges") ??
-    required.find((one) => !isEvidence(one));
-  const held = main === undefined ? "No property was required" : describeHeld(main, context);
-  const nextStep = findNextStep(verdict);
-  const load = describeLoad([verdict]);
-  const counts = load === "" ? [] : [` ${load}.`];
-
-  if (nextStep === null) {
-    return {
-      title: main === undefined ? "" : propertyOf(main, context),
-      what: [`${held}${throughFaults(context.recorded)}.`, ...counts],
-      why: describeRest(context),
-    };
-  }
-  const why = [`So the run is neither a pass nor a failure. ${ADVICE[nextStep]}`];
-  const undecided = required.filter(({ status }) => status === "unknown");
-  const missing = undecided.filter(isEvidence);
-  if (missing.length > 0) {
-    const reason = missing.map(({ because }) => because.replace(/\.$/, "")).join("; ");
-    return {
-      title: "inconclusive test",
-      what: [
-        main?.status === "valid" ? `${held}, but ${reason}.` : `${capitalize(reason)}.`,
-        ...counts,
-      ],
-      why,
-    };
-  }
-  const [first] = undecided;
-  return {
-    title: "undecided",
-    what: [...finishSentence([first?.because ?? "No check has decided"]), ...counts],
-    why,
-  };
-};
-
-const propertyOf = ({ checker }: Verdict<unknown>, { details }: SummaryContext): string => {
-  if (checker === "linearizable") return "linearizable";
-  const [model] = details.isolation?.models ?? [];
-  return checker === "isolation" && model !== undefined ? levelName(model) : "no violation found";
-};
-
-const describeHeld = (
-  verdict: Verdict<unknown>,
-  { details, operations }: SummaryContext,
-): string => {
-  if (verdict.status !== "valid") return capitalize(verdict.because.replace(/\.$/, ""));
-  if (verdict.checker === "linearizable") {
-    const keys = new Set(operations.map(({ key }) => key)).size;
-    return `All ${formatCount(operations.length, "operation")} on ${formatCount(keys, "key")} are linearizable`;
-  }
-  const [model] = details.isolation?.models ?? [];
-  if (verdict.checker === "isolation" && model !== undefined) {
-    return details.isolation?.decided === true
-      ? `All ${formatCount(operations.length, "transaction")} satisfy ${levelName(model)}`
-      : `${formatCount(operations.length, "transaction")} show nothing that ${levelName(model)} forbids`;
-  }
-  return capitalize(verdict.because.replace(/\.$/, ""));
-};
-
-const throughFaults = (recorded: readonly RecordedFault[]): string => {
-  if (recorded.length === 0) return ", without any fault";
-  if (recorded.some(({ begin }) => begin.isUninterpreted)) return "";
-  const effective = recorded.filter((fault) => tookEffect(fault) === true).length;
-  const all = recorded.length === 1 ? " that took effect" : " that all took effect";
-  const some = recorded.some((fault) => tookEffect(fault) === false)
-    ? `, of which ${effective} took effect`
-    : "";
-  return `, through ${formatCount(recorded.length, "fault")}${effective === recorded.length ? all : some}`;
-};
-
-const describeRest = ({
-  details: { converges, fresh, lostWrites },
-}: SummaryContext): Summary["why"] => {
-  const sentences = [
-    ...(converges !== null && converges.timeToAgreeMs !== null
-      ? [
-          `The ${converges.replicas.length} replicas were first seen to agree ${formatDuration(converges.timeToAgreeMs)} after the last fault and write, which includes the time to read them.`,
-        ]
-      : []),
-    ...(fresh !== null && fresh.stale === 0 && fresh.reads > 0
-      ? [`None of ${formatNumber(fresh.reads)} checked reads was stale.`]
-      : []),
-    ...(fresh !== null && fresh.inversions > 0
-      ? [
-          `${formatCount(fresh.inversions, "read")} missed only a write in progress that another read had returned.`,
-        ]
-      : []),
-    `Lost writes: ${describeLostWrites(lostWrites)}.`,
-  ];
-  return [sentences.join(" ")];
-};
+const joinTexts = (texts: readonly string[]): Sentence =>
+  joinSentences(...texts.map((text) => finishSentence([text])));

@@ -3,16 +3,17 @@
  * type.
  */
 
+import type { Untested } from "../../checker/run/completion.js";
 import type { ByKind, FaultImpact, TimeRange } from "../../checker/run/performance-details.js";
 import type { SituationGroup } from "../../checker/run/situations.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DatabaseInfo } from "../core/test-spec.js";
 import type { Lanes } from "./lanes.js";
 import type { PackedOperations } from "./packed.js";
+import type { Cut } from "./reach.js";
 import type { NodeLog } from "./report-input.js";
 import type { Sentence } from "../../checker/sentence.js";
 import type { Trace } from "../diagnosis/trace.js";
-import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { IllustratedViolation } from "../diagnosis/violations.js";
 
 export interface Payload {
@@ -20,7 +21,6 @@ export interface Payload {
   /** Shown instead of a violation if the run is valid or inconclusive. */
   readonly summary: Summary;
   readonly violations: readonly IllustratedViolation[];
-  readonly table: TrialTable | null;
   /** Beside violations: the required checks that could not decide. */
   readonly undecided: readonly string[];
   /** For each violation, the messages of its operations, if they were recorded. */
@@ -41,10 +41,9 @@ export interface Payload {
   readonly stale: StaleReads | null;
   /** Of an invalid run: settings that permit the violation. */
   readonly weakSettings: NonNullable<DatabaseInfo["weakSettings"]>;
-  /** Of a valid run: faults that were not injected. */
-  readonly untestedFaults: readonly string[];
-  /** The trials of a complete run, what was read back and what was left out. May be empty. */
-  readonly coverage: string;
+  /** Which nodes served clients, and what was read back. */
+  readonly coverage: readonly (readonly [name: string, value: string])[];
+  readonly untested: readonly Untested[];
   /** Empty if the run had no faults. */
   readonly situations: readonly SituationGroup[];
   readonly setup: readonly (readonly [name: string, value: string])[];
@@ -52,12 +51,6 @@ export interface Payload {
   readonly logs: readonly NodeLog[];
   /** The lines in which nodes reported their own failure, each after the name of its node. */
   readonly logged: readonly string[];
-  /** How available reads and writes were, in words; empty: not measured. */
-  readonly service: string;
-  /** Periods in which no client was served. */
-  readonly outages: ByKind<readonly TimeRange[]>;
-  /** Numbers of operations in the order of `OUTCOMES`. */
-  readonly totals: ByKind<readonly number[]>;
   /** The time that the figures cover. */
   readonly span: TimeRange | null;
   /** Describes the content of the element `columns`: the operations, deflated and in base64. */
@@ -85,8 +78,6 @@ export interface Check {
   readonly status: Validity;
   /** Whether the verdict depends on it. */
   readonly isRequired: boolean;
-  /** In two or three words. */
-  readonly result: string;
   readonly because: string;
 }
 
@@ -99,8 +90,9 @@ export interface FaultOnPage {
   readonly from: number;
   readonly to: number;
   readonly description: string;
-  /** Links that were cut, in either direction. */
-  readonly cut: readonly (readonly [string, string])[];
+  /** The name of the trial in which it began; empty if the history has no trials. */
+  readonly trial: string;
+  readonly cuts: readonly Cut[];
   /** Nodes that were affected as a whole. */
   readonly nodes: readonly string[];
   /** null: not recorded. */
@@ -112,7 +104,6 @@ export interface FaultOnPage {
 }
 
 export interface StaleReads {
-  readonly reads: number;
   readonly count: number;
   /** Index of the invocation, and by how many ms its value was out of date. The most stale ones. */
   readonly worst: readonly (readonly [operation: number, ms: number])[];

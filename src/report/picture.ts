@@ -1,7 +1,6 @@
 /**
- * Draws what proves a violation, and which faults a run survived, as SVG of a given width. Time
- * runs to the right; events are spaced evenly, because a read of 0.3 ms and a timeout of 1 s must
- * both be visible.
+ * Draws what proves a violation as SVG of a given width. Time runs to the right; events are spaced
+ * evenly, because a read of 0.3 ms and a timeout of 1 s must both be visible.
  */
 
 import { assignRows } from "../../checker/counterexample/picture.js";
@@ -566,48 +565,4 @@ const drawReplicas = (
       return html`<g class="replica${differs ? " differs" : ""}" data-node="${node}">${text(x + 1, y + 14, truncate(node, 20), "dim")}<rect x="${px(x + 1)}" y="${y + 20}" width="${px(cell - 10)}" height="32" rx="4"/>${text(x + 11, y + 40.5, fit(value, cell - 34), differs ? "red" : "")}</g>`;
     }),
   };
-};
-
-/* Without a violation: what each fault did */
-
-export const FAULTS_MAX = 6;
-
-export const drawFaults = (
-  { faults, nodes }: Pick<Payload, "faults" | "nodes">,
-  width: number,
-): Html => {
-  const shown = faults.slice(0, FAULTS_MAX);
-  if (shown.length === 0) {
-    return html`<p class="note">No fault was injected, so the run says nothing about failures.</p>`;
-  }
-  const columns = Math.max(1, Math.min(3, Math.floor(width / 280)));
-  const cell = width / columns;
-  const height = Math.ceil(shown.length / columns) * 104;
-  const place = (name: string, x: number, y: number): readonly [number, number] => {
-    const angle = (nodes.indexOf(name) / nodes.length) * 2 * Math.PI - Math.PI / 2;
-    return [x + 48 + Math.cos(angle) * 36, y + 50 + Math.sin(angle) * 36];
-  };
-  const drawn = shown.map((fault, i) => {
-    const x = (i % columns) * cell;
-    const y = Math.floor(i / columns) * 104;
-    const links = nodes.flatMap((a, j) => nodes.slice(j + 1).map((b) => [a, b] as const));
-    const isCut = (a: string, b: string): boolean =>
-      fault.cut.some(([c, d]) => (a === c && b === d) || (a === d && b === c));
-    const seconds = formatDuration((fault.to - fault.from) * 1000);
-    const lines = [
-      fault.cut.length > 0
-        ? `${fault.cut.length} ${fault.cut.length === 1 ? "link" : "links"} cut for ${seconds}`
-        : `${fault.nodes.length > 0 ? `${fault.nodes.join(", ")} ` : ""}for ${seconds}`,
-      fault.isEffective === false ? "had no effect" : formatCount(fault.operations, "operation"),
-    ];
-    return html`<g class="tested" data-fault="${fault.id}">${links.map(([a, b]) => {
-      const [x1, y1] = place(a, x, y);
-      const [x2, y2] = place(b, x, y);
-      return html`<path d="M${px(x1)} ${px(y1)}L${px(x2)} ${px(y2)}" class="wire${isCut(a, b) ? " cut" : ""}"/>`;
-    })}${nodes.map((name) => {
-      const [cx, cy] = place(name, x, y);
-      return html`<circle cx="${px(cx)}" cy="${px(cy)}" r="11" class="node${fault.nodes.includes(name) ? " hit" : ""}"/>${text(cx, cy + 4, truncate(name, 3), "", "middle")}`;
-    })}${text(x + 104, y + 34, `${fault.kind} ${fault.id}`, "purple")}${text(x + 104, y + 52, fit(lines[0]!, cell - 108))}${text(x + 104, y + 70, fit(lines[1]!, cell - 108), fault.isEffective === false ? "amber" : "dim")}</g>`;
-  });
-  return html`<svg role="img" aria-label="Faults of the run and the links they cut" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">${drawn}</svg>`;
 };

@@ -1,8 +1,7 @@
-/** Where the plots show their figures, and the bands and names of faults. */
+/** Where the plots show their figures, and the bands of faults with their names. */
 
 import type { TimeRange } from "../../checker/run/performance-details.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import type { FaultOnPage } from "./payload.js";
 
 interface Seconds {
   readonly from: number;
@@ -23,37 +22,37 @@ export function clipToSpan<View extends Seconds>(
     : null;
 }
 
-const LETTER_PX = 6.5;
+export interface NamedPeriod extends Seconds {
+  readonly name: string;
+}
+
+/** In less room, not even a short word can be read, px. */
+const NAME_MIN = 30;
 
 /**
- * The name of a fault follows that of the one before, and is left out if its band has no room for
- * it.
+ * Places each name at the beginning of its period, with the room until the next one begins, in px.
+ * The periods are in the order of their beginnings.
  */
-export function listFaultBands(
-  faults: readonly Pick<FaultOnPage, "id" | "kind" | "from" | "to">[],
-  view: Seconds,
-  width: number,
-) {
-  const pixel = (view.to - view.from) / width;
-  let free = view.from;
-  return faults
-    .toSorted((a, b) => a.from - b.from)
-    .map(({ id, kind, from, to }) => {
-      const name = escapeInvisible(`${kind} ${id}`);
-      const start = Math.max(from, view.from);
-      const namedAt = Math.max(start, free);
-      const nameEnd = namedAt + LETTER_PX * name.length * pixel;
-      const isNamed = nameEnd < to;
-      if (isNamed) free = nameEnd + LETTER_PX * pixel;
-      return {
-        name,
-        from: start,
-        to: to < view.from ? start : Math.max(to, from + 2 * pixel),
-        namedAt,
-        isNamed,
-      };
-    });
+export function listNames(periods: readonly NamedPeriod[], view: Seconds, width: number) {
+  const locate = (seconds: number): number =>
+    Math.max(0, Math.min(width, (width * (seconds - view.from)) / (view.to - view.from)));
+
+  return periods.flatMap(({ name, from, to }, i) => {
+    const left = locate(from);
+    const room = locate(periods[i + 1]?.from ?? Infinity) - left;
+    return to < view.from || room < NAME_MIN ? [] : { name, left, room };
+  });
 }
+
+/** Even the shortest fault gets a band of two pixels. */
+export const listFaultBands = (faults: readonly NamedPeriod[], view: Seconds, width: number) =>
+  faults
+    .filter(({ to }) => to >= view.from)
+    .map(({ name, from, to }) => ({
+      name: escapeInvisible(name),
+      from: Math.max(from, view.from),
+      to: Math.max(to, from + (2 * (view.to - view.from)) / width),
+    }));
 
 interface MeasuredWindow {
   /** In seconds. */

@@ -1,5 +1,5 @@
 /**
- * What the plots, their legend and the timeline share. Colours are names of the page's CSS
+ * What the plots, the timeline and their legends share. Colours are names of the page's CSS
  * variables.
  */
 
@@ -32,4 +32,4 @@ export const NODE_STATES = {
 export type NodeState = keyof typeof NODE_STATES;
 
 /** Without the axes, px. */
-export const PLOT_HEIGHTS = { latency: 190, throughput: 64 } as const;
+export const PLOT_HEIGHTS = { latency: 116, throughput: 34 } as const;

@@ -6,18 +6,22 @@ import { type Html, html } from "./chart/html.js";
 import type { PackedOperations } from "./packed.js";
 import { buildPageContent } from "./page-data.js";
 import { describeSubject, type Subject } from "../diagnosis/describe.js";
-import { NODE_STATES, OUTCOMES } from "./plot-legend.js";
+import { truncate } from "../diagnosis/format.js";
+import { type Score, scoreVerdict } from "../diagnosis/scorecard.js";
+import { renderVerdictIcon } from "./chart/verdict-icon.js";
+import { NODE_STATES } from "./plot-legend.js";
 import { renderHeader } from "./header.js";
 import type { Payload } from "./payload.js";
 import { renderPerformance } from "./performance-section.js";
-import type { ReportInput } from "./report-input.js";
+import type { ReportInput, RunVerdict } from "./report-input.js";
 import {
   describeExample,
-  renderChecks,
+  renderCoverage,
   renderExample,
   renderVerdict,
   renderWhy,
 } from "./sections.js";
+import { renderTrials } from "./trials-section.js";
 
 export interface RenderedReport {
   readonly body: Html;
@@ -26,19 +30,21 @@ export interface RenderedReport {
 }
 
 export const renderReportParts = (input: ReportInput): RenderedReport => {
-  const { payload, packed } = buildPageContent(input);
-  return { payload, packed, body: renderBody(payload, input) };
+  const { payload, packed, table } = buildPageContent(input);
+  const trials = renderTrials(table, payload.faults, input.history);
+  return { payload, packed, body: renderBody(payload, trials, input) };
 };
 
 /** The width at which the picture is drawn for readers without scripts. */
 const PICTURE_WIDTH = 880;
 
 /** What the page shows without its script. The script fills the timeline and the other tabs. */
-const renderBody = (payload: Payload, { config, history, notes = [] }: ReportInput): Html => {
-  const { plots, tables } = renderPerformance(measurePerformance(history));
-  // A pass is read for its latency, anything else for its evidence.
-  const isValid = payload.status === "valid";
-  const [title, note] = describeExample(payload, 0);
+const renderBody = (
+  payload: Payload,
+  trials: Html,
+  { config, history, verdict, notes = [] }: ReportInput,
+): Html => {
+  const [first] = payload.violations;
   return html`<div id="report">
 <a class="skip" href="#plot">Skip to the timeline</a>
 ${renderHeader(
@@ -51,34 +57,47 @@ ${renderHeader(
 <div id="lead">${config === null ? null : renderSubject(describeSubject(config))}
 <section id="verdict" aria-label="Verdict">${renderVerdict(payload, 0)}</section></div>
 <div id="side">
-<section id="checks" aria-label="Checks">${renderChecks(payload)}
+<section id="scorecard" aria-label="Scorecard">${renderScorecard(verdict)}
 ${notes.length === 0 ? null : html`<h2>How the file was read</h2>${notes.map((note) => html`<p class="note">${note}</p>`)}`}</section>
-<aside id="panel" aria-label="Details"><div role="tablist" id="tabs" aria-label="Details"></div><div id="details" role="tabpanel" tabindex="0" aria-label="Details">${renderWhy(payload, 0)}</div></aside>
+<aside id="panel" aria-label="Details"><div role="tablist" id="tabs" aria-label="Details"></div><div id="details" role="tabpanel" tabindex="0" aria-label="Details">${renderWhy(payload, 0)}${renderCoverage(payload)}</div></aside>
 </div>
 <div id="evidence">
-${isValid ? plots : null}
-<section id="example" aria-labelledby="example-title">
-<div class="bar"><h2 id="example-title">${title}</h2>
-<span class="note" id="example-note">${note}</span><span class="grow"></span><span id="pager"></span></div>
-<div id="picture">${renderExample(payload, 0, PICTURE_WIDTH)}</div>
-</section>
+${first === undefined ? null : renderFirstExample(payload, describeExample(first.picture))}
+${renderPerformance(measurePerformance(history))}
+${trials}
 <section id="timeline" aria-labelledby="timeline-title">
 <div class="bar"><h2 id="timeline-title">Timeline</h2><output id="range"></output><span id="filters"></span><span class="grow"></span>
 <span class="group" role="group" aria-label="Group operations by" id="rows"></span><span class="group" role="group" aria-label="Zoom" id="zoom"></span></div>
-<div id="lanes"><div id="heads"></div><canvas id="overview" aria-hidden="true"></canvas>
+<div id="lanes"><div id="heads"></div><div id="lanes-names" class="names"></div><canvas id="overview" aria-hidden="true"></canvas>
 <canvas id="plot" tabindex="0" role="application" aria-label="Timeline of the run" aria-describedby="plot-help"></canvas>
 <div id="cursor" hidden></div><div id="tip" hidden></div></div>
 ${renderLegend(payload)}
 <p id="plot-help" class="sr">Arrow keys pan, plus and minus zoom, 0 shows the whole run, Enter selects an operation, Escape clears the selection. The Operations tab lists the same operations as a table.</p>
 </section>
-${isValid ? null : plots}
 </div>
-${tables}
 </main>
 <dialog id="shortcuts" aria-label="Keyboard shortcuts"></dialog>
 <div id="announce" class="sr" aria-live="polite"></div>
 </div>`;
 };
+
+function renderScorecard(verdict: RunVerdict): Html {
+  const renderRow = ({ name, status, answer, detail, isExpected }: Score): Html => {
+    // A red row must not look like the reason for a verdict that it has not decided.
+    const isAllowed = status === "invalid" && verdict.status === "valid";
+    // The defect behind a broken expectation is explained in full beside the scorecard.
+    const text = status === "invalid" && isExpected ? truncate(detail, 90) : detail;
+    return html`<tr><th scope="row">${renderVerdictIcon(status)}${name}</th><td class="${status}">${answer}</td><td class="note">${isAllowed ? "allowed: " : ""}${text}</td></tr>`;
+  };
+  return html`<table>${scoreVerdict(verdict).map(renderRow)}</table>`;
+}
+
+const renderFirstExample = (payload: Payload, [title, note]: readonly [string, string]): Html =>
+  html`<section id="example" aria-labelledby="example-title">
+<div class="bar"><h2 id="example-title">${title}</h2>
+<span class="note" id="example-note">${note}</span><span class="grow"></span><span id="pager"></span></div>
+<div id="picture">${renderExample(payload, 0, PICTURE_WIDTH)}</div>
+</section>`;
 
 const renderSubject = ({ database, version, nodes, settings }: Subject): Html =>
   html`<p id="subject"><b>${database}${version === null ? "" : ` ${version}`}</b> ${[formatCount(nodes, "node"), ...settings].join(" · ")}</p>`;
@@ -98,10 +117,6 @@ function renderLegend({ lanes, stale }: Payload): Html {
         item(name, colour, isFilled ? "box" : "box hollow"),
       ),
       ...((stale?.count ?? 0) > 0 ? [item("stale reads", "bad", "rule")] : []),
-    ]),
-    group("Reads and writes", [
-      ...OUTCOMES.map(({ name, colour }) => item(name, colour)),
-      item("outage", "bad", "rule"),
     ]),
     group("Operations", [
       item("too short to draw", "quiet", "rule"),

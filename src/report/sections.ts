@@ -4,6 +4,8 @@
  */
 
 import type { Json } from "../../checker/base/json.js";
+import type { FaultImpact } from "../../checker/run/performance-details.js";
+import { NOT_MEASURED } from "../../checker/run/performance-text.js";
 import { isPredicateStep } from "../../checker/model/signatures.js";
 import {
   capitalize,
@@ -16,11 +18,12 @@ import {
 } from "../diagnosis/format.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
-import type { Check, Payload, Summary } from "./payload.js";
-import { drawFaults, drawViolation, FAULTS_MAX } from "./picture.js";
+import type { Check, FaultOnPage, Payload, Summary } from "./payload.js";
+import { drawViolation } from "./picture.js";
+import { drawCut, drawNodes } from "./reach.js";
 import type { Phrase, Sentence } from "../../checker/sentence.js";
+import type { Picture } from "../diagnosis/violations.js";
 import { type Trace, findKey } from "../diagnosis/trace.js";
-import { explainTable, listTableCells, type TrialTable } from "../diagnosis/trial-table.js";
 
 /**
  * Names in a sentence are buttons. They highlight the client, node, key or fault, and filter by it.
@@ -39,7 +42,7 @@ export const describeHeadline = ({ violations, summary }: Payload): string =>
     : (violations[0]?.violation.title ?? summary.title);
 
 export const renderVerdict = (payload: Payload, chosen: number): Html => {
-  const { status, violations, undecided, summary, service, logged } = payload;
+  const { status, violations, undecided, summary, logged } = payload;
   const renderCause = ({ what, why }: Pick<Summary, "what" | "why">): Html =>
     html`<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
   const findings = violations.map(
@@ -52,8 +55,7 @@ ${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.cir
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${describeHeadline(payload)}</span></h1>
 ${violations.length === 0 ? renderCause(summary) : html`<ol class="findings">${findings}</ol>`}
 ${undecided.map((text) => html`<p class="meaning">${text}</p>`)}
-${renderLogged(logged)}
-${service === "" ? EMPTY_HTML : html`<p class="service">${service} <button type="button" class="link" data-plots>Latency plots</button></p>`}`;
+${renderLogged(logged)}`;
 };
 
 function renderLogged(lines: readonly string[]): Html {
@@ -62,38 +64,14 @@ function renderLogged(lines: readonly string[]): Html {
 <pre class="failures" tabindex="0">${lines.join("\n")}</pre>`;
 }
 
-const renderTrialTable = (table: TrialTable): Html => {
-  const [heading = [], ...rows] = listTableCells(table);
-  const renderRow = ([name = "", ...texts]: readonly string[], i: number): Html =>
-    html`<tr><th scope="row">${name}</th>${texts.map((text, j) => html`<td class="${table.rows[i]!.cells[j]?.status ?? ""}">${text}</td>`)}</tr>`;
-  return html`<div class="trials" tabindex="0" role="group" aria-label="Trials"><table><thead><tr>${heading.map((name) => html`<th scope="col">${name}</th>`)}</tr></thead><tbody>${rows.map(renderRow)}</tbody></table></div>
-<p class="note">${explainTable(table)}</p>`;
-};
-
-export const renderChecks = ({ checks, table }: Payload): Html => {
-  if (table !== null) {
-    return html`${renderTrialTable(table)}<button type="button" class="link" data-tab="checks">All ${checks.length} checks</button>`;
-  }
-  const required = checks.filter(({ isRequired }) => isRequired);
-  const others = checks.length - required.length;
-  return html`<ul>${required.map(
-    ({ name, status, result }) =>
-      html`<li>${renderVerdictIcon(status)}<span>${name}</span><span class="sr">${status}</span><span>${result}</span></li>`,
-  )}</ul>${others === 0 ? EMPTY_HTML : html`<button type="button" class="link" data-tab="checks">${others} informational ${others === 1 ? "check" : "checks"}</button>`}`;
-};
+/** The counterexample of the chosen violation, which must exist. */
+export function renderExample(payload: Payload, chosen: number, width: number): Html {
+  const violation = payload.violations[chosen]!;
+  return html`${drawViolation(violation, payload.faults, width)}${renderTrace(payload.traces[chosen] ?? null)}`;
+}
 
 /** The heading of the picture, and a note on how to read it. */
-export const describeExample = (
-  { violations, faults }: Payload,
-  chosen: number,
-): readonly [title: string, note: string] => {
-  const picture = violations[chosen]?.picture;
-  if (picture === undefined) {
-    return [
-      "What was tested",
-      faults.length > FAULTS_MAX ? `the first ${FAULTS_MAX} of ${faults.length} faults` : "",
-    ];
-  }
+export function describeExample(picture: Picture): readonly [title: string, note: string] {
   if (picture.kind === "log") return [`Output of ${picture.node}`, ""];
   if (picture.kind === "replicas") return ["Replicas at the end", ""];
   const isOrder = picture.kind === "intervals" && picture.order !== undefined;
@@ -101,19 +79,34 @@ export const describeExample = (
     isOrder ? "Counterexample" : "Minimal counterexample",
     "Time runs to the right, not to scale",
   ];
-};
+}
 
-export const renderExample = (payload: Payload, chosen: number, width: number): Html => {
-  const violation = payload.violations[chosen];
-  if (violation === undefined) return drawFaults(payload, width);
-  return html`${drawViolation(violation, payload.faults, width)}${renderTrace(payload.traces[chosen] ?? null)}`;
-};
+/** A ring of many nodes has more cuts than anyone would read. */
+const CUTS_MAX = 5;
 
-/** Content of the panel's tabs that does not depend on the timeline. */
+/** The links that a fault cut, or else its kind and the nodes that it hit. */
+export function drawFault({ kind, cuts, nodes }: FaultOnPage): Html {
+  if (cuts.length === 0) {
+    return html`<span class="cut">${kind} ${nodes.length === 0 ? null : drawNodes(nodes)}</span>`;
+  }
+  const others = cuts.length - CUTS_MAX;
+  return html`${cuts.slice(0, CUTS_MAX).map(drawCut)}${others > 0 ? `and ${countText(others, "more cut")}` : null}`;
+}
+
+export function formatRecovery(impact: FaultImpact | null): string {
+  if (impact === null) return NOT_MEASURED;
+
+  const { recoveryMs, isCut } = impact;
+  if (recoveryMs === null) return "not recovered";
+  if (isCut !== true) return formatDuration(recoveryMs);
+  // Another fault began before the database had recovered.
+  return recoveryMs === 0 ? NOT_MEASURED : `> ${formatDuration(recoveryMs)}`;
+}
+
+/** How a violation came about, and what permits it. */
 export const renderWhy = (payload: Payload, chosen: number): Html => {
-  const { violations, faults, weakSettings, untestedFaults, coverage } = payload;
-  const untested = faults.filter(({ isEffective }) => isEffective === false);
-  return html`${violations.length === 0 ? EMPTY_HTML : renderSteps(payload, chosen)}
+  const { weakSettings } = payload;
+  return html`${renderSteps(payload, chosen)}
 ${
   weakSettings.length === 0
     ? EMPTY_HTML
@@ -121,19 +114,49 @@ ${
         ({ option, reason }) => html`<dt><code>${option}</code></dt><dd>${reason}</dd>`,
       )}</dl>`
 }
-${renderMessages(payload.messages[chosen] ?? [])}
-${payload.situations.length === 0 ? EMPTY_HTML : html`<h2>Situations</h2>${renderSituations(payload.situations)}`}
-${coverage === "" ? EMPTY_HTML : html`<h2>What the run covers</h2><p class="note">${coverage}</p>`}
-${untestedFaults.length === 0 ? EMPTY_HTML : html`<h2>Other faults</h2><p class="note">This run had no ${formatList(untestedFaults, "or")} faults. Add them with <code>--nemesis</code>.</p>`}
-${untested.length === 0 ? EMPTY_HTML : html`<h2>Faults without effect</h2><ul>${untested.map(({ id, name, evidence }) => html`<li>${renderPhrase({ kind: "fault", id, text: name })} <span class="note">${evidence}</span></li>`)}</ul>`}`;
+${renderMessages(payload.messages[chosen] ?? [])}`;
 };
+
+/** What the run put the database through, and what it left out. */
+export function renderCoverage({ situations, coverage, untested, faults, status }: Payload): Html {
+  const renderPart = (title: string, items: readonly Html[]): Html | null =>
+    items.length === 0 ? null : html`<h2>${title}</h2>${items}`;
+  const renderList = (items: readonly Content[]): Html =>
+    html`<ul class="items">${items.map((item) => html`<li>${item}</li>`)}</ul>`;
+
+  const withoutEffect = faults
+    .filter(({ isEffective }) => isEffective === false)
+    .map(
+      ({ id, name, evidence }) =>
+        html`${renderPhrase({ kind: "fault", id, text: name })} <span class="note">${evidence}</span>`,
+    );
+
+  return html`${[
+    faults.length === 0 && status !== "invalid"
+      ? html`<p>The history records no fault, so it says nothing about failures.</p>`
+      : null,
+    renderPart("Situations", renderSituations(situations)),
+    renderPart(
+      "Not tested",
+      untested.map(({ what, why }) => html`<p class="note">${why}:</p>${renderList(what)}`),
+    ),
+    renderPart(
+      "Faults without effect",
+      withoutEffect.length === 0 ? [] : [renderList(withoutEffect)],
+    ),
+    coverage.map(([name, text]) => html`<h2>${name}</h2><p>${text}</p>`),
+  ]}`;
+}
 
 /** How often the database went through each situation, or why it never did. */
 export const renderSituations = (groups: Payload["situations"]): readonly Html[] =>
-  groups.map(
-    ({ title, situations }) =>
-      html`<p>${title}</p><dl class="situations">${situations.map(({ name, count }) => html`<dt>${count}</dt><dd>${name}</dd>`)}</dl>`,
-  );
+  groups.map(({ title, situations }, i) => {
+    const list = html`<dl class="situations">${situations.map(({ name, count }) => html`<dt>${count}</dt><dd>${name}</dd>`)}</dl>`;
+    // The first group has those that were reached. The zeros are folded under their reasons.
+    return i === 0
+      ? html`<p>${title}</p>${list}`
+      : html`<details class="zeros"><summary>${situations.length} ${title.replace(/:$/, "")}</summary>${list}</details>`;
+  });
 
 const renderMessages = (messages: Payload["messages"][number]): Html =>
   messages.length === 0
@@ -218,10 +241,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   if (fault !== undefined) {
     steps.push({
       time: fault.from * 1e9,
-      sentence: [
-        { kind: "fault", id: fault.id, text: capitalize(fault.name) },
-        " begins.",
-      ],
+      sentence: [{ kind: "fault", id: fault.id, text: capitalize(fault.name) }, " begins."],
     });
   }
   if (delivery !== null && delivery.arrived !== null) {

@@ -55,36 +55,46 @@ pre{margin:0 0 6px;white-space:pre-wrap;background:var(--soft);padding:9px 11px;
 
 .top{display:flex;align-items:center;gap:8px;padding:7px 20px;border-bottom:1px solid var(--line)}
 .top span{flex:1;color:var(--dim);overflow:hidden;white-space:nowrap;text-overflow:ellipsis}
-#report main{max-width:1760px;margin:0 auto;display:grid;grid-template:"lead side" auto "evidence side" 1fr "figures figures" auto/minmax(0,1fr) clamp(380px,37%,620px)}
+#report main{max-width:1760px;margin:0 auto;display:grid;grid-template:"lead side" auto "evidence side" 1fr/minmax(0,1fr) clamp(380px,37%,620px)}
 #lead{grid-area:lead;padding:14px 24px 16px 20px}
 #subject{color:var(--dim);font-size:14px;margin-bottom:4px}
 #subject b{color:var(--ink);font-size:17px;margin-right:6px}
 #side{grid-area:side;border-left:1px solid var(--line);min-width:0}
-#checks{padding:16px 20px 14px}
+#scorecard{padding:16px 20px 14px}
 #panel{position:sticky;top:0;max-height:100vh;border-top:1px solid var(--line);display:flex;flex-direction:column}
 #evidence{grid-area:evidence}
-#evidence>section,#figures{padding:10px 20px 14px;border-top:1px solid var(--line);min-width:0}
-#figures{grid-area:figures;padding-bottom:32px}
+#evidence>section{padding:10px 20px 14px;border-top:1px solid var(--line);min-width:0}
 
 h1{display:flex;align-items:center;gap:10px;font-size:28px;line-height:34px;font-weight:500;letter-spacing:-.02em}
 h1 .glyph{width:28px;height:28px}
 h1 span span{font-weight:700}
-.cause{font-size:18px;line-height:27px;letter-spacing:-.008em;margin-top:6px;max-width:54em;text-wrap:pretty}
-.service{font-size:14px;margin-top:8px}
+.cause{font-size:16px;line-height:23px;letter-spacing:-.008em;margin-top:6px;max-width:54em;text-wrap:pretty}
+.service{margin-top:6px}
 .failures{max-height:7em;overflow:auto;margin:4px 0 0}
 .why,.meaning{color:var(--dim)}
-.meaning{font-size:14px;margin-top:4px;max-width:70em}
+.meaning{margin-top:4px;max-width:70em}
 .findings h2{margin-top:12px;font-size:16px}
 .findings h2 .link{color:var(--ink)}
 .findings h2~.cause{font-size:15px;line-height:22px;margin-top:0;max-width:65em}
-.findings h2~.meaning{font-size:13px;margin-top:2px}
 .findings li:has(h2){padding-left:12px;border-left:3px solid var(--line)}
 .findings li:has([aria-current=true]){border-color:var(--bad)}
-.trials{overflow-x:auto;font-size:12px;line-height:16px}
-.trials th,.trials td{padding:3px 10px 3px 0;border-bottom:1px solid var(--line);white-space:normal;overflow-wrap:normal;vertical-align:top}
-.trials thead th{vertical-align:bottom}
-.trials tbody th{color:var(--ink);min-width:9em}
-.trials td.invalid{font-weight:700}
+#trials table{font-size:12px;line-height:15px}
+#trials tr>*{padding:3px 10px 3px 0;border-bottom:1px solid var(--line);white-space:normal;overflow-wrap:normal}
+#trials thead th{vertical-align:bottom}
+#trials tbody th{color:var(--ink);min-width:11em}
+#trials td.invalid{font-weight:700}
+#trials small{display:block;color:var(--dim);font-size:11px}
+#trials button{display:block}
+.cut{display:flex;align-items:center;gap:3px;min-height:26px;white-space:nowrap}
+.cut svg{flex:none;fill:none;stroke:var(--ink);stroke-width:1.5}
+.cut .blocked{stroke:var(--edge);opacity:.6}
+.cut .stop{stroke:var(--bad);stroke-width:2}
+.nodes{padding:0 5px;border-radius:4px;line-height:20px;background:var(--fault-soft)}
+.names{display:grid;font-size:11px;line-height:12px;color:var(--fault)}
+.names span{grid-area:1/1;max-height:48px;overflow:hidden;overflow-wrap:normal;padding-left:3px;border-left:1px solid var(--edge)}
+#plots-names{margin:2px 0 -4px 48px}
+#lanes-names{position:absolute;z-index:1;pointer-events:none}
+#lanes-names span{max-height:36px;border:0}
 .glyph{flex:none;width:13px;height:13px;align-self:center}
 .glyph circle,.glyph .face{fill:currentColor;stroke:none}
 .glyph path{fill:none;stroke:var(--bg);stroke-width:2.8;stroke-linecap:round;stroke-linejoin:round}
@@ -92,15 +102,19 @@ h1 span span{font-weight:700}
 .name:hover,.name.marked{border-color:currentColor;background:var(--soft)}
 .name:focus-visible{outline:2px solid var(--focus);border-radius:3px}
 .name.fault{color:var(--fault)}
-#checks h2{margin-top:12px}
-#checks li{display:flex;gap:8px;align-items:baseline;padding:1px 0}
-#checks li span:last-child{margin-left:auto;color:var(--dim)}
+#scorecard h2{margin-top:12px}
+#scorecard tr>*{padding:4px 12px 4px 0;vertical-align:baseline;white-space:normal}
+#scorecard tr+tr{border-top:1px solid var(--line)}
+#scorecard tr>:not(.note){font-size:14px;font-weight:600;overflow-wrap:break-word}
+#scorecard th{color:var(--ink);min-width:130px}
+#scorecard td.note{font-size:12px;line-height:16px;padding-right:0}
+#scorecard .glyph{margin-right:6px;vertical-align:-1px}
 .link{all:unset;cursor:pointer;color:var(--dim);text-decoration:underline;text-underline-offset:3px;line-height:24px}
 .link:focus-visible{outline:2px solid var(--focus)}
 
 .bar{display:flex;align-items:center;gap:8px;flex-wrap:wrap;min-height:28px}
 h2{font-size:13px;line-height:20px;font-weight:600}
-.bar h2,#figures h2{font-size:15px}
+.bar h2{font-size:15px}
 .bar output{color:var(--dim)}
 .group{display:inline-flex}
 .group button{border-radius:0;margin-left:-1px}
@@ -152,10 +166,6 @@ table.order tr>:first-child{white-space:nowrap}
 .hatch-line{stroke:var(--fault);opacity:.45}
 .replica rect{fill:var(--soft);stroke:var(--edge)}
 .replica.differs rect{fill:var(--bad-soft);stroke:var(--bad)}
-.node{fill:var(--bg);stroke:var(--ink)}
-.node.hit{fill:var(--fault-soft);stroke:var(--fault);stroke-width:2.5}
-.wire{stroke:var(--line)}
-.wire.cut{stroke:var(--fault);stroke-width:1.5;stroke-dasharray:2 4}
 
 #legend{display:flex;flex-wrap:wrap;gap:0 28px;margin-top:4px}
 #lanes{position:relative;margin:4px -20px 0;user-select:none}
@@ -182,6 +192,7 @@ table.order tr>:first-child{white-space:nowrap}
 .steps li{display:grid;grid-template-columns:52px 1fr;gap:10px;padding:4px 0}
 .steps time{color:var(--dim);text-align:right;white-space:nowrap}
 details{margin-top:16px}
+#performance details{margin-top:4px}
 summary{cursor:pointer;color:var(--dim)}
 .levels li{display:flex;gap:9px;align-items:center;padding:2px 0}
 .list button{display:flex;gap:8px;width:calc(100% + 16px);margin:0 -8px;text-align:left;border:0;padding:4px 8px;white-space:normal}
@@ -190,8 +201,10 @@ summary{cursor:pointer;color:var(--dim)}
 .list time{margin-left:auto;color:var(--dim);font-weight:400;white-space:nowrap}
 dl{display:grid;grid-template-columns:auto 1fr;gap:4px 14px}
 dt{color:var(--dim)}
-.situations{margin:6px 0 14px}
+.situations{margin:4px 0 8px}
 .situations dt{min-width:3ch;text-align:right;font-variant-numeric:tabular-nums}
+.items{list-style:disc;margin:2px 0 8px 18px}
+details.zeros{margin:2px 0}
 .reasons{display:block}
 .reasons dt{color:var(--ink)}
 .reasons dd{color:var(--dim);margin-bottom:6px}
@@ -219,9 +232,8 @@ dialog dt{color:var(--ink);font-family:var(--mono)}
 dialog dd{color:var(--dim)}
 
 h3{font-size:13px;font-weight:600;margin:14px 0 2px}
+#plots h3{margin:0}
 h3 .note{font-weight:400;margin-left:6px}
-#figures h3{margin-top:20px}
-#figures>.note{margin-top:6px}
 .legend{display:flex;flex-wrap:wrap;gap:0 12px;color:var(--dim);font-size:12px}
 .legend b{font-weight:600;color:var(--ink)}
 .swatch{display:inline-block;margin-right:5px}
@@ -297,12 +309,10 @@ figure{margin:18px 0 0;min-width:0}
 #side{display:contents}
 .top{padding:7px 16px}
 #lead{padding:14px 16px 12px}
-.cause{font-size:17px;line-height:25px}
-#checks{padding:0 16px 16px}
-#evidence>section,#figures{padding:10px 16px 14px}
+#scorecard{padding:0 16px 16px}
+#evidence>section{padding:10px 16px 14px}
 #lanes{margin:4px -16px 0}
 #panel{order:1;position:static;max-height:none}
-#figures{order:2}
 #details{padding:14px 16px 24px;overflow:visible}
 [role=tablist]{padding:6px 9px 0;overflow:auto}
 .selected #panel{position:fixed;inset:auto 0 0;max-height:46vh;z-index:5;background:var(--bg);box-shadow:0 -6px 24px #0003}
@@ -312,6 +322,16 @@ figure{margin:18px 0 0;min-width:0}
 @media (max-width:619px){
 #report .top span{visibility:hidden}
 #example-note{display:none}
+#trials tr{display:flex;flex-wrap:wrap;align-items:center;border-bottom:1px solid var(--line)}
+#trials tr>*{flex:1 1 40px;min-width:0;border:0;padding-right:4px;overflow-wrap:anywhere}
+#trials thead{font-size:10px;line-height:13px}
+#trials tr>:nth-child(-n+2){flex-basis:40%;min-width:0}
+#trials tr>:nth-child(2){flex-basis:58%}
+#trials .cut{flex-wrap:wrap}
+#report h1{font-size:22px;line-height:28px}
+#trials thead tr>:nth-child(-n+2){height:0;padding:0;overflow:hidden}
+.names{font-size:10px;letter-spacing:-.03em}
+#lanes-names span{max-height:48px}
 .trace tr,.trace td:last-child{display:block}
 .trace tr{margin-top:4px}
 #report{padding-bottom:40px}

@@ -9,6 +9,7 @@ import { type ReportInput, renderReport } from "../../src/report/report.js";
 import { type Browser, hasNoBrowser, openBrowser, findFaults } from "./browser.js";
 import { overdrawnRun } from "./own-model.js";
 import * as samples from "./sample-runs.js";
+import { simulateRun, STALE_FOLLOWERS } from "./simulated-run.js";
 import { brokenRun, hostileTransactions, manyRun, ringRun } from "./transactions.js";
 import { hostileSet, WORKLOADS } from "./workloads.js";
 
@@ -101,6 +102,29 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     );
     const { y, height } = (await page.locator("#read-latency").boundingBox())!;
     expect(y + height).toBeLessThan(900);
+  });
+
+  test("an invalid run has its scorecard, its counterexample and its latency on the first screen", async () => {
+    const { page } = await open("first-invalid", await simulateRun(browser.dir, STALE_FOLLOWERS));
+    await page.waitForSelector("#plots[data-range]");
+
+    for (const part of ["h1", "#scorecard", "#picture", "#read-latency"]) {
+      const { y, height } = (await page.locator(part).boundingBox())!;
+      expect(y + height, part).toBeLessThan(900);
+    }
+  });
+
+  test("the plots and the timeline name their bands after the trials, and no text has the id of a fault", async () => {
+    const { page } = await open("names", await simulateRun(browser.dir, STALE_FOLLOWERS));
+    await page.waitForSelector("#plots[data-range]");
+
+    for (const names of ["#plots-names span", "#lanes-names span"]) {
+      expect(await page.locator(names).allInnerTexts()).toEqual([
+        "one follower isolated",
+        "leader isolated",
+      ]);
+    }
+    expect(await page.locator("#report").innerText()).not.toMatch(/\bf\d+\b/);
   });
 
   test("the lanes have the same height in every window, and each client a row with its name", async () => {
@@ -244,7 +268,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
 
   test("clicking a fault opens its details", async () => {
     const { page } = await open("fault", samples.validRun());
-    await page.locator("#picture [data-fault]").first().click();
+    await page.locator("#trials [data-fault]").first().click();
     expect((await address(page)).get("fault")).toBe("f1");
     expect(await page.locator("#details").innerText()).toContain("Took effect");
   });
@@ -258,7 +282,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
       expect((await page.locator(`#${plot} canvas`).boundingBox())?.width).toBeCloseTo(width, -0.5);
       expect(await paintedPixels(page, `#${plot} canvas`)).toBeGreaterThan(9000);
     }
-    await page.getByRole("button", { name: "Latency plots" }).click();
+    await page.locator("#read-latency").scrollIntoViewIfNeeded();
     const box = (await page.locator("#read-latency").boundingBox())!;
     // The second quarter of the axis.
     await page.mouse.move(box.x + 48 + (width - 60) / 4, box.y + 50);
@@ -287,9 +311,10 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     ["invalid", samples.invalidRun],
     ["write skew", () => brokenRun("G2-item")],
     ["valid", samples.validRun],
+    ["stale reads in trials", () => simulateRun(browser.dir, STALE_FOLLOWERS)],
   ] as const) {
     test(`axe finds no problems on the page of a run with the result ${name}, light or dark`, async () => {
-      const { page } = await open("axe", input());
+      const { page } = await open("axe", await input());
       for (const [i, tab] of (await page.getByRole("tab").all()).entries()) {
         await tab.click();
         // The rest of the page is the same for all tabs.

@@ -1,12 +1,17 @@
 import { expect, test } from "vitest";
-import { clipToSpan, joinWindows, listFaultBands } from "../../src/report/plot-layout.js";
+import { clipToSpan, joinWindows, listNames } from "../../src/report/plot-layout.js";
 
-test("the names of overlapping faults follow each other, as far as they have room", () => {
-  const faults = [500, 500, 150].map((to, i) => ({ id: `f${i}`, kind: "kill", from: 100 + i, to }));
-  const names = listFaultBands(faults, { from: 0, to: 1000 }, 1000).filter(
-    ({ isNamed }) => isNamed,
-  );
-  expect(names.map(({ namedAt }) => namedAt)).toEqual([100, 152]);
+test("a name has the room until the next period, and is left out if that is too little", () => {
+  const periods = [
+    { name: "over", from: 0, to: 90 },
+    { name: "short", from: 150, to: 600 },
+    { name: "long", from: 160, to: 200 },
+    { name: "last", from: 500, to: 600 },
+  ];
+  expect(listNames(periods, { from: 100, to: 1100 }, 1000)).toEqual([
+    { name: "long", left: 60, room: 340 },
+    { name: "last", left: 400, room: 600 },
+  ]);
 });
 
 test("percentiles and throughput end with the main phase", () => {

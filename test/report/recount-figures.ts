@@ -577,6 +577,58 @@ const showLatency = (latency: ReturnType<typeof recountLatency>): string[] =>
     return `${isLowerBound ? "> " : ""}${formatDuration(ms)}${hasFewSamples ? "*" : ""}`;
   });
 
+/** For each row of the table of trials: the outages of reads and writes, and the time to recover. */
+function readLastCells(body: string): readonly (readonly string[])[] {
+  const [section = ""] = /<section id="trials".*?<\/section>/s.exec(body) ?? [];
+  const rows = section.replace(/<small>.*?<\/small>/g, "").split('<th scope="row">');
+  return rows
+    .slice(1)
+    .map((row) =>
+      [...row.matchAll(/<td>(.*?)<\/td>/g)]
+        .slice(-3)
+        .map(([, cell]) => cell!.replace("&gt;", ">").replace("&lt;", "<")),
+    );
+}
+
+/** A single trial with several faults also has a row for each of the first twelve. */
+function recountTrialRows(run: Run, kinds: Record<Kind, ReturnType<typeof recountKind>>) {
+  const showOutage = (all: readonly (number | null | undefined)[]): string => {
+    const ms = Math.max(...all.map((one) => one ?? -1));
+    if (ms === -1) return "not measured";
+    return ms === 0 ? "none" : formatDuration(ms);
+  };
+  const showRecovery = (faults: readonly number[]): string => {
+    if (faults.length === 0) return "";
+    const impacts = faults.flatMap((i) => KINDS.flatMap((kind) => kinds[kind].impacts[i] ?? []));
+    if (impacts.some(({ recoveryMs }) => recoveryMs === null)) return "not recovered";
+
+    const ms = Math.max(...impacts.map(({ recoveryMs }) => recoveryMs!));
+    const isCut = impacts.some((impact) => impact.isCut === true);
+    if (impacts.length === 0 || (isCut && ms === 0)) return "not measured";
+    return `${isCut ? "> " : ""}${formatDuration(ms)}`;
+  };
+
+  const names = distinct(run.trials.map(({ name }) => name));
+  const faults = [...run.faults.keys()];
+  const trialOf = (i: number) =>
+    run.trials.findLast(({ range }) => range[0] <= run.faults[i]!.range[0])!;
+  const hasFaultRows = names.length === 1 && faults.length > 1;
+  return [
+    ...names.map((name) => [
+      ...KINDS.map((kind) =>
+        showOutage(
+          kinds[kind].figures.trials.map((one) => (one.name === name ? one.longestOutageMs : null)),
+        ),
+      ),
+      showRecovery(faults.filter((i) => trialOf(i).name === name)),
+    ]),
+    ...(hasFaultRows ? faults.slice(0, 12) : []).map((i) => [
+      ...KINDS.map((kind) => showOutage([kinds[kind].impacts[i]?.outageMs])),
+      showRecovery([i]),
+    ]),
+  ];
+}
+
 /**
  * Compares with `verdict.json`, the terminal's summary and the report. Returns what the run had,
  * such as "outage".
@@ -653,13 +705,15 @@ export function recountFigures(dir: string): readonly string[] {
       .map(([what, count]) => (count === 0 ? "" : `, ${formatNumber(count)} ${what}`))
       .join("");
     const [p50, , p99] = showLatency(latency);
-    const line = `${formatNumber(ok)} ok (${formatRate(throughput)})${counts}; ${latency === null ? "latency not measured" : `p50 ${p50}, p99 ${p99}`}`;
+    const speed = latency === null ? "latency not measured" : `p50 ${p50}, p99 ${p99}`;
+    const line = `${formatNumber(ok)} ok (${formatRate(throughput)})${counts}; ${speed}`;
     const downMs = Math.max((1 - availability!) * figures.durationMs, longestOutageMs!);
     const service =
       longestOutageMs === 0 ? "always available" : `unavailable for ${formatDuration(downMs)}`;
     const allUnsent = kinds.read.figures.unsent + kinds.write.figures.unsent;
+    expect(terminal.toLowerCase(), dir).toContain(squeeze(`${kind}s ${line}`));
+    expectRow(name, `${formatRate(throughput)};`, speed);
     for (const text of [terminal, page]) {
-      expect(text.toLowerCase(), dir).toContain(squeeze(`${kind}s ${line}`));
       expect(text.toLowerCase().replace("reads and writes were", `${kind}s were`), dir).toContain(
         squeeze(`${kind}s were ${service}`),
       );
@@ -674,21 +728,10 @@ export function recountFigures(dir: string): readonly string[] {
     ] as const) {
       if (one === null) continue;
       const times = [
-        formatDuration(one.durationMs),
         show(one.availability, formatPercent),
         show(one.longestOutageMs, formatDuration),
       ];
-      const numbers = [one.ok, one.rejected, one.fail - one.rejected, one.info, one.unsent].map(
-        formatNumber,
-      );
-      expectRow(
-        name,
-        period,
-        ...times,
-        ...showLatency(one.latency),
-        formatRate(one.throughput),
-        ...numbers,
-      );
+      expectRow(name, period, ...times, ...showLatency(one.latency), formatRate(one.throughput));
     }
     for (const place of [figures.nodes, figures.datacenters]
       .filter((places) => places.length > 1)
@@ -700,14 +743,6 @@ export function recountFigures(dir: string): readonly string[] {
         ...showLatency(place.latency),
       );
     }
-    for (const trial of figures.trials.length > 1 ? figures.trials : []) {
-      let shownOutage: string;
-      if (trial.longestOutageMs === null) shownOutage = "not asked";
-      else if (trial.longestOutageMs === 0) shownOutage = "none";
-      else shownOutage = formatDuration(trial.longestOutageMs);
-
-      expectRow(trial.name, shownOutage);
-    }
     const facts = {
       outage: figures.outages.length > 0,
       "partial outage":
@@ -718,21 +753,7 @@ export function recountFigures(dir: string): readonly string[] {
     };
     found.push(...Object.entries(facts).flatMap(([fact, holds]) => (holds === true ? fact : [])));
   }
-  for (const [i, { id, f, range }] of run.faults.entries()) {
-    const cells = KINDS.map((kind) => kinds[kind].impacts[i]!).flatMap((impact) => {
-      const formatRecovery = (ms: number, isCut: boolean) =>
-        isCut && ms === 0 ? "not measured" : `${isCut ? "> " : ""}${formatDuration(ms)}`;
-      return impact === null
-        ? "not measured not measured"
-        : [
-            formatDuration(impact.outageMs),
-            impact.recoveryMs === null
-              ? "not recovered"
-              : formatRecovery(impact.recoveryMs, impact.isCut === true),
-          ];
-    });
-    expectRow(f, id, formatDuration(range[0]), formatDuration(range[1] - range[0]), ...cells);
-  }
+  expect(readLastCells(body), dir).toEqual(recountTrialRows(run, kinds));
   if (read("config.json").includes('"name": "unique-register"')) {
     const staleness = recountStaleness(run);
     expect(detailsOf("fresh"), dir).toMatchObject(staleness);

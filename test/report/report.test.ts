@@ -63,7 +63,7 @@ const verdictOf = async (input: Parameters<typeof renderReport>[0]): Promise<str
 
 test("a valid run reports what was checked, and the number of faults", async () => {
   expect(await verdictOf(KINDS.valid)).toMatch(
-    /^Valid: linearizable All [\d,]+ operations on 5 keys are linearizable, through 2 faults that all took effect\. /,
+    /^Valid: linearizable, converges There were ok reads and ok writes; both faults took effect\.$/,
   );
 });
 
@@ -74,7 +74,7 @@ test("convergence is not measured if no replica was read", async () => {
       ? {
           ...one,
           status: "unknown" as const,
-          details: { ...(one.details as object), replicas: [], timeToAgreeMs: null },
+          details: { ...(one.details as object), replicas: [], rounds: 0, timeToAgreeMs: null },
         }
       : one,
   );
@@ -82,9 +82,7 @@ test("convergence is not measured if no replica was read", async () => {
     ...run,
     verdict: { ...run.verdict, status: "unknown", verdicts },
   });
-  expect(page).toMatch(
-    /<span>Convergence<\/span><span class="sr">unknown<\/span><span>not measured<\/span>/,
-  );
+  expect(page).toMatch(/converges<\/th><td class="unknown">not measured</);
 });
 
 test("an inconclusive run reports the reason and what to change", async () => {
@@ -102,10 +100,10 @@ test("an inconclusive run reports the reason and what to change", async () => {
     ),
   };
   expect(await verdictOf(input)).toMatch(
-    /^Unknown: inconclusive test All [\d,]+ operations on 5 keys are linearizable, but the partition at 2\.000 s had no effect \(0 bytes held\)\. .*raise --time-limit/,
+    /^Unknown: neither passed nor failed The partition at 2\.000 s had no effect \(0 bytes held\)\. .*raise --time-limit/,
   );
 });
 
 test("details in an unknown format are omitted, and the rest of the page is rendered", async () => {
-  expect(await verdictOf(KINDS.unknown)).toMatch(/^Unknown: undecided Undecided on key k3\. /);
+  expect(await verdictOf(KINDS.unknown)).toMatch(/^Unknown: .* Undecided on key k3\. /);
 });

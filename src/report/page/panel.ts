@@ -4,8 +4,15 @@ import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
 import { type Content, EMPTY_HTML, html, type Html } from "../chart/html.js";
 import { capitalize, formatDuration, formatTime, truncate } from "../../diagnosis/format.js";
 import type { Payload } from "../payload.js";
-import { listImpact } from "../performance-section.js";
-import { countText, renderAllChecks, renderSetup, renderWhy } from "../sections.js";
+import {
+  countText,
+  drawFault,
+  formatRecovery,
+  renderAllChecks,
+  renderCoverage,
+  renderSetup,
+  renderWhy,
+} from "../sections.js";
 import { createFilter, OK, type Operations } from "./operations.js";
 import { type Tab, TABS, type View } from "./view.js";
 
@@ -16,7 +23,7 @@ export interface PanelData {
 
 export const renderTabs = ({ tab }: View, { violations }: Payload): Html => {
   const names: { readonly [tab in Tab]: string } = {
-    why: violations.length === 0 ? "Summary" : "Why",
+    why: violations.length === 0 ? "Coverage" : "Why",
     checks: "Checks",
     operations: "Operations",
     setup: "Setup",
@@ -34,7 +41,7 @@ export const renderPanel = (view: View, data: PanelData): Html => {
   if (view.tab === "setup") return renderSetup(payload);
   if (view.selected?.kind === "operation") return renderOperation(view.selected.position, data);
   if (view.selected?.kind === "fault") return renderFault(view.selected.id, data);
-  return html`${renderWhy(payload, view.violation)}${renderShares(view, data)}${renderRemarkable(data)}`;
+  return html`${renderWhy(payload, view.violation)}${renderShares(view, data)}${renderCoverage(payload)}`;
 };
 
 const BACK = html`<button type="button" data-back>← Back</button>`;
@@ -74,12 +81,18 @@ const renderFault = (id: string, { payload, operations }: PanelData): Html => {
     if (operations.staleMs[i]! > 0) stale++;
   }
   const yesOrNo = fault.isEffective ? "yes" : "no";
-  return html`${BACK}<h2>${capitalize(fault.name)}</h2><dl>${fact("What", fault.description)}${fact("In the files", html`<code>${fault.id}</code>`)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
+  return html`${BACK}<h2>${capitalize(fault.name)}</h2>${drawFault(fault)}<dl>${fact("What", fault.description)}${fact("In the files", html`<code>${fault.id}</code>`)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
 ${fact("Took effect", fault.isEffective === null ? "not recorded" : yesOrNo)}${fault.evidence === "" ? EMPTY_HTML : fact("Evidence", fault.evidence)}
 ${fact("Meanwhile", `${countText(fault.operations, "operation")}${stale === 0 ? "" : `, ${countText(stale, "stale read")}`}`)}
-${OPERATION_KINDS.filter((kind) => payload.outages[kind] !== null).map((kind) => {
-  const [outage, recovery] = listImpact(fault.impact[kind]);
-  return html`${fact(`Outage of ${kind}s`, outage)}${fact("Time to recover", recovery)}`;
+${OPERATION_KINDS.map((kind) => {
+  const impact = fault.impact[kind];
+  return (
+    impact &&
+    fact(
+      `Outage of ${kind}s`,
+      `${formatDuration(impact.outageMs)}; time to recover: ${formatRecovery(impact)}`,
+    )
+  );
 })}</dl>
 <div class="actions"><button type="button" data-zoom="${fault.from} ${fault.to}">Zoom to it</button></div>`;
 };
@@ -141,6 +154,8 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
     ...(payload.faults.length > 0 ? [{ row: 0, name: "during a fault" }] : []),
     ...names.map((name, i) => ({ row: i + 1, name: `from ${name}` })),
   ];
+  if (rows.length === 0) return EMPTY_HTML;
+
   return html`<h2>What the ${isSample ? "most stale reads" : "stale reads"} have in common</h2>${rows.map(
     ({ row, name }) => {
       const bad = stale[row]! / staleCount;
@@ -148,29 +163,4 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
       return html`<div class="share"><span>${name}</span><svg viewBox="0 0 100 12" preserveAspectRatio="none" aria-hidden="true"><rect width="${bad * 100}" height="7" class="fill-bad"/><rect y="8.5" width="${usual * 100}" height="3" class="fill-plain"/></svg><b>${Math.round(bad * 100)} %</b><span>${Math.round(usual * 100)} %</span></div>`;
     },
   )}<p class="note">Red: stale reads. Grey: all reads.</p>`;
-};
-
-const REMARKABLE_MAX = 4;
-
-const renderRemarkable = ({ payload, operations }: PanelData): Html => {
-  if (payload.status === "invalid") return EMPTY_HTML;
-  const { outcome, duration, process, invoked, keys, key } = operations;
-  const unknown: number[] = [];
-  const slowest: number[] = [];
-  for (let i = 0; i < operations.count; i++) {
-    if (outcome[i] === 2) unknown.push(i);
-    if (
-      outcome[i] !== OK ||
-      (slowest.length === REMARKABLE_MAX && duration[i]! <= duration[slowest.at(-1)!]!)
-    ) {
-      continue;
-    }
-    slowest.push(i);
-    slowest.sort((a, b) => duration[b]! - duration[a]!);
-    slowest.length = Math.min(slowest.length, REMARKABLE_MAX);
-  }
-  const list = (all: readonly number[]): Html =>
-    html`<ul class="list">${all.map((i) => html`<li><button type="button" data-operation="${invoked[i]!}"><span>client ${process[i]!}: ${keys[key[i]!] ?? ""} ${operations.text(i)}</span><time>${formatDuration(duration[i]! * 1000)}</time></button></li>`)}</ul>`;
-  return html`${unknown.length === 0 ? EMPTY_HTML : html`<h2>${countText(unknown.length, "operation")} with an unknown outcome</h2><p class="note">They may or may not have taken effect. The checks allow both.</p>${list(unknown.slice(0, REMARKABLE_MAX))}`}
-${slowest.length === 0 ? EMPTY_HTML : html`<h2>Slowest operations that succeeded</h2>${list(slowest)}`}`;
 };

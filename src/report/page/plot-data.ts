@@ -50,7 +50,7 @@ export function listRows(
  * Counts operations by the bin in which they began: `counts[bin * OUTCOMES.length + outcome]`.
  * Those that were not sent are spread over the time of the operation that was in their way.
  */
-export function countOutcomes(
+function countOutcomes(
   operations: Operations,
   view: Range,
   kind: OperationKind,

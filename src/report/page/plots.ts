@@ -10,6 +10,7 @@ import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
 import type { compilePlots } from "../latency-plot.js";
 import type { Payload } from "../payload.js";
 import { clipToSpan, listFaultBands } from "../plot-layout.js";
+import { writeNames } from "./names.js";
 import type { Operations } from "./operations.js";
 import { listPercentiles, listPoints, listRates, listRows } from "./plot-data.js";
 import type { View } from "./view.js";
@@ -40,6 +41,13 @@ export function showPlots(options: PlotOptions): () => void {
   const box = document.getElementById("plots");
   if (box === null) return () => {};
   const drawn = new Map<Element, { readonly theme: string; readonly plot: VegaView }>();
+
+  // The name of a single trial would not tell its faults apart.
+  const { faults, lanes } = payload;
+  const isByTrial = lanes.trials.length > 1 || lanes.trials.length >= faults.length;
+  const named = isByTrial ? lanes.trials : faults.map((one) => ({ ...one, name: one.kind }));
+  const names = document.getElementById("plots-names");
+
   const measureWidth = (): number => Math.max(50, box.clientWidth - PADDING.left - PADDING.right);
 
   const drawPlot = (
@@ -75,6 +83,7 @@ export function showPlots(options: PlotOptions): () => void {
     const { extent, ticks } = chooseLatencyScale(operations);
     // Vega marks the rows that it is given, so each plot gets its own.
     const listFaults = () => listFaultBands(payload.faults, now, width);
+    if (names !== null) writeNames(names, named, { view: now, width });
     const main = clipToSpan(now, width, payload.span);
     for (const kind of OPERATION_KINDS) {
       const [latency, throughput] = ["latency", "throughput"].map((name) =>
@@ -120,8 +129,8 @@ function chooseLatencyScale({ count, duration, result }: Operations) {
     most = Math.max(most, duration[i]! * 1000);
   }
   const low = Math.floor(Math.log10(Math.min(least, most)));
-  // With room for the names of the faults.
-  const extent = [10 ** low, Math.max(10 ** (low + 1), most) * (most / 10 ** low) ** 0.12] as const;
+  // With some room above the slowest operation.
+  const extent = [10 ** low, Math.max(10 ** (low + 1), most) * (most / 10 ** low) ** 0.04] as const;
   const ticks = Array.from({ length: Math.floor(Math.log10(extent[1])) - low + 1 }, (_, i) =>
     Number(`1e${low + i}`),
   );

@@ -66,7 +66,10 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   const redraw = (): void => void (frame ||= requestAnimationFrame(draw));
 
   const fillPicture = (): void => {
-    const [title, note] = describeExample(payload, view.violation);
+    const chosen = payload.violations[view.violation];
+    if (chosen === undefined) return;
+
+    const [title, note] = describeExample(chosen.picture);
     element("example-title").textContent = title;
     element("example-note").textContent = note;
     const width = Math.floor(element("picture").clientWidth);
@@ -79,10 +82,12 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   };
   const fillControls = (): void => {
     const count = payload.violations.length;
-    fill(
-      "pager",
-      html`${count < 2 ? null : html`<button type="button" data-step="-1" aria-label="Previous violation">‹</button>${view.violation + 1} of ${count}<button type="button" data-step="1" aria-label="Next violation">›</button>`}`,
-    );
+    if (count > 1) {
+      fill(
+        "pager",
+        html`<button type="button" data-step="-1" aria-label="Previous violation">‹</button>${view.violation + 1} of ${count}<button type="button" data-step="1" aria-label="Next violation">›</button>`,
+      );
+    }
     const groups = ROWS.filter(([kind]) => {
       let names: readonly string[] | null = null;
       if (kind === "node") names = operations.nodes;
@@ -210,7 +215,6 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       const [from = 0, to = payload.seconds] = value.split(" ").map(Number);
       change({ from, to });
     },
-    plots: () => element("performance").scrollIntoView(),
     back: () => change({ selected: null }),
     copy: (what, target) =>
       void copy(what === "link" ? location.href : (payload.command ?? ""), target),

@@ -1,24 +1,21 @@
 /**
- * The timeline: trials, faults, nodes, stale reads, the outcomes of reads and writes, and
- * operations over one time range, on a canvas.
+ * The timeline: trials, faults, nodes, stale reads and operations over one time range, on a canvas.
  *
  * Operations narrower than a few pixels are merged into bins of one pixel, where the most
  * remarkable one decides the colour, so that drawing time depends on the width, not on their
  * number.
  */
 
-import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
 import {
   formatDuration,
   formatNumber,
-  formatPercent,
   formatTime,
   escapeInvisible,
 } from "../../diagnosis/format.js";
 import type { FaultOnPage, Payload } from "../payload.js";
-import { NODE_STATES, OUTCOMES } from "../plot-legend.js";
-import { createFilter, FAILED, OK, type Operations } from "./operations.js";
-import { countOutcomes } from "./plot-data.js";
+import { NODE_STATES } from "../plot-legend.js";
+import { writeNames } from "./names.js";
+import { createFilter, FAILED, type Operations } from "./operations.js";
 import type { View } from "./view.js";
 
 const COLOURS = [
@@ -33,8 +30,6 @@ const COLOURS = [
   "good",
   "tail",
   "write",
-  "unsure",
-  "unsent",
   "quiet",
   "fault",
   "fault-soft",
@@ -65,18 +60,18 @@ export type Hit =
 
 /** Concurrent operations of one node or key are packed into at most this many tracks. */
 const TRACKS = 4;
-/** Height of the time axis, and width of a bin of throughput, px. */
+/** Height of the time axis, and width of a bin of stale reads, px. */
 const AXIS = 22;
 const BIN = 4;
 /**
- * Height of a labelled period of a node or a trial, and of a row of operations by client or with
+ * Height of a labelled period of a node, and of a row of operations by client or with
  * tracks, px.
  */
 const PERIOD = 14;
 const ROW = { client: 14, node: 44, key: 44 } as const;
 /** Limits of the height of all operations, px. */
 const OPERATIONS_MIN = 42;
-const OPERATIONS_MAX = 420;
+const OPERATIONS_MAX = 280;
 /** More nodes get no lanes. */
 const NODES_MAX = 16;
 
@@ -135,7 +130,8 @@ export class Timeline {
     this.#width = Math.max(50, clientWidth - this.#left - (this.#isSmall ? 12 : 20));
     // On a narrow page the overview is a scrubber at the lower edge.
     this.#top = this.#isSmall ? 0 : 32;
-    const { faults, stale, violations, nodes, outages, lanes } = this.#payload;
+    const { faults, stale, violations, nodes, lanes } = this.#payload;
+    const hasStaleReads = (stale?.count ?? 0) > 0;
     const hasNodes =
       nodes.length > 0 &&
       nodes.length <= NODES_MAX &&
@@ -147,17 +143,17 @@ export class Timeline {
       Math.max(OPERATIONS_MIN, this.#rowNames.length * ROW[view.rows]),
     );
     const wanted: (readonly [id: string, name: string, height: number])[] = [
-      ...(lanes.trials.length > 0 ? [["trials", "Trials", 2 * PERIOD + 2] as const] : []),
+      ...(lanes.trials.length > 0
+        ? [["trials", "Trials", (this.#isSmall ? 4 : 3) * 12] as const]
+        : []),
       ...(faults.length > 0
         ? [["faults", "Faults", Math.max(...this.#faultTracks) * 20 + 20] as const]
         : []),
       ...(hasNodes ? [["nodes", "Nodes", nodes.length * nodeHeight] as const] : []),
-      ...(stale !== null ? [["stale", "Stale reads", stale.count > 0 ? 56 : 27] as const] : []),
-      ...(violations.length > 0 && (stale === null || stale.count === 0)
+      ...(hasStaleReads ? [["stale", "Stale reads", 56] as const] : []),
+      ...(violations.length > 0 && !hasStaleReads
         ? [["violations", "Violations", 27] as const]
         : []),
-      ...(outages.read === null ? [] : [["read", "Reads", 42] as const]),
-      ...(outages.write === null ? [] : [["write", "Writes", 42] as const]),
       ["operations", "Operations", rowsHeight],
     ];
     // On a narrow page the names stand above their lanes.
@@ -279,10 +275,9 @@ export class Timeline {
       ((seconds - view.from) / (view.to - view.from)) * this.#width;
     this.#shadeFaults(context, x);
     this.#drawAxis(context, view, x);
-    this.#drawTrials(context, x);
+    this.#drawTrials(context, view, x);
     this.#drawFaults(context, x);
     const summary = this.#drawOperations(context, view, x);
-    this.#drawRates(context, view, x);
     this.#drawNodes(context, summary, x);
     this.#drawStale(context, summary, x);
     this.#drawViolations(context, view, x);
@@ -303,33 +298,17 @@ export class Timeline {
     }
   }
 
-  #drawTrials(context: CanvasRenderingContext2D, x: (seconds: number) => number): void {
+  #drawTrials(context: CanvasRenderingContext2D, view: View, x: (seconds: number) => number): void {
     const lane = this.#lanes.get("trials");
     if (lane === undefined) return;
-    for (const { name, from, to } of this.#payload.lanes.trials) {
-      context.fillStyle = this.#colour("edge");
-      context.fillRect(Math.round(x(from)), lane.y, 1, this.#height);
-      this.#drawPeriod(context, [x(from), x(to)], {
-        ...lane,
-        colour: "dim",
-        isFilled: false,
-        labels: [""],
-      });
-      // Many names begin alike, so a long one gets two lines.
-      const fits = (text: string): boolean =>
-        context.measureText(text).width + 8 < Math.min(this.#width, x(to)) - Math.max(0, x(from));
-      const lines = fits(name) ? [name] : name.split(/ (?=\S+$)/);
-      // One of two lines would say something else: "no" for "no fault".
-      if (!lines.every((line) => fits(`${line.slice(0, 5)}…`))) continue;
-      for (const [i, line] of lines.entries()) {
-        writeLabel(
-          context,
-          [line],
-          [x(from), Math.min(this.#width, x(to))],
-          lane.y + 1 + ((i + 0.5) * 2 * PERIOD) / lines.length,
-        );
-      }
-    }
+
+    const { trials } = this.#payload.lanes;
+    context.fillStyle = this.#colour("edge");
+    for (const { from } of trials) context.fillRect(Math.round(x(from)), lane.y, 1, this.#height);
+
+    const names = document.getElementById("lanes-names")!;
+    Object.assign(names.style, { left: `${this.#left}px`, top: `${this.#top + lane.y}px` });
+    writeNames(names, trials, { view, width: this.#width });
   }
 
   #drawFaults(context: CanvasRenderingContext2D, x: (seconds: number) => number): void {
@@ -414,7 +393,6 @@ export class Timeline {
       if (isIn && begin >= view.from) {
         const bin = Math.min(summary.bins - 1, Math.floor(at / BIN));
         summary.count++;
-        if (isRead[i] === 1 && outcome[i] === OK) summary.reads++;
         if (stale > 0) {
           summary.stale.push(i);
           summary.staleByNode[bin * operations.nodes.length + node[i]!]!++;
@@ -534,55 +512,6 @@ export class Timeline {
     if (fitting !== undefined) context.fillText(fitting, Math.max(left, 0) + 5, y + room / 2 + 0.5);
   }
 
-  /**
-   * Reads and writes as bars by outcome, with a line below their outages. Their labels have the
-   * totals.
-   */
-  #drawRates(context: CanvasRenderingContext2D, view: View, x: (seconds: number) => number): void {
-    const bins = Math.ceil(this.#width / BIN);
-    const width = this.#width / bins;
-    for (const kind of OPERATION_KINDS) {
-      const lane = this.#lanes.get(kind);
-      if (lane === undefined) continue;
-      const counts = countOutcomes(this.#operations, view, kind, bins);
-      const bars = Array.from({ length: bins }, (_, i) =>
-        counts.subarray(i * OUTCOMES.length, (i + 1) * OUTCOMES.length),
-      );
-      const most = Math.max(1, ...bars.map((bar) => bar.reduce((sum, count) => sum + count, 0)));
-      const bottom = lane.y + lane.height - 4;
-      for (const [bin, bar] of bars.entries()) {
-        let y = bottom;
-        for (const [i, count] of bar.entries()) {
-          if (count === 0) continue;
-          const height = (count / most) * (lane.height - 4);
-          context.fillStyle = this.#colour(OUTCOMES[i]!.colour);
-          context.fillRect(bin * width, (y -= height), width - 1, height);
-        }
-      }
-      context.fillStyle = this.#colour("line");
-      context.fillRect(0, bottom, this.#width, 1);
-      context.fillStyle = this.#colour("bad");
-      for (const { fromMs, toMs } of this.#payload.outages[kind] ?? []) {
-        context.fillRect(x(fromMs / 1000), bottom + 1, x(toMs / 1000) - x(fromMs / 1000), 3);
-      }
-      // The totals of a run include the operations of its start-up, which the bars leave out.
-      const whole = this.#isWhole(view) ? this.#payload.totals[kind] : null;
-      const totals = OUTCOMES.map(({ name }, i) => ({
-        name,
-        count: whole?.[i] ?? Math.round(bars.reduce((sum, bar) => sum + bar[i]!, 0)),
-      }));
-      // There is room for the successes and the most frequent problem.
-      const [worst] = totals.slice(2).sort((a, b) => b.count - a.count);
-      const shown = worst!.count === 0 ? [totals[0]!] : [totals[0]!, worst!];
-      writeHead(
-        kind,
-        shown
-          .map(({ name, count }) => `${formatNumber(count)} ${name}`)
-          .join(this.#isSmall ? ", " : "\n"),
-      );
-    }
-  }
-
   /** What each node was, and below that when it returned stale values. */
   #drawNodes(
     context: CanvasRenderingContext2D,
@@ -675,16 +604,13 @@ export class Timeline {
     const { staleMs, count } = this.#operations;
     const separator = this.#isSmall ? ", " : "\n";
     const oldest = summary.stale.reduce((most, i) => Math.max(most, staleMs[i]!), 0);
-    // The checker also counts a cas as a read, and lists only the most stale reads.
-    const [found, reads] =
-      this.#isWhole(view) && stale !== null
-        ? [stale.count, stale.reads]
-        : [summary.stale.length, summary.reads];
+    // The page knows only the most stale reads, so for the whole run the count is the checker's.
+    const found = this.#isWhole(view) ? (stale?.count ?? 0) : summary.stale.length;
     writeHead(
       "stale",
       found === 0
-        ? `none of ${formatNumber(reads)}`
-        : `${formatNumber(found)} of ${formatNumber(reads)} (${formatShare(found / Math.max(1, reads))})${separator}up to ${formatDuration(oldest)} old`,
+        ? "none"
+        : `${formatNumber(found)}${separator}up to ${formatDuration(oldest)} old`,
     );
     writeHead("violations", `${violations.length} shown`);
     writeHead(
@@ -799,7 +725,6 @@ export class Timeline {
 
 interface Summary {
   count: number;
-  reads: number;
   readonly bins: number;
   readonly stale: number[];
   readonly staleByNode: Uint32Array;
@@ -807,7 +732,6 @@ interface Summary {
 
 const createSummary = (bins: number, nodes: number): Summary => ({
   count: 0,
-  reads: 0,
   bins,
   stale: [],
   staleByNode: new Uint32Array(bins * nodes),
@@ -836,10 +760,6 @@ const writeHead = (lane: string, text: string): void => {
   const head = document.getElementById(`head-${lane}`);
   if (head !== null && head.textContent !== text) head.textContent = text;
 };
-
-/** Omits the decimal place if the label is narrow. */
-const formatShare = (share: number): string =>
-  share > 0.0995 ? `${Math.round(share * 100)} %` : formatPercent(share);
 
 const FAULT_TRACKS = 3;
 

@@ -1,0 +1,80 @@
+/** Who could reach whom during a partition: groups of nodes, with an arrow for each direction. */
+
+import { addTo } from "../../checker/base/lists.js";
+import { truncate } from "../diagnosis/format.js";
+import { html, type Html } from "./chart/html.js";
+
+/** The links between two groups. At least one of their two directions was cut. */
+export interface Cut {
+  /** The smaller group, so that "cannot send" and "cannot receive" differ only in their arrows. */
+  readonly left: readonly string[];
+  readonly right: readonly string[];
+  /** Whether messages from the left group got through, and whether those to it did. */
+  readonly canSend: boolean;
+  readonly canReceive: boolean;
+}
+
+interface Link {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** Describes the directed links that were cut by a few pairs of groups. No other link was cut. */
+export function groupCuts(links: readonly Link[]): readonly Cut[] {
+  const nameLink = (from: string, to: string): string => JSON.stringify([from, to]);
+  const cut = new Set(links.map(({ from, to }) => nameLink(from, to)));
+  const isCutBothWays = ({ from, to }: Link): boolean => cut.has(nameLink(to, from));
+
+  // A cut in both directions is found from both of its sides, and shown once.
+  const shown = new Set<string>();
+  const bothWays: Cut[] = [];
+  for (const { senders, receivers } of groupSenders(links.filter(isCutBothWays))) {
+    const pairs = senders.flatMap((from) => receivers.map((to) => ({ from, to })));
+    if (pairs.every(({ from, to }) => shown.has(nameLink(from, to)))) continue;
+
+    for (const { from, to } of pairs) shown.add(nameLink(to, from));
+    bothWays.push({ left: senders, right: receivers, canSend: false, canReceive: false });
+  }
+
+  const oneWay = groupSenders(links.filter((link) => !isCutBothWays(link))).map(
+    ({ senders, receivers }): Cut =>
+      senders.length <= receivers.length
+        ? { left: senders, right: receivers, canSend: false, canReceive: true }
+        : { left: receivers, right: senders, canSend: true, canReceive: false },
+  );
+  return [...bothWays, ...oneWay];
+}
+
+/** The senders that have the same receivers, the smallest group first. */
+function groupSenders(links: readonly Link[]) {
+  const receiversOf = new Map<string, string[]>();
+  for (const { from, to } of links) addTo(receiversOf, from, to);
+
+  const sendersTo = new Map<string, string[]>();
+  for (const sender of [...receiversOf.keys()].sort()) {
+    addTo(sendersTo, JSON.stringify(receiversOf.get(sender)!.sort()), sender);
+  }
+  return [...sendersTo.values()]
+    .map((senders) => ({ senders, receivers: receiversOf.get(senders[0]!)! }))
+    .sort((a, b) => a.senders.length - b.senders.length);
+}
+
+export const drawNodes = (nodes: readonly string[]): Html =>
+  html`<span class="nodes">${truncate(nodes.join(" "), 60)}</span>`;
+
+/** The upper arrow leads to the right group and the lower one back. A cross marks a cut. */
+export function drawCut({ left, right, canSend, canReceive }: Cut): Html {
+  const drawArrow = (line: string, y: number, isOpen: boolean): Html =>
+    isOpen
+      ? html`<path d="${line}"/>`
+      : html`<path d="${line}" class="blocked"/><path d="M17 ${y - 4}l8 8m0-8l-8 8" class="stop"/>`;
+
+  let label = "can neither send to nor receive from";
+  if (canSend) label = "can send to, but not receive from";
+  else if (canReceive) label = "can receive from, but not send to";
+
+  return html`<span class="cut">${drawNodes(left)}<svg role="img" aria-label="${label}" width="42" height="24">${[
+    drawArrow("M3 6H39m-5-3l5 3l-5 3", 6, canSend),
+    drawArrow("M39 18H3m5-3l-5 3l5 3", 18, canReceive),
+  ]}</svg>${drawNodes(right)}</span>`;
+}

@@ -1,0 +1,132 @@
+/** The table of trials: what each one did, which properties held in it, and what it cost. */
+
+import { countEach } from "../../checker/base/lists.js";
+import type { History } from "../../checker/history/operation.js";
+import {
+  type FaultImpact,
+  OPERATION_KINDS,
+  type OperationKind,
+  type PerformanceDetails,
+  type Service,
+} from "../../checker/run/performance-details.js";
+import { NOT_MEASURED } from "../../checker/run/performance-text.js";
+import { measurePerformance } from "../../checker/run/performance.js";
+import { listTrials } from "../../checker/run/run-record.js";
+import { formatDuration, formatNumber, truncate } from "../diagnosis/format.js";
+import { explainTable, listTableCells, type TrialTable } from "../diagnosis/trial-table.js";
+import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
+import type { FaultOnPage } from "./payload.js";
+import { drawFault, formatRecovery } from "./sections.js";
+
+/** A trial may have hundreds of faults. The timeline has all of them. */
+const PICTURES_MAX = 2;
+const FAULT_ROWS_MAX = 12;
+
+/** `table` is null if kvtest did not record the history. Its faults are listed all the same. */
+export function renderTrials(
+  table: TrialTable | null,
+  faults: readonly FaultOnPage[],
+  history: History,
+): Html {
+  if (table === null && faults.length === 0) return EMPTY_HTML;
+
+  const performance = measurePerformance(history);
+  const trials = table?.rows ?? [];
+  const columns =
+    table === null ? [] : listTableCells(table)[0]!.slice(1, table.columns.length + 1);
+  const turns = countEach(listTrials(history).map(({ name }) => name));
+  // One row for a whole schedule would not say which of its faults caused an outage.
+  const hasFaultRows = trials.length === 0 || (trials.length === 1 && faults.length > 1);
+
+  const trialRows = trials.map(({ name, trial, cells }) => {
+    const own = faults.filter((fault) => fault.trial === name);
+    const times = turns.get(name)!;
+    return renderRow(`${trial}${times > 1 ? `, ${times} times` : ""}`, hasFaultRows ? [] : own, [
+      cells.map(({ text, status }) => html`<td class="${status}">${text}</td>`),
+      OPERATION_KINDS.map((kind) => html`<td>${describeOutage(name, kind, performance)}</td>`),
+      html`<td>${describeRecovery(own)}</td>`,
+    ]);
+  });
+
+  const faultRows = (hasFaultRows ? faults : [])
+    .slice(0, FAULT_ROWS_MAX)
+    .map((fault) =>
+      renderRow(
+        `${fault.name}${fault.isEffective === false ? " (no effect)" : ""}`,
+        [fault],
+        [
+          columns.map(() => html`<td></td>`),
+          OPERATION_KINDS.map(
+            (kind) => html`<td>${formatOutage(fault.impact[kind]?.outageMs)}</td>`,
+          ),
+          html`<td>${describeRecovery([fault])}</td>`,
+        ],
+      ),
+    );
+
+  const hidden = hasFaultRows ? faults.length - faultRows.length : 0;
+  const notes = [
+    hidden > 0 ? `the timeline has ${formatNumber(hidden)} more faults` : "",
+    faults.some(({ cuts }) => cuts.length > 0) ? "no message passes a crossed arrow" : "",
+    table === null ? "" : explainTable(table, false),
+  ];
+  const title = table === null ? "Faults" : "Trials";
+  const heads = ["fault", ...columns, "outage of reads", "outage of writes", "time to recover"];
+  return html`<section id="trials" aria-labelledby="trials-title">
+<div class="bar"><h2 id="trials-title">${title}</h2><span class="note">${notes.filter((note) => note !== "").join("; ")}</span></div>
+<div class="scroll" tabindex="0" role="group" aria-label="Table of ${title}"><table><thead><tr><td></td>${heads.map((head) => html`<th scope="col">${head}</th>`)}</tr></thead><tbody>${trialRows}${faultRows}</tbody></table></div>
+</section>`;
+}
+
+/** The picture of a fault is a button that opens its details. */
+function renderRow(name: string, faults: readonly FaultOnPage[], cells: Content): Html {
+  const pictures = faults
+    .slice(0, PICTURES_MAX)
+    .map(
+      (fault) => html`<button type="button" data-fault="${fault.id}">${drawFault(fault)}</button>`,
+    );
+  const others = faults.length - pictures.length;
+  return html`<tr><th scope="row">${truncate(name, 120)}</th><td>${pictures}${others > 0 ? html`<small>and ${formatNumber(others)} more</small>` : null}</td>${cells}</tr>`;
+}
+
+function formatOutage(ms: number | undefined): string {
+  if (ms === undefined) return NOT_MEASURED;
+  return ms === 0 ? "none" : formatDuration(ms);
+}
+
+/** Undefined if no operation asked for service. */
+const findLongestOutage = (services: readonly Service[]): number | undefined =>
+  services.flatMap(({ longestOutageMs }) => longestOutageMs ?? []).sort((a, b) => b - a)[0];
+
+/**
+ * The longest outage in the trials of this name. If the database as a whole had none, the nodes that
+ * had one are named.
+ */
+function describeOutage(name: string, kind: OperationKind, details: PerformanceDetails): Content {
+  const turns = details[kind]?.trials.filter((trial) => trial.name === name) ?? [];
+  const longestMs = findLongestOutage(turns);
+  const nodes = turns.flatMap((turn) => turn.nodes).filter((node) => node.longestOutageMs);
+
+  let remark = "";
+  if (turns.some(({ hasStopped }) => hasStopped)) remark = "whole fault";
+  else if (longestMs === 0 && nodes.length > 0) {
+    const names = [...new Set(nodes.map((node) => node.name))].join(", ");
+    remark = `${formatOutage(findLongestOutage(nodes))} at ${truncate(names, 40)}`;
+  }
+  return html`${formatOutage(longestMs)}${remark === "" ? null : html`<small>${remark}</small>`}`;
+}
+
+/** The slowest recovery of reads or writes from one of these faults. */
+function describeRecovery(faults: readonly FaultOnPage[]): string {
+  if (faults.length === 0) return "";
+
+  const impacts = faults.flatMap(({ impact }) =>
+    OPERATION_KINDS.flatMap((kind) => impact[kind] ?? []),
+  );
+  const rank = ({ recoveryMs }: FaultImpact): number => recoveryMs ?? Number.MAX_VALUE;
+  const [slowest = null] = impacts.toSorted((a, b) => rank(b) - rank(a));
+
+  // If one recovery was cut short, the slowest that was seen is only a lower bound.
+  const isCut = impacts.some((impact) => impact.isCut) || undefined;
+  return formatRecovery(slowest && { ...slowest, isCut });
+}
