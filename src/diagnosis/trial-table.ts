@@ -9,6 +9,7 @@ import type { ComparisonResult } from "../../checker/run/convergence-details.js"
 import { readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/vacuity.js";
 import { type Validity, type Verdict, worstValidity } from "../../checker/verdict.js";
+import { LOST, scoreVerdict, STALE } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 
 export interface TrialTable {
@@ -24,19 +25,18 @@ export interface TrialTable {
   }[];
 }
 
-const FRESH = "fresh reads";
-const KEPT = "writes kept";
+/** `converges` in the scorecard says more: the replicas agree, and have lost nothing. */
 const AGREEMENT = "replicas agree";
 
 const COLUMN_OF_PATTERN: { readonly [pattern: string]: string } = {
-  "stale read": FRESH,
-  "stale cas": FRESH,
-  "lost write": KEPT,
+  "stale read": STALE,
+  "stale cas": STALE,
+  "lost write": LOST,
 };
 
 const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
-  fresh: FRESH,
-  durable: KEPT,
+  fresh: STALE,
+  durable: LOST,
   converges: AGREEMENT,
   survived: "nodes survive",
   logs: "clean logs",
@@ -55,6 +55,8 @@ type Cell = TrialTable["rows"][number]["cells"][number];
 
 const YES: Cell = { text: "yes", status: "valid" };
 const NO: Cell = { text: "no", status: "invalid" };
+const NONE: Cell = { text: "none", status: "valid" };
+const UNPROVEN: Cell = { text: "none proven", status: "unknown" };
 const UNDECIDED: Cell = { text: "?", status: "unknown" };
 
 /**
@@ -78,6 +80,14 @@ export function tabulateTrials(
   const isMeasured = evidence.verdict.verdicts.some(({ checker }) => checker === "statistics");
   const facts = summarizeFaults(history, []);
   const { lastSeen } = evidence.verdict.verdicts.find((one) => one.lastSeen !== undefined) ?? {};
+
+  // Stale reads may hide a loss. Then the scorecard leaves it open, and no trial may rule it out.
+  const isLossOpen = scoreVerdict(evidence.verdict).some(
+    ({ name, status, count }) => name === LOST && status === "unknown" && count === 0,
+  );
+  const qualify = (column: Column, cell: Cell): Cell =>
+    isLossOpen && column.name === LOST && cell === NONE ? UNPROVEN : cell;
+
   const rows = [...new Set(trials.map(({ name }) => name))].map((name) => {
     const runs = trials.filter((trial) => trial.name === name);
     const isWithin = (index: number): boolean =>
@@ -85,21 +95,22 @@ export function tabulateTrials(
     const compared = details.converges?.comparisons?.filter(({ at }) => isWithin(at)) ?? [];
     const judgeCell = ({ name: column, status, verdict }: Column): Cell => {
       if (column === AGREEMENT && compared.length > 0) return judgeAgreement(compared);
-      if (column === KEPT && lastSeen !== undefined) {
+      if (column === LOST && lastSeen !== undefined) {
         const lost = lastSeen.filter(isWithin).length;
-        return lost === 0 ? YES : countLosses(lost);
+        return lost === 0 ? NONE : countLosses(lost);
       }
       const all = located.filter((symptom) =>
         [nameColumnOf(symptom, evidence), symptom.checker].includes(column),
       );
-      if (column === KEPT && all.length === 0 && compared.length > 0) return judgeLosses(compared);
+      if (column === LOST && all.length === 0 && compared.length > 0) return judgeLosses(compared);
       const here = all.flatMap(({ occurrences }) =>
         occurrences.filter(({ trial }) => trial?.name === name),
       );
-      if (here.length > 0 && column === KEPT) return countLosses(here.length);
-      if (here.length > 0) {
-        return column === FRESH && isAtFollowers(here) ? { ...NO, text: "stale at followers" } : NO;
+      if (here.length > 0 && column === LOST) return countLosses(here.length);
+      if (here.length > 0 && column === STALE) {
+        return { text: isAtFollowers(here) ? "at followers" : "some", status: "invalid" };
       }
+      if (here.length > 0) return NO;
       const isEarlier = runs.every(
         (trial) => trials.indexOf(trial) < (verdict?.heldForTrials ?? 0),
       );
@@ -108,9 +119,9 @@ export function tabulateTrials(
         isEarlier ||
         (all.length > 0 && all.every(({ isComplete }) => isComplete))
       ) {
-        return YES;
+        return column === STALE || column === LOST ? NONE : YES;
       }
-      return column === KEPT && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
+      return column === LOST && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
     };
     const listServices = (kind: OperationKind) =>
       measurePerformance(history)[kind]?.trials.filter((one) => one.name === name) ?? [];
@@ -120,7 +131,7 @@ export function tabulateTrials(
     return {
       name,
       trial: remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`,
-      cells: columns.map(judgeCell),
+      cells: columns.map((column) => qualify(column, judgeCell(column))),
       available: isMeasured
         ? describeTrialService(listServices("read"), listServices("write"))
         : "",
@@ -162,7 +173,7 @@ function describeCast({ cast }: RecordedTrial): readonly string[] {
 }
 
 const countLosses = (count: number): Cell => ({
-  text: `${formatNumber(count)} lost`,
+  text: formatNumber(count),
   status: "invalid",
 });
 
@@ -174,7 +185,7 @@ function judgeAgreement(compared: readonly ComparisonResult[]): Cell {
 function judgeLosses(compared: readonly ComparisonResult[]): Cell {
   const count = compared.reduce((sum, { lost }) => sum + (lost ?? 0), 0);
   if (count > 0) return countLosses(count);
-  return compared.every(({ lost, older }) => lost === 0 && older === 0) ? YES : UNDECIDED;
+  return compared.every(({ lost, older }) => lost === 0 && older === 0) ? NONE : UNDECIDED;
 }
 
 function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): string {
@@ -205,7 +216,7 @@ function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): rea
     if (checker === "converges" && lostWrites !== null) {
       const isKeptRequired = isLinear || claims.includes("durable");
       add({
-        name: KEPT,
+        name: LOST,
         status: lostWrites.count === 0 ? "valid" : "invalid",
         isRequired: isKeptRequired,
       });
@@ -244,7 +255,7 @@ export function listTableCells({ columns, rows }: TrialTable): readonly (readonl
 export const explainTable = ({ columns, rows }: TrialTable, showsAvailable = true): string =>
   [
     ...(columns.some(({ isRequired }) => !isRequired) ? ["* not required"] : []),
-    ...(rows.some(({ cells }) => cells.some(({ status }) => status === "unknown"))
+    ...(rows.some(({ cells }) => cells.some(({ text }) => text === UNDECIDED.text))
       ? ["? not decided for this trial"]
       : []),
     ...(showsAvailable && rows.some(({ available }) => available !== "" && available !== "yes")

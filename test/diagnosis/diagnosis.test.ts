@@ -215,10 +215,10 @@ test("lost writes come before stale reads, and the table shows where each was", 
       expect.stringMatching(/^It affects at least|It needs no fault|also without faults/),
     ],
   ]);
-  expect(table).toBe(`trial             fresh reads         writes kept
-no fault          stale at followers  ?
-all nodes killed  no                  1 lost
-n3 paused         yes                 ?
+  expect(table).toBe(`trial             stale reads   lost writes
+no fault          at followers  ?
+all nodes killed  some          1
+n3 paused         none          ?
 ? not decided for this trial
 `);
 });

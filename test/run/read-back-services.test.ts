@@ -48,18 +48,18 @@ function createLogs(losesOldLog: boolean) {
 
 test("a correct log keeps its messages in every trial", async () => {
   const { column, verdict } = await run(createLogs(false), "log");
-  expect([verdict.status, ...column("writes kept")], verdict.because).toEqual([
+  expect([verdict.status, ...column("lost writes")], verdict.because).toEqual([
     "valid",
-    "yes",
-    "yes",
-    "yes",
+    "none",
+    "none",
+    "none",
   ]);
 });
 
 test("a log that an earlier read-back still found is reported as lost, in the row of the trial that lost it", async () => {
   const { column, verdict } = await run(createLogs(true), "log");
   expect(verdict.because).toMatch(/was acknowledged .* but is missing at the end/);
-  expect(column("writes kept").slice(0, 2)).toEqual(["yes", `${verdict.lostWrites?.count} lost`]);
+  expect(column("lost writes").slice(0, 2)).toEqual(["none", `${verdict.lostWrites?.count}`]);
   expect(column("log").slice(0, 2)).toEqual(["yes", "no"]);
 });
 
@@ -89,14 +89,14 @@ function createWatchedStore(forgets: boolean) {
 }
 
 test("the keys of the watch workload are read back after every trial, if the client can read", async () => {
-  expect((await run(createWatchedStore(false), "watch")).column("writes kept")).toEqual([
-    "yes",
-    "yes",
-    "yes",
+  expect((await run(createWatchedStore(false), "watch")).column("lost writes")).toEqual([
+    "none",
+    "none",
+    "none",
   ]);
-  expect((await run(createWatchedStore(true), "watch")).column("writes kept").slice(0, 2)).toEqual([
-    "yes",
-    "8 lost",
+  expect((await run(createWatchedStore(true), "watch")).column("lost writes").slice(0, 2)).toEqual([
+    "none",
+    "8",
   ]);
 });
 
@@ -119,11 +119,11 @@ function createJobQueue(drops: boolean) {
 }
 
 test("lost jobs are in the row of their trial, although a queue cannot be read between the trials", async () => {
-  expect((await run(createJobQueue(false), "jobs")).column("writes kept")).toEqual([
-    "yes",
-    "yes",
-    "yes",
+  expect((await run(createJobQueue(false), "jobs")).column("lost writes")).toEqual([
+    "none",
+    "none",
+    "none",
   ]);
   const { column, verdict } = await run(createJobQueue(true), "jobs");
-  expect(column("writes kept")).toEqual(["yes", `${verdict.lostWrites?.count} lost`, "yes"]);
+  expect(column("lost writes")).toEqual(["none", `${verdict.lostWrites?.count}`, "none"]);
 });

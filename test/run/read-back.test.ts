@@ -46,8 +46,8 @@ test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", as
     "valid",
     { count: 0, possibly: 0 },
   ]);
-  expect([column("writes kept"), column("replicas agree")]).toEqual([
-    Array(3).fill("yes"),
+  expect([column("lost writes"), column("replicas agree")]).toEqual([
+    Array(3).fill("none"),
     Array(3).fill("yes"),
   ]);
 });
@@ -56,7 +56,7 @@ test.each(["set", "counter", "list-append"])(
   "lost writes of %s are in the row of their trial",
   async (workload) => {
     const { column } = await run({ ...LOSSY, workload });
-    expect(column("writes kept").slice(0, 2)).toEqual(["yes", expect.stringMatching(/^\d+ lost$/)]);
+    expect(column("lost writes").slice(0, 2)).toEqual(["none", expect.stringMatching(/^\d+$/)]);
   },
 );
 
@@ -140,6 +140,6 @@ test("old data that one trial destroys is all counted in its row", async () => {
     },
     { trials: ["before", "loss", "after"].map((name) => ({ ...CALM, name })) },
   );
-  const column = table!.columns.findIndex(({ name }) => name === "writes kept");
-  expect(table!.rows.map(({ cells }) => cells[column]!.text)).toEqual(["yes", "149 lost", "yes"]);
+  const column = table!.columns.findIndex(({ name }) => name === "lost writes");
+  expect(table!.rows.map(({ cells }) => cells[column]!.text)).toEqual(["none", "149", "none"]);
 });
