@@ -99,8 +99,8 @@ const renderFirstExample = (payload: Payload, [title, note]: readonly [string, s
 <div id="picture">${renderExample(payload, 0, PICTURE_WIDTH)}</div>
 </section>`;
 
-const renderSubject = ({ database, version, nodes, settings }: Subject): Html =>
-  html`<p id="subject"><b>${database}${version === null ? "" : ` ${version}`}</b> ${[formatCount(nodes, "node"), ...settings].join(" · ")}</p>`;
+const renderSubject = ({ database, version, nodes, simulated, settings }: Subject): Html =>
+  html`<p id="subject"><b>${database}${version === null ? "" : ` ${version}`}</b> ${[formatCount(nodes, "node"), ...(simulated ? ["simulated"] : []), ...settings].join(" · ")}</p>`;
 
 /** Of the timeline. Has only the states that a node had. */
 function renderLegend({ lanes, stale }: Payload): Html {
