@@ -41,7 +41,11 @@ async function compareOutputs(command: string): Promise<Scorecard> {
   const terminal = squeeze(await kvtest(`check ${folder}`));
   const rows = read("runs/index.html").split("<tr>");
   const indexRow = stripTags(rows.find((row) => row.includes(`/${basename(folder)}/`))!);
+  const page = stripTags(
+    /<section id="scorecard".*?<\/section>/s.exec(read(folder, "report.html"))![0],
+  );
   for (const { name, answer } of scorecard) {
+    expect(page, command).toContain(` ${name} ${answer} `);
     expect(terminal, command).toContain(` ${name} ${answer} `);
     expect(indexRow, command).toContain(` ${name}: ${answer} `);
   }
