@@ -55,7 +55,7 @@ const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {pee
 /** Nodes that start after others show their ports only at the next attempt. */
 const ADOPTIONS_MAX = 3;
 
-const FAILOVER = orWord("never", duration({ min: 10, max: 600_000 }, "s"));
+const FAILOVER = orWord("never", duration({ min: 0.01, max: 600 }, "s"));
 
 interface InitFlags extends Answers {
   readonly db?: string;

@@ -11,6 +11,7 @@ test.each([
   [["--start", "x", "--compose", "c.yaml"], "--start cannot be combined with c.yaml"],
   [["--start", "x", "--expect", "strong!", ...REQUESTS], '--expect "strong!"'],
   [["--start", "x {prot}", ...REQUESTS], "unknown placeholder {prot}"],
+  [["--start", "x", "--failover", "11m", ...REQUESTS], "expected 0.01 to 600 seconds"],
   [["--db", "redis", "--start", "x"], "--start has no effect with --db"],
 ])("kvtest init %j is refused before anything starts", async (args, says) => {
   const { exitCode, stderr } = await kvtestHere(["init", ...args], freshDir());
