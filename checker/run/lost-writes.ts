@@ -4,8 +4,7 @@ import { formatCount, formatNumber } from "../base/text.js";
 import type { LostWrites, Verdict } from "../verdict.js";
 
 /**
- * Null: not measured. The checker of a workload and the comparison of the replicas may have found
- * the same writes, so all numbers come from one of them: the first that has found something.
+ * Null: not measured. The checkers may have found the same writes, so their counts are not added.
  */
 export function countLostWrites(
   verdicts: readonly Verdict<unknown>[],
@@ -18,12 +17,11 @@ export function countLostWrites(
       ? lostWrites
       : [],
   );
-  return (
-    measured.find(({ count }) => count > 0) ??
-    measured.find(({ possibly }) => possibly > 0) ??
-    measured[0] ??
-    null
-  );
+  if (measured.length === 0) return null;
+  return {
+    count: Math.max(...measured.map(({ count }) => count)),
+    possibly: Math.max(...measured.map(({ possibly }) => possibly)),
+  };
 }
 
 /** Such as `3 acknowledged writes, and perhaps 2 more`, `none` or `not measured`. */
