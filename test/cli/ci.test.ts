@@ -64,7 +64,7 @@ tests:
       readFileSync(join(dir, file, "..", link!), "utf8"),
     );
     expect(page).toMatch(/<p>[\d,]+ operations succeeded, .*0 failed, 0 unknown/);
-    expect(reports[1]).toMatch(/without any fault\. [\d,]+ operations succeeded, /);
+    expect(reports[1]).toMatch(/[\d,]+ operations succeeded, .*; there was no fault\./);
     expect(reports.map((report) => /<title>(\w+)/.exec(report)?.[1])).toEqual(["invalid", "valid"]);
     for (const text of [page, readFileSync(join(dir, "runs/index.html"), "utf8")]) {
       expect(text).toContain("1 failed, 1 passed, 1 not finished");

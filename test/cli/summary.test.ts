@@ -167,7 +167,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   expect(verbose).toContain(lines[0]!.replace("  ", " "));
   const page = readFileSync(join(dir, "runs/latest/report.html"), "utf8");
   for (const detail of [
-    "replicas agree",
+    "leader isolated (n1)",
     "Served by: n1",
     "Read back: the last write",
     "long partition of leader",

@@ -212,7 +212,7 @@ test("a kill that made the node miss writes is named, and a partition without ef
   );
   const both = killed.with(0, kill("begin", 1.6, { nodes: ["n2", "n3"] }));
   expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toBe(
-    "This began during the kill at 0.000 s, which stopped n3 and 1 other node.",
+    "This began during the kill at event 1.6, which stopped n3 and 1 other node.",
   );
 });
 
@@ -229,7 +229,7 @@ test("a write that a crash took with it is lost, although a later one replaces i
     [
       "lost write",
       "Client 2 read x = nil from n1 after client 1's write of 1 had completed.",
-      "No later read returned that write. The kill at 0.000 s stopped n1 in between.",
+      "No later read returned that write. The kill at event 1.2 stopped n1 in between.",
     ],
   ]);
 });

@@ -108,7 +108,10 @@ test.each<[LibraryBug | ServerBug, RegExp]>([
     /\d{4} ms later its library had not yet reported.* cut off client 0/,
   ],
   ["tells half a lease late", /had not yet reported/],
-  ["counts the lease from the reply", /\d overlapping.* during delay f\d, which hit client 1/],
+  [
+    "counts the lease from the reply",
+    /\d overlapping.* during the delay "late replies to one client", which hit client 1/,
+  ],
   ["releases the lease of another", /still held it/],
   ["only pretends to renew", /still held it/],
 ])("a lock library that %s is caught", async (bug, expected) => {
