@@ -47,7 +47,7 @@ const MODE = defineType<ModeName, ModeName>("<mode>", explainMode, findMode);
 
 /** The settings of the reference store that also have flags of their own. */
 export const REFERENCE_OPTIONS = {
-  mode: option("leader (or leader-follower), quorum, raft, ...", MODE, {
+  mode: option("leader, quorum, raft, ...", MODE, {
     default: "leader",
     group: "Cluster:",
   }),
