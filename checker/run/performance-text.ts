@@ -21,14 +21,7 @@ export const formatLatency = ({ ms, isLowerBound, hasFewSamples }: LatencyValue)
   `${isLowerBound ? ">\u00a0" : ""}${formatDuration(ms)}${hasFewSamples ? "*" : ""}`;
 
 /** `2,010 ok (134/s), 40 unknown; p50 4.2 ms, p99 > 500 ms` */
-export function describeFigures({
-  ok,
-  fail,
-  rejected,
-  info,
-  throughput,
-  latency,
-}: Figures): string {
+function describeFigures({ ok, fail, rejected, info, throughput, latency }: Figures): string {
   const all = { rejected, failed: fail - rejected, unknown: info };
   const others = Object.entries(all).filter(([, count]) => count > 0);
   const counts = [
