@@ -46,7 +46,8 @@ test.each([[[]], [["--network", "links"]]])(
       dir,
     );
     expect(exitCode, stdout + stderr).toBe(0);
-    expect(stdout).toMatch(/3\s+faults\s+\(3\s+took\s+effect\)/);
+    const verdict = readFileSync(join(dir, "runs/latest/verdict.json"), "utf8");
+    expect(verdict).toContain("3 faults (3 took effect)");
     const lines = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").trim().split("\n");
     const events = lines.map((line) => JSON.parse(line) as OpEvent & { fault?: string });
     for (const client of [0, 1, 2]) {
