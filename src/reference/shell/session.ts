@@ -30,6 +30,9 @@ interface StoredValue {
 /** Key -> values; more than one if there are siblings. */
 export type StoredValues = { readonly [key: string]: readonly StoredValue[] };
 
+/** Enough for the winner of an election to pass on its latest writes. */
+const PROMOTION_PAUSE_MS = 100;
+
 export class ShellSession {
   readonly #control: Control;
   readonly #timeoutMs: number;
@@ -78,10 +81,8 @@ export class ShellSession {
       case "delay":
         await sleep(command.ms, null, { signal: this.#signal }).catch(() => null);
         return [];
-      case "promote": {
-        const answer = await this.#request(command.node, { op: "promote" });
-        return [answer.ok === true ? "ok" : `${answer.error}: ${answer.message}`];
-      }
+      case "promote":
+        return [await this.#promote(command.node)];
       case "nodes":
         return this.#executeControl({ do: "nodes" }, formatStatus);
       case "partition":
@@ -119,6 +120,22 @@ export class ShellSession {
   close(): void {
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
+  }
+
+  /**
+   * Asks again until the timeout: a node that has missed writes loses its first election, and then
+   * gets them from the winner.
+   */
+  async #promote(node: string): Promise<string> {
+    const endMs = performance.now() + this.#timeoutMs;
+    for (;;) {
+      const answer = await this.#request(node, { op: "promote" });
+      if (answer.ok === true) return "ok";
+
+      const isOver = performance.now() >= endMs || this.#signal?.aborted === true;
+      if (answer.error !== "no-quorum" || isOver) return `${answer.error}: ${answer.message}`;
+      await sleep(PROMOTION_PAUSE_MS);
+    }
   }
 
   async #executeControl(
