@@ -50,6 +50,8 @@ const QUIET_MS = 5000;
 const UPTIMES_MS = [400, 800, 1600];
 /** Latencies between nodes, all within the usual timeouts. */
 const LATENCY_MS = { slight: 3, noticeable: 20, slow: 50, lagging: 120 };
+/** A node lags as far as it can without timeouts, which grow with the time that a fault is held. */
+const LAG_SHARE = 0.08;
 
 /** A write that was acknowledged too early is lost only if the kill comes at once. */
 const kill = (who: readonly string[], forMs: number): Hold => ({
@@ -336,7 +338,7 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
     const toOne = forEach(
       subjects.slice(-1),
       (name) => `slow links to ${name}`,
-      (node) => slow([node], LATENCY_MS.lagging),
+      (node) => slow([node], Math.round(LAG_SHARE * forMs)),
     );
     // Every round of messages takes long, and one node still lags behind them.
     const uneven = forEach(
