@@ -107,6 +107,19 @@ test("a checklist has the whole standard plan for each workload, and the options
   }
 });
 
+test("a run of the checklist has all operations of its workload, and a random run may lack some", async () => {
+  const source = await requireDatabase("etcd");
+  const listMixes = (listed?: { workload: string; trials: string[] }) =>
+    Array.from({ length: 12 }, (_, seed) => {
+      const drawn = drawTest(source, { workload: "register" }, { seed, listed });
+      if (!drawn.ok) throw new Error(drawn.problems.join("; "));
+      return drawn.value.setting["set workload.mix"] ?? [];
+    }).flat();
+
+  expect(listMixes({ workload: "register", trials: ["no fault"] })).toEqual([]);
+  expect(listMixes()).toContain("read:1,write:4");
+});
+
 test("one workload also gets the other kinds of faults, and each number of nodes that the database offers", async () => {
   const source = await requireDatabase("etcd");
   const checklist = createChecklist(source, {})!;

@@ -395,9 +395,13 @@ class Draft {
     this.#subject = this.#options;
     const name = this.#options["workload"] ?? String(this.#inherited["workload"]);
     // A delete is a write of null, and a definition does not say whether its store reads that back
-    // as absent.
+    // as absent. The checklist calls a workload covered, so none of its operations is left out.
+    const kept = [
+      ...(database.info.name === REFERENCE ? [] : ["deleteRate"]),
+      ...(listed === undefined ? [] : ["mix"]),
+    ];
     const options = Object.entries(WORKLOADS.get(name)?.options ?? {}).filter(
-      ([option]) => option !== "deleteRate" || database.info.name === REFERENCE,
+      ([option]) => !kept.includes(option),
     );
     const drawn = options.flatMap(([option, schema]) =>
       readMeta(schema).drawn ? [[option, readMeta(schema).drawn]] : [],
