@@ -154,7 +154,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
     `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`;
   const runs = tests.flatMap((test) =>
-    Array.from({ length: repeat }, (_, time) => withSeedOf(test, time)),
+    Array.from({ length: repeat * test.test.runs }, (_, time) => withSeedOf(test, time)),
   );
   const listUnfinished = (): readonly SuiteTest[] =>
     runs.slice(ended.length).map(({ test }) => test);

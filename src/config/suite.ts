@@ -35,6 +35,8 @@ export interface TestDefinition {
   readonly expect?: readonly Expect[] | Expect;
   /** "invalid": the test passes when a claim is refuted or a limit is missed. Default: valid. */
   readonly expected?: "valid" | "invalid";
+  /** How often `kvtest ci` runs it, for a defect that does not show every time. Default: 1. */
+  readonly runs?: number;
   /** Replaces the database of the suite. */
   readonly database?: SuiteDefinition["database"];
   readonly unknown?: UnknownPolicy;
@@ -77,6 +79,7 @@ export interface SuiteTest {
   readonly expected: "valid" | "invalid";
   readonly unknown: UnknownPolicy;
   readonly retries: number;
+  readonly runs: number;
   /** Whether the suite sets the seed. Otherwise each retry uses another one. */
   readonly isSeeded: boolean;
   /** Where it is defined; null for a suite in TypeScript or JavaScript. */
@@ -109,6 +112,7 @@ const suiteSchema = z.strictObject({
           .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
           .optional(),
         expected: z.enum(["valid", "invalid"]).optional(),
+        runs: z.int().min(1).max(1000).optional(),
       }),
     )
     .min(1, "expected at least one test")
@@ -228,6 +232,7 @@ async function readSuite(given = ".") {
     const {
       name,
       expected = "valid",
+      runs = 1,
       unknown = suite.unknown ?? "fail",
       retries = suite.retries ?? 2,
     } = test;
@@ -263,6 +268,7 @@ async function readSuite(given = ".") {
       expected,
       unknown,
       retries,
+      runs,
       line: read.lineOf(suite.tests ? ["tests", i] : []),
     });
   }
