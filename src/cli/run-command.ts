@@ -11,10 +11,12 @@ import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { formatLikeCommand, runTest } from "../config/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
-import type { TestSpec } from "../core/test-spec.js";
+import { chooseCommand, type TestSpec } from "../core/test-spec.js";
 import { describeSubject } from "../diagnosis/describe.js";
 import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { RUN_FILES } from "../directory/archive.js";
+import { readVerdict } from "../directory/run-directory.js";
+import { judgeWithoutLimits } from "../check/limits.js";
 import type { MessageRetention } from "../check/judge-run.js";
 import type { RunResult } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
@@ -58,9 +60,7 @@ More options: add --mode raft, --workload bank, --nemesis kill or --all`;
 
 export function runCommand(): Command {
   const command = addOptions(new Command("run"), RUN_OPTIONS)
-    .addOption(
-      new Option("--like <run>", "repeat a run: same test, faults and seed").helpGroup("Test:"),
-    )
+    .addOption(new Option("--like <run>", "repeat a run, or only its violation").helpGroup("Test:"))
     .option("--fail-fast", "stop the clients at the first violation")
     .addOption(
       new Option("--messages <which>", "messages to record: around (a violation), all or none")
@@ -127,6 +127,12 @@ async function planRepetition(
   throw refuse(planned.problems);
 }
 
+/** A simulation repeats itself exactly, and a limit is about the whole run. */
+function hasViolationToCount({ test, written }: PlannedTest, dir: string): boolean {
+  const verdict = test.simulated === true || written === null ? null : readVerdict(dir);
+  return verdict?.status === "invalid" && judgeWithoutLimits(verdict) === "invalid";
+}
+
 /**
  * The arguments of `kvtest run`, and the seed if it was drawn. Without the commands for nodes,
  * where any word may be a password.
@@ -154,6 +160,11 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       ? requirePlan(withOptions(await requireDatabase(db), options))
       : await planRepetition(like, db, options);
   const { test } = planned;
+  if (like !== undefined && hasViolationToCount(planned, like)) {
+    const { repeatRun } = await import("./repeat-run.js");
+    return repeatRun(planned, { ...flags, like });
+  }
+
   const quiet = flags.quiet === true || flags.json === true;
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   const shutdown = handleShutdown((name) => {
@@ -213,7 +224,7 @@ function formatResult(result: RunResult, isVerbose: boolean): string {
     formatSummary(result, readTerminalStyle(), isVerbose),
     `  report     ${join(here, RUN_FILES.report)}`,
     ...(isVerbose ? [`  history    ${join(here, RUN_FILES.history)}`] : []),
-    `  reproduce  ${config.command}`,
+    `  reproduce  ${chooseCommand(config, verdict.status)}`,
     "",
   ].join("\n");
 }
@@ -228,6 +239,7 @@ function formatJson({
   interrupted,
 }: RunResult): string {
   const described = violations.map(({ violation }) => violation);
-  const { seed, command } = config;
+  const { seed } = config;
+  const command = chooseCommand(config, verdict.status);
   return `${JSON.stringify({ dir, seed, command, interrupted, subject: describeSubject(config, verdict), ...verdict, scorecard: scoreVerdict(verdict), violations: described, table, logs })}\n`;
 }

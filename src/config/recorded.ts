@@ -41,6 +41,7 @@ export function readRecordedTest(
     version: _v,
     startedAt: _s,
     command: _c,
+    like: _l,
     suite,
     ...test
   } = config.value;

@@ -152,6 +152,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         ...rest,
         out,
         command,
+        like: canRepeatTrials(planned) ? formatLikeCommand(planned) : undefined,
         allowVacuous: allowsVacuous(planned),
         observer,
         hosts,
@@ -183,14 +184,19 @@ async function loadAndPlan(test: Test): Promise<PlannedTest> {
 /** Replaces the seed of every test that a program runs. */
 const SEED_VARIABLE = "KVTEST_SEED";
 
-/**
- * The command line cannot load a test that no file exports, so only the program that has it can
- * repeat it.
- */
+/** The command line cannot load a test that no file exports. */
+const isLoadable = ({ test, loaded }: PlannedTest): boolean =>
+  !needsUserCode(test) || typeof loaded.origin?.database === "string";
+
+const canRepeatTrials = (planned: PlannedTest): boolean =>
+  isLoadable(planned) &&
+  planned.test.simulated !== true &&
+  planned.test.database.isAttached !== true;
+
+/** Only the program that has a test which no file exports can repeat it. */
 function formatRerun(planned: PlannedTest): string | undefined {
-  if (!needsUserCode(planned.test) || typeof planned.loaded.origin?.database === "string") {
-    return undefined;
-  }
+  if (isLoadable(planned)) return undefined;
+
   const words =
     process.env["VITEST"] === undefined
       ? ["node", ...process.execArgv, ...process.argv.slice(1)]

@@ -6,6 +6,7 @@
 import type { JsonObject } from "../../checker/base/json.js";
 import type { ClaimName } from "../../checker/judge.js";
 import type { Remark } from "../../checker/run/run-record.js";
+import type { Validity } from "../../checker/verdict.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import type { PartitionShape } from "../../nemesis/schedule/grudge.js";
@@ -149,9 +150,18 @@ export interface RunConfig extends TestSpec {
   readonly startedAt: string;
   /** The command line that repeats this run, for people. No program parses it. */
   readonly command: string;
+  /**
+   * The command line that repeats only the trials of a violation. Absent: the run is simulated, or
+   * the command line cannot start its database.
+   */
+  readonly like?: string;
   /** Absent: the run belongs to no suite. */
   readonly suite?: SuiteTestReference;
 }
+
+/** The command line that a user should run next to see this verdict again. */
+export const chooseCommand = ({ command, like }: RunConfig, status: Validity): string =>
+  status === "invalid" ? (like ?? command) : command;
 
 export interface SuiteTestReference {
   /** Path of the suite as the user named it. */

@@ -185,6 +185,7 @@ const runConfig = z.strictObject({
     .exactOptional(),
   checkers: z.array(text).readonly().exactOptional(),
   command,
+  like: command.exactOptional(),
   suite: z.strictObject({ file: text, test: text }).exactOptional(),
 } satisfies FieldsOf<RunConfig>);
 

@@ -51,10 +51,14 @@ export function createRun(
 ): { dir: string; config: RunConfig } {
   const unique = createDirectory(out, id);
   const dir = join(out, unique);
-  const command = config.command.endsWith(" --like")
-    ? `${config.command} ${quoteArgument(relative(".", dir))}`
-    : config.command;
-  const full: RunConfig = { ...config, command: hideInCommand(command), id: unique };
+  const complete = (line: string): string =>
+    hideInCommand(line.endsWith(" --like") ? `${line} ${quoteArgument(relative(".", dir))}` : line);
+  const full: RunConfig = {
+    ...config,
+    command: complete(config.command),
+    like: config.like && complete(config.like),
+    id: unique,
+  };
   try {
     // Apart from the command and the settings, which are hidden already, they have only what kvtest
     // has chosen.

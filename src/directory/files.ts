@@ -11,6 +11,7 @@ export const RUN_FILES = {
   verdict: "verdict.json",
   report: "report.html",
   messages: "messages.jsonl",
+  rate: "rate.json",
   traces: "traces.json",
 } as const;
 

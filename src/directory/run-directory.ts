@@ -25,6 +25,7 @@ import { recordRunAsInput, RUN_FILES } from "./files.js";
 const BYTES_MAX = {
   config: 2 ** 20,
   faults: 16 * 2 ** 20,
+  rate: 16 * 2 ** 20,
   verdict: 256 * 2 ** 20,
   messages: 256 * 2 ** 20,
   traces: 16 * 2 ** 20,
@@ -61,6 +62,29 @@ export function readTrials(
   { nodes }: Pick<RunConfig, "nodes">,
 ): ParseResult<readonly Trial[]> {
   return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
+}
+
+/** The content of `rate.json`: in how many attempts these trials showed the violation of the run. */
+export interface MeasuredRate {
+  readonly trials: readonly Trial[];
+  readonly hits: number;
+  readonly attempts: number;
+}
+
+const rate = z
+  .object({ hits: z.int().positive(), attempts: z.int() })
+  .refine(({ hits, attempts }) => hits <= attempts);
+
+/** Null if no rate was measured, or the file is invalid. */
+export function readRate(dir: string, { nodes }: Pick<RunConfig, "nodes">): MeasuredRate | null {
+  const read = parse(dir, "rate", (text): ParseResult<MeasuredRate> => {
+    const json: unknown = JSON.parse(text);
+    const trials = parseTrials(json, nodes);
+    return trials.ok && trials.value.length > 0
+      ? { ok: true, value: { ...rate.parse(json), trials: trials.value } }
+      : { ok: false, problems: [] };
+  });
+  return read.ok ? read.value : null;
 }
 
 /** Returns null when there is no valid verdict. `kvtest check` can create one from the history. */

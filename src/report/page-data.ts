@@ -1,5 +1,6 @@
 /** Builds the data of a report page from config, faults, history, verdict and messages. */
 
+import { chooseCommand } from "../core/test-spec.js";
 import { formatCount } from "../../checker/base/text.js";
 import type { History } from "../../checker/history/operation.js";
 import { implies, LEVELS as ISOLATION_LEVELS } from "../../checker/isolation/levels.js";
@@ -77,7 +78,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       undecided: violations.length === 0 ? [] : listUndecided(verdict),
       messages: violations.map((each) => describeMessages(each, input.messages ?? [], format)),
       traces: violations.map(({ violation }) => findTrace(violation, input)),
-      command: config?.command ?? null,
+      command: config && chooseCommand(config, verdict.status),
       name: config === null ? title : describeName(config),
       seconds: Math.max(1e-3, end / 1e9),
       nodes,

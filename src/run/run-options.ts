@@ -13,6 +13,8 @@ export interface RunOptions {
    * directory is added.
    */
   readonly command: string;
+  /** The beginning of `RunConfig.like`, without the run directory. */
+  readonly like?: string;
   /** The suite and test that the run belongs to. */
   readonly suite?: SuiteTestReference;
   /** The host of each node, if `test.network` is "hosts". They are closed at the end. */

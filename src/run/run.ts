@@ -57,6 +57,7 @@ export async function run(
     ...test,
     database: usesKeyPrefix ? { ...info, keyPrefix } : info,
     command: options.command,
+    like: options.like,
     ...(options.suite === undefined ? {} : { suite: options.suite }),
   } as const;
   const { dir, config } = createRun(out, header, formatRunId(startedAt, idParts(test)));

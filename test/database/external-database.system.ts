@@ -68,7 +68,10 @@ test("a database without conflict checks loses updates, and the run can be repea
     254,
     expect.stringContaining("--db FILE"),
   ]);
-  const again = await kvtest(["run", "--like", caught.dir, "--db", "ledger.ts", "--json"], dir);
+  const again = await kvtest(
+    ["run", "--like", caught.dir, "--db", "ledger.ts", "--fail-fast", "--json"],
+    dir,
+  );
   const { dir: repeated } = JSON.parse(again.stdout) as Result;
   expect(readFileSync(join(dir, repeated, "config.json"), "utf8")).toContain('"checks": "off"');
 });

@@ -62,7 +62,7 @@ describe.each(Object.entries(TESTS))("%s", (_, value) => {
   test("run, run --like and shrink", async () => {
     await expectExit("run --db test.mjs --out first", 1);
     const code = value.database === "reference" ? "" : " --db test.mjs";
-    await expectExit(`run --like first/latest${code}`, 1);
+    await expectExit(`run --like first/latest${code} --fail-fast`, 1);
     await expectExit(`shrink first/latest${code} --within 5 --runs 2`, 0);
   });
   test("ci", () => expectExit("ci test.mjs", 1));

@@ -48,7 +48,7 @@ test("a compaction that keeps the wrong entry is found, and its run directory lo
     stderr: expect.stringContaining("--db"),
   });
   expect((await kvtest("check bug/latest")).exitCode).not.toBe(0);
-  expect((await kvtest("run --like bug/latest --db lease.ts", bug)).exitCode).toBe(1);
+  expect((await kvtest("run --like bug/latest --db lease.ts --fail-fast", bug)).exitCode).toBe(1);
 });
 
 test("a test in a file is also a suite", async () => {

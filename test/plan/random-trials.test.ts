@@ -236,14 +236,13 @@ test("--like and --faults repeat the trials that a run has drawn", async () => {
 });
 
 test("the shortest series has only the trials that a violation needs", async () => {
-  const planned = planReference(RAFT, 1);
   const trials = "abcdefg"
     .split("")
     .map((name): Trial => ({ name, steps: [{ faults: [], forMs: 9 }] }));
-  const nameTrials = ({ written }: PlannedTest) => written!.map(({ name }) => name).join("");
+  const nameTrials = (series: readonly Trial[]) => series.map(({ name }) => name).join("");
   const shorten = async (needed: RegExp) => {
-    const reproduces = async (one: PlannedTest) => needed.test(nameTrials(one));
-    const found = await findShortestSeries({ planned, trials, reproduces, isOver: () => false });
+    const reproduces = async (one: readonly Trial[]) => needed.test(nameTrials(one));
+    const found = await findShortestSeries({ trials, reproduces, isOver: () => false });
     return found && nameTrials(found);
   };
   expect(await Promise.all([/g/, /d.*g/, /b/, /h/].map(shorten))).toEqual(["g", "dg", "b", null]);

@@ -86,7 +86,7 @@ test.skipIf(!hasPython)(
     const like = relative(dir, summary.dir);
     expect(command).toBe(`npx kvtest run --db kvtest.config.yaml --like ${like}`);
     const again = await kvtest(
-      ["run", "--db", "kvtest.config.yaml", "--like", like, "--json"],
+      ["run", "--db", "kvtest.config.yaml", "--like", like, "--fail-fast", "--json"],
       dir,
     );
     const repeated = JSON.parse(again.stdout || again.stderr) as { dir: string };

@@ -14,6 +14,7 @@ import type { Hazard } from "../../core/database.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import { hideInOptions, hideInCommand } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
+import type { Trial } from "../../core/trial.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import {
   type CampaignBudget,
@@ -387,11 +388,11 @@ class ShardRun {
     };
     let runs = 0;
     let best = null as { runs: number; recurred: number; test: PlannedTest; ended: Ended } | null;
-    const reproduces = async (one: PlannedTest): Promise<boolean> => {
+    const reproduces = async (written: readonly Trial[]): Promise<boolean> => {
       const shown: { test: PlannedTest; ended: Ended }[] = [];
       let tries = 0;
       do {
-        const seeded = withSeed(one, tries);
+        const seeded = withSeed({ ...drawn.test, written }, tries);
         const ended = await runSeries(seeded, !test.simulated);
         if (ended !== null) shown.push({ test: seeded, ended });
       } while (++tries < REPEATS[test.simulated ? "simulated" : "real"] && !isOver());
@@ -404,7 +405,6 @@ class ShardRun {
       return true;
     };
     await findShortestSeries({
-      planned: drawn.test,
       trials: trials.slice(0, failure.trial + 1),
       reproduces,
       isOver,

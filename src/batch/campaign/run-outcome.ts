@@ -15,7 +15,7 @@ import { sumReached } from "../../../checker/run/situations.js";
 import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
 import { findReached } from "../../diagnosis/outline.js";
-import { diagnose } from "../../diagnosis/violations.js";
+import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
 import { HAZARDOUS } from "../../config/possible-faults.js";
@@ -165,9 +165,8 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
 function describeViolations(history: History, verdict: RunVerdict): readonly FoundViolation[] {
   if (verdict.status !== "invalid") return [];
 
-  const findTrial = (checker: string): number => {
-    const { witness = [] } = verdict.verdicts.find((one) => one.checker === checker) ?? {};
-    const index = witness.length === 0 ? Infinity : witness.reduce((a, b) => Math.max(a, b));
+  const findTrial = ({ operations }: Violation): number => {
+    const index = operations.length === 0 ? Infinity : operations.reduce((a, b) => Math.max(a, b));
     return Math.max(
       0,
       listTrials(history).findLastIndex(({ from }) => from <= index),
@@ -178,7 +177,7 @@ function describeViolations(history: History, verdict: RunVerdict): readonly Fou
     title: violation.title,
     cause: `${describeExample(violation)} ${describeRest(violation)}`,
     picture: [...drawPicture(picture, PICTURE_COLUMNS)],
-    trial: findTrial(violation.checker),
+    trial: findTrial(violation),
   }));
 }
 

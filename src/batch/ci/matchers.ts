@@ -13,6 +13,7 @@ import { chooseWorkload } from "../../../checker/workload/detect.js";
 import { formatFindings, listUndecided } from "../../diagnosis/diagnosis-text.js";
 import { diagnose, type IllustratedViolation } from "../../diagnosis/violations.js";
 import { createLimitChecker } from "../../check/limits.js";
+import { chooseCommand } from "../../core/test-spec.js";
 import type { RunResult } from "../../run/result.js";
 
 /**
@@ -153,7 +154,7 @@ export const matchers = {
         throw new TypeError("a run has been checked already, so toBeValid takes no options");
       }
       const verdict = illustrate(given.verdict, given.violations);
-      const where = `report: ${given.dir}/report.html\nreproduce: ${given.rerun ?? given.config.command}`;
+      const where = `report: ${given.dir}/report.html\nreproduce: ${given.rerun ?? chooseCommand(given.config, given.verdict.status)}`;
       const because = verdict.status === "valid" ? verdict.because : `${verdict.because}\n${where}`;
       return toResult(
         { ...verdict, because },

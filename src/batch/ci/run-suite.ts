@@ -11,6 +11,7 @@ import type { RunTestOptions } from "../../config/run-test-options.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
 import { hideInCommand } from "../../core/secrets.js";
+import { chooseCommand } from "../../core/test-spec.js";
 import { UsageError } from "../../core/usage-error.js";
 import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
 import {
@@ -200,7 +201,6 @@ async function runAttempt(
         ...new Set([...runs, ...ended].flatMap(({ verdict }) => describeLogged(verdict) ?? [])),
       ],
       seed,
-      command,
       tookMs: took(),
     };
   } catch (error) {
@@ -216,7 +216,7 @@ async function runAttempt(
 /** The worst verdict decides. A defect that several clusters have found is described once. */
 function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   const worst = selectDeciding(runs);
-  const { dir, verdict } = worst[0]!;
+  const { dir, config, verdict } = worst[0]!;
   const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
   const violations = worst
     .flatMap((run) => run.violations)
@@ -234,6 +234,7 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
 
   return {
     dir,
+    command: chooseCommand(config, judgeWithoutLimits(verdict)),
     otherDirs: runs.map((run) => run.dir).filter((other) => other !== dir),
     verdict: missed === "" ? judgeWithoutLimits(verdict) : status,
     ...decideOutcome(test, { status, because: missed || because }),

@@ -1,0 +1,205 @@
+/** `kvtest run --like` for a run with a violation: how often does it occur now? */
+
+import { realpathSync } from "node:fs";
+import { basename, join, relative } from "node:path";
+import { formatCount } from "../../checker/base/text.js";
+import { CONFIRMATIONS_MAX, countAttempts, countConfirmations } from "../batch/shrink/attempts.js";
+import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
+import {
+  type Attempt,
+  type Repetition,
+  repeatViolation,
+} from "../batch/shrink/repeat-violation.js";
+import type { PlannedTest } from "../config/loaded-test.js";
+import { readConfigFile, SUITE_FILES } from "../config/read-file.js";
+import { requireResourcesOfAll } from "../config/requirements.js";
+import { formatLikeCommand } from "../config/run-test.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { hideInCommand } from "../core/secrets.js";
+import type { Trial } from "../core/trial.js";
+import { escapeInvisible } from "../diagnosis/format.js";
+import { RUN_FILES } from "../directory/files.js";
+import { exitCodeOf, warn } from "./exit.js";
+import { openReport } from "./open-report.js";
+import { handleShutdown } from "./signals.js";
+import { formatField } from "./summary.js";
+import { paint, readTerminalStyle } from "./verdict-text.js";
+
+export interface RepeatFlags {
+  readonly like: string;
+  readonly db?: string;
+  readonly out: string;
+  readonly failFast?: boolean;
+  readonly json?: boolean;
+  readonly quiet?: boolean;
+  readonly open?: boolean;
+}
+
+/** Returns the exit code. */
+export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promise<number> {
+  // A link such as runs/latest will point to another run by the time that a fix is ready.
+  const dir = relative(".", realpathSync(flags.like)) || ".";
+  const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
+  const isQuiet = flags.quiet === true || flags.json === true;
+  const print = (text: string): void => void (isQuiet || process.stderr.write(`${text}\n`));
+  await requireResourcesOfAll([planned], print);
+
+  const shutdown = handleShutdown((name) => print(`\n${name}: stopping the attempt in progress`));
+  let count = 0;
+  const repetition = await repeatViolation({
+    dir,
+    planned,
+    out: join(flags.out, "attempts"),
+    command,
+    failFast: flags.failFast === true,
+    signal: shutdown.signal,
+    onAttempt: (attempt, series) => print(formatAttempt(++count, attempt, series)),
+    warning: warn,
+  }).finally(() => shutdown.release());
+
+  const regression = await findRegressionTest(planned, repetition, flags.db);
+  const result = { ...repetition, dir, command, regression };
+  process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result));
+
+  const shown = findShown(repetition)?.dir;
+  if (flags.open === true && shown) await openReport(join(shown, RUN_FILES.report));
+  return exitCodeOf(repetition.status);
+}
+
+interface Result extends Repetition {
+  readonly dir: string;
+  readonly command: string;
+  readonly regression: RegressionTest | null;
+}
+
+const WORDS = {
+  same: "the same violation",
+  other: "another violation",
+  passed: "no violation",
+  void: "not counted",
+} as const;
+
+function formatAttempt(number: number, { result, text, dir }: Attempt, series: readonly Trial[]) {
+  const what =
+    result === "other" || result === "void" ? `${WORDS[result]}: ${text}` : WORDS[result];
+  const report = dir === null ? "" : `; see ${join(dir, RUN_FILES.report)}`;
+  return escapeInvisible(`attempt ${number} (${nameSeries(series)}): ${what}${report}`);
+}
+
+function nameSeries(series: readonly Trial[]): string {
+  const { name } = series.at(-1)!;
+  return series.length === 1 ? name : `${formatCount(series.length, "trial")}, the last: ${name}`;
+}
+
+/** The attempt whose report says most. */
+const findShown = ({ kept }: Repetition): Attempt | undefined =>
+  kept.find(({ result }) => result === "same") ?? kept.find(({ result }) => result === "other");
+
+/** `db`: the file that the user named. */
+async function findRegressionTest(
+  planned: PlannedTest,
+  { title, measured, before }: Repetition,
+  db: string | undefined,
+): Promise<RegressionTest | null> {
+  const rate = measured ?? before;
+  if (rate === null) return null;
+
+  const isSuite =
+    db !== undefined &&
+    (planned.loaded.origin?.test !== undefined || SUITE_FILES.some((one) => one === basename(db)));
+  const read = isSuite ? await readConfigFile(db) : null;
+  return writeRegressionTest({
+    planned,
+    title,
+    rate,
+    database: isSuite ? null : (db ?? planned.test.database.name),
+    suite: read !== null && "data" in read ? read.data : null,
+  });
+}
+
+function formatResult(result: Result): string {
+  const { status, title, tally, before, series, kept, command } = result;
+  const style = readTerminalStyle();
+  const field = (name: string, text: string) => formatField(name, [text], style);
+  const attempts = formatCount(countAttempts(tally), "attempt");
+  const earlier = before === null ? "" : `; before, ${before.hits} of ${before.attempts}`;
+  const same = `the same violation in ${tally.same} of ${attempts}`;
+  const other = tally.other === 0 ? "" : ` (and another one in ${tally.other})`;
+
+  const describeKept = (wanted: Attempt["result"], name: string, lead = "") =>
+    kept
+      .filter((one) => one.result === wanted)
+      .flatMap(({ text, dir }) => [
+        ...field(name, lead + text),
+        ...(dir === null ? [] : [`  report     ${join(dir, RUN_FILES.report)}`]),
+      ]);
+  const hasSame = kept.some((one) => one.result === "same");
+
+  return [
+    `${paint(style, status, status.toUpperCase())}  ${same}${other}${earlier}`,
+    ...field("repeated", nameSeries(series)),
+    ...(hasSame ? describeKept("same", "violation") : field("looked for", title)),
+    ...describeKept("other", "another"),
+    ...(tally.void === 0
+      ? []
+      : describeKept("void", "left out", `${formatCount(tally.void, "attempt")}; the first: `)),
+    ...field("what now", describeNextStep(result)),
+    `  reproduce  ${command}`,
+    ...formatRegressionTest(result),
+    "",
+  ].join("\n");
+}
+
+function describeNextStep({ status, tally, before, measured }: Result): string {
+  if (status === "valid") {
+    return "Luck is unlikely to explain this. Only these trials were repeated, so run the whole gate next.";
+  }
+  const rate = measured ?? before;
+  if (tally.same === 0 && tally.other > 0) {
+    return "This violation is of another kind. It may be a second defect, or a new symptom of the first.";
+  }
+  if (rate === null) {
+    return "This confirms no fix, because the rate of the violation was never measured. Run this line on the code that has the defect first.";
+  }
+
+  const needed = countConfirmations(rate);
+  if (needed === null) {
+    return `At ${rate.hits} of ${rate.attempts}, the violation is too rare: even ${CONFIRMATIONS_MAX} attempts without it would confirm no fix. kvtest shrink may find a test in which it is more frequent.`;
+  }
+  return tally.same > 0
+    ? `Fix it and run the same line. ${needed} attempts without a violation will confirm the fix.`
+    : `This confirms no fix, because that takes ${needed} attempts that count.`;
+}
+
+function formatRegressionTest({ regression, measured, before, dir }: Result): readonly string[] {
+  if (measured === null && before === null) return [];
+  if (regression === null) {
+    return ["", "This test has options that kvtest cannot write down as a test of a suite."];
+  }
+
+  const { lines, trialsFile } = regression;
+  const copy = `cp ${quoteArgument(join(dir, RUN_FILES.rate))} ${trialsFile}`;
+  return [
+    "",
+    "To keep it as a regression test, add these lines to the tests of kvtest.config.yaml:",
+    "",
+    ...lines.map(escapeInvisible),
+    ...(trialsFile === null ? [] : ["", `and copy its trials beside that file: ${copy}`]),
+  ];
+}
+
+function formatJson(result: Result): string {
+  const { status, title, tally, before, series, kept, command, regression } = result;
+  const summary = {
+    status,
+    title,
+    trials: series.map(({ name }) => name),
+    attempts: tally,
+    before: before && { hits: before.hits, attempts: before.attempts },
+    dir: findShown(result)?.dir ?? null,
+    kept,
+    command,
+    regression,
+  };
+  return `${JSON.stringify(summary)}\n`;
+}
