@@ -24,6 +24,7 @@ import { poll } from "../../nemesis/timeout.js";
 import type { StartContext } from "../core/database.js";
 import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
+import type { Log } from "../core/log.js";
 import type { NetworkKind } from "../core/network.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { type FaultNeeds, mergeNeeds, NO_NEEDS } from "../core/trial.js";
@@ -73,6 +74,8 @@ export interface ClusterOptions {
   readonly datacenters?: DatacenterConfig;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
   readonly cancelStart?: AbortSignal;
+  /** Gets the starts and exits of the nodes. Default: they are not logged. */
+  readonly log?: Log;
 }
 
 export class Cluster implements TestCluster {
@@ -119,6 +122,7 @@ export class Cluster implements TestCluster {
       network: networkKind = "links",
       recordMessages = false,
       datacenters,
+      log,
     } = options;
     const { framing, unixSockets = false } = program;
     const ports = await program.ports(names.length);
@@ -174,6 +178,7 @@ export class Cluster implements TestCluster {
         placement: network.place(name),
         runner: runners[spec.index]!,
         logFile: logFileOf(name),
+        log,
         onReady: ({ port, path }) =>
           network.setListenAddress(name, path === undefined ? { port } : { port, path }),
         onExit: () => void network.setListenAddress(name, null).catch(() => undefined),
@@ -184,7 +189,9 @@ export class Cluster implements TestCluster {
     const form = async (): Promise<void> => {
       await cluster.#startInOrder();
       await Promise.all(nodes.map((node) => node.setUp()));
+      log?.("waiting for the nodes to form a cluster");
       await cluster.#awaitFormed();
+      log?.("finished waiting for the nodes to form a cluster");
       await program.prepare?.();
       await Promise.all(hardware.map(async ([, opened]) => opened.formed?.()));
     };
@@ -514,6 +521,7 @@ export const describePlacement = ({
   hosts,
   recordMessages,
   cancelStart,
+  log,
 }: StartContext): ClusterOptions => ({
   nodes: test.nodes,
   network: test.network,
@@ -526,4 +534,5 @@ export const describePlacement = ({
   hosts: hosts as readonly RemoteHost[] | undefined,
   recordMessages,
   cancelStart,
+  log,
 });

@@ -2,6 +2,8 @@
 
 import type { FileBoundary } from "../../nemesis/host/file-boundary.js";
 import type { Address } from "../core/endpoint.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { hideInCommand, hideSecrets } from "../core/secrets.js";
 import type { Build } from "./container/dockerfile.js";
 
 /** The parameters of a node. */
@@ -245,4 +247,11 @@ export interface RequiredProgram {
   readonly package: string;
   /** Another program that installs a link with this name, and cannot take its place. */
   readonly notLinkTo?: string;
+}
+
+/** For kvtest's own log. Any variable may hold a secret, so only their names are given. */
+export function describeCommand({ command, args = [], cwd, env = {} }: LaunchCommand): object {
+  // A secret would no longer be recognised after it has been quoted.
+  const words = [command, ...args].map((word) => quoteArgument(hideSecrets(word)));
+  return { command: hideInCommand(words.join(" ")), cwd, variables: Object.keys(env) };
 }

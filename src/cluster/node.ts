@@ -5,9 +5,11 @@
 
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { errorMessage } from "../../checker/base/text.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
+import type { Log } from "../core/log.js";
 import { hideSecrets } from "../core/secrets.js";
 import { findMissingDependency } from "./container/container.js";
 import {
@@ -16,7 +18,7 @@ import {
   formatLastOutput,
   formatListeners,
 } from "./explain-not-ready.js";
-import type { NodeSpec } from "./launch.js";
+import { describeCommand, type NodeSpec } from "./launch.js";
 import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeHardware, ReadyLine } from "./node-hardware.js";
 import type { NodeProgram } from "./node-program.js";
@@ -37,6 +39,8 @@ export interface ClusterNodeOptions {
   readonly runner: NodeRunner;
   /** Where the user finds the log when the node does not start. */
   readonly logFile: string;
+  /** The log of kvtest itself. */
+  readonly log?: Log;
   /**
    * Called with the node's port: when it is ready, or just before that if the port is known in
    * advance.
@@ -179,6 +183,9 @@ export class ClusterNode {
   start(): Promise<ReadyLine> {
     const started: Promise<ReadyLine> = (this.#started ??= this.#start().catch((error: unknown) => {
       if (this.#started === started) this.#started = null;
+      if (this.definition.role !== "task") {
+        this.#options.log?.(`${this.name} did not become ready`, { why: errorMessage(error) });
+      }
       throw error;
     }));
     return started;
@@ -221,12 +228,14 @@ export class ClusterNode {
   }
 
   async #start(): Promise<ReadyLine> {
-    const { program, spec, hardware, runner, onReady, logFile } = this.#options;
+    const { program, spec, hardware, runner, onReady, logFile, log } = this.#options;
+    const startMs = performance.now();
     this.#state = "starting";
     this.#logFrom = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
     const command = hardware.wrapLaunch(program.launch(spec, this.#ready));
     const launch = program.files?.confine(this.name, command) ?? command;
     const hasReadyLine = program.readyBy === "ready line";
+    log?.(`starting ${this.name}`, describeCommand(command));
     this.#spawned = runner.start({ ...launch, ...this.#options.placement, hasReadyLine });
     const pid = await this.#spawned;
     this.#pid = pid;
@@ -240,6 +249,8 @@ export class ClusterNode {
         ? await this.#awaitHandshake(program.readyBy({ ...spec, isRestart: this.#isSetUp }), pid)
         : await this.#awaitReady(hasReadyLine ? runner.awaitReadyLine() : null, pid);
     this.#ready = ready;
+    const tookMs = Math.round(performance.now() - startMs);
+    log?.(`${this.name} is ready`, { port: ready.port, tookMs });
     if (this.#state === "starting") this.#state = "running";
     if (hasReadyLine) await onReady(ready);
     await Promise.all([runner.recordProcesses(), hardware.processReady?.()]);
@@ -258,7 +269,10 @@ export class ClusterNode {
     const state = this.#state;
     this.#started = null;
     program.afterEnd?.(this.name, state === "stopping" ? null : status);
+    const ending = state === "stopping" ? "was stopped by kvtest" : "exited by itself";
+    this.#options.log?.(`${this.name} ${ending}`, { status: describeStatus(status) });
     if (state === "stopping") return status;
+
     const log = readLogEnd(this.#options.logFile, this.#logFrom);
     this.#report(state, describeStatus(status), this.#findAllowance(status, log));
     if (state === "running" && this.definition.restart === true) void this.#restartLater();

@@ -12,6 +12,7 @@ import type { Client, Completion, Exchange } from "./client.js";
 import type { DatacenterConfig } from "./datacenters.js";
 import type { Guarantees } from "./guarantees.js";
 import type { NetworkKind } from "./network.js";
+import type { Log } from "./log.js";
 import type { RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
@@ -252,6 +253,8 @@ export interface StartContext {
   /** For each HTTP request of a client. `operation`: the index of its invocation. */
   readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
   readonly observer: RunObserver;
+  /** Writes to the log of the run that has the cluster at the moment. Absent: there is none. */
+  readonly log?: Log;
   /** When aborted, `start` skips the checks that remain. */
   readonly signal?: AbortSignal;
   /**

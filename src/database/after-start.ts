@@ -7,15 +7,17 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
-import type {
-  AfterStart,
-  ClusterDefinition,
-  LaunchCommand,
-  NodeSpec,
-  LaunchTemplate,
+import {
+  type AfterStart,
+  type ClusterDefinition,
+  describeCommand,
+  type LaunchCommand,
+  type NodeSpec,
+  type LaunchTemplate,
 } from "../cluster/launch.js";
 import { fillLaunchTemplate, resolveNode } from "../cluster/node-definition.js";
 import { shorten } from "../core/exchange-text.js";
+import type { Log } from "../core/log.js";
 
 const PAUSE_MS = { first: 100, longest: 2000 };
 
@@ -40,6 +42,7 @@ export interface AfterStartOptions {
   /** Aborted when the process of the node ends. */
   readonly signal: AbortSignal;
   readonly withinMs: number;
+  readonly log?: Log;
   /**
    * Called once, with the problem, if it has not succeeded within that time. The attempts go on
    * unless it throws.
@@ -53,11 +56,14 @@ export interface AfterStartOptions {
 export async function runAfterStart(
   definition: ClusterDefinition,
   node: NodeSpec,
-  { cwd, boundary, signal, withinMs, onLate }: AfterStartOptions,
+  { cwd, boundary, signal, withinMs, log, onLate }: AfterStartOptions,
 ): Promise<void> {
   const { afterStart: step, start } = resolveNode(definition, node.name);
   if (step === undefined) return;
   const filled = fillLaunchTemplate(definition, toLaunchTemplate(step, start), node);
+  const facts = "command" in step ? describeCommand(filled) : { path: step.path };
+  log?.(`running afterStart of ${node.name}`, facts);
+
   let lateMs = performance.now() + withinMs;
   for (
     let pauseMs = PAUSE_MS.first;
@@ -70,7 +76,10 @@ export async function runAfterStart(
         ? runCommand({ ...filled, cwd: resolve(cwd, filled.cwd ?? ".") }, boundary, limit)
         : send(step, filled, node, limit);
     const problem = await attempt.catch(errorMessage);
+    if (problem === null) log?.(`afterStart of ${node.name} succeeded`);
+    else log?.(`afterStart of ${node.name} failed`, { why: shorten(problem) });
     if (problem === null || signal.aborted) return;
+
     if (performance.now() >= lateMs) {
       lateMs = Number.POSITIVE_INFINITY;
       onLate(

@@ -15,6 +15,7 @@ import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
 import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
+import type { Log } from "../core/log.js";
 import { addSecrets, hideSecrets } from "../core/secrets.js";
 import { runAfterStart } from "./after-start.js";
 import {
@@ -49,6 +50,7 @@ interface ExternalProgramOptions {
   readonly clientFiles?: NodeFiles;
   readonly seed: number;
   readonly warn: (text: string) => void;
+  readonly log?: Log;
   readonly keyPrefix?: string;
   /** The kinds of faults in the schedule. */
   readonly faultKinds: ReadonlySet<FaultKind>;
@@ -68,6 +70,7 @@ export function createExternalProgram({
   clientFiles,
   seed,
   warn,
+  log,
   keyPrefix,
   faultKinds,
   addresses,
@@ -134,6 +137,7 @@ export function createExternalProgram({
         boundary,
         signal,
         withinMs: readyTimeoutMs,
+        log,
         onLate: spec.isRestart === true ? warn : refuse,
       }),
     files,

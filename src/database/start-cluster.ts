@@ -56,6 +56,7 @@ export async function startExternalCluster(
     dir,
     seed,
     warn,
+    log: options.log,
     keyPrefix,
     faultKinds: new Set(needs?.kinds),
     addresses: () => addresses() ?? [],

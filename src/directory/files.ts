@@ -13,6 +13,7 @@ export const RUN_FILES = {
   messages: "messages.jsonl",
   rate: "rate.json",
   traces: "traces.json",
+  log: "kvtest.log",
 } as const;
 
 export function isDirectory(path: string): boolean {

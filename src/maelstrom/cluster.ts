@@ -18,6 +18,7 @@ import { type ExitStatus, openLocalHost } from "../cluster/local-host.js";
 import type { NodeFiles } from "../cluster/node-files.js";
 import type { NodeProgram } from "../cluster/node-program.js";
 import { describeStatus, dropUsage, readLogEnd } from "../cluster/node.js";
+import type { Log } from "../core/log.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { MaelstromClient, type MaelstromClientOptions, type MalformedReply } from "./client.js";
 import { MaelstromMessageLog } from "./message-log.js";
@@ -58,6 +59,7 @@ export interface MaelstromClusterOptions {
   /** A request that every node gets after its init. */
   readonly setup: readonly [request: Body, expected: ReplyShape] | null;
   readonly observer: ClusterObserver;
+  readonly log?: Log;
 }
 
 export interface Program {
@@ -152,13 +154,13 @@ export class MaelstromCluster implements TestCluster {
 
   /** Starts and initializes all nodes. If one fails, stops all of them. @throws NodeFailure */
   async start(): Promise<void> {
-    const { nodes, program, dir, journal } = this.#options;
+    const { nodes, program, dir, journal, log } = this.#options;
     const nodeProgram = this.#describeProgram((await explainNoSandbox()) === null);
     const host = openLocalHost(dir, { journal });
     const hosts = nodes.map(() => host);
     try {
       await Cluster.start(
-        { nodes, dir, journal, network: "direct" },
+        { nodes, dir, journal, log, network: "direct" },
         hosts,
         nodeProgram,
         (cluster) => {

@@ -138,7 +138,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
         ),
         campaign: {},
         guarantees: () => ({}),
-        async start({ test, dir, journal, needs, observer: runObserver }) {
+        async start({ test, dir, journal, needs, log, observer: runObserver }) {
           // One of `workloads`.
           const workload: MaelstromWorkload =
             MAELSTROM_WORKLOADS[test.workload.name as MaelstromWorkloadName];
@@ -151,6 +151,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             dir,
             files: await NodeFiles.open({ dir, project: ".", warn: runObserver.warning }),
             journal,
+            log,
             setup: workload.setup?.({ ...settings, ...test }) ?? null,
             observer: observer ?? {
               problem: (problem) => runObserver.warning(formatProblem(problem)),

@@ -178,6 +178,9 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
   ["Seed", String(config.seed)],
   ["Started", formatStart(config.startedAt)],
   ["kvtest", config.version],
+  ...(config.simulated === true
+    ? []
+    : [["Log of kvtest", "kvtest.log in the directory of the run"] as const]),
 ];
 
 /** The history may have been checked again, with other violations. */

@@ -56,12 +56,12 @@ async function measureLeader(run: ConnectedRun): Promise<string | null> {
   let leader: string | null | undefined;
   const isMeasured = async () => (leader = await lookForLeader(run)) !== undefined;
 
-  const { isDone } = await waitFor(
-    run,
-    () => JOIN_MS,
-    isMeasured,
-    () => RETRY_MS,
-  );
+  const { isDone } = await waitFor(run, {
+    what: "a measurement of which node leads",
+    patienceMs: () => JOIN_MS,
+    look: isMeasured,
+    pauseMs: () => RETRY_MS,
+  });
   if (!isDone && !run.signal.aborted) {
     run.observer.warning(
       "writes failed while kvtest looked for a leader, so the trials hit each node in turn",
@@ -107,12 +107,12 @@ async function measureServices(
     await tryEach("read");
     return serving.every((node) => services.some((one) => one.node === node));
   };
-  await waitFor(
-    run,
-    () => Math.max(JOIN_MS, 2 * test.timeoutMs),
-    isMeasured,
-    () => RETRY_MS,
-  );
+  await waitFor(run, {
+    what: "the nodes to serve the first probes",
+    patienceMs: () => Math.max(JOIN_MS, 2 * test.timeoutMs),
+    look: isMeasured,
+    pauseMs: () => RETRY_MS,
+  });
 
   for (const kind of prober.kinds.filter(isConditional)) {
     const answers = await prober.sendToEach(kind, [...servedHomes.write], "routed");
@@ -151,7 +151,13 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
     // client too.
     const hasCaughtUp = async () =>
       !isErrorOf(["timeout"], (await probes[0]!.write(`${PROBE_PREFIX}B0`)).error ?? "");
-    if (best.hasFailures) await waitFor(run, () => JOIN_MS, hasCaughtUp);
+    if (best.hasFailures) {
+      await waitFor(run, {
+        what: "the database to work off the probes that timed out",
+        patienceMs: () => JOIN_MS,
+        look: hasCaughtUp,
+      });
+    }
     // Where requests queue up, those of many clients take longer than those of one.
     const alone = await runRound(run, probes.slice(0, 1));
     const hasQueue =

@@ -11,6 +11,7 @@ import { FAULT_KINDS } from "../../nemesis/fault.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
 import type { ConfiguredDatabase, StartContext, StartedDatabase } from "../core/database.js";
+import type { Log } from "../core/log.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { type FaultNeeds, mergeNeeds, NO_NEEDS } from "../core/trial.js";
 import { createDirectory } from "../directory/create-run.js";
@@ -27,6 +28,8 @@ export class ClusterSession {
   #started: StartedDatabase | null = null;
   /** The nodes that have exited between two runs. They count for the second. */
   readonly #exits: NodeExit[] = [];
+  /** That of the latest run. */
+  #log: Log | undefined;
 
   constructor(dir: string, test: TestSpec, needs: FaultNeeds) {
     this.dir = dir;
@@ -50,7 +53,16 @@ export class ClusterSession {
     if (this.#test.simulated !== true && this.#test.network !== "hosts") {
       this.#journalFile ??= await createJournal(this.dir);
     }
-    const context = { ...given, dir: this.dir, journal: this.journal, needs: this.needs };
+
+    // The nodes keep the function that they got from the first run, so it must follow the runs.
+    this.#log = given.log;
+    const log: Log = (...line) => this.#log?.(...line);
+    if (this.#started !== null) {
+      const ageMs = Math.round(performance.now() - this.startedMs);
+      log("the cluster of the run before is still running", { ageMs });
+    }
+
+    const context = { ...given, log, dir: this.dir, journal: this.journal, needs: this.needs };
     this.#started = await (this.#started === null
       ? database.start(context)
       : this.#started.reconnect!(context));

@@ -100,9 +100,12 @@ export async function compareReplicas(
     return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
   };
   const stopAnnouncing = announceWait(run, () => "the replicas do not agree yet");
-  const { isDone, waitedMs } = await waitFor(run, choosePatience, look, choosePause).finally(
-    stopAnnouncing,
-  );
+  const { isDone, waitedMs } = await waitFor(run, {
+    what: "the replicas to agree",
+    patienceMs: choosePatience,
+    look,
+    pauseMs: choosePause,
+  }).finally(stopAnnouncing);
   if (signal.aborted) return false;
   const isLoss = comparison.isReplicating && comparison.differing.length === 0;
   let givenUp: "abandoned" | "stalled" | "not-replicating" = "not-replicating";

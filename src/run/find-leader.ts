@@ -55,12 +55,12 @@ export async function awaitElection(run: Run, away: readonly string[]): Promise<
   const present = run.test.nodes.filter((node) => !away.includes(node));
   const before = sumBytes(await readCounters(run), present);
   const hasBegun = async () => sumBytes(await readCounters(run), present) > before;
-  await waitFor(
-    run,
-    () => Infinity,
-    hasBegun,
-    () => ELECTION_POLL_MS,
-  );
+  await waitFor(run, {
+    what: "an election to begin",
+    patienceMs: () => Infinity,
+    look: hasBegun,
+    pauseMs: () => ELECTION_POLL_MS,
+  });
 }
 
 const readCounters = async ({ system }: ConnectedRun): Promise<readonly LinkCounters[]> =>

@@ -221,12 +221,12 @@ async function readUntilConverged(
       isComplete && hasConverged(results, tracker.writes) ? (convergedMs ?? time.nowMs()) : null;
     return readsOnce || (convergedMs !== null && time.nowMs() - convergedMs >= CONVERGED_FOR_MS);
   };
-  await waitFor(
-    run,
-    () => chooseProgressPatience(run),
+  await waitFor(run, {
+    what: "the final reads to converge",
+    patienceMs: () => chooseProgressPatience(run),
     look,
-    () => READ_INTERVAL_MS,
-  );
+    pauseMs: () => READ_INTERVAL_MS,
+  });
   return isComplete && !signal.aborted;
 }
 
@@ -263,7 +263,11 @@ async function runWhileProgressing(
       mayAccuse && tracker.succeeded.operations > 0
         ? chooseRecoveryPatience(run, true)
         : chooseProgressPatience(run);
-    return await waitFor(run, choosePatience, look);
+    return await waitFor(run, {
+      what: "the reads of a read-back",
+      patienceMs: choosePatience,
+      look,
+    });
   } finally {
     stalled.abort();
     await working.finally(() => (tracker.onCompletion = null));

@@ -113,11 +113,12 @@ async function awaitClientsServed(
   services: readonly Service[],
   clientsEnded: AbortSignal,
 ): Promise<boolean> {
-  const { isDone, waitedMs } = await waitFor(
-    run,
-    () => chooseRecoveryPatience(run, listLost(run, services).length > 0),
-    () => clientsEnded.aborted || services.every((one) => run.tracker.sinceReverted.serves(one)),
-  );
+  const { isDone, waitedMs } = await waitFor(run, {
+    what: "the clients to be served again",
+    patienceMs: () => chooseRecoveryPatience(run, listLost(run, services).length > 0),
+    look: () =>
+      clientsEnded.aborted || services.every((one) => run.tracker.sinceReverted.serves(one)),
+  });
   if (isDone) return true;
 
   const lacksWrites = listLost(run, [ANY_WRITE]).length > 0;
@@ -183,7 +184,12 @@ async function awaitEachKind(
   };
 
   const wait = (patienceMs: () => number) =>
-    waitFor(run, patienceMs, look, () => PROBE_INTERVAL_MS);
+    waitFor(run, {
+      what: "the nodes to serve what they served before the faults",
+      patienceMs,
+      look,
+      pauseMs: () => PROBE_INTERVAL_MS,
+    });
   const { isDone, waitedMs } = await wait(() =>
     Math.min(choosePatience(), chooseProgressPatience(run)),
   );
@@ -231,12 +237,12 @@ async function awaitFormed(run: Run): Promise<void> {
     }
     return (await cluster.isFormed?.()) ?? true;
   };
-  await waitFor(
-    run,
-    () => chooseRecoveryPatience(run),
-    isFormed,
-    () => 50,
-  );
+  await waitFor(run, {
+    what: "all nodes to answer and form a cluster again",
+    patienceMs: () => chooseRecoveryPatience(run),
+    look: isFormed,
+    pauseMs: () => 50,
+  });
 }
 
 /**

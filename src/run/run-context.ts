@@ -16,6 +16,7 @@ import {
   WRITES_UNTIL_SNAPSHOT,
 } from "../core/database.js";
 import { datacenterOf, homeOfThread } from "../core/datacenters.js";
+import type { Log } from "../core/log.js";
 import type { RunObserver } from "../core/observer.js";
 import { isRegister } from "../core/test-spec.js";
 import type { Plan, SharedPlan, Trial } from "../core/trial.js";
@@ -35,6 +36,8 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly journal: UndoJournal;
   readonly history: HistoryWriter;
   readonly observer: RunObserver;
+  /** Absent: the run is simulated, and keeps no log. */
+  readonly log?: Log;
   /** When aborted, the run reverts its faults and stops. */
   readonly signal: AbortSignal;
   /** When aborted, the current trial ends early, and the last read-back follows. */

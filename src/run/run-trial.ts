@@ -173,12 +173,12 @@ async function assignRoles(
   let found = null as string | null;
   const patienceMs =
     run.system.leader === undefined ? chooseProgressPatience(run) : chooseRecoveryPatience(run);
-  await waitFor(
-    run,
-    () => patienceMs,
-    async () => (found = await findLeader(run)) !== null,
-    () => 100,
-  );
+  await waitFor(run, {
+    what: "a leader",
+    patienceMs: () => patienceMs,
+    look: async () => (found = await findLeader(run)) !== null,
+    pauseMs: () => 100,
+  });
   noteLeader(run, found);
 
   const leader = found ?? run.baseline.leader ?? nodes[0]!;
@@ -208,9 +208,15 @@ async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): 
       chooseRecoveryPatience(run),
       run.tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity,
     );
-  return (
-    await waitFor({ ...run, signal }, choosePatience, () => run.tracker.succeeded.writes >= count)
-  ).isDone;
+  const { isDone } = await waitFor(
+    { ...run, signal },
+    {
+      what: `acknowledged write number ${count}`,
+      patienceMs: choosePatience,
+      look: () => run.tracker.succeeded.writes >= count,
+    },
+  );
+  return isDone;
 }
 
 /**

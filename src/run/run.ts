@@ -1,6 +1,7 @@
 /** Executes one run: starts the cluster, records the history, checks it and writes the report. */
 
 import { rmSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { errorMessage } from "../../checker/base/text.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
@@ -12,6 +13,7 @@ import type { UndoJournal } from "../../nemesis/index.js";
 import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { StartedDatabase, RunnableTest } from "../core/database.js";
+import type { Log } from "../core/log.js";
 import type { RecordedMessage } from "../core/message.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import type { RunConfig, TestSpec } from "../core/test-spec.js";
@@ -27,6 +29,7 @@ import { HistoryWriter } from "../directory/history-writer.js";
 import { type CheckOptions, createJudgeOptions } from "../check/judge-options.js";
 import { judgeRun } from "../check/judge-run.js";
 import { describeLogged } from "../diagnosis/outline.js";
+import { logEvent, logObserver, logVerdict } from "./log-progress.js";
 import { LogWatch } from "./log-watch.js";
 import { MessageCapture } from "./message-capture.js";
 import type { RunResult, JudgedHistory } from "./result.js";
@@ -44,9 +47,11 @@ export async function run(
   runnable: Runnable,
   options: RunOptions,
 ): Promise<Omit<RunResult, "warnings">> {
-  const { out, observer, signal, hosts, keeper } = options;
-  const { test, plan, database } = runnable;
+  const { test, database } = runnable;
   const info = test.database;
+  // Its seed repeats a simulation exactly, so it needs no log, and saves the time to load pino.
+  const logging = test.simulated === true ? null : await import("../directory/run-log.js");
+
   const startedAt = new Date();
   const keyPrefix = OWN_PREFIX + startedAt.getTime().toString(36);
   const usesKeyPrefix = database.removeKeys !== undefined;
@@ -60,7 +65,47 @@ export async function run(
     like: options.like,
     ...(options.suite === undefined ? {} : { suite: options.suite }),
   } as const;
-  const { dir, config } = createRun(out, header, formatRunId(startedAt, idParts(test)));
+  const { dir, config } = createRun(options.out, header, formatRunId(startedAt, idParts(test)));
+  if (logging === null) return runInDirectory({ dir, config, keyPrefix }, runnable, options);
+
+  const { log, close } = logging.openRunLog(dir);
+  const observer = logObserver(options.observer, log);
+  log(`kvtest ${config.version} begins a run`, {
+    command: config.command,
+    network: config.network,
+    runtime: `Node.js ${process.version} on ${process.platform}`,
+    cores: availableParallelism(),
+  });
+  try {
+    return await runInDirectory({ dir, config, keyPrefix, log }, runnable, {
+      ...options,
+      observer,
+    });
+  } catch (error) {
+    const stack = error instanceof Error ? error.stack : undefined;
+    log("the run failed", { error: errorMessage(error), stack }, "error");
+    throw error;
+  } finally {
+    close();
+  }
+}
+
+interface CreatedRun {
+  readonly dir: string;
+  readonly config: RunConfig;
+  readonly keyPrefix: string;
+  readonly log?: Log;
+}
+
+async function runInDirectory(
+  { dir, config, keyPrefix, log }: CreatedRun,
+  runnable: Runnable,
+  options: RunOptions,
+): Promise<Omit<RunResult, "warnings">> {
+  const { out, observer, signal, hosts, keeper } = options;
+  const { test, plan, database } = runnable;
+  const info = test.database;
+  const usesKeyPrefix = database.removeKeys !== undefined;
   observer.phase("start", dir);
   const session =
     (await keeper?.take(out, config, plan.needs)) ?? new ClusterSession(dir, config, plan.needs);
@@ -77,6 +122,7 @@ export async function run(
       recordMessages,
       onExchange,
       observer,
+      log,
       signal,
       cancelStart: options.cancelStart,
       failedShapes: options.learned?.failedShapes,
@@ -89,7 +135,7 @@ export async function run(
       else session.detach(dir);
     };
     messages = await record(
-      { ...started, dir, clusterDir, config, journal, activity, release },
+      { ...started, dir, clusterDir, config, journal, log, activity, release },
       runnable,
       options,
     );
@@ -104,6 +150,7 @@ export async function run(
     { dir, config, messages, readActivity },
     { ...options, checkers: runnable.checkers },
   );
+  if (log !== undefined) logVerdict(judged.verdict, log);
   const isClean = judged.verdict.status === "valid" && describeLogged(judged.verdict) === null;
   if (!isClean) await keeper?.release(dir);
   if (info.logs === "failures") {
@@ -128,6 +175,7 @@ interface Recording extends StartedDatabase {
   readonly clusterDir: string;
   readonly config: RunConfig;
   readonly journal: UndoJournal;
+  readonly log?: Log;
   readonly activity: ActivityRecorder | null;
   /** Stops the cluster, or leaves it to the next run. */
   readonly release: () => Promise<void>;
@@ -139,7 +187,7 @@ async function record(
   runnable: Runnable,
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
-  const { dir, config, cluster, data, activity } = recording;
+  const { dir, config, cluster, data, log, activity } = recording;
   const { observer, signal, failFast = false } = options;
   const { time } = cluster;
   const refuted = new AbortController();
@@ -169,6 +217,7 @@ async function record(
       unwritable.abort();
     },
   });
+  if (log !== undefined) history.listen((event) => logEvent(event, log));
   const check = createEarlyCheck({
     file,
     history,

@@ -1,6 +1,5 @@
 /** The one way in which a run waits for the database, and how long it does so. */
 
-import type { Time } from "../../nemesis/time.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { FAILOVER_MS } from "../core/database.js";
 import { shorten } from "../core/exchange-text.js";
@@ -19,23 +18,41 @@ export interface Waited {
   readonly waitedMs: number;
 }
 
+interface Wait {
+  /** For the log. It follows the words "waiting for". */
+  readonly what: string;
+  readonly patienceMs: () => number;
+  readonly look: () => Sighting | Promise<Sighting>;
+  /** The time between two looks. Default: 20 ms. */
+  readonly pauseMs?: () => number;
+}
+
 /**
  * Calls `look` until it returns true, the signal is aborted, or nothing has progressed for
  * `patienceMs`. The last call begins after that time, so a pause of kvtest itself cannot end the
  * wait without one more look.
  */
 export async function waitFor(
-  { time, signal }: { readonly time: Time; readonly signal: AbortSignal },
-  patienceMs: () => number,
-  look: () => Sighting | Promise<Sighting>,
-  pauseMs = (): number => 20,
+  { time, signal, log }: Pick<Run, "time" | "signal" | "log">,
+  { what, patienceMs, look, pauseMs = () => 20 }: Wait,
 ): Promise<Waited> {
-  for (let progressMs = time.nowMs(); ; ) {
+  const startMs = time.nowMs();
+  log?.(`waiting for ${what}`);
+
+  for (let progressMs = startMs; ; ) {
     const lookedMs = time.nowMs();
     const seen = !signal.aborted && (await look());
     if (seen === "progress") progressMs = time.nowMs();
-    const isOver = seen === true || signal.aborted || lookedMs - progressMs >= patienceMs();
-    if (isOver) return { isDone: seen === true, waitedMs: Math.round(time.nowMs() - progressMs) };
+
+    const isDone = seen === true;
+    if (isDone || signal.aborted || lookedMs - progressMs >= patienceMs()) {
+      const tookMs = Math.round(time.nowMs() - startMs);
+      const waitedMs = Math.round(time.nowMs() - progressMs);
+      if (isDone) log?.(`finished waiting for ${what}`, { tookMs });
+      else if (signal.aborted) log?.(`was interrupted while waiting for ${what}`, { tookMs });
+      else log?.(`gave up waiting for ${what}`, { tookMs, withoutProgressMs: waitedMs }, "warn");
+      return { isDone, waitedMs };
+    }
     await sleepUntil(time.nowMs() + pauseMs(), signal, time);
   }
 }

@@ -236,6 +236,9 @@ test("a cluster stays up until a run finds something, whose folder then gets its
   const kept = join(dir, "results", found!.violations[0]!.failures[0]!.dir!);
   expect(readFileSync(join(kept, "logs/n1.log"), "utf8")).toBe("started\n");
   expect(readdirSync(kept)).toContain("data");
+  const log = readFileSync(join(kept, "kvtest.log"), "utf8");
+  expect(log).toMatch(/the run before is still running[^]*n1 was stopped by kvtest/);
+  expect(log).not.toContain("starting n1");
   expect(
     readdirSync(join(dir, "results/runs")).filter((name) => name.startsWith("cluster")),
   ).toEqual([]);

@@ -29,18 +29,27 @@ test.each([
     "a Maelstrom node",
     `--db maelstrom:${join(repoRoot, "test/maelstrom/nodes/echo.mjs")} --workload echo --nodes 1`,
   ],
-])("%s is valid after 200 operations, long before the time limit", async (_, options) => {
-  const dir = freshDir();
-  writeFileSync(join(dir, "store.cjs"), STORE);
-  writeFileSync(join(dir, "notes.yaml"), JSON.stringify(DEFINITION));
-  const line = `run ${options} --operations 200 --time-limit 1h --timeout 5m --rate max --seed 1`;
-  const { exitCode, stdout, stderr } = await kvtest(line.split(" "), dir);
-  expect(exitCode, stdout + stderr).toBe(0);
-  const [main = ""] = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split(
-    '"f":"reverted"',
-  );
-  const succeeded = main.split('"type":"ok"').length - 1;
-  // Each of the other clients may have had an operation open.
-  expect(succeeded).toBeGreaterThanOrEqual(200);
-  expect(succeeded).toBeLessThan(210);
-});
+])(
+  "%s is valid after 200 operations, long before the time limit, and kvtest logs what it did",
+  async (_, options) => {
+    const dir = freshDir();
+    writeFileSync(join(dir, "store.cjs"), STORE);
+    writeFileSync(join(dir, "notes.yaml"), JSON.stringify(DEFINITION));
+    const line = `run ${options} --operations 200 --time-limit 1h --timeout 5m --rate max --seed 1`;
+    const { exitCode, stdout, stderr } = await kvtest(line.split(" "), dir);
+    expect(exitCode, stdout + stderr).toBe(0);
+    const [main = ""] = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split(
+      '"f":"reverted"',
+    );
+    const succeeded = main.split('"type":"ok"').length - 1;
+    // Each of the other clients may have had an operation open.
+    expect(succeeded).toBeGreaterThanOrEqual(200);
+    expect(succeeded).toBeLessThan(210);
+
+    const log = readFileSync(join(dir, "runs/latest/kvtest.log"), "utf8");
+    expect(log).toMatch(/"starting n\d","command":"[^"]+/);
+    expect(log).toMatch(/"n\d was stopped by kvtest"/);
+    expect(log).toContain('"measured the cluster without faults"');
+    expect(log).toContain('"the verdict is valid"');
+  },
+);

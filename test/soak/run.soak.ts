@@ -37,6 +37,7 @@ test("a leader with majority writes is valid under partition, kill and pause, an
     "history.jsonl",
     "verdict.json",
     "report.html",
+    "kvtest.log",
     "logs/n1.log",
   ]) {
     expect([file, existsSync(join(verdict.dir, file))]).toEqual([file, true]);

@@ -1,0 +1,82 @@
+/** Copies to kvtest's own log what a run shows to the user, and what it records about itself. */
+
+import { type HistoryEvent, isOpEvent } from "../../checker/history/event.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import type { RunEventValues } from "../../checker/run/run-record.js";
+import type { Log } from "../core/log.js";
+import { completeObserver, type RunObserver } from "../core/observer.js";
+
+/** An observer that logs what it is told, and passes it on. Faults are logged as events. */
+export const logObserver = (observer: RunObserver, log: Log): RunObserver => ({
+  ...completeObserver(observer),
+  phase(name, detail) {
+    log(`the phase "${name}" begins`, { detail: detail || undefined });
+    observer.phase(name, detail);
+  },
+  violation(text) {
+    log(text, {}, "warn");
+    observer.violation(text);
+  },
+  clientError(node, error) {
+    log(`the client of ${node} threw an error`, { error }, "warn");
+    observer.clientError(node, error);
+  },
+  warning(text) {
+    log(text, {}, "warn");
+    observer.warning(text);
+  },
+  note(text) {
+    log(text);
+    observer.note(text);
+  },
+});
+
+/** Null: the event is about single operations, or a phase says the same. */
+const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
+  start: "the history begins",
+  baseline: "measured the cluster without faults",
+  exit: "a node failed by itself",
+  logged: "a node logged a failure",
+  unsent: null,
+  trial: "a trial begins",
+  failover: "waited for the cluster to go on without a node",
+  measured: "measured the failover",
+  absence: "a fault has kept nodes away",
+  quiet: "the clients rest",
+  reverted: "the faults of the trial are reverted",
+  unrecovered: "the database did not recover",
+  probe: null,
+  "read-back": null,
+  leader: "the known leader changed",
+  late: "a timer of kvtest was late",
+  unwritable: "files cannot be written",
+  "no-result": "the client returned nothing for an operation",
+  "left-out": "the trials are over",
+  final: null,
+  "final-reads": "every final read succeeded",
+  replicas: "compared the replicas",
+  end: "the history ends",
+  files: "the nodes used files besides their own",
+};
+const MESSAGE_BY_EVENT = new Map(Object.entries(MESSAGES));
+
+/** `seconds` is the time in the history, which the report shows too. */
+export function logEvent(event: HistoryEvent, log: Log): void {
+  if (isOpEvent(event)) return;
+
+  const message =
+    event.phase === "run"
+      ? MESSAGE_BY_EVENT.get(event.f)
+      : `the fault ${event.fault} (${event.f}) ${event.phase}s`;
+  if (typeof message !== "string") return;
+
+  log(message, { seconds: Math.round(event.time / 1e6) / 1000, value: event.value });
+}
+
+/** The verdict, after the reason of each check that did not pass. */
+export function logVerdict({ status, because, verdicts }: RunVerdict, log: Log): void {
+  for (const check of verdicts.filter((one) => one.status !== "valid")) {
+    log(`the check "${check.checker}" is ${check.status}`, { because: check.because });
+  }
+  log(`the verdict is ${status}`, { because });
+}
