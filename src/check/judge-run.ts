@@ -26,7 +26,8 @@ import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
 import { judgeWithoutLimits } from "./limits.js";
 import { readNodeLogs } from "../directory/node-logs.js";
 import { readConfig, type StoredVerdict } from "../directory/run-directory.js";
-import { type RecordedActivity, traceViolation } from "../directory/trace.js";
+import type { RecordedActivity } from "../directory/activity.js";
+import { traceViolation } from "../directory/trace.js";
 
 export interface RecordedRun {
   readonly dir: string;
@@ -86,13 +87,13 @@ export async function judgeRun(
   const logs = readNodeLogs(dir, config);
   const activity = violations.length === 0 ? undefined : readActivity?.();
   const source = {
-    operations: read.history.operations,
+    history: read.history,
     keyPrefix: config.database.keyPrefix ?? "",
   };
   const traces = (
     activity === undefined
       ? []
-      : violations.map(({ violation }) => traceViolation(violation, activity, source))
+      : violations.map(({ violation }) => traceViolation(violation, { ...activity, ...source }))
   ).filter(({ lines }) => lines.length > 0);
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
     [

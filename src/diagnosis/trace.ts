@@ -1,11 +1,18 @@
 /** The requests, replies and log lines that belong to a violation. Their text is untrusted. */
 
+/**
+ * request: a request or a reply. named: a log line with the key or a value. unusual: one of a form
+ * that the nodes did not log without faults. other: any other log line.
+ */
+export const LINE_KINDS = ["request", "named", "unusual", "other"] as const;
+
 export interface TraceLine {
-  /** ns since the start of the run. */
+  /** ns since the start of the run. For a log line: when kvtest saw it. */
   readonly time: number;
   /** Such as `client 3 → n1`, or `n1.log:25` for a line of a log. */
   readonly source: string;
   readonly text: string;
+  readonly kind: (typeof LINE_KINDS)[number];
 }
 
 export interface Trace {
@@ -13,15 +20,23 @@ export interface Trace {
   readonly operations: readonly number[];
   /** As the database knows it, with the prefix of the run. */
   readonly key: string | null;
+  /** The values of the operations that the logs were searched for. */
+  readonly values: readonly string[];
   /** In the order of time. */
   readonly lines: readonly TraceLine[];
+  /** The number of further log lines of that time, for which there was no room. */
+  readonly omitted: number;
 }
 
 /**
- * The parts of the text before, between and after the places that name the key: k1 is not named in
- * k12.
+ * Matches the places that name the key or one of the values, as its only group. k1 is not named in
+ * k12, and 5 is not named in n5 or in 12:05:5.3.
  */
-export const findKey = (text: string, key: string): readonly string[] =>
-  text.includes(key)
-    ? text.split(new RegExp(`${key.replaceAll(/\W/g, "\\$&")}(?![A-Za-z0-9])`))
-    : [text];
+export function matchNames(key: string | null, values: readonly string[]): RegExp {
+  const escape = (text: string): string => text.replaceAll(/\W/g, "\\$&");
+  const patterns = [
+    ...(key === null ? [] : [String.raw`${escape(key)}(?![A-Za-z0-9])`]),
+    ...values.map((value) => String.raw`(?<!\w|\w[.-]|\d:)${escape(value)}(?!\w|[.:-]\d)`),
+  ];
+  return new RegExp(`(${patterns.join("|") || "(?!)"})`);
+}

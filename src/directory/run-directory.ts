@@ -15,7 +15,7 @@ import type { RunConfig, ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import type { Subject } from "../diagnosis/describe.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
-import type { Trace } from "../diagnosis/trace.js";
+import { LINE_KINDS, type Trace } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { Violation } from "../diagnosis/violations.js";
 import { parseConfigFile, parseTrials } from "./config-file.js";
@@ -218,7 +218,19 @@ const storedVerdict = z.object({
 const trace = z.object({
   operations: z.array(z.int()),
   key: z.string().min(1).max(1000).nullable(),
-  lines: z.array(z.object({ time: z.number(), source: z.string(), text: z.string() })),
+  // The fields with defaults are absent in files of earlier versions.
+  values: z.array(z.string().min(1).max(1000)).max(100).default([]),
+  lines: z
+    .array(
+      z.object({
+        time: z.number(),
+        source: z.string().max(1000),
+        text: z.string().max(2000),
+        kind: z.enum(LINE_KINDS).default("other"),
+      }),
+    )
+    .max(10_000),
+  omitted: z.int().nonnegative().default(0),
 }) satisfies z.ZodType<Trace>;
 
 const message = z.object({

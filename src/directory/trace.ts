@@ -1,206 +1,238 @@
 /**
  * Finds what leads from a violation to its cause in an external database: the requests and replies
  * of its operations, and what the nodes logged at that time.
- *
- * Logs have no common format for times. So their sizes are noted while the run lasts, which dates a
- * line to about 20 ms after it was written.
  */
 
-import { statSync } from "node:fs";
-import { stripVTControlCharacters } from "node:util";
-import { clientOf, type Operation } from "../../checker/history/operation.js";
-import { OMISSION } from "../cluster/log-limit.js";
-import type { Exchange } from "../core/client.js";
-import { formatExchange } from "../core/exchange-text.js";
+import { isArray, type Json } from "../../checker/base/json.js";
+import { addTo } from "../../checker/base/lists.js";
+import { memoize } from "../../checker/base/memoize.js";
+import { clientOf, type History, type Operation } from "../../checker/history/operation.js";
+import { listLeaderships } from "../../checker/run/leaders.js";
+import { OWN_PREFIX } from "../core/client.js";
+import { formatExchange, shorten } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
-import { findKey, type Trace, type TraceLine } from "../diagnosis/trace.js";
+import { matchNames, type Trace, type TraceLine } from "../diagnosis/trace.js";
 import type { Violation } from "../diagnosis/violations.js";
-import { listLogs, readLogFrom } from "./node-logs.js";
-
-const INTERVAL_MS = 20;
-/** Later ones are not kept. */
-const EXCHANGES_MAX = 200_000;
-/** More than is shown of a reply. */
-const REPLY_LENGTH = 1000;
-
-export type TimedExchange = Exchange & { readonly operation: number; readonly time: number };
-
-/** All times are ns since the start of the history. */
-export interface RecordedActivity {
-  readonly exchanges: readonly TimedExchange[];
-  /** The lines that were written during the history. */
-  readonly logs: readonly TraceLine[];
-}
-
-export class ActivityRecorder {
-  readonly #exchanges: TimedExchange[] = [];
-  /** By log: its size whenever it had grown. */
-  readonly #sizes = new Map<
-    ReturnType<typeof listLogs>[number],
-    { time: number; bytes: number }[]
-  >();
-  #now: (() => number) | null = null;
-
-  readonly addExchange = (operation: number | undefined, exchange: Exchange): void => {
-    if (operation === undefined || this.#now === null || this.#exchanges.length >= EXCHANGES_MAX) {
-      return;
-    }
-    const { reply } = exchange;
-    // A slice would keep the whole text in memory.
-    const shortened =
-      reply === null || reply.text.length <= REPLY_LENGTH
-        ? reply
-        : { ...reply, text: structuredClone(reply.text.slice(0, REPLY_LENGTH)) };
-    this.#exchanges.push({ operation, time: this.#now(), ...exchange, reply: shortened });
-  };
-
-  /** Records until the result is called. `now`: the time of the history. */
-  start(dir: string, now: () => number): () => void {
-    this.#now = now;
-    for (const log of listLogs(dir)) this.#sizes.set(log, []);
-    const measure = (): void => {
-      for (const [{ file }, sizes] of this.#sizes) {
-        const bytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
-        if (bytes !== sizes.at(-1)?.bytes) sizes.push({ time: now(), bytes });
-      }
-    };
-    measure();
-    const timer = setInterval(measure, INTERVAL_MS).unref();
-    return () => {
-      clearInterval(timer);
-      measure();
-    };
-  }
-
-  /**
-   * Call it before anything changes the logs. The result divides them into lines, which only a
-   * violation needs.
-   */
-  finish(): () => RecordedActivity {
-    const logs = [...this.#sizes].map(([{ node, file }, sizes]) => ({
-      node,
-      sizes,
-      content: readLogFrom(file, 0).bytes,
-    }));
-    const listLines = ({ node, sizes, content }: (typeof logs)[number]): readonly TraceLine[] => {
-      const lines: TraceLine[] = [];
-      // After an omission, the position of a line does not tell its time.
-      const length = content.includes(OMISSION) ? content.indexOf(OMISSION) : content.length;
-      for (let from = 0, line = 1, at = 0; from < length; line++) {
-        const found = content.indexOf("\n", from);
-        const end = found < 0 ? content.length : found;
-        while (at < sizes.length && sizes[at]!.bytes < end) at++;
-        // The first size is that before the history.
-        if (at > 0 && at < sizes.length) {
-          lines.push({
-            time: sizes[at]!.time,
-            source: `${node}.log:${line}`,
-            text: content.toString("utf8", from, Math.min(end, from + REPLY_LENGTH)),
-          });
-        }
-        from = end + 1;
-      }
-      return lines;
-    };
-    return () => ({ exchanges: this.#exchanges, logs: logs.flatMap(listLines) });
-  }
-}
+import type { LogLine, RecordedActivity, TimedExchange } from "./activity.js";
 
 const OPERATIONS_MAX = 8;
 const WRITES_MAX = 3;
-/** Replication may come this long after an operation, ns. */
+/** The election before the first operation, and the replication after the last one, count too. ns. */
 const MARGIN = 1e9;
-const KEY_LINES_MAX = 30;
-/** For each node. */
-const OTHER_LINES_MAX = 8;
-const LINE_LENGTH = 300;
+/** What fits on a page. */
+const LINES_MAX = { named: 30, unusual: 30, other: 300 };
+const LINE_LENGTH = 500;
 
-/**
- * The lines of all logs that name the key, and those of the nodes of the operations that name no
- * other key. Of too many, the closest to an operation are chosen. A violation without operations
- * gets the last writes of its key.
- */
-export function traceViolation(
-  violation: Violation,
-  { exchanges, logs }: RecordedActivity,
-  {
-    operations: all,
-    keyPrefix,
-  }: { readonly operations: readonly Operation[]; readonly keyPrefix: string },
-): Trace {
-  const own = all
-    .filter(({ invoked }) => violation.operations.includes(invoked))
-    .slice(0, OPERATIONS_MAX);
-  const operations =
-    own.length > 0 || violation.key === null
-      ? own
-      : all
-          .filter(({ key, f, type }) => key === violation.key && f !== "read" && type !== "fail")
-          .slice(-WRITES_MAX);
-  const key = violation.key === null ? null : keyPrefix + violation.key;
-  const sent = exchanges.filter(({ operation }) =>
-    operations.some(({ invoked }) => invoked === operation),
-  );
-  const dialogue = sent.flatMap((exchange) => {
-    const source = `client ${clientOf(operations.find(({ invoked }) => invoked === exchange.operation)!)}`;
-    const [request, reply] = formatExchange(exchange).map((text) =>
-      text.slice(`${exchange.node} < `.length),
-    );
-    return [
-      {
-        time: Math.round(exchange.time - exchange.tookMs * 1e6),
-        source: `${source} → ${exchange.node}`,
-        text: request!,
-      },
-      { time: exchange.time, source: `${source} ← ${exchange.node}`, text: reply! },
-    ];
-  });
-  const measureDistance = ({ time }: TraceLine): number =>
-    Math.min(
-      ...operations.map(({ invokedTime, completedTime }) =>
-        Math.max(0, invokedTime - time, time - (completedTime ?? invokedTime)),
-      ),
-    );
-  const start = Math.min(...operations.map(({ invokedTime }) => invokedTime));
-  const end = Math.max(
-    ...operations.map(({ invokedTime, completedTime }) => completedTime ?? invokedTime),
-  );
-  const meanwhile = logs.filter(
-    ({ time, text }) => time >= start && time <= end + MARGIN && text.trim() !== "",
-  );
-  const chooseClosest = (lines: readonly TraceLine[], count: number): readonly TraceLine[] =>
-    lines
-      .map((line) => ({ line, distance: measureDistance(line) }))
-      .toSorted((a, b) => a.distance - b.distance)
-      .slice(0, count)
-      .map(({ line }) => line);
-  const nodes = new Set([
-    ...operations.flatMap(({ node }) => node ?? []),
-    ...sent.map(({ node }) => node),
-  ]);
-  const isAbout = ({ source, text }: TraceLine, node: string): boolean =>
-    source.startsWith(`${node}.log:`) && (key === null || !text.includes(keyPrefix));
-  const chosen = new Set([
-    ...chooseClosest(
-      meanwhile.filter(({ text }) => key !== null && findKey(text, key).length > 1),
-      KEY_LINES_MAX,
-    ),
-    ...[...nodes].flatMap((node) =>
-      chooseClosest(
-        meanwhile.filter((line) => isAbout(line, node)),
-        OTHER_LINES_MAX,
-      ),
-    ),
-  ]);
-  const logged = meanwhile
-    .filter((line) => chosen.has(line))
-    .map((line) => ({
-      ...line,
-      text: hideSecrets(stripVTControlCharacters(line.text)).trimEnd().slice(0, LINE_LENGTH),
-    }));
+export interface TraceSource extends RecordedActivity {
+  readonly history: History;
+  readonly keyPrefix: string;
+}
+
+/** A violation without operations gets the last writes of its key. One without a key gets no lines. */
+export function traceViolation(violation: Violation, source: TraceSource): Trace {
+  const operations = chooseOperations(violation, source.history);
+  const key = violation.key === null ? null : source.keyPrefix + violation.key;
+  const values = listTellingValues(operations, source);
+
+  const requests = operations.flatMap((operation) => listRequests(operation, source.exchanges));
+  const { lines, omitted } =
+    operations.length === 0
+      ? { lines: [], omitted: 0 }
+      : chooseLogLines(operations, { key, values }, source);
+
   return {
     operations: violation.operations,
     key,
-    lines: [...dialogue, ...logged].toSorted((a, b) => a.time - b.time),
+    values,
+    lines: [...requests, ...lines].toSorted((a, b) => a.time - b.time),
+    omitted,
   };
 }
+
+function chooseOperations(violation: Violation, { operations }: History): readonly Operation[] {
+  const own = operations.filter(({ invoked }) => violation.operations.includes(invoked));
+  // The last operation shows the violation, so it always stays.
+  if (own.length > OPERATIONS_MAX) return [...own.slice(0, OPERATIONS_MAX - 1), own.at(-1)!];
+  if (own.length > 0 || violation.key === null) return own;
+
+  return operations
+    .filter(({ key, f, type }) => key === violation.key && f !== "read" && type !== "fail")
+    .slice(-WRITES_MAX);
+}
+
+/** As they were sent if the client has recorded that, or else as the history has them. */
+function listRequests(operation: Operation, exchanges: readonly TimedExchange[]): TraceLine[] {
+  const client = `client ${clientOf(operation)}`;
+  const toLine = (time: number, way: string, text: string): TraceLine => ({
+    time,
+    source: `${client} ${way}`,
+    text: text.slice(0, LINE_LENGTH),
+    kind: "request",
+  });
+
+  const sent = exchanges.filter((exchange) => exchange.operation === operation.invoked);
+  if (sent.length > 0) {
+    return sent.flatMap((exchange) => {
+      const { node, time, tookMs } = exchange;
+      const [request, reply] = formatExchange(exchange).map((text) =>
+        text.slice(`${node} < `.length),
+      );
+      return [
+        toLine(Math.round(time - tookMs * 1e6), `→ ${node}`, request!),
+        toLine(time, `← ${node}`, reply!),
+      ];
+    });
+  }
+
+  const { f, key, type, value, result, error, invokedTime, completedTime } = operation;
+  const node = operation.node ?? "a node";
+  const request = `${f} ${key ?? ""} ${value === null ? "" : JSON.stringify(value)}`;
+  const reply = `${type} ${type === "ok" ? JSON.stringify(result) : (error ?? "")}`;
+  return [
+    toLine(invokedTime, `→ ${node}`, shorten(request)),
+    ...(completedTime === null ? [] : [toLine(completedTime, `← ${node}`, shorten(reply))]),
+  ];
+}
+
+/**
+ * The values of the operations, without those that the logs had before any client used them for
+ * that key. Such a number also stands for something else, such as a term.
+ */
+function listTellingValues(
+  operations: readonly Operation[],
+  { history, logs }: TraceSource,
+): readonly string[] {
+  const listValues = ({ f, value, result }: Operation): readonly Json[] =>
+    f === "cas" && isArray(value) ? value : [value, result];
+
+  const telling = operations.flatMap((operation) =>
+    listValues(operation).flatMap((value) => {
+      if (typeof value !== "number" && typeof value !== "string") return [];
+      const text = String(value);
+      if (text === "" || text.length > LINE_LENGTH) return [];
+
+      const { invokedTime } = history.operations.find(
+        (other) => other.key === operation.key && listValues(other).includes(value),
+      )!;
+      const pattern = matchNames(null, [text]);
+      return logs.some((line) => line.time < invokedTime && pattern.test(line.text)) ? [] : text;
+    }),
+  );
+  return [...new Set(telling)];
+}
+
+/**
+ * Named and unusual lines may come from any node, because the one that is at fault need not have
+ * answered a client. The others are those of the nodes that did, and of the leaders.
+ */
+function chooseLogLines(
+  operations: readonly Operation[],
+  { key, values }: Pick<Trace, "key" | "values">,
+  { history, logs, keyPrefix }: TraceSource,
+): Pick<Trace, "lines" | "omitted"> {
+  const start = Math.min(...operations.map(({ invokedTime }) => invokedTime)) - MARGIN;
+  const end = Math.max(...operations.map((one) => one.completedTime ?? one.invokedTime));
+  const meanwhile = logs.filter(({ after, time }) => time >= start && after <= end);
+  const sortByDistance = (lines: readonly LogLine[]): readonly LogLine[] =>
+    lines
+      .map((line) => ({ line, distance: measureDistance(line, operations) }))
+      .toSorted((a, b) => a.distance - b.distance)
+      .map(({ line }) => line);
+
+  // Another key may have the same value.
+  const keyPattern = matchNames(key, []);
+  const valuePattern = matchNames(null, values);
+  const isNamed = ({ text }: LogLine): boolean =>
+    keyPattern.test(text) ||
+    (valuePattern.test(text) && (key === null || !text.includes(keyPrefix)));
+  const replicated = logs.filter(
+    ({ after, text }) => after > end && after <= end + MARGIN && keyPattern.test(text),
+  );
+  const named = [...meanwhile.filter(isNamed), ...replicated];
+
+  // A violation before the first fault must not make its own lines look usual.
+  const firstFault = history.faults[0]?.time ?? Infinity;
+  const isControl = ({ after, time }: LogLine): boolean =>
+    time >= 0 && time < firstFault && (end >= firstFault || time < start + MARGIN || after > end);
+  const unnamed = meanwhile.filter((line) => !isNamed(line));
+  const unusual = findUnusual(sortByDistance(unnamed), logs, isControl);
+
+  const leaders = listLeaderships(history).filter(
+    ({ fromTime, toTime }) => fromTime <= end && toTime >= start,
+  );
+  const involved = new Set([...operations, ...leaders].map(({ node }) => node));
+  const isKnown = operations.every(({ node }) => node !== null);
+  const others = meanwhile.filter(({ node }) => !isKnown || involved.has(node));
+
+  const kinds = new Map<LogLine, TraceLine["kind"]>();
+  const choose = (kind: keyof typeof LINES_MAX, lines: readonly LogLine[]): void => {
+    const left = lines.filter((line) => !kinds.has(line));
+    for (const line of left.slice(0, LINES_MAX[kind])) kinds.set(line, kind);
+  };
+  choose("named", sortByDistance(named));
+  choose("unusual", unusual);
+  choose("other", [...unusual, ...sortByDistance([...new Set([...named, ...others])])]);
+
+  return {
+    lines: logs
+      .filter((line) => kinds.has(line))
+      .map((line) => ({
+        time: line.time,
+        source: `${line.node}.log:${line.number}`,
+        text: hideSecrets(line.text).slice(0, LINE_LENGTH),
+        kind: kinds.get(line)!,
+      })),
+    omitted: new Set([...named, ...unusual, ...others]).size - kinds.size,
+  };
+}
+
+const measureDistance = ({ time }: LogLine, operations: readonly Operation[]): number =>
+  Math.min(
+    ...operations.map(({ invokedTime, completedTime }) =>
+      Math.max(0, invokedTime - time, time - (completedTime ?? invokedTime)),
+    ),
+  );
+
+/**
+ * The candidates of a form that no line of the control has, the rarest in all logs first. Where a
+ * node repeats a form, its first and its last line stand for the rest.
+ */
+function findUnusual(
+  candidates: readonly LogLine[],
+  logs: readonly LogLine[],
+  isControl: (line: LogLine) => boolean,
+): readonly LogLine[] {
+  const byForm = groupByForm(logs);
+  const order = new Map(candidates.map((line, i) => [line, i]));
+
+  const found = [...byForm.values()]
+    .filter((lines) => !lines.some(isControl))
+    .flatMap((lines) => {
+      const own = lines.filter((line) => order.has(line));
+      return own
+        .filter(({ node }, i) => own[i - 1]?.node !== node || own[i + 1]?.node !== node)
+        .map((line) => ({ line, count: lines.length }));
+    });
+  return found
+    .toSorted((a, b) => a.count - b.count || order.get(a.line)! - order.get(b.line)!)
+    .map(({ line }) => line);
+}
+
+/** A key with unusual characters has them at its end, or between two prefixes. */
+const KEY = new RegExp(String.raw`${OWN_PREFIX}(?:.*${OWN_PREFIX})?[^\s"']*`, "g");
+
+/**
+ * Lines have the same form if they differ only in keys, and in words with digits, such as times,
+ * terms and addresses.
+ */
+const groupByForm = memoize((logs: readonly LogLine[]): ReadonlyMap<string, LogLine[]> => {
+  const byForm = new Map<string, LogLine[]>();
+  for (const line of logs) {
+    const form = line.text
+      .replaceAll(KEY, "0")
+      .replaceAll(/[\wµ]+/g, (word) => (/\d/.test(word) ? "0" : word))
+      .replaceAll(/0(?:\W+0)+/g, "0");
+    addTo(byForm, form, line);
+  }
+  return byForm;
+});

@@ -23,7 +23,7 @@ import { drawViolation } from "./picture.js";
 import { drawCut, drawNodes } from "./reach.js";
 import type { Phrase, Sentence } from "../../checker/sentence.js";
 import type { Picture } from "../diagnosis/violations.js";
-import { type Trace, findKey } from "../diagnosis/trace.js";
+import { renderTrace } from "./trace-section.js";
 
 /**
  * Names in a sentence are buttons. They highlight the client, node, key or fault, and filter by it.
@@ -67,7 +67,7 @@ function renderLogged(lines: readonly string[]): Html {
 /** The counterexample of the chosen violation, which must exist. */
 export function renderExample(payload: Payload, chosen: number, width: number): Html {
   const violation = payload.violations[chosen]!;
-  return html`${drawViolation(violation, payload.faults, width)}${renderTrace(payload.traces[chosen] ?? null)}`;
+  return html`${drawViolation(violation, payload.faults, width)}${renderTrace(payload.traces[chosen] ?? null, payload)}`;
 }
 
 /** The heading of the picture, and a note on how to read it. */
@@ -336,16 +336,3 @@ ${
 
 export const countText = (count: number, one: string): string =>
   `${formatNumber(count)} ${one}${count === 1 ? "" : "s"}`;
-
-export function renderTrace(trace: Trace | null): Html {
-  if (trace === null || trace.lines.length === 0) return EMPTY_HTML;
-  const { key, lines } = trace;
-  const highlight = (text: string) =>
-    key === null
-      ? text
-      : findKey(text, key).map((part, i) => (i === 0 ? part : html`<mark>${key}</mark>${part}`));
-  return html`<div class="trace" tabindex="0" role="region" aria-label="Requests, replies and logs"><table><caption>Requests, replies and logs at that time. A log line may be up to 20 ms older than shown.</caption>${lines.map(
-    ({ time, source, text }) =>
-      html`<tr class="${source.includes(".log:") ? "logged" : "sent"}"><td>${formatTime(time, 3)}</td><th scope="row">${source}</th><td>${highlight(text)}</td></tr>`,
-  )}</table></div>`;
-}

@@ -44,12 +44,18 @@ input,select{font:inherit;color:var(--ink);background:var(--bg);border:1px solid
 .valid{color:var(--good)}
 .unknown{color:var(--warn)}
 pre,code{font-family:var(--mono);font-size:12px}
-.trace{max-height:300px;overflow:auto;margin-top:8px;padding:6px 10px;border-radius:6px;background:var(--soft)}
+.trace{margin-top:12px}
+.trace h3{font-size:13px}
+.trace label{display:inline-flex;align-items:center;gap:6px;min-height:26px;cursor:pointer}
+.trace>div{max-height:420px;overflow:auto;margin-top:4px;padding:6px 10px;border-radius:6px;background:var(--soft)}
 .trace table{font:12px/18px var(--mono);border-collapse:collapse;width:100%;table-layout:auto}
-.trace caption{font:12px/18px var(--font);color:var(--dim);text-align:left}
 .trace td,.trace th{position:static;padding:0 12px 0 0;border:0;background:none;color:inherit;font:inherit;text-align:left;vertical-align:top;white-space:nowrap}
 .trace td:last-child{white-space:pre-wrap;width:100%;max-width:none;text-align:left}
-.trace .sent{font-weight:700}
+.trace .is-request{font-weight:700}
+.trace .is-unusual{color:var(--warn)}
+.trace .is-other{color:var(--dim)}
+.trace .is-event td:last-child{font-family:var(--font)}
+.trace:not(:has(:checked)) .is-other{display:none}
 .trace mark{background:var(--bad-soft);color:var(--bad)}
 pre{margin:0 0 6px;white-space:pre-wrap;background:var(--soft);padding:9px 11px;border-radius:6px}
 
@@ -342,7 +348,7 @@ figure{margin:18px 0 0;min-width:0}
 #report main{display:block}
 .top button,#zoom,#plots-zoom,#rows,#pager,#tabs,.skip,#tip,#overview,.link,.actions{display:none!important}
 #side,#panel{border:0;position:static;max-height:none}
-#details,.scroll,.trace{max-height:none;overflow:visible}
+#details,.scroll,.trace>div{max-height:none;overflow:visible}
 section,li,tr,figure,.check{break-inside:avoid}
 *{print-color-adjust:exact}
 @page{size:A4 landscape;margin:12mm}}

@@ -37,7 +37,7 @@ import type { RunInput } from "./run-context.js";
 import type { RunOptions } from "./run-options.js";
 import { runPlan } from "./run-plan.js";
 import { checkDisk } from "./watches.js";
-import { ActivityRecorder, type RecordedActivity } from "../directory/trace.js";
+import { ActivityRecorder, type RecordedActivity } from "../directory/activity.js";
 import { updateIndex } from "../directory/update-index.js";
 
 type Runnable = RunnableTest & Pick<RunInput, "plan">;
@@ -237,7 +237,10 @@ async function record(
     cancelCheck = time.after(Math.max(CHECK_MS, tookMs / CHECK_SHARE), checkSoon);
   };
   let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;
-  const stopActivity = activity?.start(recording.clusterDir, () => history.now());
+  // The clock of the history starts anew with its first event, after the baseline.
+  const stopActivity = activity?.start(recording.clusterDir, () =>
+    history.events > 0 ? history.now() : -Infinity,
+  );
   const logs = new LogWatch({
     dir: recording.clusterDir,
     nodes: config.database.logs === "failures" ? config.nodes : [],

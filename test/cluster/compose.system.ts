@@ -76,8 +76,8 @@ test.runIf(HAS_NAMESPACES)(
     expect(stdout).toMatch(/lost|stale/);
     const run = join(dir, "runs/latest");
     const report = readFileSync(join(run, "report.html"), "utf8");
-    expect(report).toMatch(/→ gateway<\/th><td>PUT \/<mark>kvtest\w+<\/mark> \d+/);
-    expect(report).toMatch(/store\.log:\d+<\/th><td>stored <mark>kvtest\w+<\/mark> = \d+/);
+    expect(report).toMatch(/→ gateway<\/th><td>PUT \/<mark>kvtest\w+<\/mark> (<mark>)?\d+/);
+    expect(report).toMatch(/store\.log:\d+<\/th><td>stored <mark>kvtest\w+<\/mark> = (<mark>)?\d+/);
     // The store prints the password of its Compose file.
     expect(readFileSync(join(run, "logs/store.log"), "utf8")).toContain("logging in with ***");
     expect(JSON.stringify(readFiles(`${run}/`, () => true))).not.toContain("correct-horse");

@@ -1,96 +1,198 @@
 /** What the report shows beside the counterexample of an external database. */
 
-import { appendFileSync, mkdirSync } from "node:fs";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Operation } from "../../checker/history/operation.js";
-import { renderTrace } from "../../src/report/sections.js";
+import type { HistoryEvent } from "../../checker/history/event.js";
+import { pairEvents } from "../../checker/history/pair.js";
+import type { Trace } from "../../src/diagnosis/trace.js";
 import type { Violation } from "../../src/diagnosis/violations.js";
-import { ActivityRecorder, traceViolation } from "../../src/directory/trace.js";
+import { ActivityRecorder, type LogLine } from "../../src/directory/activity.js";
+import { readTraces } from "../../src/directory/run-directory.js";
+import { traceViolation } from "../../src/directory/trace.js";
+import type { FaultOnPage } from "../../src/report/payload.js";
+import { renderTrace } from "../../src/report/trace-section.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const MS = 1e6;
-const write = {
-  invoked: 1,
-  process: 3,
-  f: "write",
-  type: "ok",
-  key: "k1",
-  node: "a",
-  invokedTime: 100 * MS,
-  completedTime: 110 * MS,
-};
-const source = { operations: [write as Operation], keyPrefix: "run" };
+
+/** A fault begins at 2 s. Client 3 writes 57 to k1 at node a from 5 s to 5.01 s. */
+const write = { process: 3, f: "write", key: "k1", value: 57, node: "a" };
+const events: readonly HistoryEvent[] = [
+  {
+    index: 0,
+    time: 2000 * MS,
+    process: "nemesis",
+    type: "info",
+    f: "kill",
+    phase: "begin",
+    fault: "f1",
+    value: null,
+  },
+  { index: 1, time: 5000 * MS, type: "invoke", ...write },
+  { index: 2, time: 5010 * MS, type: "ok", ...write },
+];
+const source = { history: pairEvents(events), keyPrefix: "run", exchanges: [], logs: [] };
 const violation = { key: "k1", operations: [1] } as unknown as Violation;
-const log = (ms: number, node: string, text: string) => ({
+
+const log = (ms: number, node: string, text: string): LogLine => ({
+  node,
+  number: 1,
+  after: (ms - 20) * MS,
   time: ms * MS,
-  source: `${node}.log:1`,
   text,
 });
 
-test("a trace has the requests of the operations, lines with the key, and other lines of their nodes", () => {
+const listLogLines = (logs: readonly LogLine[]): readonly string[] =>
+  traceViolation(violation, { ...source, logs })
+    .lines.filter(({ kind }) => kind !== "request")
+    .map(({ kind, text }) => `${kind}: ${text}`);
+
+test("a trace has the requests as they were sent, or else as the history has them", () => {
   const exchange = (operation: number, path: string) => ({
     operation,
-    time: 110 * MS,
+    time: 5010 * MS,
     tookMs: 10,
     node: "a",
-    request: { method: "PUT", path, headers: { authorization: "hidden" }, body: "5" },
+    request: { method: "PUT", path, headers: { authorization: "hidden" }, body: "57" },
     reply: { status: 200, text: "done" },
   });
-  const logs = [
-    log(50, "a", "earlier runk1"),
-    log(105, "a", "\u001B[31mtimeout\u001B[0m, password=hunter22"),
-    log(106, "a", "stored runk12"),
-    log(107, "b", "heartbeat"),
-    log(300, "b", "copied runk1"),
-    log(5000, "b", "later runk1"),
-  ];
-  const activity = { exchanges: [exchange(1, "/runk1"), exchange(2, "/runk2")], logs };
-  const trace = traceViolation(violation, activity, source);
-  expect(trace.lines.map(({ time, source: from, text }) => `${time / MS} ${from} ${text}`)).toEqual(
-    [
-      "100 client 3 → a PUT /runk1 5",
-      "105 a.log:1 timeout, password=***",
-      "110 client 3 ← a 200 done",
-      "300 b.log:1 copied runk1",
-    ],
-  );
-  // Replicas that differ at the end.
-  expect(traceViolation({ ...violation, operations: [] }, activity, source).lines).toEqual(
-    trace.lines,
-  );
-});
+  const format = ({ lines }: Trace) =>
+    lines.map((line) => `${line.time / MS} ${line.source} ${line.text}`);
+  const exchanges = [exchange(1, "/runk1"), exchange(2, "/runk2")];
 
-test("of many lines, those closest to an operation are kept", () => {
-  const logs = Array.from({ length: 500 }, (_, i) => log(100 + i, "a", `line ${i}`));
-  const { lines } = traceViolation(violation, { exchanges: [], logs }, source);
-  expect(lines.map(({ text }) => text)).toEqual(Array.from({ length: 8 }, (_, i) => `line ${i}`));
-});
-
-test("log lines get their number and the time at which they appeared", async () => {
-  const dir = freshDir();
-  mkdirSync(join(dir, "logs"));
-  const file = join(dir, "logs/a.log");
-  appendFileSync(file, "starting\n");
-  const recorder = new ActivityRecorder();
-  const times = [0, 7, 9];
-  const stop = recorder.start(dir, () => times.shift()!);
-  appendFileSync(file, "first\nsecond\n");
-  await expect.poll(() => times.length).toBe(1);
-  appendFileSync(file, "third");
-  stop();
-  expect(recorder.finish()().logs).toEqual([
-    { time: 7, source: "a.log:2", text: "first" },
-    { time: 7, source: "a.log:3", text: "second" },
-    { time: 9, source: "a.log:4", text: "third" },
+  expect(format(traceViolation(violation, { ...source, exchanges }))).toEqual([
+    "5000 client 3 → a PUT /runk1 57",
+    "5010 client 3 ← a 200 done",
+  ]);
+  // Replicas that differ at the end have no operations, so they get the last writes.
+  expect(format(traceViolation({ ...violation, operations: [] }, source))).toEqual([
+    "5000 client 3 → a write k1 57",
+    "5010 client 3 ← a ok 57",
   ]);
 });
 
-test("the page highlights the key and no longer one, and escapes the rest", () => {
-  const { markup } = renderTrace({
-    operations: [],
-    key: "k.1",
-    lines: [log(0, "a", "<b>k.1 k.12 kx1 k.1")],
+test("lines with the key or the value stand out, and so do forms that did not occur without faults", () => {
+  const logs = [
+    log(-Infinity, "a", "elected in term 1"),
+    log(100, "a", "heartbeat 1 took 0.3ms"),
+    log(200, "a", "stored runk7 = 3"),
+    log(3000, "a", "long before, runk1"),
+    log(4500, "a", "elected in term 2, password=hunter22"),
+    log(5001, "a", "stored runk12 = 57"),
+    log(5002, "a", "heartbeat 90 took 1.57s"),
+    log(5020, "a", "appended 57"),
+    log(5100, "a", "soon after"),
+    log(4600, "b", "heartbeat 80 took 2ms"),
+    log(4700, "b", "elected in term 3"),
+    log(5300, "b", "stored runk1 = 57"),
+    log(9000, "b", "long after, runk1"),
+  ];
+
+  expect(listLogLines(logs)).toEqual([
+    "unusual: elected in term 2, password=***",
+    "unusual: elected in term 3",
+    "other: stored runk12 = 57",
+    "other: heartbeat 90 took 1.57s",
+    "named: appended 57",
+    "named: stored runk1 = 57",
+  ]);
+});
+
+test("a key with unusual characters does not make its line unusual", () => {
+  const logs = [
+    log(100, "a", "GET /kvtest1k2 ok"),
+    log(5005, "a", "GET /kvtest1a b/ükvtest1k3 ok"),
+  ];
+
+  expect(listLogLines(logs)).toEqual(["other: GET /kvtest1a b/ükvtest1k3 ok"]);
+});
+
+test("a number that was logged before it was written is not taken for the value", () => {
+  const logs = [log(100, "a", "term 57"), log(5005, "a", "term 57")];
+
+  expect(listLogLines(logs)).toEqual(["other: term 57"]);
+});
+
+test("a flood of one form hides no other line, and the lines that are left out are counted", () => {
+  const flood = Array.from({ length: 500 }, (_, i) => log(4500 + i, "a", `retry ${i}`));
+  const logs = [log(4100, "a", "dropped an entry"), ...flood];
+
+  expect(listLogLines(logs).filter((line) => !line.startsWith("other"))).toEqual([
+    "unusual: dropped an entry",
+    "unusual: retry 0",
+    "unusual: retry 499",
+  ]);
+  expect(traceViolation(violation, { ...source, logs }).omitted).toBe(198);
+});
+
+test("log lines get their number and the times between which they appeared", () => {
+  const dir = freshDir();
+  mkdirSync(join(dir, "logs"));
+  const file = join(dir, "logs/a.log");
+  const recorder = new ActivityRecorder();
+  const times = [3, 7];
+
+  appendFileSync(file, "starting\n");
+  const stop = recorder.start(dir, () => times.shift()!);
+  appendFileSync(file, "\n\u001B[31mred\u001B[0m\n");
+  stop();
+  appendFileSync(file, "after the history\n");
+
+  expect(recorder.finish()().logs).toEqual([
+    { node: "a", number: 1, after: -Infinity, time: 3, text: "starting" },
+    { node: "a", number: 3, after: 3, time: 7, text: "red" },
+  ]);
+});
+
+const trace: Trace = {
+  operations: [],
+  key: "k.1",
+  values: ["5"],
+  lines: [
+    { time: 3e9, source: "a.log:1", text: "<b>k.1 k.12 kx1 5 15", kind: "named" },
+    { time: 5e9, source: "a.log:2", text: "routine", kind: "other" },
+  ],
+  omitted: 0,
+};
+
+test("the page highlights the key and the value but no longer ones, and escapes the rest", () => {
+  const { markup } = renderTrace(trace, { lanes: { trials: [], states: [] }, faults: [] });
+
+  expect(markup).toContain("&lt;b&gt;<mark>k.1</mark> k.12 kx1 <mark>5</mark> 15");
+  expect(markup).toContain("Show 1 other line");
+});
+
+test("the page shows between the lines who led and which links were cut", () => {
+  const lead = (node: string, from: number, to: number) =>
+    ({ node, state: "leader", from, to, source: "" }) as const;
+  const states = [lead("c", 0, 1), lead("a", 1, 4), lead("b", 4.5, 6), lead("c", 6, 7)];
+  const cuts = [{ left: ["a"], right: ["b", "c"], canSend: false, canReceive: false }];
+  const fault = { name: "the partition", from: 2, to: 4, description: "a is isolated", cuts };
+
+  const { markup } = renderTrace(trace, {
+    lanes: { trials: [], states },
+    faults: [fault as unknown as FaultOnPage],
   });
-  expect(markup).toContain("&lt;b&gt;<mark>k.1</mark> k.12 kx1 <mark>k.1</mark>");
+
+  expect(markup.match(/\w is known to lead|partition \w+|a\.log:\d|can neither send/g)).toEqual([
+    "a is known to lead",
+    "partition begins",
+    "can neither send",
+    "a.log:1",
+    "partition ends",
+    "b is known to lead",
+    "a.log:2",
+  ]);
+});
+
+test("a saved trace is read as it was, unless it is larger than any that kvtest writes", () => {
+  const dir = freshDir();
+  const saveAndRead = (saved: Trace) => {
+    writeFileSync(join(dir, "traces.json"), JSON.stringify([saved]));
+    return readTraces(dir);
+  };
+
+  expect(saveAndRead(trace)).toEqual([trace]);
+  expect(saveAndRead({ ...trace, values: ["x".repeat(100_000)] })).toEqual([]);
 });

@@ -1,0 +1,128 @@
+/**
+ * Records the requests of the clients of an external database, and when its nodes logged what.
+ *
+ * Logs have no common format for times, and many have none. So their sizes are noted while the run
+ * lasts, which dates a line to about 20 ms after it was written.
+ */
+
+import { statSync } from "node:fs";
+import { stripVTControlCharacters } from "node:util";
+import { OMISSION } from "../cluster/log-limit.js";
+import type { Exchange } from "../core/client.js";
+import { listLogs, readLogFrom } from "./node-logs.js";
+
+const INTERVAL_MS = 20;
+/** Later ones are not kept. */
+const EXCHANGES_MAX = 200_000;
+/** More than is shown of a reply or of a line. */
+const TEXT_LENGTH = 1000;
+
+export type TimedExchange = Exchange & { readonly operation: number; readonly time: number };
+
+/** The times between which something was written. Before the history, they are -Infinity. */
+interface Sighting {
+  /** When kvtest last saw the log without it. */
+  readonly after: number;
+  /** When kvtest first saw the log with it. */
+  readonly time: number;
+}
+
+export interface LogLine extends Sighting {
+  readonly node: string;
+  /** From 1. */
+  readonly number: number;
+  /** Its secrets are not hidden yet. */
+  readonly text: string;
+}
+
+/** All times are ns since the start of the history. */
+export interface RecordedActivity {
+  readonly exchanges: readonly TimedExchange[];
+  /** The lines of one node after those of the other, up to the end of the history. */
+  readonly logs: readonly LogLine[];
+}
+
+type Size = Sighting & { readonly bytes: number };
+
+export class ActivityRecorder {
+  readonly #exchanges: TimedExchange[] = [];
+  /** By log: its size whenever it had grown. */
+  readonly #sizes = new Map<ReturnType<typeof listLogs>[number], Size[]>();
+  #now: (() => number) | null = null;
+
+  readonly addExchange = (operation: number | undefined, exchange: Exchange): void => {
+    if (operation === undefined || this.#now === null || this.#exchanges.length >= EXCHANGES_MAX) {
+      return;
+    }
+    const { reply } = exchange;
+    // A slice would keep the whole text in memory.
+    const shortened =
+      reply === null || reply.text.length <= TEXT_LENGTH
+        ? reply
+        : { ...reply, text: structuredClone(reply.text.slice(0, TEXT_LENGTH)) };
+    this.#exchanges.push({ operation, time: this.#now(), ...exchange, reply: shortened });
+  };
+
+  /**
+   * Records until the result is called. `now`: the time of the history, or -Infinity until that has
+   * begun.
+   */
+  start(dir: string, now: () => number): () => void {
+    this.#now = now;
+    for (const log of listLogs(dir)) this.#sizes.set(log, []);
+
+    let after = -Infinity;
+    const measure = (): void => {
+      const time = now();
+      for (const [{ file }, sizes] of this.#sizes) {
+        const bytes = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
+        if (bytes !== sizes.at(-1)?.bytes) sizes.push({ after, time, bytes });
+      }
+      after = time;
+    };
+
+    measure();
+    const timer = setInterval(measure, INTERVAL_MS).unref();
+    return () => {
+      clearInterval(timer);
+      measure();
+    };
+  }
+
+  /**
+   * Call it before anything changes the logs. The result divides them into lines, which only a
+   * violation needs.
+   */
+  finish(): () => RecordedActivity {
+    const logs = [...this.#sizes].map(([{ node, file }, sizes]) => ({
+      node,
+      sizes,
+      content: readLogFrom(file, 0).bytes,
+    }));
+    return () => ({
+      exchanges: this.#exchanges,
+      logs: logs.flatMap(({ node, sizes, content }) => dateLines(node, content, sizes)),
+    });
+  }
+}
+
+/** Leaves out empty lines. */
+function dateLines(node: string, content: Buffer, sizes: readonly Size[]): readonly LogLine[] {
+  // After an omission, the position of a line does not tell its time.
+  const length = content.includes(OMISSION) ? content.indexOf(OMISSION) : content.length;
+
+  const lines: LogLine[] = [];
+  for (let from = 0, number = 1, at = 0; from < length; number++) {
+    const found = content.indexOf("\n", from);
+    const end = found < 0 ? content.length : found;
+    while (at < sizes.length && sizes[at]!.bytes < end) at++;
+    if (at === sizes.length) break;
+
+    const { after, time } = sizes[at]!;
+    const whole = content.toString("utf8", from, Math.min(end, from + TEXT_LENGTH));
+    const text = stripVTControlCharacters(whole).trimEnd();
+    if (text !== "") lines.push({ node, number, after, time, text });
+    from = end + 1;
+  }
+  return lines;
+}

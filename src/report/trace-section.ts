@@ -1,0 +1,97 @@
+/**
+ * Renders what happened around a counterexample in the order of time: its requests, the log lines
+ * of the nodes, who led, and the faults.
+ */
+
+import { formatCount } from "../../checker/base/text.js";
+import { capitalize, formatTime } from "../diagnosis/format.js";
+import { matchNames, type Trace } from "../diagnosis/trace.js";
+import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
+import type { Payload } from "./payload.js";
+import { drawCut } from "./reach.js";
+
+interface Row {
+  /** ns since the start of the run. */
+  readonly time: number;
+  readonly kind: string;
+  readonly source: string;
+  readonly content: Content;
+}
+
+/** Seconds. */
+interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
+type Surroundings = Pick<Payload, "lanes" | "faults">;
+
+export function renderTrace(trace: Trace | null, { lanes, faults }: Surroundings): Html {
+  if (trace === null || trace.lines.length === 0) return EMPTY_HTML;
+  const { key, values, lines } = trace;
+
+  const names = matchNames(key, values);
+  const highlight = (text: string): Content =>
+    text.split(names).map((part, i) => (i % 2 === 0 ? part : html`<mark>${part}</mark>`));
+
+  const period = { from: lines[0]!.time / 1e9, to: lines.at(-1)!.time / 1e9 };
+  const rows: readonly Row[] = [
+    ...listLeaders(lanes, period),
+    ...listFaults(faults, period),
+    ...lines.map((line) => ({ ...line, content: highlight(line.text) })),
+  ];
+  const renderRow = ({ time, kind, source, content }: Row): Html =>
+    html`<tr class="is-${kind}"><td>${formatTime(time, 3)}</td><th scope="row">${source}</th><td>${content}</td></tr>`;
+
+  return html`<div class="trace"><h3>What the nodes said</h3>${renderNotes(trace)}
+<div tabindex="0" role="region" aria-label="Requests, replies and logs"><table>${rows.toSorted((a, b) => a.time - b.time).map(renderRow)}</table></div></div>`;
+}
+
+/** The style sheet shows the other lines while the box is checked, so that needs no script. */
+function renderNotes({ lines, omitted }: Trace): Html {
+  if (lines.every(({ kind }) => kind === "request")) {
+    return html`<p class="note">kvtest saw no log line of the nodes involved at that time.</p>`;
+  }
+
+  const folded = lines.filter(({ kind }) => kind === "other").length;
+  const rest = omitted === 0 ? "" : ` (${formatCount(omitted, "more line")} in logs/)`;
+  const choice = lines.some(({ kind }) => kind === "named" || kind === "unusual")
+    ? html`These log lines name the <mark>key or a value</mark>, or have a form that is <span class="is-unusual">unusual without faults</span>.`
+    : "No log line of that time names the key or a value, or has an unusual form.";
+
+  return html`<p class="note">${choice} A line has the time at which kvtest saw it, usually within 20 ms.</p>
+${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(folded, "other line")} of that time${rest}</label>`}`;
+}
+
+/** If no leader is known at the beginning, the one before is the best hint. */
+function listLeaders({ states }: Payload["lanes"], period: Period): readonly Row[] {
+  const leaders = states.filter(({ state }) => state === "leader");
+  const latest = leaders.findLast(({ from }) => from <= period.from);
+
+  return leaders
+    .filter((leader) => leader === latest || overlaps(leader, period))
+    .map(({ node, from, to }) => ({
+      time: from * 1e9,
+      kind: "event",
+      source: "leader",
+      content: `${node} is known to lead from here until ${formatTime(to * 1e9, 3)}.`,
+    }));
+}
+
+function listFaults(faults: Payload["faults"], period: Period): readonly Row[] {
+  const toRow = (seconds: number, content: Content): Row => ({
+    time: seconds * 1e9,
+    kind: "event",
+    source: "fault",
+    content,
+  });
+
+  return faults
+    .filter((fault) => fault.isEffective !== false && overlaps(fault, period))
+    .flatMap(({ name, from, to, description, cuts }) => [
+      toRow(from, html`${capitalize(name)} begins: ${description}.${cuts.map(drawCut)}`),
+      ...(to <= period.to ? [toRow(to, `${capitalize(name)} ends.`)] : []),
+    ]);
+}
+
+const overlaps = (a: Period, b: Period): boolean => a.from <= b.to && b.from <= a.to;
