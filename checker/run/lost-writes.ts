@@ -4,7 +4,9 @@ import { formatCount, formatNumber } from "../base/text.js";
 import type { LostWrites, Verdict } from "../verdict.js";
 
 /**
- * Null: not measured. The checkers may have found the same writes, so their counts are not added.
+ * Null: not measured. At most two checkers count: that of the workload, and the comparison of the
+ * replicas. They look for the same writes and cannot always name them: a counter shows only how many
+ * additions it lacks. So the larger count is all that is proven, and a sum would count writes twice.
  */
 export function countLostWrites(
   verdicts: readonly Verdict<unknown>[],

@@ -44,8 +44,20 @@ const forEachKey =
     const worst = verdicts.filter((one) => one.status === status);
     const { key, lostWrites: _, ...first } = worst[0]!;
     const more = worst.length === 1 ? "" : ` (and ${formatCount(worst.length - 1, "more key")})`;
-    // The figures of one key would be taken for those of all.
-    return { ...first, because: `key ${key}: ${first.because}${more}`, details: null };
+
+    // A write belongs to one key, so the losses add up. If some key was not measured, to find none
+    // at the others says nothing.
+    const counts = verdicts.flatMap(({ lostWrites }) => lostWrites?.count ?? []);
+    const count = counts.reduce((sum, own) => sum + own, 0);
+    const isMeasured = count > 0 || counts.length === verdicts.length;
+
+    return {
+      ...first,
+      because: `key ${key}: ${first.because}${more}`,
+      // The figures of one key would be taken for those of all.
+      details: null,
+      ...(isMeasured && { lostWrites: { count, possibly: 0 } }),
+    };
   };
 
 /** Adds the number of lost writes to the verdict, unless it is unknown. */
