@@ -59,11 +59,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     )
     .flatMap(listProperties);
 
-  // The scorecard counts only the losses that the final state proves, and the title must agree.
-  const isLossProven = (verdict.lostWrites?.count ?? 0) > 0;
-  const defects = violations.map(({ violation: { pattern, title } }) =>
-    pattern === "lost write" && !isLossProven ? "acknowledged writes seem to be lost" : title,
-  );
+  const defects = violations.map(({ violation }) => violation.title);
   const titles = status === "valid" ? expected : defects;
 
   return {

@@ -260,6 +260,10 @@ export function explainPattern(pattern: string): {
   return { title, definition };
 }
 
+/** The title of a loss or a stale value that the circumstances suggest, and no count confirms. */
+export const describeSuspicion = (pattern: string): string =>
+  pattern === "lost write" ? "acknowledged writes seem to be lost" : "old values seem to return";
+
 export const PATTERN_NAMES = [...PATTERNS.keys()];
 
 /** 0 is the most harmful. */

@@ -82,6 +82,27 @@ export function scoreVerdict(verdict: RunVerdict): Scorecard {
   return [...byName.values()];
 }
 
+const ROW_OF_PATTERN: { readonly [pattern: string]: string } = {
+  "stale read": STALE,
+  "stale cas": STALE,
+  "lost write": LOST,
+};
+
+/** The row that counts the defects of this kind, if one does. */
+export const findCountingRow = (pattern: string): string | undefined => ROW_OF_PATTERN[pattern];
+
+/**
+ * Whether a defect of this kind would contradict the scorecard. A diagnosis may infer a kind from
+ * the circumstances, such as a loss from a crash, while the scorecard counts only what is proven.
+ */
+export function isUncounted(pattern: string, verdict: RunVerdict): boolean {
+  const name = findCountingRow(pattern);
+  const row = scoreVerdict(verdict).find((one) => one.name === name);
+
+  // Transactions have no row for stale reads, because the check of their isolation proves those.
+  return row === undefined ? name === LOST : row.status !== "invalid";
+}
+
 /** Takes back a good answer that rests on nothing, unless the test has allowed that. */
 function qualify(row: Score, verdict: RunVerdict): Score {
   const isIdle = ["okReads", "okWrites"].some(

@@ -9,7 +9,7 @@ import type { ComparisonResult } from "../../checker/run/convergence-details.js"
 import { readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/vacuity.js";
 import { type Validity, type Verdict, worstValidity } from "../../checker/verdict.js";
-import { LOST, scoreVerdict, STALE } from "./scorecard.js";
+import { LOST, findCountingRow, isUncounted, scoreVerdict, STALE } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 
 export interface TrialTable {
@@ -27,12 +27,6 @@ export interface TrialTable {
 
 /** `converges` in the scorecard says more: the replicas agree, and have lost nothing. */
 const AGREEMENT = "replicas agree";
-
-const COLUMN_OF_PATTERN: { readonly [pattern: string]: string } = {
-  "stale read": STALE,
-  "stale cas": STALE,
-  "lost write": LOST,
-};
 
 const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
   fresh: STALE,
@@ -57,6 +51,7 @@ const YES: Cell = { text: "yes", status: "valid" };
 const NO: Cell = { text: "no", status: "invalid" };
 const NONE: Cell = { text: "none", status: "valid" };
 const UNPROVEN: Cell = { text: "none proven", status: "unknown" };
+const SUSPECTED: Cell = { text: "suspected", status: "invalid" };
 const UNDECIDED: Cell = { text: "?", status: "unknown" };
 
 /**
@@ -88,6 +83,10 @@ export function tabulateTrials(
   const qualify = (column: Column, cell: Cell): Cell =>
     isLossOpen && column.name === LOST && cell === NONE ? UNPROVEN : cell;
 
+  const suspected = located
+    .filter(({ pattern }) => isUncounted(pattern, evidence.verdict))
+    .map(({ pattern }) => findCountingRow(pattern));
+
   const rows = [...new Set(trials.map(({ name }) => name))].map((name) => {
     const runs = trials.filter((trial) => trial.name === name);
     const isWithin = (index: number): boolean =>
@@ -106,6 +105,7 @@ export function tabulateTrials(
       const here = all.flatMap(({ occurrences }) =>
         occurrences.filter(({ trial }) => trial?.name === name),
       );
+      if (here.length > 0 && suspected.includes(column)) return SUSPECTED;
       if (here.length > 0 && column === LOST) return countLosses(here.length);
       if (here.length > 0 && column === STALE) {
         return { text: isAtFollowers(here) ? "at followers" : "some", status: "invalid" };
@@ -195,8 +195,7 @@ function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): strin
 }
 
 const nameColumnOf = ({ pattern, checker }: PlacedSymptom, evidence: Evidence): string =>
-  (checker === "isolation" ? undefined : COLUMN_OF_PATTERN[pattern]) ??
-  nameColumn(checker, evidence);
+  (checker === "isolation" ? undefined : findCountingRow(pattern)) ?? nameColumn(checker, evidence);
 
 /** The required properties, those that were measured anyway, and those that some trial violated. */
 function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): readonly Column[] {

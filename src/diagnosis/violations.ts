@@ -35,7 +35,8 @@ import { capitalize, formatKey, formatList, toShownOperation, truncate } from ".
 import { collectFaults } from "./spans.js";
 import { readCheckerDetails } from "./checker-details.js";
 import type { Proof } from "./messages.js";
-import { explainPattern, rankHarm } from "./patterns.js";
+import { describeSuspicion, explainPattern, rankHarm } from "./patterns.js";
+import { isUncounted } from "./scorecard.js";
 import {
   type Evidence,
   listSymptoms,
@@ -289,7 +290,7 @@ function describeDefect({ symptom, effects }: Defect, context: Context): Illustr
   const violation: Violation = {
     checker,
     pattern,
-    title,
+    title: isUncounted(pattern, verdict) ? describeSuspicion(pattern) : title,
     meaning: definition === null ? "" : `${capitalize(pattern)}${property}: ${definition}.`,
     circumstances: [
       describeCount(symptom, isOfDeletes),

@@ -69,7 +69,7 @@ test("a lost write names the partition in which it was acknowledged, and not a l
     isolate("f2", "n3"),
     gone("n1", "x"),
   );
-  expect(found).toMatchObject([{ title: "acknowledged writes were lost" }]);
+  expect(found).toMatchObject([{ title: "acknowledged writes seem to be lost" }]);
   expect(found[0]!.example).toMatch(
     /write\. The partition at 0\.000 s had cut off n1 when it acknowledged that write\.$/,
   );
@@ -217,7 +217,7 @@ test("lost writes come before stale reads, and the table shows where each was", 
   ]);
   expect(table).toBe(`trial             stale reads   lost writes
 no fault          at followers  ?
-all nodes killed  some          1
+all nodes killed  some          suspected
 n3 paused         none          ?
 ? not decided for this trial
 `);

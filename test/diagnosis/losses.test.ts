@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
+import { judgeHistory } from "../../checker/judge.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
+import { renderReport } from "../../src/report/report.js";
 import { inTurn } from "../checker/history/in-turn.js";
+import { invalidRun } from "../report/sample-runs.js";
 
 test.each([
   ["at unknown nodes", "stale read", "", ""],
@@ -19,4 +22,26 @@ test.each([
   const text = inTurn(`txn [[:append :x 1]] ${ofWrite}`, `txn [[:r :x []]] ${ofRead}`);
   const count = pattern === "lost write" ? 1 : 0;
   expect(checkHistory(text).verdict.lostWrites).toEqual({ count, possibly: 1 - count });
+});
+
+test.each([
+  ["were lost", 1, "txn [[:append :x 1]]", "txn [[:r :x []]]"],
+  ["seem to be lost", undefined, "write 1", "read nil"],
+])("a page says that writes %s if the count of them is %s", async (words, count, write, read) => {
+  const atNode = [write, read, read].map((operation) => `${operation} :node "n1"`);
+  const { history, verdict } = checkHistory(inTurn(...atNode));
+  expect(verdict.lostWrites?.count).toBe(count);
+
+  const page = await renderReport({ ...invalidRun(), history, verdict, config: null });
+  expect(/<h1>.*<\/h1>/.exec(page)?.[0]).toContain(`acknowledged writes ${words}`);
+});
+
+test("the lost elements of several sets add up", () => {
+  const loseOne = (key: string) => [
+    `add 1 :key "${key}"`,
+    `read nil :key "${key}" -> [] :key "${key}"`,
+  ];
+  const { history } = checkHistory(inTurn(...loseOne("a"), ...loseOne("b")));
+  const verdict = judgeHistory(history, { workload: { name: "set" }, claims: ["set"] });
+  expect(verdict.lostWrites).toEqual({ count: 2, possibly: 0 });
 });

@@ -15,6 +15,7 @@ import { sumReached } from "../../../checker/run/situations.js";
 import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
 import { findReached } from "../../diagnosis/outline.js";
+import { explainPattern } from "../../diagnosis/patterns.js";
 import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
@@ -174,7 +175,8 @@ function describeViolations(history: History, verdict: RunVerdict): readonly Fou
   };
   return diagnose({ history, verdict }).violations.map(({ violation, picture }) => ({
     checker: violation.checker,
-    title: violation.title,
+    // Findings are told apart by their titles, so those must not depend on what one run has counted.
+    title: explainPattern(violation.pattern).title,
     cause: `${describeExample(violation)} ${describeRest(violation)}`,
     picture: [...drawPicture(picture, PICTURE_COLUMNS)],
     trial: findTrial(violation),

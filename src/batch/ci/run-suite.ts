@@ -222,7 +222,7 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
     .flatMap((run) => run.violations)
     .filter(
       (one, i, all) =>
-        all.findIndex(({ violation }) => violation.title === one.violation.title) === i,
+        all.findIndex(({ violation }) => violation.pattern === one.violation.pattern) === i,
     );
   const table = joinTables(runs.map((run) => run.table));
   const outlines = worst.map((run) => outlineVerdict({ ...run, violations }));

@@ -106,7 +106,7 @@ class SharedTest {
 
       const known = this.#findings.size;
       for (const { violation } of cluster.result?.violations ?? []) {
-        this.#findings.add(violation.title);
+        this.#findings.add(violation.pattern);
       }
       if (this.#findings.size === known || this.#isOver || !this.#options.canRestart) return;
 

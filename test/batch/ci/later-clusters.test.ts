@@ -28,17 +28,17 @@ async function share(
   const runOnCluster = async ({ pickTrial, observer, learned }: RunTestOptions) => {
     const done: string[] = [];
     let trials = learned?.failover === undefined ? [MEASUREMENT, ...TRIALS] : TRIALS;
-    let title: string | undefined;
+    let pattern: string | undefined;
     // Like a run, it asks for its next trial before it finds that it cannot go on.
     for (
       let i = await pickTrial!(trials);
-      i !== null && title === undefined;
+      i !== null && pattern === undefined;
       i = await pickTrial!(trials)
     ) {
       const { name, measuresFailover } = trials[i]!;
       if (measuresFailover) observer!.learned!({ failover: { ms: 1 } });
       done.push(name);
-      title = stops[name];
+      pattern = stops[name];
       trials = TRIALS;
     }
 
@@ -55,9 +55,12 @@ async function share(
     const verdicts = [
       { checker: "completed", details: { reached: { situations, leaderChanges: null } } },
     ];
-    const verdict = { status: title ? "invalid" : "valid", because: done.join(""), verdicts };
+    const verdict = { status: pattern ? "invalid" : "valid", because: done.join(""), verdicts };
     // Nothing else of a result is read.
-    return { verdict, violations: title ? [{ violation: { title } }] : [] } as unknown as RunResult;
+    return {
+      verdict,
+      violations: pattern ? [{ violation: { pattern } }] : [],
+    } as unknown as RunResult;
   };
 
   const sharing = { jobs: 1, canRestart: true, isWanted: () => true, onProgress() {}, onRun() {} };
