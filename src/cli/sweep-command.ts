@@ -42,7 +42,7 @@ import {
   toOptions,
   isAboutFaults,
 } from "../batch/sweep/settings.js";
-import { type Described, summarizeSweep } from "../batch/sweep/summary.js";
+import { type Described, type FailedRun, summarizeSweep } from "../batch/sweep/summary.js";
 import { listSweepCharts } from "../batch/sweep/sweep-charts.js";
 import { renderSweep } from "../batch/sweep/sweep-page.js";
 import {
@@ -257,20 +257,18 @@ async function runAll(
   const { dir, jobs, mayRepeat, signal, log } = control;
   let plan = first;
   const summarize = (): SweepReport => {
-    const runs = readFinished(dir, runFigures).flatMap(
-      ({ result, setting, repeat, dir: folder }): MeasuredRun | [] => {
+    // Parallel runs end in any order, which must not change the examples.
+    const ended = readFinished(dir, runFigures).toSorted((a, b) => a.repeat - b.repeat);
+    const runs = ended.flatMap(
+      ({ result, error = "", setting, repeat, dir: folder }): MeasuredRun | FailedRun | [] => {
         const config = tests[setting]?.config;
-        return result === null || config === undefined
-          ? []
+        if (config === undefined) return [];
+        return result === null
+          ? { setting, error }
           : { ...result, config, setting, repeat, dir: folder };
       },
     );
-    // Parallel runs end in any order, which must not change the examples.
-    const summary = summarizeSweep(
-      plan,
-      tests,
-      runs.toSorted((a, b) => a.repeat - b.repeat),
-    );
+    const summary = summarizeSweep(plan, tests, runs);
     return { ...summary, recommendation: recommendSetting(summary) };
   };
   while (true) {

@@ -23,6 +23,8 @@ interface Row {
   /** Further rows of its scorecard. */
   readonly scores?: readonly Score[];
   readonly run?: Partial<MeasuredRun>;
+  /** Its run ended with this error. */
+  readonly error?: string;
 }
 
 function countFindings(name: string, count: number | null): Score {
@@ -106,7 +108,10 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
     repeat: 1,
     seed: 1,
   } as const;
-  const summary = summarizeSweep({ ...about, fixed, settings }, described, runs);
+  const ended = rows.map(({ error }, i) =>
+    error === undefined ? runs[i]! : { setting: i, error },
+  );
+  const summary = summarizeSweep({ ...about, fixed, settings }, described, ended);
   const recommendation = recommendSetting(summary);
   const text = [`${recommendation.title}.`, ...recommendation.sentences]
     .join(" ")
@@ -363,5 +368,22 @@ test("the advice says if the settings did not get the same load", () => {
   ]);
   expect(text).toMatch(
     /did not get the same load: even without faults, the clients could send only 10.0 % of it with W=4/,
+  );
+});
+
+test("every setting without a verdict is named with its reason, and equal reasons are said once", async () => {
+  const idle = { status: "unknown", problem: { because: "No effect.", isFailure: false } } as const;
+  const report = sweep({ nodes: "10", nemesis: "kill" }, [
+    { setting: { writeQuorum: "0" }, ms: 1, error: "n2 did not\nstart" },
+    { setting: { writeQuorum: "1" }, ms: 1, run: { status: "unknown" } },
+    ...[2, 3, 4, 5, 6, 7, 8].map((w) => ({ setting: { writeQuorum: `${w}` }, ms: 1, run: idle })),
+  ]);
+  expect(report.recommendation.sentences.filter((text) => text.startsWith("A run"))).toEqual([
+    "A run neither passed nor failed with W=0: it ended with an error: n2 did not start.",
+    "A run neither passed nor failed with W=1: the database promises nothing with this setting and these faults.",
+    "A run neither passed nor failed with W=2, W=3, W=4, W=5, W=6, W=7 and W=8: No effect.",
+  ]);
+  expect(await renderSweep(report)).toContain(
+    "<summary>inconclusive run</summary><small>It ended with an error: n2 did not start.",
   );
 });

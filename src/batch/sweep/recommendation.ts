@@ -33,7 +33,6 @@ export interface SweepReport extends SweepSummary {
 
 /** Smaller ratios between the loads of two settings are chance. */
 const UNEQUAL_LOAD = 1.1;
-const NAMES_MAX = 6;
 
 export function recommendSetting({
   settings,
@@ -49,8 +48,13 @@ export function recommendSetting({
   const chosen = chooseBest(candidates);
   const goal = describeGoal(settings[0]);
   const notes = [
-    ...describeInvalid(settings),
-    ...describeUnknown(settings),
+    // The table does not show every check of a run, so these say why a good row is passed over.
+    ...groupByReason(settings, "invalid").map(
+      ({ names, reason }) => `A run was INVALID with ${names}: ${reason}.`,
+    ),
+    ...groupByReason(settings, "unknown").map(
+      ({ names, reason }) => `A run neither passed nor failed with ${names}: ${reason}`,
+    ),
     ...describeUnequalLoad(settings),
     ...(finished < planned ? [`Only ${finished} of ${planned} runs have a result.`] : []),
     ...(faults.length === 0
@@ -201,33 +205,16 @@ function describeRisks(setting: SettingSummary): string {
   );
 }
 
-/**
- * The table does not show every check of a run, so this says why a good
- * row may be passed over.
- */
-function describeInvalid(settings: readonly SettingSummary[]): readonly string[] {
-  return [...new Set(settings.flatMap(({ invalid }) => invalid ?? []))].map((reason) => {
-    const names = listNames(settings.filter(({ invalid }) => invalid === reason));
-    return `A run was INVALID with ${names}: ${reason}.`;
+/** Each reason for such a verdict once, with the names of all settings that have it. */
+function groupByReason(
+  settings: readonly SettingSummary[],
+  verdict: "invalid" | "unknown",
+): readonly { readonly names: string; readonly reason: string }[] {
+  const reasons = new Set(settings.flatMap((one) => one[verdict] ?? []));
+  return [...reasons].map((reason) => {
+    const names = settings.filter((one) => one[verdict] === reason).map(({ name }) => name);
+    return { names: formatList(names), reason };
   });
-}
-
-/** One example, with its reason and what to do. */
-function describeUnknown(settings: readonly SettingSummary[]): readonly string[] {
-  const open = settings.filter(({ unknown }) => unknown !== null);
-  const [first] = open;
-  if (first === undefined) return [];
-  const example = open.length === 1 ? "" : `. With ${first.name}`;
-  return [`A run neither passed nor failed with ${listNames(open)}${example}: ${first.unknown}`];
-}
-
-function listNames(settings: readonly SettingSummary[]): string {
-  const names = settings.map(({ name }) => name);
-  return formatList(
-    names.length > NAMES_MAX
-      ? [...names.slice(0, NAMES_MAX - 1), `${names.length - NAMES_MAX + 1} more`]
-      : names,
-  );
 }
 
 /** A setting whose clients are busy sends less, which flatters its latency. */

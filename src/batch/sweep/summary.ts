@@ -10,6 +10,7 @@ import type { LatencyValue, OperationKind } from "../../../checker/run/performan
 import type { TrialServices } from "../../../checker/run/performance-text.js";
 import { sumReached, type Reached } from "../../../checker/run/situations.js";
 import type { Guarantees } from "../../core/guarantees.js";
+import { truncate } from "../../diagnosis/format.js";
 import type { MeasuredRun } from "./figures.js";
 import { judgeProperties, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
@@ -105,12 +106,21 @@ export interface Described {
   readonly guarantees: Guarantees;
 }
 
+/** A run that ended with an error, and so has no figures. */
+export interface FailedRun {
+  /** Index into the settings of the plan. */
+  readonly setting: number;
+  readonly error: string;
+}
+
 /** `described`: for each setting of the plan. */
 export function summarizeSweep(
   plan: SweepPlan,
   described: readonly Described[],
-  runs: readonly MeasuredRun[],
+  ended: readonly (MeasuredRun | FailedRun)[],
 ): SweepSummary {
+  const runs = ended.filter((run): run is MeasuredRun => !("error" in run));
+  const failed = ended.filter((run) => "error" in run);
   const all = plan.settings;
   const varying = [...new Set(all.flatMap(Object.keys))].filter(
     (key) => new Set(all.map((one) => one[key])).size > 1,
@@ -137,6 +147,10 @@ export function summarizeSweep(
     const planned = group.length * plan.repeat;
     const read = summarizeKind(own, "read");
     const write = summarizeKind(own, "write");
+    const [unknown = null] = [
+      ...failed.filter((run) => group.includes(run.setting)).map(explainFailure),
+      ...own.filter(({ status }) => status === "unknown").map(explainUnknown),
+    ];
     return {
       setting,
       name: formatSettingShort(setting),
@@ -149,7 +163,7 @@ export function summarizeSweep(
       write,
       properties: properties[i]!,
       problems: [...new Set(own.flatMap(({ problem }) => problem?.because ?? []))],
-      unknown: own.filter(({ status }) => status === "unknown").map(explainUnknown)[0] ?? null,
+      unknown,
       works:
         own.length >= planned &&
         write.ok > 0 &&
@@ -253,6 +267,13 @@ function explainInvalid({ problem, scorecard }: MeasuredRun): string {
   if (failed === undefined) return problem?.because.replace(/\.$/, "") ?? "a check failed";
 
   return failed.count === undefined ? `it violated "${failed.name}"` : `it had ${failed.name}`;
+}
+
+const ERROR_LENGTH_MAX = 300;
+
+function explainFailure({ error }: FailedRun): string {
+  const reason = error.trim().replaceAll(/\s+/g, " ").replace(/\.$/, "");
+  return truncate(`it ended with an error: ${reason}.`, ERROR_LENGTH_MAX);
 }
 
 /** A run is also unknown if nothing is expected of it. */

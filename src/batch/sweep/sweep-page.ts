@@ -138,7 +138,7 @@ function renderDetails({ settings, plan }: SweepReport): Html {
         one.runs < one.planned
           ? renderNote(`${one.runs} of ${formatCount(one.planned, "run")}`)
           : null
-      }${one.problems.slice(0, 1).map((problem) => html`<details><summary>inconclusive run</summary>${renderNote(problem)}</details>`)}`,
+      }${renderReason("invalid run", one.invalid)}${renderReason("inconclusive run", one.unknown)}`,
       ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? NONE),
       ...one.properties.map((property) => renderProperty(property, plan)),
     ]),
@@ -147,6 +147,11 @@ function renderDetails({ settings, plan }: SweepReport): Html {
 
 const renderNote = (text: string): Html | null =>
   text === "" ? null : html`<small>${text}</small>`;
+
+const renderReason = (label: string, reason: string | null): Html | null =>
+  reason === null
+    ? null
+    : html`<details><summary>${label}</summary>${renderNote(capitalize(reason))}</details>`;
 
 function renderProperty(property: Property, plan: SweepPlan): Html {
   const { status, answer, detail, guarantee, example } = property;
