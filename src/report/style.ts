@@ -294,6 +294,7 @@ ${[...COLOURS_OF_LIGHT.keys()].map((colour) => `.swatch.${colour}{color:var(--${
 .because .more{font-size:16px}
 .verdict{display:inline-flex;align-items:center;gap:7px;font-weight:600;white-space:nowrap}
 .plain li{padding:3px 0}
+.plain.note li{padding:0}
 pre.diagram{white-space:pre;overflow-x:auto}
 figure{margin:18px 0 0;min-width:0}
 .charts{display:grid;grid-template-columns:repeat(auto-fit,minmax(min(100%,440px),1fr));gap:0 48px}

@@ -387,3 +387,18 @@ test("every setting without a verdict is named with its reason, and equal reason
     "<summary>inconclusive run</summary><small>It ended with an error: n2 did not start.",
   );
 });
+
+test("the legend is a list of the words that the table has", async () => {
+  const report = sweep(QUORUM, [
+    { setting: quorums(3, 1), ms: 2 },
+    { setting: quorums(2, 2), ms: 4 },
+  ]);
+  expect(
+    report.table.split("\n\n")[1],
+  ).toBe(`R=3 W=1: reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas
+ruled out: the setting does not allow a violation
+not seen: these runs had no violation, which is no guarantee
+write, read: the median time without faults
+survives: reads and writes go on during this failure, whether or not they are right`);
+  expect(await renderSweep(report)).toContain("<li><b>ruled out:</b> the setting does not");
+});

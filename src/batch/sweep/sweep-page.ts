@@ -122,7 +122,9 @@ function renderOverview(report: SweepReport): Html {
       ...cells,
     ]),
   );
-  return renderSection("settings", "Settings", legend, table);
+  const notes = legend.map(([words, meaning]) => html`<li><b>${words}:</b> ${meaning}</li>`);
+  const content = html`${table}<ul class="plain note">${notes}</ul>`;
+  return renderSection("settings", "Settings", null, content);
 }
 
 function renderDetails({ settings, plan }: SweepReport): Html {

@@ -7,7 +7,6 @@ import {
   formatLatency,
 } from "../../../checker/run/performance-text.js";
 import { wrap } from "../../diagnosis/diagnosis-text.js";
-import { LOST, STALE } from "../../diagnosis/scorecard.js";
 import { formatProperty } from "./properties.js";
 import { isClosedLoop } from "./sweep-plan.js";
 import type { MeanLatency, SettingSummary, SweepSummary } from "./summary.js";
@@ -17,10 +16,18 @@ interface SweepTable {
   /** One for each setting. */
   readonly rows: readonly (readonly string[])[];
   /** Explains the words that the table has. */
-  readonly legend: string;
+  readonly legend: readonly (readonly [words: string, meaning: string])[];
 }
 
 const MISSING = "-";
+
+const MEANINGS: readonly (readonly [words: readonly string[], meaning: string])[] = [
+  [["guaranteed", "ruled out"], "the setting does not allow a violation"],
+  [["yes", "not seen"], "these runs had no violation, which is no guarantee"],
+  [["not decided"], "some run could not tell"],
+  [["write", "read"], "the median time without faults"],
+  [["survives"], "reads and writes go on during this failure, whether or not they are right"],
+];
 
 export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
   const failures = listFailures(settings, faults);
@@ -42,25 +49,22 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
     ),
     ...(hasTrials ? [describeSurvival(one, failures)] : []),
   ]);
-  const cells = rows.flat();
-  const [first] = settings;
-  const legend = [
-    first !== undefined &&
-      first.meaning !== "" &&
-      `For example, ${first.name} stands for: ${first.meaning}.`,
-    head.includes("linearizable") && "Linearizable: the data behaves like a single copy.",
-    head.includes(STALE) && "A stale read misses a write that had completed before it began.",
-    head.includes(LOST) && "A lost write was acknowledged, and is gone.",
-    head.includes("converges") && "Converges: the replicas agree once faults and writes stop.",
-    "Write and read are median times without faults.",
-    cells.includes("ruled out") && "Ruled out: the setting guarantees that it cannot happen.",
-    cells.includes("not seen") && "Not seen: it did not happen in these runs, but it may.",
-    cells.includes("yes") && "Yes: it held in these runs, which is no guarantee.",
-    hasTrials &&
-      "Survives: reads and writes go on during this failure, whether or not they are right. The page lists every trial.",
-    cells.some((cell) => cell.endsWith("s*")) && `${FEW_SAMPLES_NOTE}.`,
-  ];
-  return { head, rows, legend: legend.filter(Boolean).join(" ") };
+  const shown = [...head, ...rows.flat()];
+  const legend = MEANINGS.flatMap(([words, meaning]) => {
+    const used = words.filter((word) => shown.includes(word));
+    return used.length === 0 ? [] : [[used.join(", "), meaning] as const];
+  });
+  const examples = settings.slice(0, 1).filter(({ meaning }) => meaning !== "");
+  const hasFewSamples = shown.some((cell) => cell.endsWith("s*"));
+  return {
+    head,
+    rows,
+    legend: [
+      ...examples.map(({ name, meaning }) => [name, meaning] as const),
+      ...legend,
+      ...(hasFewSamples ? [["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")] as const] : []),
+    ],
+  };
 }
 
 /** The last column continues on further lines where it does not fit. */
@@ -74,7 +78,8 @@ export function formatSweepTable(summary: SweepSummary, columns: number): readon
       text,
     ]),
   );
-  return [...formatTable(lines), "", ...wrap(legend, columns)];
+  const notes = legend.flatMap(([words, meaning]) => wrap(`${words}: ${meaning}`, columns));
+  return [...formatTable(lines), "", ...notes];
 }
 
 const LAST_COLUMN_MIN = 20;
