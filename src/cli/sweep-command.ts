@@ -24,7 +24,7 @@ import { requireNoInput } from "../core/inputs.js";
 import type { EvaluationResult } from "../batch/evaluations.js";
 import { type MeasuredRun, runFigures } from "../batch/sweep/figures.js";
 import { recommendSetting, type SweepReport } from "../batch/sweep/recommendation.js";
-import { equalizeTrials } from "../batch/sweep/same-trials.js";
+import { chooseTimeLimit, equalizeTrials } from "../batch/sweep/same-trials.js";
 import { runSweep } from "../batch/sweep/run-sweep.js";
 import {
   formatSetting,
@@ -481,7 +481,9 @@ async function planSweep(
 
   const combined = combineSettings(axes);
   const faults = chooseDefaultFaults(databases, { fixed: shared, settings: combined, seed });
-  const fixed = { ...shared, ...faults };
+  const withFaults = { ...shared, ...faults };
+  const limit = chooseTimeLimit(databases, { fixed: withFaults, settings: combined, seed });
+  const fixed = { ...withFaults, ...limit };
   const settings = equalizeTrials(databases, { fixed, settings: combined, seed });
   problems.push(...problemsOfPlot(flags.plot, { settings }));
   const tests = resolveSettings(databases, { fixed, settings, seed }, problems);
@@ -493,6 +495,9 @@ async function planSweep(
   }
   if ("nemesis" in faults) {
     log(`no fault is named, so adding --nemesis ${faults["nemesis"].replaceAll(",", "+")}`);
+  }
+  if ("timeLimit" in limit) {
+    log(`a trial without a majority needs more time, so adding ${formatArguments(limit)}`);
   }
   if (settings.some((setting) => "trials" in setting) && flags["trials"] === undefined) {
     log(

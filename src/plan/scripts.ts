@@ -184,6 +184,9 @@ export function measureFailover(
   return { ...single(name, ...steps), ...roles, measuresFailover: true };
 }
 
+/** The name of the trial that leaves only a minority of the nodes running. */
+export const MAJORITY_LOST = "majority lost";
+
 /** By kind of fault, the most telling first. */
 export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script[] } = {
   partition(cast) {
@@ -255,7 +258,7 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
     };
     const ofMajority = kill(splitOff(cast, nodes[0]!)[1], forMs);
     const majorityLost: Script = {
-      ...single("majority lost", ofMajority),
+      ...single(MAJORITY_LOST, ofMajority),
       aims: ["no-majority"],
       obstacle,
     };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { equalizeTrials } from "../../src/batch/sweep/same-trials.js";
+import { chooseTimeLimit, equalizeTrials } from "../../src/batch/sweep/same-trials.js";
 import { loadDatabases, planSetting, type Setting } from "../../src/batch/sweep/settings.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 
@@ -43,3 +43,22 @@ test.each<[string, readonly Setting[], Setting]>([
 ])("settings that %s are not changed", (_, settings, fixed) => {
   expect(equalize(settings, fixed)).toEqual(settings);
 });
+
+const QUORUM = { simulate: "", mode: "quorum", nemesis: "partition,kill" };
+const SIZES = [{ nodes: "2" }, { nodes: "3" }, { nodes: "5" }];
+const chooseLimit = (fixed: Setting) =>
+  chooseTimeLimit(databases, { fixed, settings: SIZES, seed: 1 });
+
+test("the time limit grows until every cluster that can lose a majority does", () => {
+  const losesMajority = (limit: Setting) =>
+    SIZES.map((size) => listFamilies({ ...QUORUM, ...size, ...limit }).includes("majority lost"));
+  expect(losesMajority({ timeLimit: "15" })).toEqual([false, false, false]);
+  expect(losesMajority(chooseLimit(QUORUM))).toEqual([false, true, true]);
+});
+
+test.each<Setting>([{ timeLimit: "5" }, { trials: "isolated" }, { nemesis: "partition" }])(
+  "with %j, the time limit is not changed",
+  (given) => {
+    expect(chooseLimit({ ...QUORUM, ...given })).toEqual({});
+  },
+);

@@ -1,9 +1,33 @@
-/** Gives all settings of a sweep the same trials. Pure. */
+/** Gives all settings of a sweep the same trials, and enough to tell them apart. Pure. */
 
 import { PLAN_OPTIONS } from "../../config/options.js";
 import { createPlan } from "../../config/choose-plan.js";
+import { MAJORITY_LOST } from "../../plan/scripts.js";
 import { type Databases, isAboutFaults, planSetting, type Setting } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
+
+/** The time limits that are tried if the default is too short, in seconds. */
+const LONGER_LIMITS = ["20", "25", "30", "40", "50", "60"];
+
+/**
+ * Settings that survive the loss of one node differ only once a majority is gone. So the time limit
+ * grows until every setting that can have that trial has room for it. Nothing is added if the user,
+ * or the file of a database, names a time limit or the trials.
+ */
+export function chooseTimeLimit(
+  databases: Databases,
+  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
+): Setting {
+  const given = [fixed, ...settings, ...[...databases.values()].map(({ options }) => options)];
+  const isNamed = (name: string): boolean => given.some((options) => name in options);
+  if (["timeLimit", ...PLAN_OPTIONS].some(isNamed)) return {};
+
+  const losesMajority = (setting: Setting, limit: Setting): boolean =>
+    planFamilies(databases, { ...fixed, ...setting, ...limit }, seed).includes(MAJORITY_LOST);
+  const limits: readonly Setting[] = [{}, ...LONGER_LIMITS.map((timeLimit) => ({ timeLimit }))];
+  const able = settings.filter((setting) => losesMajority(setting, limits.at(-1)!));
+  return limits.find((limit) => able.every((setting) => losesMajority(setting, limit)))!;
+}
 
 /**
  * Which trials fit into a time limit depends on the cluster: one with a leader needs two to take
@@ -15,12 +39,8 @@ export function equalizeTrials(
   databases: Databases,
   { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
 ): readonly Setting[] {
-  const listFamilies = (setting: Setting): readonly string[] => {
-    const planned = planSetting(databases, { ...fixed, ...setting }, seed);
-    return planned.ok
-      ? createPlan(planned.value).known.map(({ name, family = name }) => family)
-      : [];
-  };
+  const listFamilies = (setting: Setting): readonly string[] =>
+    planFamilies(databases, { ...fixed, ...setting }, seed);
   const chooseTrials = (group: readonly Setting[]): string => {
     const own = group.map(listFamilies);
     const wanted = [...new Set(own.flat())].sort();
@@ -40,6 +60,11 @@ export function equalizeTrials(
     const trials = chosen.get(group)!;
     return trials === "" ? setting : { ...setting, trials };
   });
+}
+
+function planFamilies(databases: Databases, setting: Setting, seed: number): readonly string[] {
+  const planned = planSetting(databases, setting, seed);
+  return planned.ok ? createPlan(planned.value).known.map(({ name, family = name }) => family) : [];
 }
 
 const nameGroup = (setting: Setting): string =>
