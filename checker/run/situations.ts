@@ -4,7 +4,7 @@
  * They are like the "sometimes" assertions of Antithesis, but seen from the outside.
  */
 
-import { addTo, countEach } from "../base/lists.js";
+import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatNumber } from "../base/text.js";
 import type { History } from "../history/operation.js";
@@ -372,12 +372,3 @@ export const listSituationLines = (reached: Reached | null): readonly string[] =
     title,
     ...situations.map(({ count, name }) => `${formatNumber(count).padStart(4)}  ${name}`),
   ]);
-
-/** The total, and how many situations were not reached for each reason. Empty: there were no faults. */
-export function summarizeSituations(reached: Reached | null): string {
-  if (reached === null) return "";
-
-  const reasons = countEach(reached.situations.map(explainZero).filter((why) => why !== ""));
-  const zeros = [...reasons].map(([why, count]) => `${count} (${why})`).join(", ");
-  return describeReached(reached) + (zeros === "" ? "" : `; not reached: ${zeros}`);
-}

@@ -349,19 +349,23 @@ const collectReasons = (
   return reasons;
 };
 
+/** Such as `3 took effect, 1 had no effect`; empty if there was no fault. */
+export function describeEffects(faults: readonly Pick<FaultFacts, "effective">[]): string {
+  const count = (effective: boolean | null): number =>
+    faults.filter((fault) => fault.effective === effective).length;
+  return [
+    ...(count(null) === faults.length ? [] : [`${count(true)} took effect`]),
+    ...(count(false) === 0 ? [] : [`${count(false)} had no effect`]),
+    ...(count(null) === 0 ? [] : [`${count(null)} of unknown effect`]),
+  ].join(", ");
+}
+
 const describeFaults = (
-  { began, effective, overlapped }: Counts,
+  { began, overlapped }: Counts,
   facts: readonly FaultFacts[],
   history: History,
 ): string => {
-  const idle = facts.filter((fault) => fault.effective === false).length;
-  const unknown = facts.filter((fault) => fault.effective === null).length;
-  const effects = [
-    ...(unknown === facts.length ? [] : [`${effective} took effect`]),
-    ...(idle === 0 ? [] : [`${idle} had no effect`]),
-    ...(unknown === 0 ? [] : [`${unknown} of unknown effect`]),
-  ];
-  const during = `${formatCount(overlapped, "operation")} ran during ${formatCount(began, "fault")} (${effects.join(", ")})`;
+  const during = `${formatCount(overlapped, "operation")} ran during ${formatCount(began, "fault")} (${describeEffects(facts)})`;
 
   const logged = new Set(history.faults.filter((one) => one.isUninterpreted).map(({ f }) => f));
   if (logged.size === 0) return began === 0 ? "there was no fault" : during;

@@ -6,8 +6,9 @@
 import { formatCount } from "../../checker/base/text.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { describeUnsent, summarizeAvailability } from "../../checker/run/performance-text.js";
-import { listSituationLines, summarizeSituations } from "../../checker/run/situations.js";
+import { listSituationLines } from "../../checker/run/situations.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
+import { describeEffects, type VacuityDetails } from "../../checker/run/vacuity.js";
 import { findDetails, type Validity } from "../../checker/verdict.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import { formatFindings, formatTrialTable, wrap } from "../diagnosis/diagnosis-text.js";
@@ -16,10 +17,14 @@ import {
   describeLogged,
   type Diagnosed,
   outlineVerdict,
+  UNTESTED_LINES_MAX,
 } from "../diagnosis/outline.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
+
+/** A pass fits in 15 lines, of which the command adds two. */
+const PASS_LINES_MAX = 13;
 
 /** `isVerbose`: with the table of trials and every check, whatever the verdict is. */
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
@@ -37,6 +42,9 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
   const [situationTotal = "", ...situations] = listSituationLines(reached);
+  const vacuity = findDetails(verdicts, "not-vacuous") as VacuityDetails | null;
+  const effects = describeEffects(vacuity?.faults.filter(({ began }) => began) ?? []);
+  const faults = [effects, situationTotal].filter((text) => text !== "").join("; ");
   const trials = table === null ? "" : `, in ${formatCount(table.rows.length, "trial")}`;
 
   // Operations that were not sent change no answer of the scorecard, but they may change a limit.
@@ -44,7 +52,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const hasLimits = verdicts.some(({ role }) => role === "limit");
   const showsUnsent = statistics !== null && (isVerbose || (hasLimits && statistics.lateMs > 0));
 
-  return [
+  const lines = [
     `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`,
     ...(reason === "" ? [] : wrap(escapeInvisible(reason), columns)),
     ...formatScorecard(scorecard, status, columns - 2).map((line) => `  ${line}`),
@@ -56,16 +64,22 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("allowed", exits ?? ""),
     ...field("logs", isLogShown ? "" : (describeLogged(verdict) ?? "")),
     ...field("settings", config?.database.description.join("; ") ?? ""),
-    // Beside a counterexample, the situations and the service would only distract.
-    ...(isInvalid
-      ? []
-      : field("situations", isVerbose ? situationTotal : summarizeSituations(reached))),
+    // Beside a counterexample, the faults and the service would only distract.
+    ...field("faults", isInvalid ? "" : faults),
     ...(isVerbose && !isInvalid ? situations.map((line) => `  ${escapeInvisible(line)}`) : []),
     ...field("load", outcomes && outcomes + trials),
     ...field("service", statistics === null || isInvalid ? "" : summarizeAvailability(statistics)),
     ...field("not sent", showsUnsent ? describeUnsent(statistics) : ""),
-    ...field("not tested", ...abbreviateUntested(untested)),
-  ].join("\n");
+  ];
+
+  // What was not tested gets the room that is left, but it is never left out.
+  const formatUntested = (count: number) =>
+    field("not tested", ...abbreviateUntested(untested, count));
+  const room = isVerbose ? Infinity : PASS_LINES_MAX - lines.length;
+  let count = UNTESTED_LINES_MAX;
+  while (count > 1 && formatUntested(count).length > room) count--;
+
+  return [...lines, ...formatUntested(count)].join("\n");
 }
 
 /** A long name, such as that of a limit, does not push the answers of the other rows aside. */

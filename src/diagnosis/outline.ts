@@ -130,19 +130,22 @@ function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   return [...(hasNoFault ? [faults] : []), ...completion.untested];
 }
 
-const REASONS_MAX = 3;
+export const UNTESTED_LINES_MAX = 4;
 
 /** `a and b`, or `a and 9 more`. */
 const abbreviateList = (items: readonly string[]): string =>
   items.length <= 2 ? formatList(items) : `${items[0]} and ${formatNumber(items.length - 1)} more`;
 
 /** A line for each of the first reasons, and one for all the others. */
-export function abbreviateUntested(untested: readonly Untested[]): readonly string[] {
+export function abbreviateUntested(
+  untested: readonly Untested[],
+  linesMax = UNTESTED_LINES_MAX,
+): readonly string[] {
   const others = {
-    what: untested.slice(REASONS_MAX).flatMap(({ what }) => what),
+    what: untested.slice(linesMax - 1).flatMap(({ what }) => what),
     why: "--verbose says why",
   };
   const shown =
-    untested.length <= REASONS_MAX + 1 ? untested : [...untested.slice(0, REASONS_MAX), others];
+    untested.length <= linesMax ? untested : [...untested.slice(0, linesMax - 1), others];
   return shown.map(({ what, why }) => `${abbreviateList(what)} (${why})`);
 }

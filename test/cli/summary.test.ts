@@ -157,9 +157,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   );
   expect(lines.length).toBeLessThanOrEqual(15);
   expect(brief).toMatch(/not tested one follower isolated and \d+ more \(no time/);
-  expect(brief.replaceAll(/\s+/g, " ")).toMatch(
-    /\d of \d possible situations reached; not reached: 7 \(the database states that its leader is never replaced\), /,
-  );
+  expect(brief).toMatch(/^ {2}faults +1 took effect; \d of \d possible situations reached$/m);
   const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
     /\s+/g,
     " ",
@@ -171,6 +169,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
     "Served by: n1",
     "Read back: the last write",
     "long partition of leader",
+    "not reached, because the database states that its leader is never replaced",
     "p99",
   ]) {
     expect(
@@ -185,6 +184,26 @@ test("a pass with a weaker model, outages and trials that are left out fits into
   const text = await simulate(`${quorums} --nemesis partition --time-limit 4`);
   expect(text).toMatch(/^VALID [^]* regular +yes [^]* Longest outage: writes [^]* not tested /);
   expect(text.split("\n").length).toBeLessThanOrEqual(15);
+});
+
+test("a pass with many reasons for what was not tested folds them, and fits into 13 lines", () => {
+  const history = pairEvents(eventsOfPicture("0: |-w1-| |-r1-|"));
+  const judged = judgeHistory(history, { claims: ["linearizable"] });
+  const untested = ["a", "b", "c", "d", "e"].map((name) => ({
+    what: [name],
+    why: `the reason for ${name} is so long that it does not end on the line on which it begins`,
+  }));
+  const completed = {
+    checker: "completed",
+    status: "valid",
+    because: "",
+    witness: [],
+    details: { untested, reached: null },
+  } as const;
+  const verdict = { ...judged, verdicts: [...judged.verdicts, completed] };
+  const lines = summarize({ history, verdict }).split("\n");
+  expect(lines.length).toBeLessThanOrEqual(13);
+  expect(lines.at(-1)).toBe("             c and 2 more (--verbose says why)");
 });
 
 test("a pass says that it had no fault, and which anomalies the test has allowed", async () => {

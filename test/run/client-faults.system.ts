@@ -46,8 +46,7 @@ test.each([[[]], [["--network", "links"]]])(
       dir,
     );
     expect(exitCode, stdout + stderr).toBe(0);
-    const verdict = readFileSync(join(dir, "runs/latest/verdict.json"), "utf8");
-    expect(verdict).toContain("3 faults (3 took effect)");
+    expect(stdout).toMatch(/^ {2}faults +3 took effect(;|$)/m);
     const lines = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").trim().split("\n");
     const events = lines.map((line) => JSON.parse(line) as OpEvent & { fault?: string });
     for (const client of [0, 1, 2]) {
