@@ -40,6 +40,7 @@ import {
 import { errorMessage } from "./base/text.js";
 import { checkCompletion, checkRecovery, type CompletionDetails } from "./run/completion.js";
 import { checkLogs } from "./run/logs.js";
+import { nameFaults } from "./run/fault-names.js";
 import { countLostWrites, describeLostWrites } from "./run/lost-writes.js";
 import { readRunRecord, type RecordedTrial } from "./run/run-record.js";
 import { checkRobustness, checkSurvival, hasAllowedExits } from "./run/survival.js";
@@ -300,6 +301,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
       ),
     );
   const { excused, excuse } = excuseDestruction(
+    history,
     destruction,
     answered.filter(({ checker }) => required.includes(checker)),
   );
@@ -383,6 +385,7 @@ const undecided = (checker: string, because: string): Verdict<null> => ({
  * longer count. `excuse` says so.
  */
 function excuseDestruction(
+  history: History,
   destroyed: FaultEvent | undefined,
   required: readonly Verdict<unknown>[],
 ) {
@@ -391,7 +394,7 @@ function excuseDestruction(
   );
   if (destroyed === undefined || excused.length === 0) return { excused: [], excuse: [] };
   const because =
-    `fault ${destroyed.fault} (${destroyed.f}) changed files, which the database does not promise to survive; ` +
+    `${nameFaults(history).get(destroyed.fault)} changed files, which the database does not promise to survive; ` +
     `require that with --expect. Observed: ${excused.map(describeVerdict).join(", ")}.`;
   const excuse: Verdict<unknown> = { ...undecided("expected", because), role: "evidence" };
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };

@@ -21,6 +21,7 @@ import {
 import { findDisappearedWrites } from "../staleness/lost.js";
 import { formatCount, formatList } from "../base/text.js";
 import { addTo } from "../base/lists.js";
+import { nameFaults } from "./fault-names.js";
 import { blameMachine } from "./machine.js";
 import { readRunRecord, type RecordedWait, type ReplicaWait } from "./run-record.js";
 
@@ -163,6 +164,7 @@ const compareStates = (
     settled,
     wait,
     excuse,
+    openFaults: quiet.disturbance.openFaults.map(({ fault }) => nameFaults(history).get(fault)!),
     lost,
     isLossMeasured: canLose && hasRegisters,
     disappeared: written === null ? 0 : countDisappeared(written, lost),
@@ -240,6 +242,8 @@ interface Comparison {
   readonly wait: RecordedWait | null;
   /** Why the machine explains that the replicas did not catch up in time. */
   readonly excuse: string | null;
+  /** The names of the faults that never ended. */
+  readonly openFaults: readonly string[];
   readonly isLossMeasured: boolean;
   readonly lost: readonly LostWriteOperation[];
   /** Acknowledged writes that a later read no longer showed, without those in `lost`. */
@@ -396,7 +400,8 @@ const describeAgreement = ({ final, agreement, wait }: Comparison): string => {
   return `${agree} on ${formatCount(keys.length, "key")}, at most ${afterMs.toFixed(0)} ms after the last fault and write.`;
 };
 
-const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Comparison): string => {
+const describeUnknown = (comparison: Comparison): string => {
+  const { quiet, final, waitedMs, wait, excuse, openFaults } = comparison;
   if (quiet.dumps.length === 0) {
     return "The state of no replica could be read, so convergence cannot be checked.";
   }
@@ -404,9 +409,8 @@ const describeUnknown = ({ quiet, final, waitedMs, wait, excuse }: Comparison): 
     return "No replica state was recorded after the last fault and write.";
   }
   const differ = final.disagreements.length > 0 ? `${describeDisagreement(final)}, but ` : "";
-  const { openFaults } = quiet.disturbance;
   if (differ !== "" && openFaults.length > 0) {
-    return `${differ}fault ${openFaults.map(({ fault, f }) => `${fault} (${f})`).join(", ")} never ended.`;
+    return `${differ}${formatList(openFaults)} never ended.`;
   }
   const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}`;
   if (differ !== "" && excuse !== null) return `${differ}${excuse}.`;

@@ -319,10 +319,11 @@ const collectReasons = (
     reasons.push(...found.slice(0, NAMED_MAX));
     if (found.length > NAMED_MAX) reasons.push(`${found.length - NAMED_MAX} more faults ${more}`);
   };
-  addReasons(
-    faults.filter(({ began }) => !began).map(({ id }) => `planned fault ${id} never began`),
-    "never began",
-  );
+
+  // A history has only the id of a fault that never began, which would tell a reader nothing.
+  const omitted = faults.filter(({ began }) => !began).length;
+  if (omitted > 0) reasons.push(`${formatCount(omitted, "planned fault")} never began`);
+
   const isKindEffective = (kind: string | null): boolean =>
     faults.some(({ f, effective }) => f === kind && effective === true);
   addReasons(

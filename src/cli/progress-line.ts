@@ -68,10 +68,10 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
   fault({ id, f, phase, value }: ScheduleEvent): void {
     if (phase === "begin") {
       this.#active.set(id, f);
-      this.#log(`${id} ${f} begins: ${truncate(describeRecordedFault(f, value), 100)}`);
+      this.#log(`${f} begins: ${truncate(describeRecordedFault(f, value), 100)}`);
     } else {
       this.#active.delete(id);
-      this.#log(`${id} ${f} ends${evidenceOf(value)}`);
+      this.#log(`${f} ends${evidenceOf(value)}`);
     }
   }
 

@@ -234,3 +234,9 @@ test.each([
     expect(readFileSync(join(dir, "runs/latest/report.html"), "utf8")).toContain(advice);
   },
 );
+
+test("verbose progress describes each fault, and has no ids", async () => {
+  const args = ["run", "--simulate", "--time-limit", "1", "--rate", "50", "--verbose"];
+  const { stderr } = await kvtestHere([...args, "--faults", "at 0.2s kill n2 for 0.2s"], dir);
+  expect(stderr).toMatch(/ s {2}kill begins: .*n2[^]* s {2}kill ends: /);
+});

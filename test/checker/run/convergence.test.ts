@@ -183,7 +183,7 @@ test("replicas that differ while a fault never ended are unknown, not invalid", 
   const lines = [w(0, 1, 1), dump(4, "n1", { x: [1] }), dump(6, "n2", {})];
   const verdict = checkConvergence(history(lines, [fault(2, "begin")]));
   expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toContain("but fault f1 (partition) never ended");
+  expect(verdict.because).toContain("but the partition at 0.002 s never ended");
 });
 
 test("replicas that differ before the timeout are unknown, not invalid", () => {

@@ -143,7 +143,7 @@ test("a trial whose leader was not found is listed as not tested", () => {
 
 test("a run whose planned trials did not all begin does not pass", () => {
   expect(judge({ final: [...note("left-out", { faults: ["f2"] }), ...COMPLETE.final] })).toMatch(
-    /^unknown: .*f2/,
+    /^unknown: .*1 planned fault never began/,
   );
 });
 
@@ -219,7 +219,7 @@ test("if nothing is expected, the verdict is unknown and says what was observed"
 test("a violation after damage that the database does not promise to survive is unknown, and never valid", () => {
   const during = [...inject("damage", { damage: { kind: "flip" } }), ...STALE];
   expect(judge({ during }, UNPROMISED)).toMatch(
-    /^unknown: .*fault f2 \(damage\) changed files.*not linearizable/,
+    /^unknown: .*the damage fault at [\d.]+ s changed files.*not linearizable/,
   );
   expect(judge({ during })).toMatch(/^invalid/);
 });

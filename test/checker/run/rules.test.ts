@@ -358,7 +358,7 @@ test("a failed recovery counts also before the first trial", () => {
 });
 
 test("a planned fault has not happened if only its end is recorded", () => {
-  expect(judge({ begin: [] })).toMatch(/^unknown: .*f1 never began/);
+  expect(judge({ begin: [] })).toMatch(/^unknown: .*1 planned fault never began/);
 });
 
 test("an operation of the nemesis that kvtest does not know is no fault that must end", () => {

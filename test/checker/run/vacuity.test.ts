@@ -98,14 +98,14 @@ test("if nothing succeeded, the most frequent error is named", () => {
   );
 });
 
-test("a planned fault that never began is named", () => {
+test("a planned fault that never began is counted", () => {
   const verdict = checkVacuity(
     history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end", effect)]),
     {
       plannedFaults: ["f1", "f2"],
     },
   );
-  expect(verdict.details.reasons).toEqual(["planned fault f2 never began"]);
+  expect(verdict.details.reasons).toEqual(["1 planned fault never began"]);
   expect(verdict.status).toBe("unknown");
 });
 
@@ -174,11 +174,12 @@ test("faults that overlap no operation make a run inconclusive", () => {
 
 test("at most five faults are named per reason, the others are counted", () => {
   const planned = Array.from({ length: 9 }, (_, i) => `f${i}`);
-  const { reasons } = checkVacuity(history([w(0, 1, 1), r(2, 3, 1)]), {
+  const begins = planned.map((id, i) => ({ ...fault(2 + i, "begin"), fault: id }));
+  const { reasons } = checkVacuity(history([w(0, 1, 1), r(20, 21, 1)], begins), {
     plannedFaults: planned,
   }).details;
   expect(reasons).toHaveLength(6);
-  expect(reasons[5]).toBe("4 more faults never began");
+  expect(reasons[5]).toBe("4 more faults never ended");
 });
 
 const counts = (f: string, value: Json) => {
