@@ -329,14 +329,14 @@ figure{margin:18px 0 0;min-width:0}
 @media (max-width:619px){
 #report .top span{visibility:hidden}
 #example-note{display:none}
-#trials tr{display:flex;flex-wrap:wrap;align-items:center;border-bottom:1px solid var(--line)}
-#trials tr>*{flex:1 1 40px;min-width:0;border:0;padding-right:4px;overflow-wrap:anywhere}
-#trials thead{font-size:10px;line-height:13px}
-#trials tr>:nth-child(-n+2){flex-basis:40%;min-width:0}
-#trials tr>:nth-child(2){flex-basis:58%}
+#trials thead,#trials td:empty{display:none}
+#trials tr{display:grid;grid-template-columns:repeat(3,minmax(0,1fr));padding:6px 0;border-bottom:1px solid var(--line)}
+#trials tr>*{border:0;overflow-wrap:break-word}
+#trials tbody th{min-width:0;font-weight:600}
+#trials tr>:nth-child(-n+2){grid-column:1/-1}
+#trials td[data-label]::before{content:attr(data-label);display:block;color:var(--dim);font-size:11px;font-weight:400}
 #trials .cut{flex-wrap:wrap}
 #report h1{font-size:22px;line-height:28px}
-#trials thead tr>:nth-child(-n+2){height:0;padding:0;overflow:hidden}
 .names{font-size:10px;letter-spacing:-.03em}
 #lanes-names span{max-height:48px}
 .trace tr,.trace td:last-child{display:block}

@@ -42,9 +42,11 @@ export function renderTrials(
     const own = faults.filter((fault) => fault.trial === name);
     const times = turns.get(name)!;
     return renderRow(`${trial}${times > 1 ? `, ${times} times` : ""}`, hasFaultRows ? [] : own, [
-      cells.map(({ text, status }) => html`<td class="${status}">${text}</td>`),
-      OPERATION_KINDS.map((kind) => html`<td>${describeOutage(name, kind, performance)}</td>`),
-      html`<td>${describeRecovery(own)}</td>`,
+      cells.map(
+        ({ text, status }, i) =>
+          html`<td data-label="${columns[i]!}" class="${status}">${text}</td>`,
+      ),
+      renderCosts((kind) => describeOutage(name, kind, performance), own),
     ]);
   });
 
@@ -56,10 +58,7 @@ export function renderTrials(
         [fault],
         [
           columns.map(() => html`<td></td>`),
-          OPERATION_KINDS.map(
-            (kind) => html`<td>${formatOutage(fault.impact[kind]?.outageMs)}</td>`,
-          ),
-          html`<td>${describeRecovery([fault])}</td>`,
+          renderCosts((kind) => formatOutage(fault.impact[kind]?.outageMs), [fault]),
         ],
       ),
     );
@@ -71,7 +70,7 @@ export function renderTrials(
     table === null ? "" : explainTable(table, false),
   ];
   const title = table === null ? "Faults" : "Trials";
-  const heads = ["fault", ...columns, "outage of reads", "outage of writes", "time to recover"];
+  const heads = ["fault", ...columns, ...OPERATION_KINDS.map(nameOutage), RECOVERY];
   return html`<section id="trials" aria-labelledby="trials-title">
 <div class="bar"><h2 id="trials-title">${title}</h2><span class="note">${notes.filter((note) => note !== "").join("; ")}</span></div>
 <div class="scroll" tabindex="0" role="group" aria-label="Table of ${title}"><table><thead><tr><td></td>${heads.map((head) => html`<th scope="col">${head}</th>`)}</tr></thead><tbody>${trialRows}${faultRows}</tbody></table></div>
@@ -88,6 +87,18 @@ function renderRow(name: string, faults: readonly FaultOnPage[], cells: Content)
   const others = faults.length - pictures.length;
   return html`<tr><th scope="row">${truncate(name, 120)}</th><td>${pictures}${others > 0 ? html`<small>and ${formatNumber(others)} more</small>` : null}</td>${cells}</tr>`;
 }
+
+const RECOVERY = "time to recover";
+const nameOutage = (kind: OperationKind): string => `outage of ${kind}s`;
+
+/** A narrow screen has no room for the head of the table, so each cell carries its label. */
+const renderCosts = (
+  describe: (kind: OperationKind) => Content,
+  faults: readonly FaultOnPage[],
+): Content => [
+  OPERATION_KINDS.map((kind) => html`<td data-label="${nameOutage(kind)}">${describe(kind)}</td>`),
+  html`<td data-label="${RECOVERY}">${describeRecovery(faults)}</td>`,
+];
 
 function formatOutage(ms: number | undefined): string {
   if (ms === undefined) return NOT_MEASURED;

@@ -95,6 +95,25 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     });
   }
 
+  test("at 400 pixels, the table of trials breaks no word", async () => {
+    const { page } = await open("narrow", await simulateRun(browser.dir, STALE_FOLLOWERS));
+    await page.setViewportSize({ width: 400, height: 900 });
+    const broken = await page.evaluate(`(() => {
+      const texts = document.createTreeWalker(document.querySelector("#trials table"), NodeFilter.SHOW_TEXT);
+      const broken = [];
+      while (texts.nextNode()) {
+        for (const word of texts.currentNode.data.matchAll(/\\w+/g)) {
+          const range = new Range();
+          range.setStart(texts.currentNode, word.index);
+          range.setEnd(texts.currentNode, word.index + word[0].length);
+          if (range.getClientRects().length > 1) broken.push(word[0]);
+        }
+      }
+      return broken;
+    })()`);
+    expect(broken).toEqual([]);
+  });
+
   test("a valid run has its database in the heading and its latency on the first screen", async () => {
     const { page } = await open("first", samples.validRun());
     expect(await page.locator("#subject").innerText()).toMatch(

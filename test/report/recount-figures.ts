@@ -584,7 +584,7 @@ function readLastCells(body: string): readonly (readonly string[])[] {
   return rows
     .slice(1)
     .map((row) =>
-      [...row.matchAll(/<td>(.*?)<\/td>/g)]
+      [...row.matchAll(/<td data-label="[^"]*">(.*?)<\/td>/g)]
         .slice(-3)
         .map(([, cell]) => cell!.replace("&gt;", ">").replace("&lt;", "<")),
     );
