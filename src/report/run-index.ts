@@ -9,7 +9,7 @@ import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import { renderDocument } from "./document.js";
 import { renderHeader } from "./header.js";
 import { PAGE_FILES, type PageSummary } from "./page-summary.js";
-import { NONE, renderExperimentTable } from "./runs-page.js";
+import { NONE, renderExperimentTable, renderScores } from "./runs-page.js";
 
 export interface IndexEntry extends PageSummary {
   /** The name of its directory. */
@@ -68,16 +68,13 @@ ${renderExperimentTable("Runs", COLUMNS, entries.map(listCells))}
 
 function listCells(entry: IndexEntry): readonly Content[] {
   const { id, hasPage, kind, startedAt, status, title, because, tested, settings, faults } = entry;
-  const scores = (entry.scorecard ?? []).map(
-    ({ name, answer }) => html`<div>${name}: <b>${answer}</b></div> `,
-  );
   const link = `./${encodeURIComponent(id)}/${hasPage ? PAGE_FILES[kind] : ""}`;
   const data = Object.entries(FILTERS).map(
     ([name, listValues]) => html` data-${name}="${listValues(entry).join("\n")}"`,
   );
   return [
     html`<a href="${link}" class="${status}"${data}>${renderVerdictIcon(status)}${title}</a> <small>${because}</small> `,
-    scores.length === 0 ? NONE : scores,
+    renderScores(entry.scorecard),
     tested === "" ? NONE : html`${tested} <small>${settings}</small> `,
     faults.length === 0 ? NONE : `${faults.join(", ")} `,
     `${kind} `,

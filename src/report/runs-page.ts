@@ -49,6 +49,14 @@ export interface Column {
 /** A cell without a value. */
 export const NONE = html`<span class="note">–</span>`;
 
+/** A scorecard as one cell of a table. */
+export const renderScores = (scorecard: PageSummary["scorecard"] = []): Content =>
+  scorecard.length === 0
+    ? NONE
+    : scorecard.map(
+        ({ name, answer }) => html`<div class="score">${name}: <b>${answer}</b></div> `,
+      );
+
 /**
  * The first cell of each row names it. Columns without any value are left out. On narrow screens
  * each row becomes a card.

@@ -287,7 +287,8 @@ ${[...COLOURS_OF_LIGHT.keys()].map((colour) => `.swatch.${colour}{color:var(--${
 .runs label{max-width:100%;white-space:nowrap}
 .runs select{max-width:16em}
 .runs time,.runs dt{white-space:nowrap}
-.index tbody th{width:40%}
+@media (min-width:620px){.score{white-space:nowrap}}
+.index tbody th{width:34%}
 .index .glyph{margin-right:7px;vertical-align:-1px}
 .index th,.index td:last-child small{overflow-wrap:anywhere}
 .because{font-size:18px;max-width:70ch;margin:8px 0 12px}
@@ -307,7 +308,7 @@ figure{margin:18px 0 0;min-width:0}
 .cards tr{border-bottom:1px solid var(--line);padding:10px 0}
 .runs .cards tr>*{display:block;width:auto;border:0;padding:2px 0;text-align:left;white-space:normal}
 .runs .cards tr>td{display:grid;grid-template-columns:112px minmax(0,1fr);gap:10px;overflow-wrap:anywhere}
-.index .cards tr>td{grid-template-columns:56px minmax(0,1fr)}
+.index .cards tr>td{grid-template-columns:72px minmax(0,1fr)}
 .cards td::before{content:attr(data-label);color:var(--dim);font-size:13px}}
 
 /* One column: the page scrolls, and a selection opens as a sheet at the lower edge. */

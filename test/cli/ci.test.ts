@@ -60,6 +60,7 @@ tests:
     const names = [...page.matchAll(/<th scope="row">(\w+)/g)].map(([, name]) => name);
     expect(names).toEqual(["followers", "sequencer", "leader"]);
     expect(page).toContain("--only followers --seed 1");
+    expect(page).toMatch(/>followers<.*linearizable: <b>no<\/b>.*stale reads: <b>\d+<\/b>/);
     const reports = [...page.matchAll(/href="(\.\.[^"]+)">report/g)].map(([, link]) =>
       readFileSync(join(dir, file, "..", link!), "utf8"),
     );

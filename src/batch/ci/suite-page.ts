@@ -15,6 +15,7 @@ import {
   renderDiagram,
   renderExperimentPage,
   renderExperimentTable,
+  renderScores,
   renderSection,
 } from "../../report/runs-page.js";
 import { createDirectory, formatRunId, writeFileAtomically } from "../../directory/create-run.js";
@@ -63,6 +64,7 @@ const STATUSES = { fail: "invalid", unknown: "unknown", pass: "valid" } as const
 const COLUMNS = [
   { title: "Test" },
   { title: "Result" },
+  { title: "Scorecard" },
   { title: "Time", isNumber: true },
   { title: "Report" },
 ];
@@ -89,6 +91,7 @@ function renderSuite({
     ...unfinished.map(({ test }) => [
       test.name,
       renderLabel("unknown", "not finished"),
+      NONE,
       NONE,
       NONE,
     ]),
@@ -154,6 +157,7 @@ function listCells({
   return [
     name,
     html`${renderLabel(STATUSES[outcome], label)}<small>${note}</small>`,
+    renderScores(attempts.at(-1)!.outline?.scorecard),
     formatDuration(attempts.reduce((sum, { tookMs }) => sum + tookMs, 0)),
     links.some((link) => link !== null) ? links : NONE,
   ];
