@@ -402,3 +402,19 @@ write, read: the median time without faults
 survives: reads and writes go on during this failure, whether or not they are right`);
   expect(await renderSweep(report)).toContain("<li><b>ruled out:</b> the setting does not");
 });
+
+test("a grid has the words of the table for a loss that was not decided", async () => {
+  const open = {
+    ...countFindings("lost writes", 0),
+    status: "unknown",
+    answer: "not decided",
+  } as const;
+  const page = await renderSweep(
+    sweep(QUORUM, [
+      { setting: quorums(1, 1), ms: 2, run: { scorecard: [open] } },
+      { setting: quorums(2, 2), ms: 4 },
+    ]),
+  );
+  expect(page).toContain("Lost writes. R=1 W=1: not decided;");
+  expect(page).toContain(">not decided</text>");
+});

@@ -40,6 +40,8 @@ interface Figure {
   readonly unit: string;
   /** Null: not measured. */
   readonly of: (setting: SettingSummary) => Value | null;
+  /** What the table says of a setting without a value. Default: "not measured". */
+  readonly explainGap?: (setting: SettingSummary) => string | undefined;
   /** A second, dashed line. */
   readonly p99?: Figure["of"];
   readonly colour: string;
@@ -65,9 +67,7 @@ export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
   return figures
     .filter((figure) => settings.some((one) => figure.of(one) !== null))
     .map((figure) => {
-      const values = settings.map(
-        (one) => `${one.name}: ${figure.of(one)?.text ?? "not measured"}`,
-      );
+      const values = settings.map((one) => `${one.name}: ${formatFigure(figure, one)}`);
       const label = `${figure.title}. ${values.join("; ")}`.replaceAll("\u00a0", " ");
       const spec = (width: number): TopLevelSpec => ({
         config: CHART_CONFIG,
@@ -78,6 +78,9 @@ export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
       return { id: figure.id, title: figure.title, label, spec };
     });
 }
+
+const formatFigure = (figure: Figure, setting: SettingSummary): string =>
+  figure.of(setting)?.text ?? figure.explainGap?.(setting) ?? "not measured";
 
 const THROUGHPUT: Figure = {
   id: "throughput",
@@ -123,6 +126,7 @@ const propertyFigure = (
   title,
   unit,
   colour: "var(--bad)",
+  explainGap: ({ properties }) => properties.find((one) => one.name === name)?.answer,
   of({ properties }) {
     const property = properties.find((one) => one.name === name);
     if (property?.state === "guaranteed") return { value: 0, text: "ruled out", mark: "ruled out" };
@@ -180,7 +184,7 @@ function drawGrid(
     return {
       x: Number(one.setting[across.key]),
       y: Number(one.setting[down.key]),
-      text: found?.text ?? "–",
+      text: formatFigure(figure, one),
       // A rare violation must still stand out.
       opacity: shade === 0 ? 0 : 0.1 + 0.4 * shade,
       isRecommended: i === recommendation.setting,
@@ -318,7 +322,7 @@ function drawLines(
 function drawBars(figure: Figure, settings: readonly SettingSummary[]): Drawing {
   const values = settings.map((one) => ({
     name: one.name,
-    ...(figure.of(one) ?? { value: 0, text: "not measured" }),
+    ...(figure.of(one) ?? { value: 0, text: formatFigure(figure, one) }),
   }));
   const top = Math.max(...values.map(({ value }) => value));
   return {
