@@ -80,13 +80,15 @@ function describeOutages(details: PerformanceDetails): string {
   const sentences = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures === null || figures.availability === null) return [];
-    const { availability, durationMs, longestOutageMs } = figures;
+    const { availability, durationMs, outages, longestOutageMs } = figures;
     if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
-    // The wait for service after a trial belongs to an outage, but not to the time of the trials.
-    const [all, longest] = [
-      Math.max((1 - availability) * durationMs!, longestOutageMs!),
-      longestOutageMs!,
-    ].map(formatDuration);
+    // The availability leaves out the waits for service after the trials, and the list leaves out
+    // outages that are too short to draw.
+    const listedMs = outages.reduce((ms, { fromMs, toMs }) => ms + toMs - fromMs, 0);
+    const all = formatDuration(
+      Math.max((1 - availability) * durationMs!, listedMs, longestOutageMs!),
+    );
+    const longest = formatDuration(longestOutageMs!);
     const time = all === longest ? all : `${all} in all, at most ${longest} at a time`;
     return `${NAMES[kind]} were unavailable for ${time}${locateOutage(figures, details.faults)}.`;
   });

@@ -707,7 +707,8 @@ export function recountFigures(dir: string): readonly string[] {
     const [p50, , p99] = showLatency(latency);
     const speed = latency === null ? "latency not measured" : `p50 ${p50}, p99 ${p99}`;
     const line = `${formatNumber(ok)} ok (${formatRate(throughput)})${counts}; ${speed}`;
-    const downMs = Math.max((1 - availability!) * figures.durationMs, longestOutageMs!);
+    const listedMs = sum(figures.outages.map(({ fromMs, toMs }) => toMs - fromMs));
+    const downMs = Math.max((1 - availability!) * figures.durationMs, listedMs, longestOutageMs!);
     const service =
       longestOutageMs === 0 ? "always available" : `unavailable for ${formatDuration(downMs)}`;
     const allUnsent = kinds.read.figures.unsent + kinds.write.figures.unsent;
