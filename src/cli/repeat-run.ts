@@ -154,6 +154,10 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
   if (status === "valid") {
     return "Luck is unlikely to explain this. Only these trials were repeated, so run the whole gate next.";
   }
+  if (countAttempts(tally) === 0 && tally.void > 0) {
+    return "No attempt has counted. Remove the cause above, and run the same line.";
+  }
+
   const rate = measured ?? before;
   if (tally.same === 0 && tally.other > 0) {
     return "This violation is of another kind. It may be a second defect, or a new symptom of the first.";
@@ -171,8 +175,8 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
     : `This confirms no fix, because that takes ${needed} attempts that count.`;
 }
 
-function formatRegressionTest({ regression, measured, before, dir }: Result): readonly string[] {
-  if (measured === null && before === null) return [];
+function formatRegressionTest({ status, tally, regression, dir }: Result): readonly string[] {
+  if (status !== "valid" && tally.same === 0) return [];
   if (regression === null) {
     return ["", "This test has options that kvtest cannot write down as a test of a suite."];
   }

@@ -223,10 +223,7 @@ async function readSuite(given = ".") {
     loaded: await load(suite.database ?? REFERENCE, ["database"]),
     parts: readRun(suite.run, ["run"], report),
   };
-  const hasFaults = PLAN_OPTIONS.some((name) => common.parts.options[name] !== undefined);
-  const listed = suite.tests ?? [
-    hasFaults ? { name: "the test" } : { name: "all trials", run: { trials: "all" } },
-  ];
+  const listed: NonNullable<typeof suite.tests> = suite.tests ?? [implyTest(common.parts.options)];
   const tests = [];
   for (const [i, test] of listed.entries()) {
     const {
@@ -274,6 +271,12 @@ async function readSuite(given = ".") {
   }
   return { file, tests, problems, report };
 }
+
+/** The test of a suite that lists none. `options`: those of the suite. */
+export const implyTest = (options: Given) =>
+  PLAN_OPTIONS.some((name) => options[name] !== undefined)
+    ? { name: "the test" }
+    : { name: "all trials", run: { trials: "all" } };
 
 /** Names that users expect among the options, and where they belong. */
 const MISPLACED: ReadonlyMap<string, string> = new Map([

@@ -73,6 +73,15 @@ test("a suite without tests keeps all its trials, and the new test runs until a 
   ]);
 });
 
+test("a suite that selects its trials is not widened to all of them", async () => {
+  const suite = { database: "etcd", run: { trials: "leader down" } };
+  const planned = requirePlan(withOptions(await requireDatabase("etcd"), suite.run));
+  const head = ["database: etcd", "run: { trials: leader down }"];
+  const [first] = await load([...head, ...write(planned, suite)!.lines].join("\n"));
+
+  expect(first!.planned.test.nemesis.trials).toEqual(["leader down"]);
+});
+
 test("a test with data centres is not written down as another one", async () => {
   const options = { datacenters: "eu=2,us=1", nemesis: "kill" };
   expect(write(requirePlan(withOptions(await requireDatabase("reference"), options)))).toBeNull();

@@ -7,6 +7,7 @@ import { toKebabCase } from "../../../checker/base/text.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
 import { normalizeOptions, WORKLOAD_PREFIX } from "../../config/options.js";
 import { planTest } from "../../config/plan.js";
+import { implyTest } from "../../config/suite.js";
 import { HIDDEN } from "../../core/secrets.js";
 import { nameNodes, type TestSpec } from "../../core/test-spec.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
@@ -95,10 +96,11 @@ function repeats({ loaded, test }: PlannedTest, load: object, expect?: readonly 
 }
 
 function formatTests(entry: object, suite: unknown): readonly string[] {
-  // A suite without tests runs all trials, and must go on doing so.
+  // A suite without tests implies one, which must go on running.
   const hasTests = isObject(suite) && "tests" in suite;
+  const run = isObject(suite) && isObject(suite["run"]) ? suite["run"] : {};
   const implied =
-    suite === null || hasTests ? [] : [{ name: "all trials", run: { trials: "all" } }];
+    suite === null || hasTests ? [] : [implyTest(normalizeOptions(run, () => undefined))];
   const document = new Document({ tests: [...implied, entry] });
 
   const lines = document.toString({ lineWidth: 0 }).trimEnd().split("\n");
