@@ -130,7 +130,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
       const rate =
         (Math.max(0, answered - this.#last.answered) / Math.max(1, now - this.#last.at)) * 1000;
       if (now - this.#last.at > 900) this.#last = { at: now, answered };
-      parts.push(`${rate.toFixed(0)} ops/s`, `${ok} ok`, `${fail} failed`, `${info} unknown`);
+      parts.push(`${rate.toFixed(0)} ops/s`, `${ok} ok`, `${fail + info} not ok`);
       parts.push([...new Set(this.#active.values())].join(", ") || "no fault");
     }
     const line = parts.join(" · ");
