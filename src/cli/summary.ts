@@ -20,6 +20,7 @@ import {
   UNTESTED_LINES_MAX,
 } from "../diagnosis/outline.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
+import type { TrialTable } from "../diagnosis/trial-table.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 
@@ -59,6 +60,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...(isValid && !isVerbose ? [] : [""]),
     ...(isInvalid || isVerbose ? formatTrialTable(table) : []),
     ...(isVerbose ? [formatChecks(verdict, style), ""] : formatFindings(violations, columns)),
+    ...field("seen in", isInvalid || isVerbose ? "" : listFailedTrials(table)),
     ...field("what now", ...describeNextStep(nextStep)),
     ...field("expected", isExpectationPlain ? "" : expected.join(", ")),
     ...field("allowed", exits ?? ""),
@@ -80,6 +82,18 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   while (count > 1 && formatUntested(count).length > room) count--;
 
   return [...lines, ...formatUntested(count)].join("\n");
+}
+
+const FAILED_TRIALS_MAX = 3;
+
+/** Where the violations occurred that were not forbidden, and so get no table of trials. */
+function listFailedTrials(table: TrialTable | null): string {
+  const names = (table?.rows ?? [])
+    .filter(({ cells }) => cells.some(({ status }) => status === "invalid"))
+    .map(({ name }) => name);
+  const others = names.length - FAILED_TRIALS_MAX;
+  const rest = others > 0 ? ` and ${formatCount(others, "other trial")}` : "";
+  return names.slice(0, FAILED_TRIALS_MAX).join(", ") + rest;
 }
 
 /** A long name, such as that of a limit, does not push the answers of the other rows aside. */
