@@ -148,7 +148,7 @@ test("quorums that do not overlap are not recommended, although no stale read wa
     "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads and durable writes: " +
       "every read asks a replica that has the latest write, and each write is stored on 2 nodes. " +
       "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. " +
-      "2 settings are equally safe. Of these, it is the fastest among those that survive the most failures.",
+      "2 settings are equally safe as to fresh reads and durable writes. Of these, it is the fastest among those that survive the most failures.",
   );
   expect(table.split("\n\n")[0]).toBe(`setting  stale reads  lost writes  write   read    survives
 R=1 W=1  15.8 %       not seen     2.0 ms  1.0 ms  one node down, majority lost

@@ -52,6 +52,7 @@ export function recommendSetting({
     ...groupByReason(settings, "invalid").map(
       ({ names, reason }) => `A run was INVALID with ${names}: ${reason}.`,
     ),
+    ...describeAllowed(settings),
     ...groupByReason(settings, "unknown").map(
       ({ names, reason }) => `A run neither passed nor failed with ${names}: ${reason}`,
     ),
@@ -111,7 +112,7 @@ export function recommendSetting({
       ...(candidates.length < 2
         ? []
         : [
-            `${candidates.length} settings are equally safe. Of these, it is the fastest${chosen.trials.length === 0 ? "" : " among those that survive the most failures"}.`,
+            `${candidates.length} settings are equally safe as to ${goal}. Of these, it is the fastest${chosen.trials.length === 0 ? "" : " among those that survive the most failures"}.`,
           ]),
       ...chosen.properties
         .filter(({ isExpected, state }) => !isExpected && state === "violated")
@@ -203,6 +204,22 @@ function describeRisks(setting: SettingSummary): string {
       ? "it is slower"
       : `it gives ${describeGoal(setting)}, but breaks another promise`)
   );
+}
+
+/** Says why the same answer in the table makes the runs of one setting invalid, and not of another. */
+function describeAllowed(settings: readonly SettingSummary[]): readonly string[] {
+  const listViolated = ({ properties }: SettingSummary): readonly string[] =>
+    properties.filter(({ state }) => state === "violated").map(({ name }) => name);
+  const failed = new Set(settings.filter(({ invalid }) => invalid !== null).flatMap(listViolated));
+
+  return [...failed].flatMap((property) => {
+    const names = settings
+      .filter((one) => one.invalid === null && listViolated(one).includes(property))
+      .map(({ name }) => name);
+    return names.length === 0
+      ? []
+      : `"${property}" failed with ${formatList(names)} too, but was not expected there. --expect sets the same goal for all settings.`;
+  });
 }
 
 /** Each reason for such a verdict once, with the names of all settings that have it. */
