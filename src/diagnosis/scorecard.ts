@@ -41,6 +41,8 @@ export interface Score {
 export type Scorecard = readonly Score[];
 
 const NOT_DECIDED = "not decided";
+/** No write is missing at the end, but later writes may have covered a loss. */
+export const NONE_PROVEN = "none proven";
 const NOT_MEASURED = "not measured";
 const ANSWERS = { valid: "yes", invalid: "no", unknown: NOT_DECIDED } as const;
 
@@ -183,11 +185,14 @@ function scoreLostWrites(verdict: RunVerdict, hasRegisters: boolean): Score {
   const row = { name: LOST, isExpected, count, total };
   const missed = `reads missed ${formatCount(possibly, count === 0 ? "write" : "more write")} that may have been lost`;
 
-  // A test that expects `durable` asks only what is missing at the end.
-  const isUndecided = check === undefined ? possibly > 0 : check.status === "unknown";
-  if (count === 0 && isUndecided) {
-    const detail = check?.because ?? `none is missing at the end, but ${missed}`;
-    return { ...row, status: "unknown", answer: NOT_DECIDED, detail };
+  if (count === 0 && check?.status === "unknown") {
+    return { ...row, status: "unknown", answer: NOT_DECIDED, detail: check.because };
+  }
+  if (count === 0 && possibly > 0) {
+    // A test that expects `durable` asks only what is missing at the end.
+    const status = check === undefined ? "unknown" : "valid";
+    const detail = `none is missing at the end, but ${missed}`;
+    return { ...row, status, answer: NONE_PROVEN, detail };
   }
 
   const checked = describeWrites(total, readNumber(verdict, "statistics", "write", "ok"));
@@ -258,6 +263,9 @@ export function joinScores(name: string, all: readonly Scorecard[]): Score {
   const count = counted.reduce((sum, row) => sum + row.count!, 0);
   const total = counted.reduce((sum, row) => sum + (row.total ?? 0), 0) || undefined;
   if (worst.status === "unknown") return { ...joined, count, total };
+
+  const unproven = count === 0 && rows.find(({ answer }) => answer === NONE_PROVEN);
+  if (unproven) return { ...joined, answer: NONE_PROVEN, detail: unproven.detail, count, total };
 
   const checked = total === undefined ? "" : `of ${formatNumber(total)} `;
   const detail = `${checked}in ${formatCount(counted.length, "run")}`;

@@ -9,7 +9,14 @@ import type { ComparisonResult } from "../../checker/run/convergence-details.js"
 import { readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/vacuity.js";
 import { type Validity, type Verdict, worstValidity } from "../../checker/verdict.js";
-import { LOST, findCountingRow, isUncounted, scoreVerdict, STALE } from "./scorecard.js";
+import {
+  LOST,
+  findCountingRow,
+  isUncounted,
+  NONE_PROVEN,
+  scoreVerdict,
+  STALE,
+} from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 
 export interface TrialTable {
@@ -50,7 +57,7 @@ type Cell = TrialTable["rows"][number]["cells"][number];
 const YES: Cell = { text: "yes", status: "valid" };
 const NO: Cell = { text: "no", status: "invalid" };
 const NONE: Cell = { text: "none", status: "valid" };
-const UNPROVEN: Cell = { text: "none proven", status: "unknown" };
+const UNPROVEN: Cell = { text: NONE_PROVEN, status: "unknown" };
 const SUSPECTED: Cell = { text: "suspected", status: "invalid" };
 const UNDECIDED: Cell = { text: "?", status: "unknown" };
 

@@ -69,6 +69,7 @@ async function compareOutputs(command: string): Promise<Scorecard> {
 const SWEEP_WORDS: { readonly [answer: string]: readonly string[] } = {
   yes: ["yes", "guaranteed"],
   none: ["not seen", "ruled out"],
+  "none proven": ["none proven", "not seen", "ruled out"],
   "not decided": ["not decided", "ruled out"],
 };
 
@@ -118,4 +119,22 @@ test("what is expected changes the verdict of a history, and no answer about it"
   expect(failure).toMatch(/^INVALID .*: reads went back in time\n {2}linearizable +no +a read /);
   expect(failure.split("\n").slice(2, 5)).toEqual(pass.split("\n").slice(2, 5));
   expect(failure).toMatch(/stale reads +none/);
+});
+
+test("a loss that stale reads may hide gets the same answer whether or not durability is expected", async () => {
+  const weak = `run ${SHORT} --write-quorum 0 --read-from any --expect`;
+  const pass = await kvtest(`${weak} durable`);
+  const failure = await kvtest(`${weak} linearizable`);
+
+  for (const output of [pass, failure]) expect(output).toMatch(/lost writes +none proven /);
+  expect(pass).toMatch(/^VALID [^]*\n {2}seen in +\w/);
+});
+
+test("a sweep says why a setting that is not linearizable has valid runs", async () => {
+  const output = await kvtest(
+    `sweep ${SHORT} --runs 1 --mode quorum --read-quorum 1 --write-quorum 2..3`,
+  );
+  expect(squeeze(output)).toMatch(
+    /"linearizable" failed with .*W=3 too, but was not expected there/,
+  );
 });
