@@ -51,7 +51,9 @@ test.each(PAGES.filter(hasCommands))("the commands of %s print what it shows", a
       const compared = varies ? `${/^(?:\.\.\.\n)?.*/.exec(shown)![0]}\n...` : shown;
       const message = `${command}\nexit code ${exitCode}\n${stdout}\n${stderr.slice(-1000)}`;
       expect.soft(shown === "" || isShown(output, compared), message).toBe(true);
-      expect.soft(exitCode !== 0, message).toBe(/INVALID|UNKNOWN|violated: |^kvtest: /.test(shown));
+      expect
+        .soft(exitCode !== 0, message)
+        .toBe(/INVALID|UNKNOWN|^FAIL|violated: |^kvtest: /.test(shown));
     }
   }
   expect(listProcesses(project)).toEqual([]);
