@@ -86,7 +86,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
 
 const FAILED_TRIALS_MAX = 3;
 
-/** Where the violations occurred that were not forbidden, and so get no table of trials. */
+/** The trials with a violation, for a verdict that is not invalid and so prints no table. */
 function listFailedTrials(table: TrialTable | null): string {
   const names = (table?.rows ?? [])
     .filter(({ cells }) => cells.some(({ status }) => status === "invalid"))

@@ -6,7 +6,7 @@ import type { RunEventValues } from "../../checker/run/run-record.js";
 import type { Log } from "../core/log.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 
-/** An observer that logs what it is told, and passes it on. Faults are logged as events. */
+/** Logs each notification and forwards it to `observer`. `logEvent` logs the faults. */
 export const logObserver = (observer: RunObserver, log: Log): RunObserver => ({
   ...completeObserver(observer),
   phase(name, detail) {

@@ -175,7 +175,7 @@ function describeViolations(history: History, verdict: RunVerdict): readonly Fou
   };
   return diagnose({ history, verdict }).violations.map(({ violation, picture }) => ({
     checker: violation.checker,
-    // Findings are told apart by their titles, so those must not depend on what one run has counted.
+    // Findings are grouped by title, so the title must not depend on the counts of one run.
     title: explainPattern(violation.pattern).title,
     cause: `${describeExample(violation)} ${describeRest(violation)}`,
     picture: [...drawPicture(picture, PICTURE_COLUMNS)],

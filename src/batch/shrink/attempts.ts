@@ -41,7 +41,7 @@ export interface AttemptsResult {
 const ATTEMPTS_MIN = 10;
 /** A rate is measured until it rests on so many violations, or on so many attempts. */
 const ENOUGH = { hits: 5, attempts: 30 };
-/** A confirmation that needs more attempts is not begun. */
+/** A violation whose fix would need more attempts than this is too rare to confirm. */
 export const CONFIRMATIONS_MAX = 100;
 /** The chance that a defect is called fixed although its rate has not changed. */
 const RISK = 0.01;
@@ -87,7 +87,7 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
   const tally = await attempts.repeat(series, isEnough);
 
   const isComplete = isEnough(tally);
-  // A measurement that was cut short is better than none, but replaces none.
+  // An incomplete measurement is saved only if there is no earlier one.
   const measured =
     tally.same > 0 && (isComplete || before === null)
       ? { trials: series, hits: tally.same, attempts: countAttempts(tally) }
@@ -109,7 +109,7 @@ class Attempts {
     this.#input = input;
   }
 
-  /** Every series gets about as many trials, so a long one gets few attempts. */
+  /** Each series has about the same budget of trials, so a long series gets few attempts. */
   findSeries(): Promise<readonly Trial[] | null> {
     const reproduces = async (series: readonly Trial[]): Promise<boolean> => {
       // Nothing else is left to try after the whole run.

@@ -49,7 +49,7 @@ export function writeRegressionTest(input: RegressionInput): RegressionTest | nu
     ? { trials: names[0], nemesis: omitted === undefined ? selectedFrom?.join() : undefined }
     : { faults: trialsFile };
 
-  // One attempt is added that missed, because no few attempts show that every one hits.
+  // One extra miss is assumed, because 10 hits in 10 attempts do not prove a rate of 100 %.
   const missShare = 1 - rate.hits / (rate.attempts + 1);
   const entry = {
     name: `${names.at(-1)}: ${title}`,
