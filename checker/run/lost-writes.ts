@@ -4,26 +4,21 @@ import { formatCount, formatNumber } from "../base/text.js";
 import type { LostWrites, Verdict } from "../verdict.js";
 
 /**
- * Null: not measured. At most two checkers count: that of the workload, and the comparison of the
- * replicas. They look for the same writes and cannot always name them: a counter shows only how many
- * additions it lacks. So the larger count is all that is proven, and a sum would count writes twice.
+ * The count of one checker. That of the workload has the first word, because it knows each write by
+ * name, and a run ends with reads of every key. The comparison of the replicas counts where the
+ * workload has no such checker, as for registers and counters. Null: neither has measured it.
  */
 export function countLostWrites(
   verdicts: readonly Verdict<unknown>[],
   hasFinalReads: boolean,
 ): LostWrites | null {
-  // Without the final reads, to find no loss measures nothing. A comparison of the replicas needs
-  // no such reads.
-  const measured = verdicts.flatMap(({ checker, lostWrites }) =>
-    lostWrites !== undefined && (lostWrites.count > 0 || hasFinalReads || checker === "converges")
-      ? lostWrites
-      : [],
-  );
-  if (measured.length === 0) return null;
-  return {
-    count: Math.max(...measured.map(({ count }) => count)),
-    possibly: Math.max(...measured.map(({ possibly }) => possibly)),
-  };
+  const isComparison = ({ checker }: Verdict<unknown>): boolean => checker === "converges";
+  const ofWorkload = verdicts.find((one) => !isComparison(one) && one.lostWrites)?.lostWrites;
+  const ofReplicas = verdicts.find(isComparison)?.lostWrites;
+
+  // Without the final reads, the checker of the workload may only have looked at too little.
+  const isMeasured = ofWorkload !== undefined && (hasFinalReads || ofWorkload.count > 0);
+  return isMeasured ? ofWorkload : (ofReplicas ?? null);
 }
 
 /** Such as `3 acknowledged writes, and perhaps 2 more`, `none` or `not measured`. */

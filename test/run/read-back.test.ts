@@ -52,11 +52,16 @@ test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", as
   ]);
 });
 
-test.each(["set", "counter", "list-append"])(
-  "lost writes of %s are in the row of their trial",
+test.each(["set", "set-full", "counter", "list-append", "total-queue"])(
+  "lost writes of %s are in the row of their trial, and the total is the same",
   async (workload) => {
-    const { column } = await run({ ...LOSSY, workload });
+    const { verdict, column } = await run({ ...LOSSY, workload });
+    const [, killed, after] = column("lost writes").map((cell) => Number(cell) || 0);
+    const byReplicas = verdict.verdicts.find(({ checker }) => checker === "converges")!.lostWrites!;
+
     expect(column("lost writes").slice(0, 2)).toEqual(["none", expect.stringMatching(/^\d+$/)]);
+    expect(verdict.lostWrites!.count).toBe(killed! + after!);
+    expect(verdict.lostWrites!.count).toBeGreaterThanOrEqual(byReplicas.count);
   },
 );
 
