@@ -87,7 +87,9 @@ export interface KindFigures extends Figures {
   /** Null: there was no such time. */
   readonly duringFaults: Figures | null;
   readonly outsideFaults: Figures | null;
-  /** Those that are long enough to see on a timeline of the run. */
+  /** The length of all outages together, each until it ended. */
+  readonly totalOutageMs: number;
+  /** The outages that are long enough to see on a timeline of the run. */
   readonly outages: readonly TimeRange[];
   readonly trials: readonly TrialFigures[];
   readonly nodes: readonly PlaceFigures[];
@@ -132,7 +134,7 @@ export interface PerformanceDetails extends ByKind<KindFigures> {
   readonly faults: readonly FaultFigures[];
   /** The service that was the last to return after a fault. Absent: none failed after one. */
   readonly slowest?: SlowService;
-  /** For how long in the span the machine was too busy to run kvtest. */
+  /** For how long during the trials the machine was too busy to run kvtest. */
   readonly lateMs: number;
   /** Number of operations by error name. */
   readonly errors: { readonly [error: string]: number };

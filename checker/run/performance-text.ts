@@ -80,14 +80,10 @@ function describeOutages(details: PerformanceDetails): string {
   const sentences = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures === null || figures.availability === null) return [];
-    const { availability, durationMs, outages, longestOutageMs } = figures;
+    const { totalOutageMs, longestOutageMs } = figures;
     if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
-    // The availability leaves out the waits for service after the trials, and the list leaves out
-    // outages that are too short to draw.
-    const listedMs = outages.reduce((ms, { fromMs, toMs }) => ms + toMs - fromMs, 0);
-    const all = formatDuration(
-      Math.max((1 - availability) * durationMs!, listedMs, longestOutageMs!),
-    );
+
+    const all = formatDuration(totalOutageMs);
     const longest = formatDuration(longestOutageMs!);
     const time = all === longest ? all : `${all} in all, at most ${longest} at a time`;
     return `${NAMES[kind]} were unavailable for ${time}${locateOutage(figures, details.faults)}.`;
@@ -99,11 +95,20 @@ function describeOutages(details: PerformanceDetails): string {
  * The load that kvtest did not send, which says nothing about availability. Empty if it sent
  * everything.
  */
-export function describeUnsent({ read, write, lateMs }: PerformanceDetails): string {
+export function describeUnsent({ read, write }: PerformanceDetails): string {
   const count = (read?.unsent ?? 0) + (write?.unsent ?? 0);
   if (count === 0) return "";
-  const warning = ` Warning: this machine was too busy to run kvtest for ${formatDuration(lateMs)}. Lower --rate, or stop other programs.`;
-  return `${formatCount(count, "operation")} found no free client, because all were waiting for replies. That is not counted as an outage.${lateMs > 0 ? warning : ""}`;
+  return `${formatCount(count, "operation")} found no free client, because all were waiting for replies. That is not counted as an outage.`;
+}
+
+/** A delay that lasts a smaller share of the time cannot reach p99, the highest percentile shown. */
+const LATE_SHARE_MIN = 0.01;
+
+/** A warning that the figures say more about the machine than they should. Empty: they do not. */
+export function describeLateness({ read, write, lateMs }: PerformanceDetails): string {
+  const measuredMs = (read ?? write)?.durationMs ?? 0;
+  if (lateMs <= LATE_SHARE_MIN * measuredMs) return "";
+  return `This machine was too busy to run kvtest for ${formatDuration(lateMs)}, which adds to the latencies. Lower --rate, or stop other programs.`;
 }
 
 /** What the runs of one trial show of reads or of writes. */

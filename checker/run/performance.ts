@@ -56,9 +56,14 @@ export const checkPerformance = (history: History): Verdict<PerformanceDetails> 
  * const isSlow = (write?.duringFaults?.latency?.p99.ms ?? 0) > 50;
  */
 export const measurePerformance = memoize((history: History): PerformanceDetails => {
-  const { span, rows } = classifyOperations(history);
+  const { span, periods, rows } = classifyOperations(history);
   const read = selectOperations(history, "read");
   const write = selectOperations(history, "write");
+
+  // Between the trials, kvtest holds itself up by checking the history. No figure covers that time.
+  const late = readRunRecord(history)?.late ?? [];
+  const lateMs = periods.reduce((ms, period) => ms + measureLateness(late, period), 0);
+
   return {
     span,
     read: read?.measureAll() ?? null,
@@ -71,7 +76,7 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
       }),
     ),
     slowest: listSlowServices(history)[0],
-    lateMs: span === null ? 0 : measureLateness(readRunRecord(history)?.late ?? [], span),
+    lateMs,
     errors: countErrors(history, [...rows.read, ...rows.write]),
   };
 });
@@ -233,6 +238,7 @@ class Selection {
       ...this.measure(null)!,
       duringFaults,
       outsideFaults: duringFaults && this.measure("calm"),
+      totalOutageMs: sumLengths(this.#outages),
       outages: this.#outages.flatMap(({ fromMs, toMs }) =>
         toMs - fromMs >= visibleMs ? { fromMs, toMs } : [],
       ),

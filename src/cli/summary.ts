@@ -5,7 +5,11 @@
 
 import { formatCount } from "../../checker/base/text.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
-import { describeUnsent, summarizeAvailability } from "../../checker/run/performance-text.js";
+import {
+  describeLateness,
+  describeUnsent,
+  summarizeAvailability,
+} from "../../checker/run/performance-text.js";
 import { listSituationLines } from "../../checker/run/situations.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
 import { describeEffects, type VacuityDetails } from "../../checker/run/vacuity.js";
@@ -48,10 +52,10 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const faults = [effects, situationTotal].filter((text) => text !== "").join("; ");
   const trials = table === null ? "" : `, in ${formatCount(table.rows.length, "trial")}`;
 
-  // Operations that were not sent change no answer of the scorecard, but they may change a limit.
+  // A busy machine changes no answer of the scorecard, unless that is a limit.
   const statistics = findDetails(verdicts, "statistics") as PerformanceDetails | null;
   const hasLimits = verdicts.some(({ role }) => role === "limit");
-  const showsUnsent = statistics !== null && (isVerbose || (hasLimits && statistics.lateMs > 0));
+  const showsLateness = statistics !== null && (isVerbose || hasLimits);
 
   const lines = [
     `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`,
@@ -71,7 +75,8 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...(isVerbose && !isInvalid ? situations.map((line) => `  ${escapeInvisible(line)}`) : []),
     ...field("load", outcomes && outcomes + trials),
     ...field("service", statistics === null || isInvalid ? "" : summarizeAvailability(statistics)),
-    ...field("not sent", showsUnsent ? describeUnsent(statistics) : ""),
+    ...field("not sent", statistics !== null && isVerbose ? describeUnsent(statistics) : ""),
+    ...field("warning", showsLateness ? describeLateness(statistics) : ""),
   ];
 
   // What was not tested gets the room that is left, but it is never left out.

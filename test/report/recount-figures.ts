@@ -423,6 +423,7 @@ function recountKind(run: Run, kind: Kind) {
     duringFaults: recountPeriods(faulty, (call) => touches(call, faulty)),
     outsideFaults:
       faulty.length === 0 ? null : recountPeriods(cut(false), (call) => !touches(call, faulty)),
+    totalOutageMs: length(outages),
     outages: outages.filter((range) => length([range]) >= length([span]) / 100).map(toTimes),
     trials: trials.map((trial) => {
       const own = common(faulty, [trial.range]);
@@ -707,8 +708,7 @@ export function recountFigures(dir: string): readonly string[] {
     const [p50, , p99] = showLatency(latency);
     const speed = latency === null ? "latency not measured" : `p50 ${p50}, p99 ${p99}`;
     const line = `${formatNumber(ok)} ok (${formatRate(throughput)})${counts}; ${speed}`;
-    const listedMs = sum(figures.outages.map(({ fromMs, toMs }) => toMs - fromMs));
-    const downMs = Math.max((1 - availability!) * figures.durationMs, listedMs, longestOutageMs!);
+    const downMs = figures.totalOutageMs;
     const service =
       longestOutageMs === 0 ? "always available" : `unavailable for ${formatDuration(downMs)}`;
     const allUnsent = kinds.read.figures.unsent + kinds.write.figures.unsent;

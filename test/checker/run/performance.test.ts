@@ -5,6 +5,7 @@ import { quantile, sortNumbers } from "../../../checker/quantile.js";
 import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
 import {
   describeAvailability,
+  describeLateness,
   describeUnsent,
   formatLatency,
 } from "../../../checker/run/performance-text.js";
@@ -285,13 +286,23 @@ test("a wait that the machine explains is no outage, and gets a warning", () => 
     [[1000, 0, 90]],
   );
   expect(measurePerformance(run).write?.longestOutageMs).toBe(900);
-  expect(describeUnsent(measurePerformance(run))).not.toContain("Warning");
+  expect(describeLateness(measurePerformance(run))).toBe("");
   const late = { ...run.run![0]!, f: "late", time: 1900e6, value: { ms: 800 } };
   const busy = measurePerformance({ ...run, run: [...run.run!, late] });
   expect(busy.write).toMatchObject({ availability: 1, longestOutageMs: 0 });
-  expect(describeUnsent(busy)).toMatch(
-    /^90 operations .* Warning: this machine was too busy to run kvtest for 800\sms/,
-  );
+  expect(describeUnsent(busy)).toMatch(/^90 operations /);
+  expect(describeLateness(busy)).toMatch(/^This machine was too busy to run kvtest for 800\sms/);
+});
+
+test("a delay of kvtest that can change no figure gets no warning", () => {
+  const run = recorded(steady(0, 3000), []);
+  const warn = (firedMs: number, ms: number): string => {
+    const late = { ...run.run![0]!, f: "late", time: firedMs * 1e6, value: { ms } };
+    return describeLateness(measurePerformance({ ...run, run: [...run.run!, late] }));
+  };
+  expect(warn(2000, 200)).not.toBe("");
+  expect(warn(2000, 20)).toBe("");
+  expect(warn(3500, 200)).toBe("");
 });
 
 test("the start-up of a run is left out, unless it reaches a fault", () => {
