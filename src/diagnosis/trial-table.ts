@@ -115,7 +115,13 @@ export function tabulateTrials(
       if (here.length > 0 && suspected.includes(column)) return SUSPECTED;
       if (here.length > 0 && column === LOST) return countLosses(here.length);
       if (here.length > 0 && column === STALE) {
-        return { text: isAtFollowers(here) ? "at followers" : "some", status: "invalid" };
+        const count = here.reduce((sum, occurrence) => sum + occurrence.count, 0);
+        const isCounted = all.every(({ isComplete }) => isComplete);
+        const amount = `${isCounted ? "" : "at least "}${formatNumber(count)}`;
+        return {
+          text: isAtFollowers(here) ? `${amount}, at followers` : amount,
+          status: "invalid",
+        };
       }
       if (here.length > 0) return NO;
       const isEarlier = runs.every(

@@ -59,7 +59,7 @@ test.runIf(HAS_NAMESPACES)(
     );
     expect([run.exitCode, run.stdout], run.stderr).toEqual([
       1,
-      expect.stringMatching(/^no fault +at followers /m),
+      expect.stringMatching(/^no fault +[\d,]+, at followers /m),
     ]);
     expect(listProcesses(dir)).toEqual([]);
   },

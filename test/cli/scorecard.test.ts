@@ -130,6 +130,17 @@ test("a loss that stale reads may hide gets the same answer whether or not durab
   expect(pass).toMatch(/^VALID [^]*\n {2}seen in +\w/);
 });
 
+test("the stale reads of the trials add up to those of the scorecard", async () => {
+  const weak = "--mode quorum --read-quorum 1 --write-quorum 1 --expect fresh";
+  const output = await kvtest(`run ${SHORT} ${weak}`.replace("--time-limit 2", "--time-limit 8"));
+  const [scorecard = "", table = ""] = output.split("\n\n");
+  const cells = table.split("\n").flatMap((row) => /^\S.*? {2,}(\d+) /.exec(row)?.[1] ?? []);
+
+  expect(cells.length).toBeGreaterThan(1);
+  const total = cells.reduce((sum, cell) => sum + Number(cell), 0);
+  expect(scorecard).toMatch(new RegExp(`stale reads +${formatNumber(total)} `));
+});
+
 test("a sweep says why a setting that is not linearizable has valid runs", async () => {
   const output = await kvtest(
     `sweep ${SHORT} --runs 1 --mode quorum --read-quorum 1 --write-quorum 2..3`,

@@ -215,10 +215,10 @@ test("lost writes come before stale reads, and the table shows where each was", 
       expect.stringMatching(/^It affects at least|It needs no fault|also without faults/),
     ],
   ]);
-  expect(table).toBe(`trial             stale reads   lost writes
-no fault          at followers  ?
-all nodes killed  some          suspected
-n3 paused         none          ?
+  expect(table).toBe(`trial             stale reads      lost writes
+no fault          1, at followers  ?
+all nodes killed  3                suspected
+n3 paused         none             ?
 ? not decided for this trial
 `);
 });
