@@ -4,7 +4,7 @@
  * They are like the "sometimes" assertions of Antithesis, but seen from the outside.
  */
 
-import { addTo } from "../base/lists.js";
+import { addTo, countEach } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatNumber } from "../base/text.js";
 import type { History } from "../history/operation.js";
@@ -340,9 +340,11 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
     : `it did not come about in ${trials.map((name) => `"${name}"`).join(", ")}`;
 }
 
+const isPossible = ({ count, obstacle }: SituationCount): boolean => count > 0 || obstacle === null;
+
 /** Such as `12 of 13 possible situations reached, 26 changes of leader seen`. */
 function describeReached({ situations, leaderChanges }: Reached): string {
-  const possible = situations.filter(({ count, obstacle }) => count > 0 || obstacle === null);
+  const possible = situations.filter(isPossible);
   const reached = possible.filter(({ count }) => count > 0);
   const changes = leaderChanges ? `, ${formatCount(leaderChanges, "change")} of leader seen` : "";
   return `${reached.length} of ${formatCount(possible.length, "possible situation")} reached${changes}`;
@@ -367,8 +369,22 @@ export function groupSituations(reached: Reached | null): readonly SituationGrou
   }));
 }
 
+/** The total, and then every situation with its count. */
 export const listSituationLines = (reached: Reached | null): readonly string[] =>
   groupSituations(reached).flatMap(({ title, situations }) => [
     title,
     ...situations.map(({ count, name }) => `${formatNumber(count).padStart(4)}  ${name}`),
   ]);
+
+/** Like `listSituationLines`, but the situations that cannot happen get one line for each reason. */
+export function summarizeSituations(reached: Reached | null): readonly string[] {
+  if (reached === null) return [];
+
+  const possible = reached.situations.filter(isPossible);
+  const impossible = reached.situations.filter((one) => !isPossible(one));
+  const countByObstacle = countEach(impossible.map(({ obstacle }) => obstacle!));
+  return [
+    ...listSituationLines({ ...reached, situations: possible }),
+    ...[...countByObstacle].map(([why, count]) => `${count} cannot happen, because ${why}`),
+  ];
+}

@@ -5,7 +5,7 @@
 
 import { join, relative, resolve } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
-import { listSituationLines } from "../../checker/run/situations.js";
+import { listSituationLines, summarizeSituations } from "../../checker/run/situations.js";
 import { listLogged } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-suite.js";
 import { escapeInvisible } from "../diagnosis/format.js";
@@ -29,7 +29,8 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
       ? name
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
   // Beside a counterexample the situations would only distract.
-  const situations = verdict === "invalid" ? [] : listSituationLines(outline?.reached ?? null);
+  const listSituations = isVerbose ? listSituationLines : summarizeSituations;
+  const situations = verdict === "invalid" ? [] : listSituations(outline?.reached ?? null);
   const scorecard = formatScorecard(
     outline?.scorecard ?? [],
     verdict,

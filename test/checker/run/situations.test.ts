@@ -6,6 +6,7 @@ import {
   explainZero,
   listMissed,
   listSituationLines,
+  summarizeSituations,
   type SituationId,
   sumReached,
 } from "../../../checker/run/situations.js";
@@ -297,6 +298,16 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
     "   2  another node acknowledged a write while the leader was away",
     "not reached, because no trial of this test waits for it:",
   ]);
+});
+
+test("a gate names the possible situations, and counts the others by their reason", () => {
+  const reached = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
+  const lines = summarizeSituations(reached);
+  const named = lines.filter((line) => /^ +\d+ {2}/.test(line));
+  const counted = lines.flatMap((line) => /^(\d+) cannot happen, because \w/.exec(line)?.[1] ?? []);
+
+  expect(counted).not.toEqual([]);
+  expect(counted.reduce((sum, count) => sum + Number(count), named.length)).toBe(16);
 });
 
 test("a history without faults, or from elsewhere, has no situations", () => {
