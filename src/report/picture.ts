@@ -370,20 +370,26 @@ const describeWithin = (op: ShownOperation, room: number): string => {
 
 const isOpen = (op: ShownOperation): boolean => op.completed === null || op.type === "info";
 
-/** Distributes the events evenly, in order. */
+/**
+ * Distributes the events between two x coordinates, in order. `weigh`: the relative room between an
+ * event and the next one.
+ */
 const spread = (
   events: readonly number[],
   from: number,
   to: number,
+  weigh: (event: number) => number = () => 1,
 ): ((event: number) => number) => {
+  const margin = 0.15;
   const sorted = [...new Set(events)].sort((a, b) => a - b);
-  const places = new Map(
-    sorted.map((event, i) => [
-      event,
-      from + ((i + 0.15) / Math.max(1, sorted.length - 0.7)) * (to - from),
-    ]),
-  );
-  return (event) => places.get(event) ?? from;
+  const offsets = new Map<number, number>();
+  let length = margin;
+  for (const event of sorted) {
+    offsets.set(event, length);
+    length += event === sorted.at(-1) ? margin : weigh(event);
+  }
+
+  return (event) => from + ((offsets.get(event) ?? 0) / Math.max(1, length)) * (to - from);
 };
 
 /* Transactions, and what each of them missed */
@@ -398,16 +404,18 @@ const drawTransactions = (
   const left = small ? 0 : 116;
   const transactions = all.slice(0, TRANSACTIONS_MAX);
   const roomyRow = small ? 112 : 100;
-  const row = transactions.length > 3 ? 68 : roomyRow;
+  const row = transactions.length > 4 ? 68 : roomyRow;
   const top = small ? 18 : 6;
-  const at = spread(
-    transactions.flatMap(({ invoked, completed }) => [
-      invoked ?? -1,
-      completed ?? Number.MAX_SAFE_INTEGER,
-    ]),
-    left,
-    width,
-  );
+
+  // The boxes need room for their text, and a gap between two of them only has to be visible.
+  const spans = transactions.map(({ invoked, completed }) => [
+    invoked ?? -1,
+    completed ?? Number.MAX_SAFE_INTEGER,
+  ]);
+  const isInBox = (event: number): boolean =>
+    spans.some(([begin, end]) => begin! <= event && event < end!);
+  const at = spread(spans.flat(), left, width, (event) => (isInBox(event) ? 1 : 0.2));
+
   const cells = new Map<string, { readonly x: number; readonly y: number }>();
   const boxes = transactions.map((txn, i) => {
     const x = Math.max(left + 1, at(txn.invoked ?? -1));
@@ -471,7 +479,7 @@ const drawTransactions = (
       : (EDGE_WORDS[kind]?.replace("%", show(nextValue, 10)) ?? kind);
     // Arrows in opposite directions cross in the middle, so labels are placed near the start of
     // each arrow.
-    const share = Math.abs(a - b) > 1 ? 0.18 : 0.32 + (i % 2) * 0.06;
+    const share = Math.abs(a - b) > 1 ? 0.18 : 0.24 + (i % 2) * 0.06;
     const middle = {
       x: start.x + (end.x - start.x) * share,
       y: start.y + (end.y - start.y) * share,

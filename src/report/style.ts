@@ -338,7 +338,8 @@ figure{margin:18px 0 0;min-width:0}
 #trials td[data-label]::before{content:attr(data-label);display:block;color:var(--dim);font-size:11px;font-weight:400}
 #trials .cut{flex-wrap:wrap}
 #report h1{font-size:22px;line-height:28px}
-.names{font-size:10px;letter-spacing:-.03em}
+.names{font-size:9px;letter-spacing:-.03em}
+.names span{padding-left:2px}
 #lanes-names span{max-height:48px}
 .trace tr,.trace td:last-child{display:block}
 .trace tr{margin-top:4px}
