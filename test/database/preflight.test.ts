@@ -290,6 +290,98 @@ test("a constant id is a mistake of the definition, and the same store passes wi
   expect((await runStore(withId("{requestId}"))).status).toBe("valid");
 });
 
+/** Gives this reply with status 200 to everything but a read, and changes nothing. */
+const ignoresChanges =
+  (body: unknown): Follower =>
+  (data, request) =>
+    request.method === "GET" ? keepTexts()(data, request) : [200, body];
+/** Gives this reply to a change that has worked. */
+const acknowledges =
+  (body: unknown): Follower =>
+  (data, request) => {
+    const reply = keepTexts()(data, request);
+    const isRefused = reply[0] >= 300 || JSON.stringify(reply).includes("swapped");
+    return request.method === "GET" || isRefused ? reply : [200, body];
+  };
+const AT_ANY_NODE = { writeNodes: undefined };
+const DONE = [{ "/code": "done" }];
+const REFUSES_WITH_200 = {
+  leader: acknowledges({ code: "done" }),
+  follower: ignoresChanges({ code: "moved", to: "n1" }),
+  more: AT_ANY_NODE,
+};
+
+test.each<[unknown, unknown, RegExp]>([
+  [
+    { code: "done" },
+    { code: "moved", to: "n1" },
+    /use ok: \[ \{ \/code: done \} \]\n.*redirect: \/to/,
+  ],
+  [{ index: 7 }, { leader: "n1" }, /to fix it: use ok: \[ \{ \/leader: null \} \]/],
+  [{ result: 1 }, { result: 0 }, /to fix it: if that is a refusal, list in ok what only/],
+  ["stored", "ask n1", /to fix it: use ok: \[ \{ reply: stored \} \]/],
+  [
+    { ok: true, leads: true },
+    { ok: true, leads: false },
+    /to fix it: if that is a refusal, use ok/,
+  ],
+])(
+  "if %j has an effect and %j has none, the definition must list the first",
+  (done, refusal, says) =>
+    expectRefusal(
+      { leader: acknowledges(done), follower: ignoresChanges(refusal), more: AT_ANY_NODE },
+      says,
+    ),
+);
+
+test.each([{ ok: DONE }, { ok: DONE, redirect: "/to" }])(
+  "a store whose followers refuse with status 200 passes with %j",
+  async (rules) => {
+    const http = { write: { ...write, ...rules } };
+    const { status, because } = await runStore({ ...REFUSES_WITH_200, http });
+    expect(status, because).toBe("valid");
+  },
+);
+
+test.each([
+  ["delete", { path: "/kv/{key}" }],
+  ["cas", cas],
+])("the request for a %s of such a store needs `ok` too", async (f, request) => {
+  const withRules = (rules: object): Store => ({
+    ...REFUSES_WITH_200,
+    http: { write: { ...write, ok: DONE }, [f]: { ...request, ...rules } },
+  });
+  await expectRefusal(withRules({}), new RegExp(`http.${f}.ok: n2 [^]*use ok: . . /code: done`));
+  expect((await runStore(withRules({ ok: DONE }))).status).toBe("valid");
+});
+
+test.each<[string, unknown, object?]>([
+  ["the reply of the leader", { code: "done", node: "n2" }],
+  ["a reply that `ok` lists", { code: "queued" }, { ok: [...DONE, { "/code": "queued" }] }],
+])("a follower that drops writes with %s is invalid", async (_, reply, rules) => {
+  const { status, because } = await runStore({
+    leader: acknowledges({ code: "done", node: "n1" }),
+    follower: ignoresChanges(reply),
+    http: { write: { ...write, ...rules } },
+    more: AT_ANY_NODE,
+  });
+  expect(status, because).toBe("invalid");
+});
+
+test("a follower that passes writes on may acknowledge them in other words", async () => {
+  const follower = acknowledges({ code: "forwarded" });
+  expect((await runStore({ ...REFUSES_WITH_200, follower })).status).toBe("valid");
+});
+
+test("refusals with status 200 before the first election are waited out", async () => {
+  let refusals = 2;
+  const leader: Follower = (data, request) =>
+    request.method === "PUT" && refusals-- > 0
+      ? [200, { code: "no leader" }]
+      : REFUSES_WITH_200.leader(data, request);
+  await expectRefusal({ ...REFUSES_WITH_200, leader }, "use ok: [ { /code: done } ]");
+});
+
 test("the right definition passes, and no write goes to the follower that refuses them", async () => {
   const { status, warnings, history } = await runStore({
     http: { cas, dump },

@@ -20,6 +20,7 @@ import {
   type ReplyPattern,
   type ReplyRules,
   textOf,
+  toUrl,
 } from "../templates/template.js";
 import { decodeText } from "../written-values.js";
 
@@ -299,12 +300,55 @@ export function describeAbsence(
   return isSuccess(status) ? line : { status, text: line };
 }
 
-/** The members that mark a successful reply, such as { "/status": "ok" }; null: it has none. */
+/** A reply, and the key of its request. */
+export interface KeyedReply {
+  readonly reply: ParsedReply;
+  readonly key: string;
+}
+
+/**
+ * A pattern that matches this reply and none of the `others`. Null: one of them has the same form,
+ * which it has if it differs only in numbers, such as a version or the name n2. `values`: those
+ * that the requests had.
+ */
+export function describeDifference(
+  own: KeyedReply,
+  others: readonly KeyedReply[],
+  values: readonly number[],
+): ReplyPattern | null {
+  const fits = (pattern: ReplyPattern, { reply, key }: KeyedReply) =>
+    matches([pattern], reply, key);
+  const constant = Object.entries(describeReply(own.reply, own.key, values) ?? {});
+  // A success may have no mark of its own, and only lack a member such as "leader".
+  const lacking = others
+    .flatMap(({ reply, key }) => listMembers(reply.json ?? null, key).slice(1))
+    .map(([pointer]) => [pointer, null] as const)
+    .filter(([pointer]) => fits({ [pointer]: null }, own));
+
+  for (const marks of [constant, [...constant, ...lacking]]) {
+    const pattern = Object.fromEntries(
+      marks.filter(([field, mark]) => others.some((other) => !fits({ [field]: mark }, other))),
+    );
+    if (!others.some((other) => fits(pattern, other))) return pattern;
+  }
+  return null;
+}
+
+/** The pointer to a member that has the name or the address of a node. Null: there is none. */
+export function findAddress({ reply, key }: KeyedReply, isNode: (url: URL) => boolean) {
+  const found = listMembers(reply.json ?? null, key).find(([pointer, one]) => {
+    const url = pointer !== "" && typeof one === "string" ? toUrl(one) : "";
+    return URL.canParse(url) && isNode(new URL(url));
+  });
+  return found?.[0] ?? null;
+}
+
+/** The members that call a reply a success, such as { "/status": "ok" }; null: it has none. */
 export function describeSuccess({ json }: ParsedReply): ReplyPattern | null {
   const marks = Object.entries(isObject(json) ? json : {}).flatMap(([name, value]) =>
-    /^(?:ok|success|status|result)$/i.test(name) &&
-    (value === true || /^(?:ok|success)$/i.test(JSON.stringify(value).slice(1, -1)))
-      ? [[`/${name}`, value as string | true] as const]
+    (value === true && /^(?:ok|success|status|result)$/i.test(name)) ||
+    (typeof value === "string" && /^(?:ok|success)$/i.test(value))
+      ? [[`/${name}`, value] as const]
       : [],
   );
   return marks.length === 0 ? null : Object.fromEntries(marks);

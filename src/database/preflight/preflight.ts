@@ -47,22 +47,29 @@ import type { Operate, Attempt } from "./attempt.js";
 import {
   describeAbsence,
   describeAbsenceExactly,
+  describeDifference,
   describeReply,
+  describeSuccess,
+  findAddress,
   findTemplateMistake,
   findValue,
   isEncodedValue,
+  type KeyedReply,
   listWriteVariants,
   type Mistake,
   saysAbsent,
 } from "./corrections.js";
 import { type TriedShapes, tryShapes } from "./try-shapes.js";
 
+const formatSetting = (value: Json): string =>
+  stringify(value, { collectionStyle: "flow", lineWidth: 0 }).trim();
+
 export class DefinitionError extends UsageError {
   readonly mistake: Mistake;
 
   constructor(name: string, mistake: Mistake, locate?: DefinitionSource["locate"]) {
     const { field, problem, evidence = [], correction, advice, hint } = mistake;
-    const value = stringify(correction, { collectionStyle: "flow", lineWidth: 0 })?.trim();
+    const value = correction === undefined ? "" : formatSetting(correction);
     const change = correction === "" ? `remove ${field.at(-1)}` : `use ${field.at(-1)}: ${value}`;
     const fixes = [correction === undefined ? hint : change, advice].filter(
       (fix) => fix !== undefined,
@@ -116,7 +123,7 @@ export interface PreflightResult {
    * some keys.
    */
   readonly unreadable: readonly string[];
-  /** The reply to a successful write. */
+  /** The reply to a write that could be read afterwards. */
   readonly acknowledgement: ParsedReply | null;
   /** Whether a node returned the old value after a write was acknowledged. */
   readonly isStale: boolean;
@@ -174,6 +181,7 @@ interface Written {
 /** A read or write of this key. */
 type Keyed = Attempt & { readonly of: Written };
 
+const toKeyedReply = ({ reply, of }: Keyed): KeyedReply => ({ reply: reply!, key: of.key });
 const hasSucceeded = ({ value }: Attempt): boolean => value !== undefined;
 const shows = ({ value, of }: Keyed): boolean => value === of.value;
 const locateValue = ({ reply, of }: Keyed): string | null =>
@@ -189,6 +197,20 @@ const isFinal = (attempt: Attempt): boolean =>
   !hasSucceeded(attempt) && FINAL_STATUSES.includes(attempt.reply?.status ?? 0);
 const listNodes = (attempts: readonly Attempt[]): readonly string[] => [
   ...new Set(attempts.map(({ node }) => node)),
+];
+
+/** Whether one of the others got the same reply, apart from its key, its value and its node. */
+function hasSameReply(own: Keyed, others: readonly Keyed[]): boolean {
+  const describe = ({ reply, of, node }: Keyed): string =>
+    [of.key, String(of.value), node].reduce(
+      (text, part) => text.replaceAll(part, ""),
+      `${reply?.status} ${reply?.text}`,
+    );
+  return others.map(describe).includes(describe(own));
+}
+
+const listDistinct = (patterns: readonly Json[]): readonly Json[] => [
+  ...new Map(patterns.map((pattern) => [JSON.stringify(pattern), pattern])).values(),
 ];
 
 interface RepeatLimits<Result> {
@@ -271,12 +293,24 @@ class Preflight {
     const reads = await this.#readBack(writes);
     const shown = reads.filter(shows);
     const missing = await this.#checkReplies(writes, reads);
-    if (writes.some(({ of }) => !shown.some((read) => read.of === of))) {
-      await this.#refuseIfOnlyFirstIsKept(shown[0]!);
-    }
+    const kept = writes.filter(({ of }) => shown.some((read) => read.of === of));
+    const unseen = writes.filter((write) => !kept.includes(write));
+    this.#result.acknowledgement = kept[0]!.reply;
+    if (unseen.length > 0) await this.#refuseIfOnlyFirstIsKept(shown[0]!);
+    await this.#refuseHiddenRefusals("write", kept, unseen, shows);
     await this.#findUnreadable(shown[0]!.of, missing);
     this.#checkReaders(reads);
-    this.#checkReplication(reads);
+
+    // A write that was surely acknowledged, and that no node has, is lost. The run must see that.
+    const isListed = this.#options.definition.http?.write.ok !== undefined;
+    const lost = unseen.filter(
+      (write) => isListed || (this.#templates !== null && hasSameReply(write, kept)),
+    );
+    for (const write of lost) {
+      this.#warn("a write was acknowledged, but no read returned it", write);
+    }
+    this.#checkReplication(reads.filter((read) => !lost.some(({ of }) => of === read.of)));
+
     const written = await this.#overwrite(shown[0]!.of, shown);
     if (written === null) return;
     await this.#tryDump(written);
@@ -372,15 +406,16 @@ class Preflight {
     done: readonly (Attempt & { readonly of: { readonly key: string } })[],
   ): void {
     const { ok } = this.#rules(f);
-    const values = [...this.#nodes.map((node) => this.#keyOf(node).value), NEW_VALUE, CAS_VALUE];
     const unlisted = done.filter(
-      ({ reply, of }) => reply?.code === "" && !matches(ok ?? [], reply, of.key),
+      ({ reply, of }) =>
+        reply !== null &&
+        (reply.code === "" || ok !== undefined) &&
+        !matches(ok ?? [], reply, of.key),
     );
-    const patterns = unlisted.map(({ reply, of }) => describeReply(reply!, of.key, values));
+    const patterns = unlisted.map(({ reply, of }) => describeReply(reply!, of.key, this.#values));
     if (this.#templates === null || unlisted.length === 0) return;
     // A message without a flag leaves errors to the status.
     if (patterns.includes(null) && ok === undefined && isObject(unlisted[0]!.reply!.json)) return;
-    const distinct = new Map(patterns.map((pattern) => [JSON.stringify(pattern), pattern]));
     throw new Refusal({
       field: this.#field(f, "ok"),
       problem:
@@ -388,8 +423,94 @@ class Preflight {
       evidence: unlisted[0]!.lines,
       ...(patterns.includes(null)
         ? { advice: "list a text that only this reply has" }
-        : { correction: [...(ok ?? []), ...distinct.values()] }),
+        : { correction: [...(ok ?? []), ...listDistinct(patterns)] }),
     });
+  }
+
+  /**
+   * A follower may refuse with the status of a success. That shows in another reply than those to
+   * the requests that `worked`, after which no read sees an effect. If the reply is the same, or
+   * `ok` lists it, the store has acknowledged the request, and the run judges that.
+   */
+  async #refuseHiddenRefusals(
+    f: Operation,
+    worked: readonly Keyed[],
+    doubted: readonly Keyed[],
+    hasEffect: (read: Keyed) => boolean,
+  ): Promise<void> {
+    if (this.#templates === null || this.#rules(f).ok !== undefined) return;
+
+    const differing = doubted.filter((one) => hasSucceeded(one) && !hasSameReply(one, worked));
+    const isApplied = ({ of }: Keyed, reads: readonly Keyed[]): boolean =>
+      reads.some((read) => read.of === of && hasEffect(read));
+    const reads = await this.#readEverywhere(differing, {
+      isDone: hasEffect,
+      isEnough: (all) => differing.every((one) => isApplied(one, all)),
+      graceMs: 0,
+    });
+    const idle = differing.filter((one) => !isApplied(one, reads));
+    if (idle.length > 0) throw new Refusal(this.#explainHiddenRefusal(f, worked, idle));
+  }
+
+  /** `idle`: requests that count as a success, and had no effect. */
+  #explainHiddenRefusal(f: Operation, worked: readonly Keyed[], idle: readonly Keyed[]): Mistake {
+    const refused = idle[0]!;
+    const reply = refused.reply!;
+    const mistake = {
+      field: this.#field(f, "ok"),
+      problem: `${refused.node} answered a ${f} differently from ${worked[0]!.node}, and it had no effect, so a refusal could pass for a success`,
+      evidence: [...worked[0]!.lines, ...refused.lines],
+    };
+    const ifAcknowledged = `if ${refused.node} has acknowledged the ${f}, list both replies in ok, and runs judge the loss`;
+    const ok = listDistinct(
+      worked.map((one) =>
+        describeDifference(toKeyedReply(one), idle.map(toKeyedReply), this.#values),
+      ),
+    );
+
+    // Only the user knows what a number means, or a reply that calls itself a success.
+    if (ok.includes(null) || describeSuccess(reply) !== null) {
+      const ifRefused = ok.includes(null)
+        ? "list in ok what only a success has, such as { /result: 1 }"
+        : `use ok: ${formatSetting(ok)}`;
+      return { ...mistake, advice: `if that is a refusal, ${ifRefused}; ${ifAcknowledged}` };
+    }
+
+    const pointer = findAddress(toKeyedReply(refused), (url) =>
+      worked.some(({ node }) => this.#options.findEndpoint?.(url)?.name === node),
+    );
+    const redirect =
+      pointer === null
+        ? ""
+        : `. If a reply that names the leader never has an effect, also add redirect: ${pointer}`;
+    return { ...mistake, correction: ok, advice: ifAcknowledged + redirect };
+  }
+
+  /**
+   * Nodes that refuse a write with the status of a success may refuse other changes in that way.
+   * Runs send them some while the leader changes. `worked`: such a change at the leader.
+   */
+  async #tryAtFollowers(
+    f: "cas" | "delete",
+    worked: Keyed,
+    change: (written: Written) => Operate,
+  ): Promise<void> {
+    const { ok, redirect } = this.#rules("write");
+    const hasFixedWriters = typeof this.#options.definition.writeNodes === "object";
+    if (ok === undefined || hasFixedWriters || this.#rules(f).ok !== undefined) return;
+
+    const followers = this.#clientNodes.filter(
+      (node) => redirect !== undefined || !this.#result.writers.includes(node),
+    );
+    const tryAt = async (node: string): Promise<readonly Keyed[]> => {
+      const of = { ...worked.of, key: `${this.#keyOf(node).key}${f}` };
+      if (!hasSucceeded(await this.#write(of))) return [];
+      return [{ ...(await this.#attempt(node, change(of))), of }];
+    };
+    const attempts = (await Promise.all(followers.map(tryAt))).flat();
+    const hasEffect = (read: Keyed): boolean =>
+      read.node === this.#readerFor(worked.node) && hasSucceeded(read) && !shows(read);
+    await this.#refuseHiddenRefusals(f, [worked], attempts, hasEffect);
   }
 
   /** What a transaction reads of a key that was never written must not pass for a value. */
@@ -418,6 +539,11 @@ class Preflight {
     }
   }
 
+  /** All values that the preflight writes. */
+  get #values(): readonly number[] {
+    return [...this.#nodes.map((node) => this.#keyOf(node).value), NEW_VALUE, CAS_VALUE];
+  }
+
   #keyOf(writer: string): Written {
     const index = this.#nodes.indexOf(writer);
     return { writer, key: `${this.#options.keyPrefix}${index}`, value: FIRST_VALUE + index };
@@ -430,14 +556,16 @@ class Preflight {
   async #writeUntilStored(): Promise<readonly Keyed[]> {
     for (const untilMs = this.#time.nowMs() + this.#waitMs; ; ) {
       const writes = await this.#writeEverywhere();
-      const isUnlisted =
-        this.#templates !== null &&
-        this.#rules("write").ok === undefined &&
-        writes[0]?.reply?.code === "";
-      if (!isUnlisted || this.#time.nowMs() > untilMs) return writes;
+      if (this.#templates === null || this.#rules("write").ok !== undefined) return writes;
+
       const limits = { isDone: hasValue, waitMs: GRACE_MS / 2, graceMs: 0 };
-      const reads = await this.#repeat(writes, ({ node, of }) => this.#read(node, of), limits);
+      const reads = await this.#readEverywhere(writes, limits);
       if (reads.some(hasValue) || reads.every(isFinal)) return writes;
+      if (this.#time.nowMs() > untilMs) {
+        // The time for the values to arrive is over too.
+        await this.#readBack(writes, { waitMs: 0 });
+        return writes;
+      }
     }
   }
 
@@ -463,7 +591,6 @@ class Preflight {
       const accepted = attempts.filter(hasSucceeded);
       if (accepted.length > 0) {
         this.#result.writers = listNodes(accepted);
-        this.#result.acknowledgement = accepted[0]!.reply;
         const refused = attempts.find(isRefused);
         if (typeof writeNodes !== "object" || refused === undefined) return accepted;
         const problem = `${refused.node} refuses writes`;
@@ -591,13 +718,17 @@ class Preflight {
     return null;
   }
 
+  #readEverywhere(writes: readonly Keyed[], limits: RepeatLimits<Keyed>) {
+    const pairs = writes.flatMap(({ of }) => this.#clientNodes.map((node) => [node, of] as const));
+    return this.#repeat(pairs, ([node, written]) => this.#read(node, written), limits);
+  }
+
   /** Reads every written key on every node, until the values have arrived. At least one has. */
   async #readBack(
     writes: readonly Keyed[],
     limits: Partial<RepeatLimits<Keyed>> = {},
   ): Promise<readonly Keyed[]> {
-    const pairs = writes.flatMap(({ of }) => this.#clientNodes.map((node) => [node, of] as const));
-    const reads = await this.#repeat(pairs, ([node, written]) => this.#read(node, written), {
+    const reads = await this.#readEverywhere(writes, {
       isDone: hasValue,
       isEnough: (all) =>
         all.every(isFinal) ||
@@ -816,7 +947,7 @@ class Preflight {
   async #overwrite(first: Written, shown: readonly Keyed[]): Promise<Written | null> {
     const written = { ...first, value: NEW_VALUE };
     const write = await this.#retry(() => this.#write(written), hasSucceeded);
-    const mayBeDone = write.reply?.code === "" && isOk({}, write.reply, first.key);
+    const mayBeDone = write.reply !== null && isOk({}, write.reply, first.key);
     if (
       !hasSucceeded(write) &&
       mayBeDone &&
@@ -944,6 +1075,11 @@ class Preflight {
         });
       }
     }
+    await this.#tryAtFollowers(
+      "cas",
+      { ...right, of: { writer, key, value } },
+      (of) => (client, options) => client.cas!(of.key, of.value, CAS_VALUE, options),
+    );
     const wrong = await this.#retry(
       cas(WRONG_VALUE, FIRST_VALUE),
       (one) => hasSucceeded(one) || isMismatch(one.error),
@@ -1019,6 +1155,13 @@ class Preflight {
     }
     if (done.reply?.code === "" && this.#templates !== null) {
       await this.#checkDeleteReplies({ ...done, of: written }, isGone(read), remove);
+    }
+    if (hasSucceeded(done) && isGone(read)) {
+      await this.#tryAtFollowers(
+        "delete",
+        { ...done, of: written },
+        (of) => (client, options) => client.delete!(of.key, options),
+      );
     }
     if (!isGone(read)) this.#warn("a delete has not shown yet", { ...read, lines: evidence });
     else if (this.#operations.includes("dump")) {

@@ -254,10 +254,8 @@ class Connections {
     for (let redirects = 0; ; redirects++) {
       const { location: given, ...raw } = await this.#sendTo(at, request, bytesMax, options);
       const reply = parseReply(raw);
-      const location =
-        given ??
-        findRedirect(spec, reply, operands.key ?? "")?.replace(/^(?:\w+:\/\/)?/, "http://");
-      if (location === undefined) return reply;
+      const location = given ?? findRedirect(spec, reply, operands.key ?? "");
+      if (location === null) return reply;
       const base = `http://${at.host}:${at.port}`;
       const url = URL.canParse(location, base) ? new URL(location, base) : null;
       let next: Endpoint | null;

@@ -287,13 +287,19 @@ function matchText(pattern: string, text: string, key: string): string | null {
   return found && (found[1] ?? "");
 }
 
-/** The name or address of the node to which an error redirects. Null: it is no such error. */
+/** The name or address of a node in a reply, as a URL. */
+export const toUrl = (address: string): string => address.replace(/^(?:\w+:\/\/)?/, "http://");
+
+/** The URL of the node to which an error redirects. Null: it is no such error. */
 export function findRedirect(spec: ReplyRules, reply: ParsedReply, key: string): string | null {
   const { redirect } = spec;
   if (redirect === undefined) return null;
-  if (!redirect.startsWith("/")) return matchText(redirect, textOf(reply), key);
+  if (!redirect.startsWith("/")) {
+    const named = matchText(redirect, textOf(reply), key);
+    return named === null ? null : toUrl(named);
+  }
   const leader = isOk(spec, reply, key) ? null : followPointer(reply.json, redirect, key);
-  return typeof leader === "string" && leader !== "" ? leader : null;
+  return typeof leader === "string" && leader !== "" ? toUrl(leader) : null;
 }
 
 /** Many stores say this with the status of a server error. "No leader" is no role. */

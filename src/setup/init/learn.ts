@@ -63,6 +63,11 @@ export async function learnReplies(
         (isOpen ? chooseNodes(await ask(), { ...definition, ...learned })[field] : undefined) ??
         mistake.correction;
       if (field !== undefined) reasons.push(`${mistake.problem}, so the definition has ${field}`);
+      else if (mistake.advice !== undefined) {
+        // The user may know better, and must see what the correction rests on.
+        const details = [...(mistake.evidence ?? []), mistake.advice].map((line) => `  ${line}`);
+        reasons.push(`${mistake.field.join(".")} was added: ${mistake.problem}`, ...details);
+      }
       // A correction has the type of its field.
       learned = setField(
         learned as unknown as Json,
@@ -85,8 +90,13 @@ export async function learnReplies(
     const hint = role && cluster.explainFiles?.(result.warnings.join("\n"));
     const open = role && { ...role, ...(hint && { hint }) };
     const { http } = learned;
-    // For other protocols the preflight has asked for it.
-    const ok = (http && result.acknowledgement && describeSuccess(result.acknowledgement)) ?? null;
+    // The preflight has asked for `ok` in other protocols, and where it has seen a refusal. Other
+    // stores may refuse with the status of a success only under faults.
+    const isUnlisted = http !== undefined && http.write.ok === undefined;
+    const ok =
+      isUnlisted && result.acknowledgement !== null
+        ? describeSuccess(result.acknowledgement)
+        : null;
     const complete: Learned = {
       ...learned,
       ...nodes,

@@ -1,0 +1,66 @@
+import { expect, test } from "vitest";
+import {
+  inspectCluster,
+  type ReachableCluster,
+} from "../../src/database/preflight/check-definition.js";
+import type { DatabaseDefinition } from "../../src/database/definition.js";
+import { learnReplies } from "../../src/setup/init/learn.js";
+import { serveInMemory } from "../database/http-store.js";
+import { VirtualTime } from "../nemesis/virtual-time.js";
+
+/** Only n2 stores writes. Both nodes answer them with status 200, and reads from the same data. */
+function learn(replies: { readonly n1: object; readonly n2: object }) {
+  const data = new Map<string, string>();
+  const nodes = (["n1", "n2"] as const).map((name) =>
+    serveInMemory(({ method, path, body }) => {
+      if (method === "GET") return data.has(path) ? [200, data.get(path)] : [404];
+      if (name === "n2") data.set(path, body);
+      return [200, replies[name]];
+    }, name),
+  );
+  const time = new VirtualTime();
+  const cluster: ReachableCluster = {
+    nodes,
+    time,
+    system: { targets: [] },
+    endpointOf: (node) => nodes.find(({ name }) => name === node)!,
+    isResponding: async () => true,
+    killNow: () => undefined,
+    stop: async () => undefined,
+  };
+
+  let count = 0;
+  const { signal } = new AbortController();
+  const preflight = (definition: DatabaseDefinition) =>
+    time.advanceUntil(
+      inspectCluster(cluster, { definition, cwd: ".", keyPrefix: `kvtest${count++}`, signal }),
+    );
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  return learnReplies({ cluster, preflight }, { name: "notes", http }, { http }, ".");
+}
+
+test("init lists the reply of the writes that took effect, and shows the one that it leaves out", async () => {
+  const { learned, facts, open } = await learn({ n1: { code: "moved" }, n2: { code: "done" } });
+  expect([learned.http?.write.ok, learned.writeNodes, open]).toEqual([
+    [{ "/code": "done" }],
+    "leader",
+    null,
+  ]);
+  expect(facts.join("\n")).toMatch(/http.write.ok was added[^]*n1 > 200 \{"code":"moved"\}/);
+});
+
+test("init does not excuse a node that drops writes with the reply of the others", async () => {
+  const { learned } = await learn({ n1: { code: "success" }, n2: { code: "success" } });
+  expect([learned.http?.write.ok, learned.writeNodes]).toEqual([
+    [{ "/code": "success" }],
+    undefined,
+  ]);
+});
+
+test("init asks about a reply without an effect that calls itself a success", async () => {
+  const { learned, open } = await learn({
+    n1: { ok: true, role: "follower" },
+    n2: { ok: true, role: "leader" },
+  });
+  expect([learned.http?.write.ok, open?.field]).toEqual([undefined, ["http", "write", "ok"]]);
+});
