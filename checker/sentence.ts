@@ -4,6 +4,7 @@
 
 import { capital } from "./base/text.js";
 import type { Json } from "./history/event.js";
+import { describeAnsweringNode, findAnsweringNode, type Operation } from "./history/operation.js";
 
 /** Part of a sentence: text, or the name of something in the run. */
 export type Phrase =
@@ -25,6 +26,12 @@ export const clientPhrase = (client: number): Phrase => ({
 });
 
 export const nodePhrase = (name: string): Phrase => ({ kind: "node", id: name, text: name });
+
+/** Links to the node that answered an operation. Null: the history names none. */
+export function answeringNodePhrase(op: Pick<Operation, "node" | "redirectedTo">): Phrase | null {
+  const id = findAnsweringNode(op);
+  return id === null ? null : { kind: "node", id, text: describeAnsweringNode(op)! };
+}
 
 const KEY_LENGTH_MAX = 40;
 

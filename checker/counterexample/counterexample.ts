@@ -14,6 +14,7 @@ export function shownOperation(op: Operation): ShownOperation {
     end: op.type === "info" ? null : op.completedTime,
     process: clientOf(op),
     node: op.node,
+    ...(op.redirectedTo !== undefined && { redirectedTo: op.redirectedTo }),
     type: op.type,
     f: op.f,
     key: op.key,

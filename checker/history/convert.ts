@@ -100,8 +100,9 @@ function* eventsOf(history: History): Generator<HistoryEvent, void> {
         ...(columns.finalReads.has(event) ? { final: true } : {}),
       };
     } else {
-      const { type, completedTime, result: value, error, siblings } = op;
+      const { type, completedTime, result: value, error, siblings, redirectedTo } = op;
       const more = {
+        ...(redirectedTo === undefined ? {} : { redirectedTo }),
         ...(error === null ? {} : { error }),
         ...(siblings === null ? {} : { siblings }),
       };

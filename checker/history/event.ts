@@ -36,6 +36,8 @@ export interface OpEvent {
   readonly value: Json;
   /** The node that received the request, if known. */
   readonly node?: string;
+  /** On completions: the node at which the client repeated the request, because `node` said so. */
+  readonly redirectedTo?: string;
   /** On fail and info: the name of the error and a message. */
   readonly error?: string;
   /** On invocations of reads that Jepsen marks as final. */

@@ -623,6 +623,9 @@ export class HistoryBuilder {
     table.result[row] = result === ABSENT ? NULL : result;
     if (type === OK_WORD) this.#interpretResult(record, row, result);
     if (record.node !== ABSENT) this.#setNode(row, record.node);
+    if (record.redirectedTo !== ABSENT && record.redirectedTo !== NULL) {
+      table.redirects.set(row, this.#values.text(record.redirectedTo));
+    }
     const hasError = record.error !== ABSENT && record.error !== NULL;
     if (hasError) table.errors.set(row, this.#values.text(record.error));
     if (record.siblings !== ABSENT) {

@@ -42,6 +42,7 @@ export const FIELDS = [
   "expected",
   "version",
   "result-version",
+  "redirectedTo",
   "time",
   "start",
   "end",
@@ -73,6 +74,7 @@ export class HistoryRecord {
   expected = ABSENT;
   version = ABSENT;
   resultVersion = ABSENT;
+  redirectedTo = ABSENT;
   /** A hash of the members that no rule mentions; 0 if there are none. */
   unused = 0;
   /** Whether the type rests on a guess, or could not be determined, which was reported. */
@@ -137,6 +139,7 @@ export class HistoryRecord {
       field === "final" ||
       field === "unknown" ||
       field === "expected" ||
+      field === "redirectedTo" ||
       field === "version"
     ) {
       this[field] = code;
@@ -145,7 +148,7 @@ export class HistoryRecord {
 
   clear(): void {
     this.index = this.process = this.type = this.f = this.key = this.value = this.result = ABSENT;
-    this.node = this.error = this.siblings = this.phase = this.fault = ABSENT;
+    this.node = this.redirectedTo = this.error = this.siblings = this.phase = this.fault = ABSENT;
     this.final = this.unknown = this.expected = this.version = this.resultVersion = ABSENT;
     this.unused = 0;
     this.time = this.start = this.end = Number.NaN;

@@ -67,7 +67,7 @@ const [F, KEY, TYPE, START, VERSION, RESULT_VERSION] = (
 const TYPES = { invoke: INVOKE, ok: OK_WORD, fail: FAIL_WORD, info: INFO_WORD };
 /** The only names that mean something in an operation of Jepsen. */
 const OF_JEPSEN =
-  /^(?:index|time|process|type|f|key|value|result|node|error|siblings|phase|fault|final\?)$/;
+  /^(?:index|time|process|type|f|key|value|result|node|redirectedTo|error|siblings|phase|fault|final\?)$/;
 /**
  * The key-value service of MIT's course 6.5840, in which a put names the version that it replaces.
  */

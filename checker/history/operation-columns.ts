@@ -49,6 +49,8 @@ export interface OperationColumns {
   /** Index into `nodes`. Empty if no operation has a node. */
   readonly node: Int32Array;
   readonly nodes: readonly string[];
+  /** The nodes that answered after a redirect, by row. */
+  readonly redirects: ReadonlyMap<number, string>;
   /** Errors by row. */
   readonly errors: ReadonlyMap<number, string>;
   readonly siblings: ReadonlyMap<number, number>;
@@ -221,6 +223,10 @@ class StoredOperation implements Operation {
     return this.#columns.nodes[this.#columns.node[this.#row] ?? NO_NODE] ?? null;
   }
 
+  get redirectedTo(): string | undefined {
+    return this.#columns.redirects.get(this.#row);
+  }
+
   get error(): string | null {
     return this.#columns.errors.get(this.#row) ?? null;
   }
@@ -277,6 +283,7 @@ export function columnsFrom(operations: readonly Operation[]): OperationColumns 
     builder.completed[row] = op.completed ?? NEVER;
     builder.completedTime[row] = op.completedTime ?? 0;
     if (op.node !== null) builder.setNode(row, builder.nodes.number(op.node));
+    if (op.redirectedTo !== undefined) builder.redirects.set(row, op.redirectedTo);
     if (op.error !== null) builder.errors.set(row, op.error);
     if (op.siblings !== null) builder.siblings.set(row, values.code(op.siblings));
   }
@@ -307,6 +314,7 @@ export class OperationTable {
   /** Shorter than the other columns if the last operations have no node. */
   readonly node = new Ints();
   readonly transaction = new Ints();
+  readonly redirects = new Map<number, string>();
   readonly errors = new Map<number, string>();
   readonly siblings = new Map<number, number>();
   readonly lines = new Ints();
@@ -399,6 +407,7 @@ export class OperationTable {
       completedTime: this.completedTime.subarray(0, count),
       node: this.node.view(),
       nodes: this.nodes.names,
+      redirects: this.redirects,
       errors: this.errors,
       siblings: this.siblings,
       lines: this.lines.view(),

@@ -32,7 +32,10 @@ export interface Operation {
   /** Nanoseconds since the start of the run. */
   readonly invokedTime: number;
   readonly completedTime: number | null;
+  /** The node that the client asked. What a node serves is measured by it. */
   readonly node: string | null;
+  /** The node at which the client repeated the request. See `findAnsweringNode`. */
+  readonly redirectedTo?: string;
   readonly error: string | null;
   readonly siblings: readonly Json[] | null;
 }
@@ -54,6 +57,7 @@ export const copyOperation = (op: Operation, changes: Partial<Operation> = {}): 
   invokedTime: op.invokedTime,
   completedTime: op.completedTime,
   node: op.node,
+  redirectedTo: op.redirectedTo,
   error: op.error,
   siblings: op.siblings,
   ...changes,
@@ -112,6 +116,16 @@ function reopenAt(op: Operation, event: number): Operation {
 /** The number by which sentences, pictures and lanes name the client of an operation. */
 export const clientOf = (op: Pick<Operation, "process" | "client">): number =>
   op.client ?? op.process;
+
+/** The node whose data and log explain the result of an operation. */
+export const findAnsweringNode = (op: Pick<Operation, "node" | "redirectedTo">): string | null =>
+  op.redirectedTo ?? op.node;
+
+/** `n2`, or `n2 (redirected from n1)`. */
+export const describeAnsweringNode = (
+  op: Pick<Operation, "node" | "redirectedTo">,
+): string | null =>
+  op.redirectedTo === undefined ? op.node : `${op.redirectedTo} (redirected from ${op.node})`;
 
 /**
  * The number of client threads in a run of kvtest, where process p belongs to thread p % count.

@@ -104,6 +104,7 @@ export class Pairing {
     open.error = event.error ?? null;
     open.siblings = event.siblings ?? null;
     if (event.node !== undefined) open.node = event.node;
+    if (event.redirectedTo !== undefined) open.redirectedTo = event.redirectedTo;
     this.#processes.set(event.process, event.type === "info" ? "retired" : "idle");
     return null;
   }

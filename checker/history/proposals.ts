@@ -17,6 +17,7 @@ const AT_TOP: Names = {
   value: "value argument arg input v",
   result: "result output returned response ret",
   node: "node server replica",
+  redirectedTo: "redirectedto",
   error: "error err exception",
   unknown: "unknown timedout",
   expected: "expected",

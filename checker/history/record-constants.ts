@@ -19,16 +19,16 @@ export const ERROR = 8;
 export const SIBLINGS = 9;
 export const PHASE = 10;
 export const FAULT = 11;
-export const TIME = 17;
-export const START = 18;
-export const END = 19;
+export const TIME = 18;
+export const START = 19;
+export const END = 20;
 /**
  * For names that a rule ignores, that no rule mentions, and whose members have columns of their
  * own.
  */
-export const IGNORED = 20;
-export const UNUSED = 21;
-export const NESTED = 22;
+export const IGNORED = 21;
+export const UNUSED = 22;
+export const NESTED = 23;
 
 /**
  * Bytes are compared after XOR with the digit 0, so that digits are 0 to 9 and all others are

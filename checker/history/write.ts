@@ -24,6 +24,7 @@ export function lineOf(event: HistoryEvent): string {
   if (event.key !== null) line += `,"key":${quote(event.key)}`;
   line += `,"value":${typeof event.value === "number" ? numberOf(event.value) : JSON.stringify(event.value)}`;
   if (event.node !== undefined) line += `,"node":${quote(event.node)}`;
+  if (event.redirectedTo !== undefined) line += `,"redirectedTo":${quote(event.redirectedTo)}`;
   if (event.error !== undefined) line += `,"error":${JSON.stringify(event.error)}`;
   if (event.final === true) line += ',"final":true';
   if (event.siblings !== undefined) line += `,"siblings":${JSON.stringify(event.siblings)}`;

@@ -13,7 +13,9 @@ export interface ShownOperation {
   readonly end: number | null;
   /** The number of its client: `clientOf`. */
   readonly process: number;
+  /** The node that the client asked, and the one that answered if that is another. */
   readonly node: string | null;
+  readonly redirectedTo?: string;
   readonly type: "ok" | "fail" | "info";
   readonly f: string;
   readonly key: string | null;

@@ -8,7 +8,13 @@ import { type Json, sameJson } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { isRefused } from "../model/answer.js";
-import { clientOf, copyOperation, type History, type Operation } from "../history/operation.js";
+import {
+  clientOf,
+  copyOperation,
+  describeAnsweringNode,
+  type History,
+  type Operation,
+} from "../history/operation.js";
 import { columnsOf, withChanges } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
 import { FALSE } from "../history/values.js";
@@ -172,7 +178,7 @@ export class RefusingKey extends ObjectKey {
 }
 
 function describeRefusal(op: Operation): string {
-  const node = op.node ?? "the database";
+  const node = describeAnsweringNode(op) ?? "the database";
   if (op.f === "delete") {
     return `${node} found nothing for client ${clientOf(op)} to delete, although the key had a value all that time`;
   }

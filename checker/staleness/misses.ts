@@ -4,10 +4,22 @@
  */
 
 import { formatShort } from "../counterexample/counterexample.js";
-import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
+import {
+  clientOf,
+  endOf,
+  findAnsweringNode,
+  type History,
+  type Operation,
+} from "../history/operation.js";
 import { type Register, registersOf } from "../history/registers.js";
 import { valueRead, valueWritten } from "../model/register.js";
-import { clientPhrase, finishSentence, keyPhrase, nodePhrase, type Sentence } from "../sentence.js";
+import {
+  answeringNodePhrase,
+  clientPhrase,
+  finishSentence,
+  keyPhrase,
+  type Sentence,
+} from "../sentence.js";
 import { computeReadBounds, FRESH, NOBODY } from "./per-read.js";
 
 /** The reads of one node that missed the same write. */
@@ -56,10 +68,10 @@ function findMissesOf(register: Register): readonly Miss[] {
   /** By node: the latest read that was up to date. */
   const fresh = new Map<string | null, number>();
   for (const [at, read] of reads.entries()) {
-    if (overwriter[at] === FRESH) fresh.set(read.node, at);
+    if (overwriter[at] === FRESH) fresh.set(findAnsweringNode(read), at);
     if (missed[at] === FRESH) continue;
     const write = writes[missed[at]!]!;
-    const id = `${missed[at]} ${read.node}`;
+    const id = `${missed[at]} ${findAnsweringNode(read)}`;
     const first = misses.get(id) ?? {
       at,
       read,
@@ -82,12 +94,12 @@ function findMissesOf(register: Register): readonly Miss[] {
   fresh.clear();
   let next = -1;
   for (let at = reads.length - 1; at >= 0; at--) {
-    if (overwriter[at] === FRESH) fresh.set(reads[at]!.node, (next = at));
+    if (overwriter[at] === FRESH) fresh.set(findAnsweringNode(reads[at]!), (next = at));
     const miss = byPosition.get(at);
     if (miss === undefined) continue;
     const showsOldWrite = (position = -1): boolean =>
       position >= 0 && writtenBy[position]! < miss.read.invoked;
-    const here = fresh.get(miss.read.node);
+    const here = fresh.get(findAnsweringNode(miss.read));
     let fate: "missing" | "kept" | "overwritten" = "overwritten";
     if (next < 0) fate = "missing";
     else if (showsOldWrite(next)) fate = "kept";
@@ -136,7 +148,9 @@ export function describeMiss({ read, write }: Pick<Miss, "read" | "write">): Sen
     clientPhrase(clientOf(read)),
     read.f === "cas" ? " replaced " : " read ",
     read.key === null ? seen : keyPhrase(read.key, ` = ${seen}`),
-    ...(read.node === null ? [] : [read.f === "cas" ? " on " : " from ", nodePhrase(read.node)]),
+    ...(read.node === null
+      ? []
+      : [read.f === "cas" ? " on " : " from ", answeringNodePhrase(read)!]),
     " after ",
     clientPhrase(clientOf(write)),
     `'s ${missed} had completed`,

@@ -1,7 +1,14 @@
 /** Finds stale reads: reads that missed a write which had been acknowledged before they began. */
 
 import { formatValue } from "../history/canonical.js";
-import { clientOf, eventsOf, type History, type Operation } from "../history/operation.js";
+import {
+  clientOf,
+  describeAnsweringNode,
+  eventsOf,
+  findAnsweringNode,
+  type History,
+  type Operation,
+} from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import { valueRead, valueWritten } from "../model/register.js";
@@ -125,7 +132,7 @@ const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): F
     invoked: read.invoked,
     key: read.key,
     time: read.invokedTime,
-    node: read.node,
+    node: findAnsweringNode(read),
     staleForMs: Math.max(0, (read.invokedTime - since) / 1e6),
     versionsBehind: bounds.versionsBehind[i]!,
     overwrittenBy: overwriter.invoked,
@@ -201,7 +208,7 @@ const describeWorstRead = (worst: Found, { found, reads }: Tally): string => {
 /** `client 2 read "x" = 1 on n2 (#10)` */
 const describeRead = (read: Operation): string => {
   const key = read.key === null ? "" : `${formatValue(read.key)} = `;
-  const node = read.node === null ? "" : ` on ${read.node}`;
+  const node = read.node === null ? "" : ` on ${describeAnsweringNode(read)}`;
   return `client ${clientOf(read)} read ${key}${formatValue(valueRead(read))}${node} (#${read.invoked})`;
 };
 

@@ -8,6 +8,8 @@ export interface Completion {
   readonly type: "ok" | "fail" | "info";
   readonly value: Json;
   readonly node: string;
+  /** The node at which the request was repeated last, if that is another one. */
+  readonly redirectedTo?: string;
   readonly error?: string;
   readonly siblings?: readonly Json[];
   /** The value is null only because a user's client returned nothing. */

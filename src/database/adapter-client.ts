@@ -119,6 +119,17 @@ export class AdapterClient implements Client {
   }
 
   async invoke(op: Invocation, operation?: number): Promise<Completion> {
+    const { home } = this.#options;
+    let answering = home;
+    const completion = await this.#invoke(op, operation, (node) => void (answering = node));
+    return answering === home ? completion : { ...completion, redirectedTo: answering };
+  }
+
+  async #invoke(
+    op: Invocation,
+    operation: number | undefined,
+    onRedirect: (node: string) => void,
+  ): Promise<Completion> {
     const {
       home,
       timeoutMs,
@@ -131,7 +142,7 @@ export class AdapterClient implements Client {
     // A read-only transaction has no effect, whatever its outcome.
     const isRead =
       steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
-    const { abort, options } = this.#createOptions(onExchange?.bind(null, operation));
+    const { abort, options } = this.#createOptions(onExchange?.bind(null, operation), onRedirect);
     let cancelTimeout = (): void => undefined;
     try {
       const { client, onError } = await this.connect();
@@ -201,13 +212,19 @@ export class AdapterClient implements Client {
    * A new signal costs as much as a request to Redis. Our own clients remove their listeners, so
    * they keep one until it is aborted. Any other client gets a new one if it asks for it.
    */
-  #createOptions(onExchange: OperationOptions["onExchange"]): {
+  #createOptions(
+    onExchange: OperationOptions["onExchange"],
+    onRedirect: OperationOptions["onRedirect"],
+  ): {
     abort: AbortController;
     options: OperationOptions;
   } {
     if (this.#options.isOwn === true) {
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
-      return { abort: this.#abort, options: { signal: this.#abort.signal, onExchange } };
+      return {
+        abort: this.#abort,
+        options: { signal: this.#abort.signal, onExchange, onRedirect },
+      };
     }
     const abort = new AbortController();
     const options = {
@@ -215,6 +232,7 @@ export class AdapterClient implements Client {
         return abort.signal;
       },
       onExchange,
+      onRedirect,
     };
     return { abort, options };
   }

@@ -11,6 +11,8 @@ export interface OperationOptions {
   readonly signal: AbortSignal;
   /** The clients of templates call it after each request. */
   readonly onExchange?: (exchange: Exchange) => void;
+  /** They call it before they repeat a request at the node to which a redirect leads. */
+  readonly onRedirect?: (node: string) => void;
 }
 
 /**

@@ -6,7 +6,12 @@
 import { isArray, isObject, sameJson } from "../../checker/base/json.js";
 import { countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
-import { endOf, type History, type Operation } from "../../checker/history/operation.js";
+import {
+  endOf,
+  findAnsweringNode,
+  type History,
+  type Operation,
+} from "../../checker/history/operation.js";
 import { valueWritten } from "../../checker/model/register.js";
 import { findLeaders } from "../../checker/run/leaders.js";
 import {
@@ -75,7 +80,7 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
       seenAt !== undefined &&
       fault.begin.index < lost.invoked &&
       endIndex(fault) > endOf(lost) &&
-      [lost.node, ...seenAt].every((node) => listCutOff(fault).includes(node ?? "")),
+      [findAnsweringNode(lost), ...seenAt].every((node) => listCutOff(fault).includes(node ?? "")),
   );
   if (isolating !== undefined) {
     return [
@@ -84,7 +89,7 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
         effect: [
           faultPhrase(isolating),
           " had cut off ",
-          nodePhrase(lost!.node!),
+          nodePhrase(findAnsweringNode(lost!)!),
           " when it acknowledged that write",
         ],
       },

@@ -122,6 +122,7 @@ export const toShownOperation = (op: Operation): ShownOperation => ({
   end: op.completedTime,
   process: clientOf(op),
   node: op.node,
+  ...(op.redirectedTo !== undefined && { redirectedTo: op.redirectedTo }),
   type: op.type,
   f: op.f,
   key: op.key,

@@ -16,9 +16,10 @@ import {
 import {
   clientOf,
   endOf,
+  findAnsweringNode,
+  findOperation,
   type History,
   type Operation,
-  findOperation,
 } from "../../checker/history/operation.js";
 import { rulesOutLag } from "../../checker/isolation/lost-appends.js";
 import { correctRefusals } from "../../checker/linearizability/refusals.js";
@@ -224,7 +225,10 @@ function groupByPattern(
 
 /** From the first of the operations to the last. */
 function locate(
-  operations: readonly Pick<Operation, "invoked" | "completed" | "node" | "process" | "client">[],
+  operations: readonly Pick<
+    Operation,
+    "invoked" | "completed" | "node" | "redirectedTo" | "process" | "client"
+  >[],
 ) {
   const at = Math.max(...operations.map(({ invoked }) => invoked));
   const completions = operations.map(({ invoked, completed }) => completed ?? invoked);
@@ -233,7 +237,7 @@ function locate(
     to: Math.max(...completions),
     gap: { from: Math.min(...completions), to: Math.max(...completions) },
     at: operations.length === 0 ? null : at,
-    nodes: [...new Set(operations.flatMap(({ node }) => node ?? []))],
+    nodes: [...new Set(operations.flatMap((op) => findAnsweringNode(op) ?? []))],
     clients: operations.map(clientOf),
     count: 1,
   };
@@ -258,8 +262,11 @@ function locateMiss(miss: Miss): Occurrence {
   const operations = [source ?? [], write, read].flat();
   return {
     ...locate([write, read]),
-    from: lastRight.get(read.node) ?? write.invoked,
-    gap: { from: lastRight.get(read.node) ?? completionOf(write), to: completionOf(read) },
+    from: lastRight.get(findAnsweringNode(read)) ?? write.invoked,
+    gap: {
+      from: lastRight.get(findAnsweringNode(read)) ?? completionOf(write),
+      to: completionOf(read),
+    },
     key: read.key,
     count: reads,
     miss,
@@ -327,10 +334,12 @@ function listLosses(
       (readRunRecord(history)?.hasFinalReads ??
         [read, ...listFinalReads(read)].some((one) => rulesOutLag(history, write, one)))) ||
     (others.every((other) => other.fate !== "kept") &&
-      [write.node, ...findLeaders(history, read.invoked, read.invoked)].includes(read.node) &&
+      [findAnsweringNode(write), ...findLeaders(history, read.invoked, read.invoked)].includes(
+        findAnsweringNode(read),
+      ) &&
       faults.some(
         (one) =>
-          hasStopped(one, write.node) &&
+          hasStopped(one, findAnsweringNode(write)) &&
           one.begin.index > write.invoked &&
           one.begin.index < read.invoked,
       ));
@@ -528,7 +537,7 @@ function findLostAppend(
     from,
     gap: { from: rightUntil, to: completionOf(firstWrong) },
     lost: write,
-    seenAt: seen.map(({ node }) => node),
+    seenAt: seen.map(findAnsweringNode),
   };
 }
 

@@ -8,7 +8,13 @@ import { addTo } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
-import { clientOf, endOf, type History, type Operation } from "../../checker/history/operation.js";
+import {
+  clientOf,
+  endOf,
+  findAnsweringNode,
+  type History,
+  type Operation,
+} from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
@@ -477,7 +483,7 @@ const isAtFollowers = (occurrences: readonly Placed[], history: History): boolea
   occurrences.every(({ miss, trial }) => {
     const leaders =
       miss === undefined ? [] : findLeaders(history, trial?.from ?? 0, endOf(miss.read));
-    return leaders.length > 0 && !leaders.includes(miss!.read.node!);
+    return leaders.length > 0 && !leaders.includes(findAnsweringNode(miss!.read)!);
   });
 
 /** Null unless the symptom is stale reads, and some nodes have none. */
@@ -487,21 +493,21 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
     return null;
   }
   if (isAtFollowers(occurrences, history)) {
-    const isTrusted = ({ node, invoked }: Operation): boolean =>
-      findLeaders(history, invoked, invoked).includes(node!);
+    const isTrusted = (op: Operation): boolean =>
+      findLeaders(history, op.invoked, op.invoked).includes(findAnsweringNode(op)!);
     return { wrong: "followers", right: "the leader", isTrusted };
   }
-  const wrong = new Set(reads.map(({ node }) => node!));
+  const wrong = new Set(reads.map((op) => findAnsweringNode(op)!));
   const right = new Set(
-    history.operations.flatMap(({ f, type, node }) =>
-      f === "read" && type === "ok" && !wrong.has(node!) ? (node ?? []) : [],
-    ),
+    history.operations
+      .flatMap((op) => (op.f === "read" && op.type === "ok" ? (findAnsweringNode(op) ?? []) : []))
+      .filter((node) => !wrong.has(node)),
   );
   if (right.size === 0) return null;
   return {
     wrong: formatList([...wrong].sort()),
     right: formatList([...right].sort()),
-    isTrusted: ({ node }: Operation) => right.has(node!),
+    isTrusted: (op: Operation) => right.has(findAnsweringNode(op)!),
   };
 }
 
@@ -560,7 +566,7 @@ function describeSharedShape({ occurrences }: Symptom, history: History): string
 const toAccess = (op: Operation, value: Json): Access => ({
   operation: op.invoked,
   client: clientOf(op),
-  node: op.node,
+  node: findAnsweringNode(op),
   value,
 });
 

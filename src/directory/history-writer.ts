@@ -127,7 +127,7 @@ export class HistoryWriter {
     this.#open.delete(op.process);
     if (completion.type === "info") this.#retired.add(op.process);
     const { process, f, key } = op;
-    const { type, value, node, error, siblings, hasNoResult } = completion;
+    const { type, value, node, redirectedTo, error, siblings, hasNoResult } = completion;
     if (hasNoResult === true && !this.#withoutResult.has(f)) {
       this.#withoutResult.add(f);
       this.record("no-result", f);
@@ -144,8 +144,8 @@ export class HistoryWriter {
       value,
       node: node === UNKNOWN_NODE ? undefined : node,
     };
-    const whole =
-      error === undefined && siblings === undefined ? event : withExtras(event, completion);
+    const isPlain = redirectedTo === undefined && error === undefined && siblings === undefined;
+    const whole = isPlain ? event : withExtras(event, completion);
     this.#append(whole);
     return whole;
   }
@@ -240,8 +240,9 @@ export class HistoryWriter {
   }
 }
 
-const withExtras = (event: OpEvent, { error, siblings }: Completion): OpEvent => ({
+const withExtras = (event: OpEvent, { redirectedTo, error, siblings }: Completion): OpEvent => ({
   ...event,
+  ...(redirectedTo === undefined ? {} : { redirectedTo }),
   ...(error === undefined ? {} : { error }),
   ...(siblings === undefined ? {} : { siblings }),
 });

@@ -6,7 +6,12 @@
 import { isArray, type Json } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
 import { memoize } from "../../checker/base/memoize.js";
-import { clientOf, type History, type Operation } from "../../checker/history/operation.js";
+import {
+  clientOf,
+  findAnsweringNode,
+  type History,
+  type Operation,
+} from "../../checker/history/operation.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
 import { OWN_PREFIX } from "../core/client.js";
 import { formatExchange, shorten } from "../core/exchange-text.js";
@@ -161,6 +166,7 @@ function chooseLogLines(
     ({ fromTime, toTime }) => fromTime <= end && toTime >= start,
   );
   const involved = new Set([...operations, ...leaders].map(({ node }) => node));
+  for (const operation of operations) involved.add(findAnsweringNode(operation));
   const isKnown = operations.every(({ node }) => node !== null);
   const others = meanwhile.filter(({ node }) => !isKnown || involved.has(node));
 

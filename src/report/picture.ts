@@ -6,6 +6,7 @@
 import { assignRows } from "../../checker/counterexample/picture.js";
 import { REJECTED, tabulateOrder } from "../../checker/counterexample/steps.js";
 import type { Json } from "../../checker/history/event.js";
+import { findAnsweringNode } from "../../checker/history/operation.js";
 import type { ShownTransaction } from "../../checker/isolation/details.js";
 import type { LongestOrder, ShownOperation } from "../../checker/linearizability/details.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
@@ -156,8 +157,20 @@ const drawPath = (
         small ? `no ${newValue}` : `has not received ${newValue}`,
         "old",
       ),
-      text(left - 8, writer + 14.5, truncate(write.node ?? "", small ? 4 : 14), "", "end"),
-      text(left - 8, reader + 14.5, truncate(read.node ?? "", small ? 4 : 14), "", "end"),
+      text(
+        left - 8,
+        writer + 14.5,
+        truncate(findAnsweringNode(write) ?? "", small ? 4 : 14),
+        "",
+        "end",
+      ),
+      text(
+        left - 8,
+        reader + 14.5,
+        truncate(findAnsweringNode(read) ?? "", small ? 4 : 14),
+        "",
+        "end",
+      ),
       writes.map(({ op, x }) => [
         text(x, top - 7, `client ${op.process}`, "dim"),
         arrow(`M${px(x + bars * 0.6)} ${top + 24}V${writer - 1}`, "write"),
@@ -280,7 +293,7 @@ const drawIntervals = (
 
         const words = describeWithin(op, end - x - 6);
         const under = [
-          op.node === null ? "" : truncate(op.node, 12),
+          op.node === null ? "" : truncate(findAnsweringNode(op)!, 12),
           op.type === "info" ? "outcome unknown" : "",
         ];
         return [

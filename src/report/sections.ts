@@ -21,7 +21,7 @@ import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import type { Check, FaultOnPage, Payload, Summary } from "./payload.js";
 import { drawViolation } from "./picture.js";
 import { drawCut, drawNodes } from "./reach.js";
-import type { Phrase, Sentence } from "../../checker/sentence.js";
+import { answeringNodePhrase, type Phrase, type Sentence } from "../../checker/sentence.js";
 import type { Picture } from "../diagnosis/violations.js";
 import { renderTrace } from "./trace-section.js";
 
@@ -186,9 +186,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
         : [picture.source, picture.write, picture.read].flatMap((op) => op ?? []);
     for (const op of operations) {
       const at: Sentence =
-        op.node === null
-          ? []
-          : [op.f === "read" ? " from " : " on ", { kind: "node", id: op.node, text: op.node }];
+        op.node === null ? [] : [op.f === "read" ? " from " : " on ", answeringNodePhrase(op)!];
       let outcome: string;
       if (op.type === "ok") outcome = "";
       else if (op.type === "fail") outcome = " It fails.";

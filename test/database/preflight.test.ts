@@ -473,6 +473,28 @@ const readsOldCopy = (write: Follower): Follower => {
     return request.method === "GET" ? answer(copy, request) : write(data, request);
   };
 };
+
+test("a stale read after a redirect is blamed on the node that answered", async () => {
+  const redirectsReads: Follower = (data, request) =>
+    request.method === "GET" && !request.path.includes("probe")
+      ? [307, "", { location: `http://n2${request.path}` }]
+      : answer(data, request);
+  const { status, history, dir } = await runStore(
+    {
+      leader: redirectsReads,
+      follower: readsOldCopy(refusesWrites),
+      more: { clientNodes: ["n1"] },
+    },
+    { workload: "unique-register" },
+  );
+  expect(status).toBe("invalid");
+  expect(history).toMatch(/"ok","f":"read".*"node":"n1","redirectedTo":"n2"/);
+  expect(history).not.toMatch(/"f":"write".*redirectedTo/);
+
+  const checked = await kvtestHere(["check", dir], dir);
+  expect(checked.stdout.replaceAll(/\s+/g, " ")).toContain("from n2 (redirected from n1) after");
+});
+
 const AT_LEADER = { clientNodes: "leader", writeNodes: undefined };
 
 test.each<[string, Follower, object?]>([

@@ -99,6 +99,17 @@ test("lines with the key or the value stand out, and so do forms that did not oc
   ]);
 });
 
+test("after a redirect, the lines of the node that answered are shown too", () => {
+  const history = pairEvents(
+    events.map((event) => (event.type === "ok" ? { ...event, redirectedTo: "b" } : event)),
+  );
+  const logs = [100, 5005].flatMap((ms) => ["a", "b", "c"].map((node) => log(ms, node, "tick")));
+
+  const { lines } = traceViolation(violation, { ...source, history, logs });
+  const shown = lines.filter(({ kind }) => kind !== "request").map((line) => line.source);
+  expect(shown).toEqual(["a.log:1", "b.log:1"]);
+});
+
 test("a key with unusual characters does not make its line unusual", () => {
   const logs = [
     log(100, "a", "GET /kvtest1k2 ok"),

@@ -157,8 +157,8 @@ test("the reference has every field that the schema of a definition accepts, wit
         .getTypeAtLocation(parameter)
         .getProperties()
         .map(({ name }) => name);
-      // Only kvtest's own clients use `onExchange`.
-      return `{ ${names.filter((name) => name !== "onExchange").join(", ")} }`;
+      // Only kvtest's own clients use these two.
+      return `{ ${names.filter((name) => !["onExchange", "onRedirect"].includes(name)).join(", ")} }`;
     });
     return `\`${field.name}(${parameters.join(", ")}): ${method.type!.getText()}\``;
   };

@@ -273,6 +273,7 @@ class Connections {
       // Some stores name only the leader, or a path whose success would not be that of this
       // request.
       const path = isHttp && next.name === at.name ? url.pathname + url.search : request.path;
+      options.onRedirect?.(next.name);
       [at, request] = [next, { ...request, path }];
     }
   }
