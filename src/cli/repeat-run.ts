@@ -1,7 +1,7 @@
 /** `kvtest run --like` for a run with a violation: how often does it occur now? */
 
 import { realpathSync } from "node:fs";
-import { basename, join, relative } from "node:path";
+import { join, relative } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
 import { CONFIRMATIONS_MAX, countAttempts, countConfirmations } from "../batch/shrink/attempts.js";
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
@@ -11,7 +11,6 @@ import {
   repeatViolation,
 } from "../batch/shrink/repeat-violation.js";
 import type { PlannedTest } from "../config/loaded-test.js";
-import { readConfigFile, SUITE_FILES } from "../config/read-file.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
@@ -27,7 +26,6 @@ import { paint, readTerminalStyle } from "./verdict-text.js";
 
 export interface RepeatFlags {
   readonly like: string;
-  readonly db?: string;
   readonly out: string;
   readonly failFast?: boolean;
   readonly json?: boolean;
@@ -57,7 +55,10 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
     warning: warn,
   }).finally(() => shutdown.release());
 
-  const regression = await findRegressionTest(planned, repetition, flags.db);
+  const { title, measured, before } = repetition;
+  const rate = measured ?? before;
+  const rateFile = join(dir, RUN_FILES.rate);
+  const regression = rate && (await writeRegressionTest({ planned, title, rate, rateFile }));
   const result = { ...repetition, dir, command, regression };
   process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result));
 
@@ -94,28 +95,6 @@ function nameSeries(series: readonly Trial[]): string {
 /** The attempt whose report says most. */
 const findShown = ({ kept }: Repetition): Attempt | undefined =>
   kept.find(({ result }) => result === "same") ?? kept.find(({ result }) => result === "other");
-
-/** `db`: the file that the user named. */
-async function findRegressionTest(
-  planned: PlannedTest,
-  { title, measured, before }: Repetition,
-  db: string | undefined,
-): Promise<RegressionTest | null> {
-  const rate = measured ?? before;
-  if (rate === null) return null;
-
-  const isSuite =
-    db !== undefined &&
-    (planned.loaded.origin?.test !== undefined || SUITE_FILES.some((one) => one === basename(db)));
-  const read = isSuite ? await readConfigFile(db) : null;
-  return writeRegressionTest({
-    planned,
-    title,
-    rate,
-    database: isSuite ? null : (db ?? planned.test.database.name),
-    suite: read !== null && "data" in read ? read.data : null,
-  });
-}
 
 function formatResult(result: Result): string {
   const { status, title, tally, before, series, kept, command } = result;
@@ -181,11 +160,11 @@ function formatRegressionTest({ status, tally, regression, dir }: Result): reado
     return ["", "This test has options that kvtest cannot write down as a test of a suite."];
   }
 
-  const { lines, trialsFile } = regression;
+  const { suiteFile, lines, trialsFile } = regression;
   const copy = `cp ${quoteArgument(join(dir, RUN_FILES.rate))} ${trialsFile}`;
   return [
     "",
-    "To keep it as a regression test, add these lines to the tests of kvtest.config.yaml:",
+    `To keep it as a regression test, add these lines to the tests of ${suiteFile}:`,
     "",
     ...lines.map(escapeInvisible),
     ...(trialsFile === null ? [] : ["", `and copy its trials beside that file: ${copy}`]),

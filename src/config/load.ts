@@ -165,6 +165,14 @@ const suiteOutline = suitePart
       tests !== undefined || (name === undefined && (run ?? database) !== undefined),
   );
 
+/** A file that only names a database is a suite, which gets all trials. */
+export const isSingleTest = (data: unknown): boolean =>
+  isTest(data) && Object.keys(data).length > 1;
+
+/** Null: the file has a definition or a single test. */
+export const readSuiteOutline = (data: unknown) =>
+  isSingleTest(data) ? null : (suiteOutline.safeParse(data).data ?? null);
+
 /** The file has a definition, a test, or a suite whose tests agree on their database. */
 async function loadFile(
   name: string,

@@ -10,12 +10,12 @@ import type { SuiteTestReference } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { loadDatabase, addParts } from "./load.js";
+import { loadDatabase, addParts, isSingleTest } from "./load.js";
 import type { PlannedTest, Origin, LoadedTest } from "./loaded-test.js";
 import { type Expect, mergeOptions, omit, PLAN_OPTIONS } from "./options.js";
 import { planTest } from "./plan.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
-import { isTest, type Test, type TestParts, splitTest } from "./test.js";
+import { type Test, type TestParts, splitTest } from "./test.js";
 
 const UNKNOWN_POLICIES = ["fail", "retry", "pass"] as const;
 type UnknownPolicy = (typeof UNKNOWN_POLICIES)[number];
@@ -175,8 +175,8 @@ async function readSuite(given = ".") {
   const read = await readConfigFile(file);
   if ("problems" in read) throw new UsageError(`invalid suite ${file}:`, read.problems);
   const problems: string[] = [];
-  // A file that exports one test is a suite too. One that only names a database gets all trials.
-  const isOneTest = isTest(read.data) && Object.keys(read.data).length > 1;
+  // A file that exports one test is a suite too.
+  const isOneTest = isSingleTest(read.data);
   const report: Report = (written, message) => {
     // The test that a suite without tests implies has no place in the file.
     const path =

@@ -1,6 +1,6 @@
 /** The lines that make a violation a test of a suite. */
 
-import { writeFileSync } from "node:fs";
+import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { drawTest } from "../../src/batch/campaign/draw-test.js";
@@ -8,29 +8,38 @@ import { writeRegressionTest } from "../../src/batch/shrink/regression-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
+import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const dir = freshDir();
+/** Only its content says that it is a suite. */
+const file = join(dir, "gate.yaml");
 
-function write(planned: PlannedTest, suite: unknown = null) {
+async function write(planned: PlannedTest) {
   const trials = createPlan(planned).known.slice(-1);
-  const rate = { trials, hits: 5, attempts: 10 };
-  const database = suite === null ? planned.test.database.name : null;
-  const written = writeRegressionTest({ planned, title: "data was lost", rate, database, suite });
-  if (written?.trialsFile) writeFileSync(join(dir, written.trialsFile), JSON.stringify(rate));
+  const rate = { trials, hits: 5, attempts: 10, missed: 0 };
+  const rateFile = join(dir, "rate.json");
+  writeFileSync(rateFile, JSON.stringify(rate));
+  const written = await writeRegressionTest({ planned, title: "data was lost", rate, rateFile });
+  if (written?.trialsFile) copyFileSync(rateFile, join(dir, written.trialsFile));
   return written;
 }
 
 async function load(text: string) {
-  const file = join(dir, "kvtest.config.yaml");
   writeFileSync(file, text);
   return (await loadSuite(file, 0)).tests;
 }
 
+/** Plans a test as `kvtest run --db gate.yaml` does. */
+async function planWithSuite(text: string, options: GivenOptions) {
+  writeFileSync(file, text);
+  return requirePlan(withOptions(await requireDatabase(file), options));
+}
+
 const describeTest = (planned: PlannedTest) => {
-  const { nemesis: _nemesis, timeLimitMs: _limit, ...rest } = planned.test;
+  const { nemesis: _nemesis, timeLimitMs: _limit, seed: _seed, ...rest } = planned.test;
   return { ...rest, last: createPlan(planned).known.at(-1)!.name };
 };
 
@@ -42,7 +51,7 @@ test.each(["etcd", "postgres", "reference"])(
       const drawn = drawTest(source, { trials: "no fault" }, { seed });
       if (!drawn.ok) throw new Error(drawn.problems.join("; "));
 
-      const [kept] = await load(write(drawn.value.planned)!.lines.join("\n"));
+      const [kept] = await load((await write(drawn.value.planned))!.lines.join("\n"));
       expect(describeTest(kept!.planned)).toEqual(describeTest(drawn.value.planned));
     }
   },
@@ -51,7 +60,7 @@ test.each(["etcd", "postgres", "reference"])(
 test("trials that the gate does not have come from a file, and what the user expected is kept", async () => {
   const options = { faults: "at 1s kill n1 for 1s", expect: "causal,converges" };
   const planned = requirePlan(withOptions(await requireDatabase("etcd"), options));
-  const { lines, trialsFile } = write(planned)!;
+  const { lines, trialsFile } = (await write(planned))!;
   const [kept] = await load(lines.join("\n"));
 
   expect(trialsFile).toBe("data-was-lost.json");
@@ -59,14 +68,11 @@ test("trials that the gate does not have come from a file, and what the user exp
   expect(kept!.planned.written).toEqual(planned.written);
 });
 
-test("a suite without tests keeps all its trials, and the new test runs until a miss is unlikely", async () => {
-  const planned = requirePlan(
-    withOptions(await requireDatabase("etcd"), { trials: "leader down" }),
-  );
-  const tests = await load(
-    ["database: etcd", ...write(planned, { database: "etcd" })!.lines].join("\n"),
-  );
+test("a suite without tests keeps all its trials, and the new test runs often, with other seeds", async () => {
+  const planned = await planWithSuite("database: etcd", { trials: "leader down" });
+  const tests = await load(["database: etcd", ...(await write(planned))!.lines].join("\n"));
 
+  expect(tests[1]!.isSeeded).toBe(false);
   expect(tests.map(({ name, runs }) => [name, runs])).toEqual([
     ["all trials", 1],
     ["leader down: data was lost", 5],
@@ -74,15 +80,50 @@ test("a suite without tests keeps all its trials, and the new test runs until a 
 });
 
 test("a suite that selects its trials is not widened to all of them", async () => {
-  const suite = { database: "etcd", run: { trials: "leader down" } };
-  const planned = requirePlan(withOptions(await requireDatabase("etcd"), suite.run));
   const head = ["database: etcd", "run: { trials: leader down }"];
-  const [first] = await load([...head, ...write(planned, suite)!.lines].join("\n"));
+  const planned = await planWithSuite(head.join("\n"), { trials: "leader down" });
+  const [first] = await load([...head, ...(await write(planned))!.lines].join("\n"));
 
   expect(first!.planned.test.nemesis.trials).toEqual(["leader down"]);
 });
 
+test("the lines have all that differs from the suite, and nothing else", async () => {
+  const suite = `database: etcd
+run: { nodes: 5, rate: 100 }
+tests:
+  - name: slow
+    database: ./mine.yaml
+    run: { trials: no fault, nodes: 3, network: direct, recovery-timeout: 7s, clients: 10 }`;
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  const mine = { name: "mine", start: { command: "mine", args: ["{port}"] }, http };
+  writeFileSync(join(dir, "mine.yaml"), JSON.stringify(mine));
+  const [failed] = await load(suite);
+  const { lines, suiteFile } = (await write(failed!.planned))!;
+  const [, kept] = await load([suite, ...lines].join("\n"));
+
+  expect(suiteFile).toBe(file);
+  expect(lines).toEqual([
+    '  - name: "no fault: data was lost"',
+    "    database: ./mine.yaml",
+    "    runs: 5",
+    "    run:",
+    "      trials: no fault",
+    "      nodes: 3",
+    "      recovery-timeout: 7000ms",
+    "      network: direct",
+  ]);
+  expect(describeTest(kept!.planned)).toEqual(describeTest(failed!.planned));
+});
+
+test("a trial whose faults had settings is not replaced by the standard one of its name", async () => {
+  const options = { nemesis: "kill", trials: "kill", set: { "kill.signals": "SIGTERM" } };
+  const planned = requirePlan(withOptions(await requireDatabase("etcd"), options));
+  expect((await write(planned))!.trialsFile).toBe("data-was-lost.json");
+});
+
 test("a test with data centres is not written down as another one", async () => {
   const options = { datacenters: "eu=2,us=1", nemesis: "kill" };
-  expect(write(requirePlan(withOptions(await requireDatabase("reference"), options)))).toBeNull();
+  expect(
+    await write(requirePlan(withOptions(await requireDatabase("reference"), options))),
+  ).toBeNull();
 });

@@ -1,19 +1,25 @@
 /** Writes down the trials of a violation as a test of a suite. */
 
+import { dirname, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { Document } from "yaml";
-import { isObject } from "../../../checker/base/json.js";
 import { toKebabCase } from "../../../checker/base/text.js";
-import type { PlannedTest } from "../../config/loaded-test.js";
-import { normalizeOptions, WORKLOAD_PREFIX } from "../../config/options.js";
+import { createPlan } from "../../config/choose-plan.js";
+import { addParts, loadDatabase, readSuiteOutline } from "../../config/load.js";
+import { type LoadedTest, type PlannedTest, withOptions } from "../../config/loaded-test.js";
+import { normalizeOptions, TEST_OPTIONS, WORKLOAD_PREFIX } from "../../config/options.js";
 import { planTest } from "../../config/plan.js";
+import { findSuiteFile, readConfigFile } from "../../config/read-file.js";
 import { implyTest } from "../../config/suite.js";
-import { HIDDEN } from "../../core/secrets.js";
+import { splitTest } from "../../config/test.js";
+import { HIDDEN, hideSecrets, isSecretName, replaceTexts } from "../../core/secrets.js";
 import { nameNodes, type TestSpec } from "../../core/test-spec.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
+import { REFERENCE } from "../../reference/reference.js";
 
 export interface RegressionTest {
-  /** The lines for `kvtest.config.yaml`. */
+  /** The suite that gets the lines. */
+  readonly suiteFile: string;
   readonly lines: readonly string[];
   /** The file beside the suite from which the test reads its trials. Null: it names them. */
   readonly trialsFile: string | null;
@@ -23,84 +29,159 @@ export interface RegressionInput {
   readonly planned: PlannedTest;
   readonly title: string;
   readonly rate: MeasuredRate;
-  /** The name or the file of the database. Null: that of the suite. */
-  readonly database: string | null;
-  /** The content of the suite that gets the test. Null: there is none yet. */
-  readonly suite: unknown;
+  /** Where the rate is saved, with its trials. */
+  readonly rateFile: string;
 }
 
-/** The share of gates that may miss the defect if it comes back. */
+/** The share of gates that would miss the defect if it came back at the measured rate. */
 const MISS_SHARE = 0.05;
 
 /** Null: the test has something that these lines cannot say, such as data centres. */
-export function writeRegressionTest(input: RegressionInput): RegressionTest | null {
-  const { planned, title, rate, database, suite } = input;
-  const { test } = planned;
-  const load = describeLoad(test);
-  const expect = [undefined, listExpected(test)].filter((one) => repeats(planned, load, one));
-  if (expect.length === 0) return null;
+export async function writeRegressionTest(input: RegressionInput): Promise<RegressionTest | null> {
+  const { planned, title, rate, rateFile } = input;
+  const target = await findTarget(planned);
+  if (target === null) return null;
 
   // The standard plan draws the order of its trials, so it can stand only for a single one.
-  const { trials: selection, selectedFrom, omitted } = test.nemesis;
-  const names = rate.trials.map(({ name }) => name);
-  const isStandard = selection !== undefined && names.length === 1;
-  const trialsFile = `${title.replaceAll(/\W+/g, "-")}.json`;
-  const plan = isStandard
-    ? { trials: names[0], nemesis: omitted === undefined ? selectedFrom?.join() : undefined }
-    : { faults: trialsFile };
+  const { trials: selection, selectedFrom, omitted } = planned.test.nemesis;
+  const { name } = rate.trials.at(-1)!;
+  const byName = { trials: name, nemesis: omitted ? undefined : selectedFrom?.join() };
+  const hasTrial = (again: PlannedTest): boolean =>
+    createPlan(again).known.some((trial) => trial.name === name) &&
+    describeSeverity(again.test) === describeSeverity(planned.test);
+  const isStandard = selection !== undefined && rate.trials.length === 1;
+  const named = isStandard ? findOptions(planned.test, target.base, byName, hasTrial) : null;
+  const options = named ?? findOptions(planned.test, target.base, { faults: resolve(rateFile) });
+  if (options === null) return null;
 
+  const trialsFile = named === null ? `${title.replaceAll(/\W+/g, "-")}.json` : null;
+  const { expect, ...run } = options;
   // One extra miss is assumed, because 10 hits in 10 attempts do not prove a rate of 100 %.
   const missShare = 1 - rate.hits / (rate.attempts + 1);
   const entry = {
-    name: `${names.at(-1)}: ${title}`,
-    database: database ?? undefined,
-    expect: expect[0],
+    name: `${name}: ${title}`,
+    database: replaceTexts(target.database, (text, field) =>
+      isSecretName(field) ? HIDDEN : hideSecrets(text),
+    ),
+    expect,
     runs: Math.ceil(Math.log(MISS_SHARE) / Math.log(missShare)),
-    run: { ...plan, ...load },
+    run: { ...(trialsFile === null ? byName : { faults: trialsFile }), ...run },
   };
-  return { lines: formatTests(entry, suite), trialsFile: isStandard ? null : trialsFile };
+  return { suiteFile: target.suiteFile, lines: formatTests(entry, target.suite), trialsFile };
 }
 
-/** The options of a test, apart from its faults and its expectations. */
-function describeLoad({ workload, database, nodes, ...test }: TestSpec) {
-  const settings = [
-    ...Object.entries(database.settings).filter(([, value]) => value !== HIDDEN),
-    ...Object.entries(workload.options).map(([name, value]) => [
-      WORKLOAD_PREFIX + toKebabCase(name),
-      value,
-    ]),
-  ];
-  return {
-    seed: test.seed,
-    workload: workload.name,
-    nodes: isDeepStrictEqual(nodes, nameNodes(nodes.length)) ? nodes.length : nodes,
-    clients: test.concurrency,
-    rate: test.rate ?? "max",
-    timeout: `${test.timeoutMs}ms`,
-    set: settings.length === 0 ? undefined : Object.fromEntries(settings),
-  };
+/**
+ * The suite that the code of the test came from, if any. `database`: what a new test must name
+ * there. `base`: what such a test is without any options. Null: YAML cannot name its database.
+ */
+async function findTarget({ loaded: { origin } }: PlannedTest) {
+  const file = typeof origin?.database === "string" ? findSuiteFile(origin.database) : null;
+  const read = file === null ? null : await readConfigFile(file);
+  const suite = read !== null && "data" in read ? readSuiteOutline(read.data) : null;
+
+  // `--db SUITE` takes the database of the first test if the suite has none.
+  const index = origin?.test ?? (suite?.database === undefined ? 0 : -1);
+  const database = suite === null ? origin?.database : suite.tests?.[index]?.database;
+  const isData = isDeepStrictEqual(JSON.parse(JSON.stringify([database ?? null])), [
+    database ?? null,
+  ]);
+  const folder = suite === null ? "." : dirname(file!);
+  const loaded = await loadDatabase(database ?? suite?.database ?? REFERENCE, folder);
+  if (!loaded.ok || !isData) return null;
+
+  const base = addParts(loaded.value, splitTest(suite?.run ?? {}, []));
+  return { suite, suiteFile: suite === null ? "kvtest.config.yaml" : file!, database, base };
 }
 
-const listExpected = ({ claims, workload }: TestSpec): readonly string[] =>
-  claims.flatMap((claim) =>
-    claim === "consistency" || claim === "isolation" ? (workload.check?.consistency ?? []) : claim,
+/**
+ * The options that `base` needs, besides those of the plan, to become this test. Each is left out
+ * in turn, and stays out if the test is planned the same without it. Null: no options give it.
+ */
+function findOptions(
+  test: TestSpec,
+  base: LoadedTest,
+  plan: object,
+  hasTrials: (again: PlannedTest) => boolean = () => true,
+) {
+  const givesTest = (given: readonly Choice[]): boolean => {
+    const options = normalizeOptions({ ...plan, ...toOptions(given) }, () => undefined);
+    const again = planTest(withOptions(base, options), test.seed);
+    if (!again.ok) return false;
+    return isDeepStrictEqual(describe(again.value.test), describe(test)) && hasTrials(again.value);
+  };
+
+  let needed = listChoices(test);
+  for (const choice of needed) {
+    const fewer = needed.filter((one) => one !== choice);
+    if (givesTest(fewer)) needed = fewer;
+  }
+  return givesTest(needed) ? toOptions(needed) : null;
+}
+
+/** The value of an option, or of a name in `set`. */
+type Choice = readonly [name: string, value: unknown, isSetting?: true];
+
+function toOptions(choices: readonly Choice[]): { readonly [name: string]: unknown } {
+  const settings = choices.filter(([, , isSetting]) => isSetting);
+  const options = choices.filter(([, , isSetting]) => !isSetting);
+  const set = settings.length === 0 ? undefined : Object.fromEntries(settings);
+  return { ...Object.fromEntries(options), set };
+}
+
+/**
+ * What a regression test must have in common with the run. It draws its own seed, as the attempts
+ * did. Its trials decide its faults, its length, and what is promised under them. Limits are about
+ * the whole run. Namespaces are the default where they exist, and hosts belong to one setup.
+ */
+function describe(test: TestSpec) {
+  const { seed: _s, nemesis: _n, timeLimitMs: _t, limits: _l, ...rest } = test;
+  const { unpromised: _u, convergesIfReadable: _c, database, network, claims, ...same } = rest;
+  const description = {
+    ...same,
+    network: network === "namespaces" || network === "hosts" ? undefined : network,
+    claims: claims.toSorted(),
+    settings: database.settings,
+  };
+  // A test from config.json has no fields that are undefined.
+  return JSON.parse(JSON.stringify(description)) as typeof description;
+}
+
+const describeSeverity = ({ nemesis: { partitions, between, params } }: TestSpec): string =>
+  JSON.stringify([partitions, between, params]);
+
+/** Every field of the test that has an option of its name, and those that options spell otherwise. */
+function listChoices(test: TestSpec): readonly Choice[] {
+  const { workload, nodes, rate, claims, settings, ...fields } = describe(test);
+  const plain = Object.entries(fields).flatMap(([field, value]): Choice[] => {
+    const name = field.replace(/Ms$/, "");
+    if (!(name in TEST_OPTIONS) || typeof value === "object") return [];
+    return [[toKebabCase(name), name === field ? value : `${value}ms`]];
+  });
+  const models = workload.check?.consistency ?? [];
+  const expect = claims.flatMap((claim) =>
+    claim === "consistency" || claim === "isolation" ? models : claim,
   );
-
-/** Whether these options give the cluster, the workload and the claims of the test. */
-function repeats({ loaded, test }: PlannedTest, load: object, expect?: readonly string[]): boolean {
-  const options = normalizeOptions({ ...load, expect }, () => undefined);
-  const again = planTest({ ...loaded, options });
-  const select = ({ workload, datacenters, claims }: TestSpec): string =>
-    JSON.stringify([workload.check, datacenters, claims.toSorted()]);
-  return again.ok && select(again.value.test) === select(test);
+  const set = [
+    ...Object.entries(settings).filter(([, value]) => value !== HIDDEN),
+    ...Object.entries(workload.options).map(
+      ([name, value]) => [WORKLOAD_PREFIX + toKebabCase(name), value] as const,
+    ),
+  ];
+  return [
+    ["expect", expect],
+    ...set.map(([name, value]): Choice => [name, value, true]),
+    ["workload", workload.name],
+    ["nodes", isDeepStrictEqual(nodes, nameNodes(nodes.length)) ? nodes.length : nodes],
+    ["rate", rate ?? "max"],
+    ...plain,
+  ];
 }
 
-function formatTests(entry: object, suite: unknown): readonly string[] {
+function formatTests(entry: object, suite: ReturnType<typeof readSuiteOutline>): readonly string[] {
   // A suite without tests implies one, which must go on running.
-  const hasTests = isObject(suite) && "tests" in suite;
-  const run = isObject(suite) && isObject(suite["run"]) ? suite["run"] : {};
-  const implied =
-    suite === null || hasTests ? [] : [implyTest(normalizeOptions(run, () => undefined))];
+  const hasTests = suite?.tests !== undefined;
+  const run = normalizeOptions(suite?.run ?? {}, () => undefined);
+  const implied = suite === null || hasTests ? [] : [implyTest(run)];
   const document = new Document({ tests: [...implied, entry] });
 
   const lines = document.toString({ lineWidth: 0 }).trimEnd().split("\n");
