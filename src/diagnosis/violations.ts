@@ -115,13 +115,16 @@ interface DiagnosisInput {
   readonly config?: RunConfig | null;
 }
 
-/** Two defects with the same symptom are one finding; the table shows the trials of both. */
+/**
+ * Two defects with the same symptom are one finding; the table shows the trials of both.
+ * `symptoms`: for each violation its own kind, and then those that it explains.
+ */
 export function diagnose({
   history,
   verdict,
   config = null,
   messages = [],
-}: DiagnosisInput): Diagnosis {
+}: DiagnosisInput): Diagnosis & { readonly symptoms: readonly (readonly string[])[] } {
   const faults = collectFaults(history).filter(isEffective);
   const context = {
     history,
@@ -149,6 +152,7 @@ export function diagnose({
   }));
   return {
     violations: defects.map((defect) => describeDefect(defect, context)),
+    symptoms: defects.map(({ symptom, effects }) => [symptom, ...effects].map(nameKind)),
     table: tabulateTrials(ofTrials, context, (some) => isAtFollowers(some, history)),
   };
 }
@@ -193,6 +197,16 @@ const FOLLOWS: { readonly [pattern: string]: (other: Symptom) => boolean } = {
   "stale read": ({ checker }) => ["linearizable", "consistency"].includes(checker),
   "new-old inversion": ({ checker }) => checker === "linearizable",
 };
+
+/**
+ * One history would show an old value and all that is less harmful as one defect. Which of these
+ * symptoms a history has is chance, so they are of one kind.
+ */
+function nameKind(symptom: Symptom): string {
+  const { pattern } = symptom;
+  const isOldValue = pattern === "stale cas" || rankHarm(pattern) >= rankHarm("stale read");
+  return isOldValue && FOLLOWS["stale cas"]!(symptom) ? "stale read" : pattern;
+}
 
 /**
  * A symptom is a defect of its own if it has an occurrence that no more harmful one accounts for.

@@ -246,7 +246,9 @@ test.each([
     const shard = shardOf([{ expected: "valid", invalid: 0 }]);
     const title = "no recovery after the faults";
     const run = { seed: 1, command: "kvtest run --seed 1", costMs: 1, foundAfterMs: 1, dir: null };
-    const failures = [{ checker: "completed", title, cause: "", picture: [], trial: 0, ...run }];
+    const failures = [
+      { checker: "completed", title, symptoms: [], cause: "", picture: [], trial: 0, ...run },
+    ];
     const counts = { valid: 10 - stalls, vacuous: stalls, refuted: { [title]: stalls } };
     const text = formatCampaign(
       reportCampaign([

@@ -27,12 +27,14 @@ export const violation = z.object({
   checker: z.string(),
   /** The kind of the violation, such as "not serializable: write skew". */
   title: z.string(),
+  /** Its kind, such as "lost write", and then those that followed from it in this history. */
+  symptoms: z.array(z.string()),
   cause: z.string(),
   picture: z.array(z.string()),
   /** Index of the trial in which it showed. */
   trial: z.int().nonnegative(),
 });
-type FoundViolation = Readonly<z.output<typeof violation>>;
+export type FoundViolation = Readonly<z.output<typeof violation>>;
 
 const counts = z.record(z.string(), z.int().nonnegative());
 
@@ -145,6 +147,7 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
         : {
             checker: NO_RECOVERY,
             title: "no recovery after the faults",
+            symptoms: [NO_RECOVERY],
             cause: incomplete.because,
             picture: [],
             trial: trials.length - 1,
@@ -173,10 +176,12 @@ function describeViolations(history: History, verdict: RunVerdict): readonly Fou
       listTrials(history).findLastIndex(({ from }) => from <= index),
     );
   };
-  return diagnose({ history, verdict }).violations.map(({ violation, picture }) => ({
+  const { violations, symptoms } = diagnose({ history, verdict });
+  return violations.map(({ violation, picture }, i) => ({
     checker: violation.checker,
     // Findings are grouped by title, so the title must not depend on the counts of one run.
     title: explainPattern(violation.pattern).title,
+    symptoms: [...symptoms[i]!],
     cause: `${describeExample(violation)} ${describeRest(violation)}`,
     picture: [...drawPicture(picture, PICTURE_COLUMNS)],
     trial: findTrial(violation),
