@@ -31,12 +31,13 @@ process.on("uncaughtException", (error) => {
 process.on("disconnect", () => process.exit());
 
 async function work(
-  { test, options, evaluation, keepsCluster }: WorkerJob,
+  { test, options, evaluation, keepsCluster, needsNewCluster }: WorkerJob,
   picksTrials: boolean,
 ): Promise<void> {
   aborted = new AbortController();
   const { signal } = aborted;
   const planned = await unpackTest(test);
+  if (needsNewCluster === true) await keeper.release();
   const result =
     evaluation === undefined
       ? await runTest(planned, { ...options, signal, observer, ...(picksTrials && { pickTrial }) })

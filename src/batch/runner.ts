@@ -29,7 +29,7 @@ import {
   shortenError,
 } from "./evaluations.js";
 
-export interface RunRequest {
+export interface RunRequest extends Pick<WorkerJob, "needsNewCluster"> {
   readonly test: PlannedTest;
   /** Where its run directory is written; null: it is simulated in memory. */
   readonly kept: WorkerJob["options"];
@@ -103,7 +103,7 @@ export class Runner {
    * then.
    */
   async evaluate<Name extends EvaluationName>(
-    { test, kept, mayShareCluster = false, usesLearned = false }: RunRequest,
+    { test, kept, mayShareCluster = false, needsNewCluster, usesLearned = false }: RunRequest,
     evaluation: Name,
     stop?: AbortSignal,
   ): Promise<EndedRun<EvaluationResult<Name>> | null> {
@@ -128,7 +128,7 @@ export class Runner {
       const send = (observer: RunObserver) =>
         this.#send(
           test,
-          { options, evaluation, keepsCluster },
+          { options, evaluation, keepsCluster, needsNewCluster },
           { signal: stop, observer },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
       const ended = await keepProof(test, { observer: { learned } }, send);

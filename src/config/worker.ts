@@ -34,6 +34,8 @@ export interface WorkerJob {
    * something. Default: no.
    */
   readonly keepsCluster?: boolean;
+  /** Whether that cluster is replaced first. The worker, which is slow to start, stays. Default: no. */
+  readonly needsNewCluster?: boolean;
 }
 
 export type MessageToWorker =
