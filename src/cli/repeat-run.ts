@@ -3,13 +3,11 @@
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import { CONFIRMATIONS_MAX, countAttempts, countConfirmations } from "../batch/shrink/attempts.js";
+import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/attempts.js";
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
-import {
-  type Attempt,
-  type Repetition,
-  repeatViolation,
-} from "../batch/shrink/repeat-violation.js";
+import { type Attempt, findHit } from "../batch/shrink/repeat-test.js";
+import { type Repetition, repeatViolation } from "../batch/shrink/repeat-violation.js";
+import type { MessageRetention } from "../check/judge-run.js";
 import type { PlannedTest } from "../config/loaded-test.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";
@@ -18,7 +16,7 @@ import { hideInCommand } from "../core/secrets.js";
 import type { Trial } from "../core/trial.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { RUN_FILES } from "../directory/files.js";
-import { exitCodeOf, warn } from "./exit.js";
+import { exitCodeOf, UsageError, warn } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
@@ -27,6 +25,9 @@ import { paint, readTerminalStyle } from "./verdict-text.js";
 export interface RepeatFlags {
   readonly like: string;
   readonly out: string;
+  readonly messages: MessageRetention;
+  readonly verbose?: boolean;
+  readonly allowVacuous?: boolean;
   readonly failFast?: boolean;
   readonly json?: boolean;
   readonly quiet?: boolean;
@@ -35,6 +36,14 @@ export interface RepeatFlags {
 
 /** Returns the exit code. */
 export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promise<number> {
+  const refused = [
+    flags.verbose &&
+      "--verbose has no effect when --like repeats a violation (the report of an attempt has its trials, checks and faults)",
+    flags.allowVacuous &&
+      "--allow-vacuous has no effect when --like repeats a violation (only attempts that test the database confirm a fix)",
+  ].filter((problem) => typeof problem === "string");
+  if (refused.length > 0) throw new UsageError("invalid options:", refused);
+
   // A link such as runs/latest will point to another run by the time that a fix is ready.
   const dir = relative(".", realpathSync(flags.like)) || ".";
   const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
@@ -49,6 +58,7 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
     planned,
     out: join(flags.out, "attempts"),
     command,
+    messages: flags.messages,
     failFast: flags.failFast === true,
     signal: shutdown.signal,
     onAttempt: (attempt, series) => print(formatAttempt(++count, attempt, series)),
@@ -77,12 +87,12 @@ const WORDS = {
   same: "the same violation",
   other: "another violation",
   passed: "no violation",
-  void: "not counted",
+  missed: "not counted",
+  unknown: "no verdict",
 } as const;
 
 function formatAttempt(number: number, { result, text, dir }: Attempt, series: readonly Trial[]) {
-  const what =
-    result === "other" || result === "void" ? `${WORDS[result]}: ${text}` : WORDS[result];
+  const what = result === "passed" ? WORDS.passed : `${WORDS[result]}: ${text}`;
   const report = dir === null ? "" : `; see ${join(dir, RUN_FILES.report)}`;
   return escapeInvisible(`attempt ${number} (${nameSeries(series)}): ${what}${report}`);
 }
@@ -94,13 +104,13 @@ function nameSeries(series: readonly Trial[]): string {
 
 /** The attempt whose report says most. */
 const findShown = ({ kept }: Repetition): Attempt | undefined =>
-  kept.find(({ result }) => result === "same") ?? kept.find(({ result }) => result === "other");
+  findHit(kept) ?? kept.find(({ result }) => result === "other");
 
 function formatResult(result: Result): string {
   const { status, title, tally, before, series, kept, command } = result;
   const style = readTerminalStyle();
   const field = (name: string, text: string) => formatField(name, [text], style);
-  const attempts = formatCount(countAttempts(tally), "attempt");
+  const attempts = formatCount(tally.counted, "attempt");
   const earlier = before === null ? "" : `; before, ${before.hits} of ${before.attempts}`;
   const same = `the same violation in ${tally.same} of ${attempts}`;
   const other = tally.other === 0 ? "" : ` (and another one in ${tally.other})`;
@@ -112,16 +122,16 @@ function formatResult(result: Result): string {
         ...field(name, lead + text),
         ...(dir === null ? [] : [`  report     ${join(dir, RUN_FILES.report)}`]),
       ]);
-  const hasSame = kept.some((one) => one.result === "same");
+  const describeUncounted = (wanted: "missed" | "unknown", name: string) =>
+    describeKept(wanted, name, `${formatCount(tally[wanted], "attempt")}; the first: `);
 
   return [
     `${paint(style, status, status.toUpperCase())}  ${same}${other}${earlier}`,
     ...field("repeated", nameSeries(series)),
-    ...(hasSame ? describeKept("same", "violation") : field("looked for", title)),
+    ...(findHit(kept) ? describeKept("same", "violation") : field("looked for", title)),
     ...describeKept("other", "another"),
-    ...(tally.void === 0
-      ? []
-      : describeKept("void", "left out", `${formatCount(tally.void, "attempt")}; the first: `)),
+    ...(tally.missed === 0 ? [] : describeUncounted("missed", "left out")),
+    ...(tally.unknown === 0 ? [] : describeUncounted("unknown", "unknown")),
     ...field("what now", describeNextStep(result)),
     `  reproduce  ${command}`,
     ...formatRegressionTest(result),
@@ -133,7 +143,7 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
   if (status === "valid") {
     return "Luck is unlikely to explain this. Only these trials were repeated, so run the whole gate next.";
   }
-  if (countAttempts(tally) === 0 && tally.void > 0) {
+  if (tally.counted === 0 && tally.all > 0) {
     return "No attempt has counted. Remove the cause above, and run the same line.";
   }
 
@@ -149,9 +159,15 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
   if (needed === null) {
     return `At ${rate.hits} of ${rate.attempts}, the violation is too rare: even ${CONFIRMATIONS_MAX} attempts without it would confirm no fix. kvtest shrink may find a test in which it is more frequent.`;
   }
-  return tally.same > 0
-    ? `Fix it and run the same line. ${needed} attempts without a violation will confirm the fix.`
-    : `This confirms no fix, because that takes ${needed} attempts that count.`;
+  if (tally.same > 0) {
+    return `Fix it and run the same line. ${needed} attempts without a violation will confirm the fix.`;
+  }
+  if (tally.unknown > 0) {
+    return "This confirms no fix, because an attempt without a verdict may hide the violation. Remove the cause above, and run the same line.";
+  }
+  return tally.passed < needed
+    ? `This confirms no fix, because that takes ${needed} attempts that count.`
+    : "This confirms no fix, because the attempts that were left out may be those that would have shown the violation.";
 }
 
 function formatRegressionTest({ status, tally, regression, dir }: Result): readonly string[] {

@@ -6,26 +6,26 @@ import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
 import { createPlan } from "../config/choose-plan.js";
-import { type PlannedTest, withOptions } from "../config/loaded-test.js";
+import type { PlannedTest } from "../config/loaded-test.js";
 import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";
 import { countKeys, listPlannedFaults } from "../batch/shrink/candidate.js";
-import {
-  refutedClaims,
-  type InvalidRun,
-  shrinkInvalidRun,
-  type ShrinkResult,
-  TRIES,
-} from "../batch/shrink/shrink-run.js";
+import type { FoundViolation } from "../batch/campaign/run-outcome.js";
+import { withRunner } from "../batch/runner.js";
+import { ATTEMPTS_MIN } from "../batch/shrink/attempts.js";
+import { type Attempt, TRIES } from "../batch/shrink/repeat-test.js";
+import { readOutcome } from "../batch/shrink/repeat-violation.js";
+import { shrinkInvalidRun, type ShrinkResult } from "../batch/shrink/shrink-run.js";
 import type { CandidateResult } from "../batch/shrink/shrink.js";
+import type { SuiteTestReference } from "../core/test-spec.js";
 import { estimateDuration } from "../core/trial.js";
 import { duration, integer, parseValue } from "../option.js";
 import { formatNumber, formatDuration, formatPercent } from "../diagnosis/format.js";
 import { describeFault } from "../diagnosis/fault-text.js";
 import { RUN_FILES, isDirectory } from "../directory/files.js";
 import { readConfig, readVerdict } from "../directory/run-directory.js";
-import { EXIT, UsageError } from "./exit.js";
+import { EXIT, UsageError, warn } from "./exit.js";
 import { handleShutdown, type Shutdown } from "./signals.js";
 
 interface Flags {
@@ -44,7 +44,7 @@ export function shrinkCommand(): Command {
     .argument("<run>", "directory of an invalid run")
     .option(
       "--runs <n>",
-      `runs per candidate before it counts as valid (default: ${TRIES.simulated} simulated, ${TRIES.real} real), and of the result (default: ${TRIES.result}; ${TRIES.real} real ones if the time is over)`,
+      `runs per candidate before it counts as valid (default: ${TRIES.simulated} simulated, ${TRIES.real} real), and of the result (default: ${ATTEMPTS_MIN}; ${TRIES.real} real ones if the time is over)`,
     )
     .option(
       "--within <s>",
@@ -67,8 +67,9 @@ Examples:
   kvtest shrink runs/latest
   kvtest shrink runs/latest --db kvtest.config.yaml --within 20m
 
-Reduces nodes, faults, clients, keys, rate and duration. It simulates the run
-first, which is fast, and uses real processes if no simulation fails.
+Reduces nodes, faults, clients, keys, rate and duration, as long as the first
+violation of the run still shows. It simulates the run first, which is fast,
+and uses real processes if no simulation fails.
 
 Exit codes: 0 the smallest run fails, 2 interrupted, or the violation did not
 occur again, 254 invalid input`,
@@ -82,6 +83,14 @@ const refuse = (...problems: readonly string[]): never => {
   throw new UsageError("cannot shrink this run:", problems);
 };
 
+interface InvalidRun {
+  readonly plannedTest: PlannedTest;
+  /** The most harmful one. A smaller test must show it too. */
+  readonly violation: FoundViolation;
+  /** Absent: the code does not come from a suite. */
+  readonly suite?: SuiteTestReference;
+}
+
 async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   if (!isDirectory(path)) {
     return refuse(`${path}: ${existsSync(path) ? "not a directory" : "no such directory"}`);
@@ -90,19 +99,14 @@ async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   if (!recorded.ok) return refuse(...recorded.problems);
   const verdict = readVerdict(path);
   if (verdict === null) return refuse(`${path}: no verdict (run kvtest check ${path} first)`);
-  const violated = refutedClaims(verdict);
-  if (violated.length === 0) {
+  if (verdict.status !== "invalid") {
     return refuse(`${path}: no claim was violated (the verdict is ${verdict.status})`);
   }
   const { db, dbBin, dbImage } = flags;
   const found = await loadRecordedTest(recorded.value, db, { dbBin, dbImage });
   if (!found.ok) return refuse(...found.problems);
-  // A smaller test may have faults without an effect.
-  const plannedTest = {
-    ...found.value,
-    loaded: withOptions(found.value.loaded, { allowVacuous: true }),
-  };
-  return { dir: resolve(path), violated, plannedTest, suite: recorded.value.suite };
+  const violation = (await readOutcome(path)).violations[0]!;
+  return { plannedTest: found.value, violation, suite: recorded.value.suite };
 }
 
 async function shrinkRun(path: string, flags: Flags): Promise<number> {
@@ -124,24 +128,14 @@ async function shrinkRun(path: string, flags: Flags): Promise<number> {
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), withinMs);
   const stop = AbortSignal.any([shutdown.signal, timeout.signal]);
+  const { plannedTest, violation, suite } = invalidRun;
+  const out = flags.out ?? dirname(resolve(path));
+  const kept = { out, command: formatLikeCommand(plannedTest), suite };
+  const progress = createProgress(flags);
   try {
-    const result = await shrinkInvalidRun({
-      invalidRun,
-      tries,
-      stop,
-      run: {
-        out: flags.out ?? dirname(invalidRun.dir),
-        command: formatLikeCommand(invalidRun.plannedTest),
-        signal: shutdown.signal,
-        observer: { cluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()) },
-      },
-      onCandidate: printProgress(flags),
-      onFallback: () =>
-        void (
-          flags.quiet === true ||
-          process.stderr.write("no simulation fails; trying real processes\n")
-        ),
-    });
+    const result = await withRunner({ label: path, signal: shutdown.signal }, (runner) =>
+      shrinkInvalidRun({ plannedTest, violation, runner, kept, tries, stop, ...progress }),
+    );
     return printResult(invalidRun, result, flags, shutdown);
   } finally {
     clearTimeout(timer);
@@ -149,15 +143,28 @@ async function shrinkRun(path: string, flags: Flags): Promise<number> {
   }
 }
 
-const printProgress =
-  (flags: Flags) =>
-  ({ plannedTest, seed, count }: CandidateResult): void => {
-    if (flags.quiet === true || flags.json === true) return;
-    const result = seed === null ? "passes" : "fails";
-    process.stderr.write(
-      `  ${String(count).padStart(3)}  ${describeSize(plannedTest)}: ${result}\n`,
-    );
+function createProgress({ quiet, json }: Flags) {
+  const print = (text: string): void =>
+    void (quiet === true || json === true || process.stderr.write(`${text}\n`));
+  let mayWarn = true;
+  return {
+    onCandidate({ plannedTest, seed, count }: CandidateResult): void {
+      const result = seed === null ? "passes" : "fails";
+      print(`  ${String(count).padStart(3)}  ${describeSize(plannedTest)}: ${result}`);
+      mayWarn = false;
+    },
+    // Smaller tests often have no verdict. If the original one has none, the user must learn why.
+    onAttempt({ result, text }: Attempt): void {
+      if (result !== "unknown" || !mayWarn) return;
+      warn(`a run of the original test has no verdict: ${text}`);
+      mayWarn = false;
+    },
+    onFallback(): void {
+      print("no simulation fails; trying real processes");
+      mayWarn = true;
+    },
   };
+}
 
 function describeSize(planned: PlannedTest): string {
   const { test } = planned;
@@ -221,7 +228,7 @@ function printResult(
       `before    ${describeSize(invalidRun.plannedTest)}`,
       `smallest  ${describeSize(plannedTest)}${isSmallest ? "" : `   (${shutdown.signal.aborted ? "interrupted" : "time limit reached"}: a smaller test may exist)`}`,
       ...listStepLines(plannedTest).map((line) => `          ${line}`),
-      `violates  ${invalidRun.violated.join(", ")}; ${describeFailureRate(result)}`,
+      `shows     ${invalidRun.violation.title}; ${describeFailureRate(result)}`,
       `tried     ${formatCount(tried, "test")}, ${formatCount(tries, isSimulated ? "simulated run" : "run")} each`,
       "",
       ...(dir === null

@@ -69,10 +69,12 @@ export interface MeasuredRate {
   readonly trials: readonly Trial[];
   readonly hits: number;
   readonly attempts: number;
+  /** The further attempts that did not reach the situation. */
+  readonly missed: number;
 }
 
 const rate = z
-  .object({ hits: z.int().positive(), attempts: z.int() })
+  .object({ hits: z.int().positive(), attempts: z.int(), missed: z.int().nonnegative().default(0) })
   .refine(({ hits, attempts }) => hits <= attempts);
 
 /** Null if no rate was measured, or the file is invalid. */

@@ -1,23 +1,27 @@
 /** Shrinks tests of planted bugs. They are simulated, so that the results are deterministic. */
 
-import { expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { restoreTest } from "../../src/config/plan.js";
 import { runTest } from "../../src/config/run-test.js";
+import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
+import { Runner } from "../../src/batch/runner.js";
+import { findHit, repeatTest, type Tally } from "../../src/batch/shrink/repeat-test.js";
 import {
-  refutesAny,
-  refutedClaims,
-  reproduceInSimulation,
-} from "../../src/batch/shrink/shrink-run.js";
-import { shrinkTest, type ShrunkTest } from "../../src/batch/shrink/shrink.js";
+  type ReproduceViolation,
+  shrinkTest,
+  type ShrunkTest,
+} from "../../src/batch/shrink/shrink.js";
 import { listKnownFaults, planReference, withFaults } from "../config/plan-test.js";
 
 const neverAborted = new AbortController().signal;
+const runner = new Runner({ label: "planted bugs", signal: neverAborted });
+afterAll(() => runner.close());
 
 interface ShrinkResult {
   readonly original: PlannedTest;
   readonly found: ShrunkTest;
-  readonly refuted: readonly string[];
+  readonly reproduce: ReproduceViolation;
 }
 
 async function shrink(flags: object): Promise<ShrinkResult> {
@@ -29,10 +33,11 @@ async function shrink(flags: object): Promise<ShrinkResult> {
     allowVacuous: true,
   };
   const original = planReference({ ...common, ...flags });
-  const { verdict } = await runTest(original, { out: null });
-  const refuted = refutedClaims(verdict);
-  expect(refuted).toContain("linearizable");
-  const reproduce = reproduceInSimulation(refuted, 4, neverAborted);
+  const violation = summarizeOutcome(await runTest(original, { out: null })).violations[0]!;
+  expect(violation.checker).toBe("linearizable");
+  const isEnough = ({ same, all }: Tally) => same > 0 || all >= 4;
+  const reproduce: ReproduceViolation = async (planned) =>
+    findHit(await repeatTest(planned, { runner, violation, kept: null, isEnough }))?.seed ?? null;
   const found = await shrinkTest({
     plannedTest: original,
     reproduce,
@@ -45,8 +50,10 @@ async function shrink(flags: object): Promise<ShrinkResult> {
     { ...plannedTest, test: { ...plannedTest.test, seed } },
     { out: null },
   );
-  expect(refutesAny(again.verdict, refuted)).toBe(true);
-  return { original, found, refuted };
+  expect(again.verdict.verdicts).toContainEqual(
+    expect.objectContaining({ checker: "linearizable", status: "invalid" }),
+  );
+  return { original, found, reproduce };
 }
 
 test("a missing write-back is reproduced without faults, and with fewer nodes, clients and keys", async () => {
@@ -70,7 +77,7 @@ test("a missing write-back is reproduced without faults, and with fewer nodes, c
 });
 
 test("a write without a version query needs a partition, which is kept on the remaining nodes", async () => {
-  const { original, found, refuted } = await shrink({
+  const { original, found, reproduce } = await shrink({
     mode: "abd",
     bug: "abd-no-query",
     nemesis: "partition",
@@ -99,6 +106,6 @@ test("a write without a version query needs a partition, which is kept on the re
   );
   if (!withoutBug.ok) throw new Error(withoutBug.problems.join("; "));
   for (const control of [withFaults(found.plannedTest, []), withoutBug.value]) {
-    expect(await reproduceInSimulation(refuted, 4, neverAborted)(control)).toBeNull();
+    expect(await reproduce(control)).toBeNull();
   }
 });

@@ -68,10 +68,15 @@ test("a database without conflict checks loses updates, and the run can be repea
     254,
     expect.stringContaining("--db FILE"),
   ]);
-  const again = await kvtest(
-    ["run", "--like", caught.dir, "--db", "ledger.ts", "--fail-fast", "--json"],
-    dir,
-  );
+  const like = ["run", "--like", caught.dir, "--db", "ledger.ts"];
+  for (const flag of ["--verbose", "--allow-vacuous"]) {
+    const refused = await kvtestHere([...like, flag], dir);
+    expect([refused.exitCode, refused.stderr]).toEqual([
+      254,
+      expect.stringContaining(`${flag} has no effect`),
+    ]);
+  }
+  const again = await kvtest([...like, "--fail-fast", "--json"], dir);
   const { dir: repeated } = JSON.parse(again.stdout) as Result;
   expect(readFileSync(join(dir, repeated, "config.json"), "utf8")).toContain('"checks": "off"');
 });

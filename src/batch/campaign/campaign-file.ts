@@ -108,8 +108,8 @@ const blockSchema = z.object({
 export type CampaignBlock = Readonly<z.output<typeof blockSchema>>;
 
 /**
- * The first drawn test with a kind of failure was run again: `recurred` of `runs` had a failure of
- * the same checker.
+ * The first drawn test with a kind of failure was run again: `recurred` of `runs` had the same
+ * violation.
  */
 const repeatSchema = z.object({
   kind: z.literal("repeat"),

@@ -4,7 +4,7 @@
  * machines and in any order.
  */
 
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import type { PlannedTest } from "../../config/loaded-test.js";
 import { listUnpromised } from "../../config/possible-faults.js";
@@ -34,6 +34,14 @@ import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { NO_RECOVERY, type RunOutcome, sumExercised, UNPROMISED } from "./run-outcome.js";
 import { findShortestSeries } from "../shrink/fewer-trials.js";
+import {
+  type Attempt,
+  countResults,
+  findHit,
+  removeFolders,
+  repeatTest,
+  TRIES,
+} from "../shrink/repeat-test.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
 import { runSideBySide } from "../side-by-side.js";
@@ -91,8 +99,6 @@ export interface RunShardOptions {
 const BLOCK_MS = 10_000;
 /** Kept failures of each kind in a block, and kept folders of real runs for each kind. */
 const FAILURES_MAX = 4;
-/** How often a series of trials is run, to see whether it shows a finding again. */
-const REPEATS = { real: 2, simulated: 10 };
 /** The share of the time for repeating the findings, if there are any. */
 const REPEAT_SHARE = 0.2;
 /** A database whose first runs all fail does not start, and more runs would tell nothing new. */
@@ -255,7 +261,7 @@ class ShardRun {
       if (test === undefined || signal.aborted) return;
       const ended = await this.#runOnce(test, test.plan(failure));
       if (ended === null) return;
-      this.#removeFolder(ended);
+      removeFolders([ended]);
       this.#append({ kind: "known", ...failure, status: ended.result?.status ?? "unknown" });
       this.#takeTime();
     }
@@ -364,65 +370,58 @@ class ShardRun {
    */
   async #repeat({ test }: TestProgress, failure: CampaignFailure, untilMs: number): Promise<void> {
     const { signal, onProgress } = this.#options;
-    const { title, checker, seed } = failure;
+    const { title, seed } = failure;
     const drawn = test.plan(failure);
     // A simulation has left no directory, but repeats itself.
     const again = failure.dir === null ? await this.#runOnce(test, drawn, true) : null;
     const dir = failure.dir === null ? again?.dir : join(dirname(this.#file), failure.dir);
     const recorded = dir ? readRecordedTest(dir) : null;
-    if (again !== null) this.#removeFolder(again);
+    if (again !== null) removeFolders([again]);
     const trials = recorded?.ok === true ? recorded.value.written : null;
     if (trials === null) return;
+
     const isOver = (): boolean => signal.aborted || this.#spentMs >= untilMs;
-    const withSeed = (one: PlannedTest, offset: number): PlannedTest =>
-      test.simulated ? { ...one, test: { ...one.test, seed: (seed + offset) % 2 ** 32 } } : one;
-    const runSeries = async (one: PlannedTest, isKept: boolean): Promise<Ended | null> => {
-      const ended = await this.#runOnce(
-        test,
-        { ...drawn, test: one, usesLearned: true, command: formatLikeCommand(one) },
-        isKept,
-      );
-      if (ended?.findings.some((found) => found.checker === checker)) return ended;
-      if (ended !== null) this.#removeFolder(ended);
-      return null;
-    };
-    let runs = 0;
-    let best = null as { runs: number; recurred: number; test: PlannedTest; ended: Ended } | null;
+    const tries = TRIES[test.simulated ? "simulated" : "real"];
+    const like = formatLikeCommand(drawn.test);
+    const made = new Map<readonly Trial[], readonly Attempt[]>();
     const reproduces = async (written: readonly Trial[]): Promise<boolean> => {
-      const shown: { test: PlannedTest; ended: Ended }[] = [];
-      let tries = 0;
-      do {
-        const seeded = withSeed({ ...drawn.test, written }, tries);
-        const ended = await runSeries(seeded, !test.simulated);
-        if (ended !== null) shown.push({ test: seeded, ended });
-      } while (++tries < REPEATS[test.simulated ? "simulated" : "real"] && !isOver());
-      runs += tries;
-      if (shown.length === 0) return false;
-      for (const other of [...shown.slice(1), ...(best ? [best] : [])]) {
-        this.#removeFolder(other.ended);
-      }
-      best = { runs: tries, recurred: shown.length, ...shown[0]! };
-      return true;
+      const attempts = await repeatTest(
+        { ...drawn.test, written },
+        {
+          runner: this.#runner,
+          violation: failure,
+          kept: { out: this.#runsFolder, command: like },
+          usesLearned: true,
+          listFindings: (outcome) => listFindings(test, drawn, outcome),
+          isEnough: ({ all }) => all >= tries || (all > 0 && isOver()),
+        },
+      );
+      made.set(written, attempts);
+      return findHit(attempts) !== undefined;
     };
-    await findShortestSeries({
+    const series = await findShortestSeries({
       trials: trials.slice(0, failure.trial + 1),
       reproduces,
       isOver,
     });
-    const kept = best && (test.simulated ? await runSeries(best.test, true) : best.ended);
+
+    const everyAttempt = [...made.values()].flat();
+    const attempts = series === null ? everyAttempt : made.get(series)!;
+    const shown = findHit(attempts)?.dir;
+    removeFolders(everyAttempt.filter((one) => one.dir !== shown));
     if (signal.aborted) return;
-    const shortest = best &&
-      kept && {
-        trials: best.test.written!.map(({ name }) => name),
-        of: trials.length,
-        command: kept.like!,
-      };
+
+    const shortest =
+      series !== null && shown
+        ? {
+            trials: series.map(({ name }) => name),
+            of: trials.length,
+            command: `${like} ${quoteArgument(relative(".", shown))}`,
+          }
+        : null;
     const index = this.#progress.findIndex((one) => one.test === test);
-    const counts = {
-      runs: best?.runs ?? runs,
-      recurred: best?.recurred ?? 0,
-      tookMs: this.#takeTime(),
-    };
+    const { all: runs, same: recurred } = countResults(attempts);
+    const counts = { runs, recurred, tookMs: this.#takeTime() };
     const repeat = { kind: "repeat", test: index, title, seed, shortest, ...counts } as const;
     this.#repeats.push(repeat);
     this.#append(repeat);
@@ -533,12 +532,12 @@ class ShardRun {
         failure.command;
       earlier.push({ ...failure, command, dir: dir === null ? null : `runs/${basename(dir)}` });
     }
-    for (const one of ended) if (one.dir !== null && !kept.has(one.dir)) this.#removeFolder(one);
+    removeFolders(ended.filter(({ dir }) => dir !== null && !kept.has(dir)));
     return earlier.slice(earlier.length - failures.length);
   }
 
-  #removeFolder({ dir }: Ended): void {
-    if (dir !== null) rmSync(dir, { recursive: true, force: true });
+  get #runsFolder(): string {
+    return join(dirname(this.#file), "runs");
   }
 
   /** Returns null if the run was interrupted. `isKept`: it gets a directory. */
@@ -549,7 +548,7 @@ class ShardRun {
   ): Promise<Ended | null> {
     const { test: planned, command, suite, listed, mayShareCluster, usesLearned } = run;
     const like = formatLikeCommand(planned);
-    const out = join(dirname(this.#file), "runs");
+    const out = this.#runsFolder;
     // After a violation the cluster may be broken, and a new one tells more.
     const about = test.drawn ? { command: like, failFast: !test.simulated } : { command, suite };
     const request = { test: planned, usesLearned, kept: isKept ? { ...about, out } : null };
@@ -586,6 +585,7 @@ function listFindings(
   return found.map((one) => ({
     ...one,
     checker: UNPROMISED,
+    symptoms: [UNPROMISED],
     title: `with ${unpromised.join(", ")}: ${one.title}`,
   }));
 }

@@ -7,22 +7,35 @@ import type { Validity } from "../../../checker/verdict.js";
 import type { Trial } from "../../core/trial.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
 import { findShortestSeries } from "./fewer-trials.js";
+import { type Attempt, countResults, type Tally } from "./repeat-test.js";
 
+/** The chance that a defect is called fixed although its rate has not changed. */
+const RISK = 0.01;
 /**
- * "same": the violation occurred again. "other": only one of another kind did. "void": the attempt
- * had no verdict or did not reach the situation, so it does not count.
+ * Four passes after five violations would satisfy Fisher's test, but so would many a change that
+ * only halves the rate. Such a change survives ten attempts once in 1,000 times.
  */
-export type AttemptResult = "same" | "other" | "passed" | "void";
-
-export type Tally = Record<AttemptResult, number>;
+export const ATTEMPTS_MIN = 10;
+/** At some seconds for each attempt, this is as long as a user will wait for a confirmation. */
+export const CONFIRMATIONS_MAX = 100;
+/**
+ * Measuring a rate p until h violations, and confirming the fix, takes about h / p / RISK^(1/h)
+ * attempts in all. That is least for this h, which is 5.
+ */
+const ENOUGH_HITS = Math.ceil(-Math.log(RISK));
+/** If that many violations take more attempts than this (66), a fix takes too many to confirm. */
+const MEASUREMENTS_MAX = Math.floor(CONFIRMATIONS_MAX / (RISK ** (-1 / ENOUGH_HITS) - 1));
 
 export interface AttemptsInput {
   /** The trials of the run, up to the one in which the violation showed. */
   readonly trials: readonly Trial[];
   /** The latest measurement. Null: there is none. */
   readonly before: MeasuredRate | null;
-  /** Runs a series of trials once. Null: it was interrupted. */
-  readonly attempt: (series: readonly Trial[]) => Promise<AttemptResult | null>;
+  /** Like `repeatTest`, for these trials. */
+  readonly repeat: (
+    series: readonly Trial[],
+    until: { readonly earlier: readonly Attempt[]; readonly isEnough: (tally: Tally) => boolean },
+  ) => Promise<readonly Attempt[]>;
   /** Whether the first violation is enough. */
   readonly failFast: boolean;
 }
@@ -37,111 +50,95 @@ export interface AttemptsResult {
   readonly measured: MeasuredRate | null;
 }
 
-/** Attempts on one machine are not quite independent, so even a clear result gets this many. */
-const ATTEMPTS_MIN = 10;
-/** A rate is measured until it rests on so many violations, or on so many attempts. */
-const ENOUGH = { hits: 5, attempts: 30 };
-/** A violation whose fix would need more attempts than this is too rare to confirm. */
-export const CONFIRMATIONS_MAX = 100;
-/** The chance that a defect is called fixed although its rate has not changed. */
-const RISK = 0.01;
-/** So many attempts in a row that do not count show that the next ones will not count either. */
-const VOID_MAX = 5;
-
-export const countAttempts = ({ same, other, passed }: Tally): number => same + other + passed;
-
-/**
- * How many attempts without the violation show that it is gone. Null: too many.
- *
- * This is Fisher's exact test: if nothing has changed, the violations fall on any of the earlier
- * and the new attempts alike, and it is unlikely that all of them fall on the earlier ones.
- */
-export function countConfirmations({ hits, attempts }: Omit<MeasuredRate, "trials">) {
-  let chance = 1;
-  for (let added = 1; added <= CONFIRMATIONS_MAX; added++) {
-    chance *= 1 - hits / (attempts + added);
-    if (added >= ATTEMPTS_MIN && chance <= RISK) return added;
-  }
-  return null;
-}
-
 /** Without an earlier measurement, it first looks for the shortest series that shows the violation. */
 export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult> {
-  const { before, trials } = input;
-  const attempts = new Attempts(input);
-  const series = before?.trials ?? (await attempts.findSeries());
+  const { before, trials, failFast } = input;
+  const made = new Map<readonly Trial[], readonly Attempt[]>();
+  const countAll = (): Tally => countResults([...made.values()].flat());
+  const mustEnd = (tally: Tally): boolean =>
+    (failFast && tally.same + tally.other > 0) ||
+    tally.missed + tally.unknown >= tally.counted + ATTEMPTS_MIN;
+
+  let isOver = false;
+  const repeat = async (series: readonly Trial[], isDone: (tally: Tally) => boolean) => {
+    const isEnough = (tally: Tally): boolean => isOver || mustEnd(tally) || isDone(tally);
+    made.set(series, await input.repeat(series, { earlier: made.get(series) ?? [], isEnough }));
+
+    const tally = countResults(made.get(series)!);
+    // Attempts that end before they are done were interrupted.
+    isOver ||= mustEnd(tally) || !isDone(tally);
+    return tally;
+  };
+
+  // Each series has about the same budget of trials, so a long series gets few attempts. Nothing
+  // else is left to try after the whole run, so that gets the budget of a measurement.
+  const reproduces = async (series: readonly Trial[]): Promise<boolean> => {
+    const budget = series.length === trials.length ? MEASUREMENTS_MAX : ATTEMPTS_MIN;
+    const attempts = Math.max(2, budget / series.length);
+    return (await repeat(series, ({ same, counted }) => same > 0 || counted >= attempts)).same > 0;
+  };
+  const isSearchOver = (): boolean => isOver || (countAll().same === 0 && countAll().other > 0);
+  const series =
+    before?.trials ?? (await findShortestSeries({ trials, reproduces, isOver: isSearchOver }));
   if (series === null) {
-    const tally = attempts.total;
+    const tally = countAll();
     const status = tally.other > 0 ? "invalid" : "unknown";
     return { status, series: trials, tally, measured: null };
   }
 
   const needed = before && countConfirmations(before);
-  const isEnough = (tally: Tally): boolean => {
-    const count = countAttempts(tally);
-    if (tally.same > 0) {
-      return count >= (tally.same >= ENOUGH.hits ? ATTEMPTS_MIN : ENOUGH.attempts);
-    }
-    return count >= (tally.other > 0 ? ATTEMPTS_MIN : (needed ?? ENOUGH.attempts));
-  };
-  const tally = await attempts.repeat(series, isEnough);
+  const isFixed = (tally: Tally): boolean =>
+    needed !== null && tally.passed >= needed && hidesNothing(tally, before!);
+  const isDecided = (tally: Tally): boolean => {
+    const { same, other, unknown, counted, all } = tally;
+    if (same > 0) return counted >= (same >= ENOUGH_HITS ? ATTEMPTS_MIN : MEASUREMENTS_MAX);
 
-  const isComplete = isEnough(tally);
+    // No fix can be confirmed any more, but the violation may still show.
+    if (other + unknown > 0) return all >= ATTEMPTS_MIN;
+    return isFixed(tally) || counted >= (needed === null ? MEASUREMENTS_MAX : CONFIRMATIONS_MAX);
+  };
+  const tally = await repeat(series, isDecided);
+
+  const { same: hits, counted: attempts, missed } = tally;
   // An incomplete measurement is saved only if there is no earlier one.
-  const measured =
-    tally.same > 0 && (isComplete || before === null)
-      ? { trials: series, hits: tally.same, attempts: countAttempts(tally) }
-      : null;
+  const isSaved = hits > 0 && (before === null || isDecided(tally));
+  const measured = isSaved ? { trials: series, hits, attempts, missed } : null;
   if (tally.same + tally.other > 0) return { status: "invalid", series, tally, measured };
-  return { status: isComplete && needed !== null ? "valid" : "unknown", series, tally, measured };
+  return { status: isFixed(tally) ? "valid" : "unknown", series, tally, measured };
 }
 
-const createTally = (): Tally => ({ same: 0, other: 0, passed: 0, void: 0 });
+/**
+ * A change may make the store stop answering exactly where it used to answer wrongly. The attempts
+ * that would have shown the violation then have no verdict, or miss their situation, and the others
+ * pass as they always did. So every attempt needs a verdict, and more must pass than before.
+ */
+function hidesNothing({ unknown, missed, all }: Tally, before: MeasuredRate): boolean {
+  const earlier = { bad: before.hits + before.missed, all: before.attempts + before.missed };
+  // The attempts go on after each miss, which gives luck another chance.
+  return unknown === 0 && (missed + 1) * computeLuck(earlier, { bad: missed, all }) <= RISK;
+}
 
-class Attempts {
-  readonly total = createTally();
-  readonly #input: AttemptsInput;
-  readonly #tallies = new Map<readonly Trial[], Tally>();
-  #voidInARow = 0;
-  #isOver = false;
-
-  constructor(input: AttemptsInput) {
-    this.#input = input;
+/** How many attempts without the violation show that it is gone. Null: too many. */
+export function countConfirmations({ hits, attempts }: Pick<MeasuredRate, "hits" | "attempts">) {
+  for (let all = ATTEMPTS_MIN; all <= CONFIRMATIONS_MAX; all++) {
+    if (computeLuck({ bad: hits, all: attempts }, { bad: 0, all }) <= RISK) return all;
   }
+  return null;
+}
 
-  /** Each series has about the same budget of trials, so a long series gets few attempts. */
-  findSeries(): Promise<readonly Trial[] | null> {
-    const reproduces = async (series: readonly Trial[]): Promise<boolean> => {
-      // Nothing else is left to try after the whole run.
-      const isWhole = series.length === this.#input.trials.length;
-      const budget = Math.max(2, (isWhole ? ENOUGH.attempts : ATTEMPTS_MIN) / series.length);
-      const isEnough = (tally: Tally) => tally.same > 0 || countAttempts(tally) >= budget;
-      return (await this.repeat(series, isEnough)).same > 0;
-    };
-    return findShortestSeries({
-      trials: this.#input.trials,
-      reproduces,
-      isOver: () => this.#isOver || (this.total.same === 0 && this.total.other > 0),
-    });
-  }
+/**
+ * Fisher's exact test. If nothing has changed, the bad results fall on the earlier and the later
+ * attempts alike. This is the chance that so few of them fall on the later ones.
+ */
+function computeLuck(earlier: Record<"bad" | "all", number>, later: typeof earlier): number {
+  const bad = earlier.bad + later.bad;
+  let ways = 0;
+  for (let i = 0; i <= later.bad; i++) ways += choose(later.all, i) * choose(earlier.all, bad - i);
+  return ways / choose(earlier.all + later.all, bad);
+}
 
-  /** Continues the earlier attempts with this series. */
-  async repeat(series: readonly Trial[], isEnough: (tally: Tally) => boolean): Promise<Tally> {
-    const tally = this.#tallies.get(series) ?? createTally();
-    this.#tallies.set(series, tally);
-
-    while (!this.#isOver && !isEnough(tally)) {
-      const result = await this.#input.attempt(series);
-      if (result === null) {
-        this.#isOver = true;
-        break;
-      }
-      tally[result]++;
-      this.total[result]++;
-      this.#voidInARow = result === "void" ? this.#voidInARow + 1 : 0;
-      const isViolation = result === "same" || result === "other";
-      this.#isOver = this.#voidInARow >= VOID_MAX || (this.#input.failFast && isViolation);
-    }
-    return tally;
-  }
+function choose(n: number, k: number): number {
+  let ways = 1;
+  for (let i = 0; i < k; i++) ways *= (n - i) / (i + 1);
+  return ways;
 }

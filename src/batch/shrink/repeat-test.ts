@@ -1,0 +1,151 @@
+/**
+ * Runs a test again and again, and says of each attempt whether it showed a known violation.
+ * `run --like`, `shrink` and campaigns all count with this.
+ */
+
+import { rmSync } from "node:fs";
+import { describeMissed, listMissed } from "../../../checker/run/situations.js";
+import { createPlan, listFaultNames } from "../../config/choose-plan.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
+import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
+import type { EndedRun } from "../evaluations.js";
+import type { Runner, RunRequest } from "../runner.js";
+
+export interface Attempt {
+  /**
+   * "same": the violation occurred again. "other": only one of another kind did. "missed": it was
+   * valid, but a fault had no effect or a situation did not come about. "unknown": it has no
+   * verdict. The last two do not count for a rate.
+   */
+  readonly result: "same" | "other" | "passed" | "missed" | "unknown";
+  /** The title of its violation, or why it does not count. Empty: it passed. */
+  readonly text: string;
+  readonly seed: number;
+  /** Null: its folder was not kept. */
+  readonly dir: string | null;
+}
+
+export function countResults(attempts: readonly Attempt[]) {
+  const tally = { same: 0, other: 0, passed: 0, missed: 0, unknown: 0 };
+  for (const { result } of attempts) tally[result]++;
+  return { ...tally, counted: tally.same + tally.other + tally.passed, all: attempts.length };
+}
+
+export type Tally = ReturnType<typeof countResults>;
+
+export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
+  readonly runner: Runner;
+  readonly violation: Pick<FoundViolation, "symptoms">;
+  /**
+   * Where the folders go. Of attempts that ended alike only the first keeps its folder, and none
+   * that passed. Null: the test is simulated, and needs none.
+   */
+  readonly kept: RunRequest["kept"];
+  readonly isEnough: (tally: Tally) => boolean;
+  /** Attempts with the same test, which these continue. Default: none. */
+  readonly earlier?: readonly Attempt[];
+  /** For how many valid attempts a cluster stays up. Default: each has its own, in a new process. */
+  readonly attemptsPerCluster?: number;
+  /** What counts as a violation. Default: what refutes a claim. */
+  readonly listFindings?: (outcome: RunOutcome) => readonly FoundViolation[];
+  readonly onAttempt?: (attempt: Attempt) => void;
+}
+
+/**
+ * The attempts of a search with a smaller test, before it counts as passing. Real runs take
+ * seconds, and three of them show a violation that occurs every other time in 7 of 8 cases.
+ */
+export const TRIES = { simulated: 10, real: 3 } as const;
+
+/**
+ * The first attempt has the seed of the test, and each further one the next. Returns the earlier
+ * and the new attempts, which are too few if the runner was interrupted.
+ */
+export async function repeatTest(
+  planned: PlannedTest,
+  options: RepeatOptions,
+): Promise<readonly Attempt[]> {
+  const { runner, usesLearned, isEnough, attemptsPerCluster } = options;
+  const isSimulated = planned.test.simulated === true;
+  // After a violation the cluster may be broken, and the rest of the run would only take time.
+  const kept = options.kept && { ...options.kept, failFast: !isSimulated };
+  const attempts = [...(options.earlier ?? [])];
+
+  while (!isEnough(countResults(attempts))) {
+    const seed = (planned.test.seed + attempts.length) % 2 ** 32;
+    const test = planAttempt(planned, seed);
+    const request = {
+      test,
+      usesLearned,
+      kept: isSimulated ? null : kept,
+      mayShareCluster: attemptsPerCluster !== undefined,
+      needsNewCluster: attempts.length % (attemptsPerCluster ?? 1) === 0,
+    };
+    const ended = await runner.evaluate(request, "outcome");
+    if (ended === null) break;
+
+    const judged = judgeAttempt(ended, options);
+    const { result } = judged;
+    const isKnown = attempts.some((one) => isAlike(one, judged));
+    let dir = isKnown || result === "passed" ? null : ended.dir;
+    if (dir === null) removeFolders([ended]);
+    // A simulation is faster without a folder, and repeats itself exactly when one is wanted.
+    if (isSimulated && kept !== null && result === "same" && !isKnown) {
+      dir = (await runner.evaluate({ ...request, kept }, "outcome"))?.dir ?? null;
+    }
+
+    attempts.push({ ...judged, seed, dir });
+    options.onAttempt?.(attempts.at(-1)!);
+  }
+  return attempts;
+}
+
+type Judgement = Pick<Attempt, "result" | "text">;
+
+/** Why an attempt does not count is said with its figures, so those texts always differ. */
+export const isAlike = (a: Judgement, b: Judgement): boolean =>
+  a.result === b.result && (a.text === b.text || a.result === "missed" || a.result === "unknown");
+
+export const findHit = (attempts: readonly Attempt[]): Attempt | undefined =>
+  attempts.find(({ result }) => result === "same");
+
+export function removeFolders(runs: readonly Pick<Attempt, "dir">[]): void {
+  for (const { dir } of runs) if (dir !== null) rmSync(dir, { recursive: true, force: true });
+}
+
+/** A fault without an effect leaves the verdict as it is, and `judgeAttempt` sees to it. */
+function planAttempt(planned: PlannedTest, seed: number): PlannedTest {
+  const { test } = planned;
+  const faults = listFaultNames(createPlan(planned).known);
+  const nemesis = { ...test.nemesis, faults, optional: faults };
+  return { ...planned, test: { ...test, seed, nemesis } };
+}
+
+export function judgeAttempt(
+  { result: outcome, error }: Pick<EndedRun<RunOutcome>, "result" | "error">,
+  { violation, listFindings }: Pick<RepeatOptions, "violation" | "listFindings">,
+): Judgement {
+  if (outcome === null) return { result: "unknown", text: `the run failed: ${error}` };
+
+  const { status, because, exercised } = outcome;
+  const found = listFindings?.(outcome) ?? outcome.violations;
+  const same = found.find((one) => isSameViolation(one, violation));
+  if (same !== undefined) return { result: "same", text: same.title };
+  if (status === "invalid") return { result: "other", text: found[0]?.title ?? because };
+  if (status === "unknown") return { result: "unknown", text: because };
+
+  const idle = Object.keys(exercised.idle).filter((kind) => !(kind in exercised.faults));
+  const obstacle =
+    idle.length > 0
+      ? `The fault ${idle[0]} had no effect.`
+      : describeMissed(listMissed(exercised.reached));
+  return { result: obstacle === "" ? "passed" : "missed", text: obstacle };
+}
+
+/**
+ * One defect can have two headlines: a lost write shows only as a stale read if the key is written
+ * again. They are the same if one of the two histories has shown that one leads to the other. The
+ * rule that is broken would say too little, because nearly everything breaks linearizability.
+ */
+const isSameViolation = (a: RepeatOptions["violation"], b: RepeatOptions["violation"]): boolean =>
+  a.symptoms.includes(b.symptoms[0]!) || b.symptoms.includes(a.symptoms[0]!);

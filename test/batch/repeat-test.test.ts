@@ -1,0 +1,67 @@
+/** What an attempt to repeat a violation counts as. */
+
+import { expect, test } from "vitest";
+import { type RunOutcome, summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
+import { judgeAttempt } from "../../src/batch/shrink/repeat-test.js";
+import { runTest } from "../../src/config/run-test.js";
+import { planReference } from "../config/plan-test.js";
+
+async function simulate(flags: object): Promise<RunOutcome> {
+  const planned = planReference({
+    simulate: true,
+    nodes: "3",
+    timeLimit: "2",
+    seed: "1",
+    ...flags,
+  });
+  return summarizeOutcome(await runTest(planned, { out: null }));
+}
+
+const judge = (attempt: RunOutcome, original: RunOutcome) =>
+  judgeAttempt({ result: attempt, error: null }, { violation: original.violations[0]! }).result;
+
+const WIPE = { faults: "at 1s wipe n1,n2,n3 for 0.2s", expect: "linearizable" };
+const LATE_FOLLOWERS = { readFrom: "any", writeQuorum: "0", replicationDelay: "30..80" };
+
+test("a loss and the stale reads that it has led to are the same violation", async () => {
+  const [lost, stale] = [await simulate(WIPE), await simulate(LATE_FOLLOWERS)];
+  expect(lost.violations[0]!.symptoms.slice(0, 1)).toEqual(["lost write"]);
+  expect(stale.violations[0]!.symptoms).not.toContain("lost write");
+
+  expect([judge(stale, lost), judge(lost, stale)]).toEqual(["same", "same"]);
+});
+
+test("reads that go back in time are the same violation as reads of old values", async () => {
+  const stale = await simulate(LATE_FOLLOWERS);
+  const inverted = await simulate({
+    readFrom: "any",
+    writeQuorum: "all",
+    replicationDelay: "0..60",
+  });
+  expect(inverted.violations[0]!.title).not.toBe(stale.violations[0]!.title);
+
+  expect([judge(stale, inverted), judge(inverted, stale)]).toEqual(["same", "same"]);
+});
+
+test("stale reads that a loss does not explain are another violation, although both break linearizability", async () => {
+  const both = await simulate({ ...WIPE, ...LATE_FOLLOWERS });
+  const stale = await simulate(LATE_FOLLOWERS);
+  expect(both.violations.map(({ checker, title }) => [checker, title]).slice(0, 1)).toEqual([
+    ["linearizable", "acknowledged writes were lost"],
+  ]);
+
+  expect(judge(stale, both)).toBe("other");
+});
+
+test("an attempt passes only with a verdict, and if its faults had an effect", async () => {
+  const stale = await simulate(LATE_FOLLOWERS);
+  const valid = await simulate({ faults: "at 1s kill n2 for 0.2s" });
+  const idle = { ...valid, exercised: { ...valid.exercised, idle: { pause: 1 } } };
+  const silent = await simulate({ rate: "0" });
+
+  expect([valid, idle, silent].map((one) => judge(one, stale))).toEqual([
+    "passed",
+    "missed",
+    "unknown",
+  ]);
+});
