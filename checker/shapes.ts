@@ -25,6 +25,10 @@ export interface Shape {
 
 const fill = (length: number, n: number): string => `v${n}`.padEnd(length, "abcdefg") + n;
 
+/** Leaves out the filler of the long values and keys below. What identifies them stays. */
+export const shortenFiller = (text: string): string =>
+  text.replaceAll(/(?:abcdefg){8,}[a-f]{0,6}/g, "abc…").replaceAll(/a{59,}/g, "aaa…");
+
 /** The lengths exceed common limits: 64, 255, 4,096 and 65,535. */
 export const SHAPES = {
   "text values": { value: (n) => `v${n}` },

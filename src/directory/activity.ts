@@ -7,6 +7,7 @@
 
 import { statSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
+import { shortenFiller } from "../../checker/shapes.js";
 import { OMISSION } from "../cluster/log-limit.js";
 import type { Exchange } from "../core/client.js";
 import { listLogs, readLogFrom } from "./node-logs.js";
@@ -54,13 +55,14 @@ export class ActivityRecorder {
     if (operation === undefined || this.#now === null || this.#exchanges.length >= EXCHANGES_MAX) {
       return;
     }
-    const { reply } = exchange;
-    // A slice would keep the whole text in memory.
-    const shortened =
-      reply === null || reply.text.length <= TEXT_LENGTH
-        ? reply
-        : { ...reply, text: structuredClone(reply.text.slice(0, TEXT_LENGTH)) };
-    this.#exchanges.push({ operation, time: this.#now(), ...exchange, reply: shortened });
+    const { request, reply } = exchange;
+    this.#exchanges.push({
+      ...exchange,
+      operation,
+      time: this.#now(),
+      request: { ...request, path: cutText(request.path), body: cutText(request.body) },
+      reply: reply && { ...reply, text: cutText(reply.text) },
+    });
   };
 
   /**
@@ -106,6 +108,13 @@ export class ActivityRecorder {
   }
 }
 
+/** The filler goes first, so that the fields after a long value stay. */
+function cutText(whole: string): string {
+  const text = shortenFiller(whole);
+  // A slice would keep the whole text in memory.
+  return text.length <= TEXT_LENGTH ? text : structuredClone(text.slice(0, TEXT_LENGTH));
+}
+
 /** Leaves out empty lines. */
 function dateLines(node: string, content: Buffer, sizes: readonly Size[]): readonly LogLine[] {
   // After an omission, the position of a line does not tell its time.
@@ -119,8 +128,7 @@ function dateLines(node: string, content: Buffer, sizes: readonly Size[]): reado
     if (at === sizes.length) break;
 
     const { after, time } = sizes[at]!;
-    const whole = content.toString("utf8", from, Math.min(end, from + TEXT_LENGTH));
-    const text = stripVTControlCharacters(whole).trimEnd();
+    const text = stripVTControlCharacters(cutText(content.toString("utf8", from, end))).trimEnd();
     if (text !== "") lines.push({ node, number, after, time, text });
     from = end + 1;
   }

@@ -26,7 +26,8 @@ const WRITES_MAX = 3;
 const MARGIN = 1e9;
 /** What fits on a page. */
 const LINES_MAX = { named: 30, unusual: 30, other: 300 };
-const LINE_LENGTH = 500;
+/** About three rows of the page. */
+const LINE_LENGTH = 240;
 
 export interface TraceSource extends RecordedActivity {
   readonly history: History;
@@ -38,6 +39,7 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
   const operations = chooseOperations(violation, source.history);
   const key = violation.key === null ? null : source.keyPrefix + violation.key;
   const values = listTellingValues(operations, source);
+  const names = matchNames(key, values);
 
   const requests = operations.flatMap((operation) => listRequests(operation, source.exchanges));
   const { lines, omitted } =
@@ -49,9 +51,26 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
     operations: violation.operations,
     key,
     values,
-    lines: [...requests, ...lines].toSorted((a, b) => a.time - b.time),
+    lines: [...requests, ...lines]
+      .map((line) => ({ ...line, text: shortenLine(line.text, names) }))
+      .toSorted((a, b) => a.time - b.time),
     omitted,
   };
+}
+
+/** A word that is longer than a SHA-256 hash is data, such as a value in base64. */
+const LONG_WORD = /([\w+]{12})[\w+]{29,}([\w+]{24})/g;
+
+/** Keeps the start of a line, the ends of long words, and the first place that has a name. */
+function shortenLine(whole: string, names: RegExp): string {
+  const text = whole.replaceAll(LONG_WORD, "$1…$2");
+  if (text.length <= LINE_LENGTH) return text;
+
+  const half = LINE_LENGTH / 2;
+  // A value usually follows its key, so the name is at the start of the second half.
+  const from = text.search(names);
+  const kept = from > half ? `${text.slice(0, half)}…${text.slice(from)}` : text;
+  return kept.length <= LINE_LENGTH ? kept : `${kept.slice(0, LINE_LENGTH)}…`;
 }
 
 function chooseOperations(violation: Violation, { operations }: History): readonly Operation[] {
@@ -71,7 +90,7 @@ function listRequests(operation: Operation, exchanges: readonly TimedExchange[])
   const toLine = (time: number, way: string, text: string): TraceLine => ({
     time,
     source: `${client} ${way}`,
-    text: text.slice(0, LINE_LENGTH),
+    text,
     kind: "request",
   });
 
@@ -101,11 +120,12 @@ function listRequests(operation: Operation, exchanges: readonly TimedExchange[])
 
 /**
  * The values of the operations, without those that the logs had before any client used them for
- * that key. Such a number also stands for something else, such as a term.
+ * that key. Such a number also stands for something else, such as a term. Lines with a key do not
+ * count, because other keys get the same values.
  */
 function listTellingValues(
   operations: readonly Operation[],
-  { history, logs }: TraceSource,
+  { history, logs, keyPrefix }: TraceSource,
 ): readonly string[] {
   const listValues = ({ f, value, result }: Operation): readonly Json[] =>
     f === "cas" && isArray(value) ? value : [value, result];
@@ -120,7 +140,11 @@ function listTellingValues(
         (other) => other.key === operation.key && listValues(other).includes(value),
       )!;
       const pattern = matchNames(null, [text]);
-      return logs.some((line) => line.time < invokedTime && pattern.test(line.text)) ? [] : text;
+      const isAmbiguous = logs.some(
+        (line) =>
+          line.time < invokedTime && pattern.test(line.text) && !line.text.includes(keyPrefix),
+      );
+      return isAmbiguous ? [] : text;
     }),
   );
   return [...new Set(telling)];
@@ -185,7 +209,7 @@ function chooseLogLines(
       .map((line) => ({
         time: line.time,
         source: `${line.node}.log:${line.number}`,
-        text: hideSecrets(line.text).slice(0, LINE_LENGTH),
+        text: hideSecrets(line.text),
         kind: kinds.get(line)!,
       })),
     omitted: new Set([...named, ...unusual, ...others]).size - kinds.size,

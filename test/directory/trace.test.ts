@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
+import { SHAPES } from "../../checker/shapes.js";
 import type { Trace } from "../../src/diagnosis/trace.js";
 import type { Violation } from "../../src/diagnosis/violations.js";
 import { ActivityRecorder, type LogLine } from "../../src/directory/activity.js";
@@ -125,6 +126,12 @@ test("a number that was logged before it was written is not taken for the value"
   expect(listLogLines(logs)).toEqual(["other: term 57"]);
 });
 
+test("a value is recognised although another key had it before", () => {
+  const logs = [log(100, "a", "stored runk2 = 57"), log(5005, "a", "appended 57")];
+
+  expect(listLogLines(logs)).toEqual(["named: appended 57"]);
+});
+
 test("a flood of one form hides no other line, and the lines that are left out are counted", () => {
   const flood = Array.from({ length: 500 }, (_, i) => log(4500 + i, "a", `retry ${i}`));
   const logs = [log(4100, "a", "dropped an entry"), ...flood];
@@ -153,6 +160,39 @@ test("log lines get their number and the times between which they appeared", () 
   expect(recorder.finish()().logs).toEqual([
     { node: "a", number: 1, after: -Infinity, time: 3, text: "starting" },
     { node: "a", number: 3, after: 3, time: 7, text: "red" },
+  ]);
+});
+
+test("kvtest's long keys and values lose their filler, so that the rest of a line stays", () => {
+  const dir = freshDir();
+  mkdirSync(join(dir, "logs"));
+  const key = `run${SHAPES["very long keys"].pads[0]}runk1`;
+  const text = `put ${key} = ${SHAPES["large values"].value(57)} at index 9`;
+  const request = { method: "PUT", path: `/${key}`, headers: {}, body: text };
+  const recorder = new ActivityRecorder();
+
+  writeFileSync(join(dir, "logs/a.log"), `${text}\n`);
+  recorder.start(dir, () => 5010 * MS)();
+  recorder.addExchange(1, { node: "a", tookMs: 10, request, reply: { status: 200, text } });
+  const { lines } = traceViolation(violation, { ...source, ...recorder.finish()() });
+
+  const short = "put runaaa…runk1 = v57abc…57 at index 9";
+  expect(lines.map((line) => line.text)).toEqual([
+    `PUT /runaaa…runk1 ${short}`,
+    `200 ${short}`,
+    short,
+  ]);
+});
+
+test("a long line keeps its start and its key, and a long word keeps its ends", () => {
+  const logs = [
+    log(5001, "a", `applied ${"x, ".repeat(200)}runk1 = 57${", y".repeat(100)}`),
+    log(5002, "a", `runk1 = ${"QUJD".repeat(100)}== stored`),
+  ];
+
+  expect(listLogLines(logs)).toEqual([
+    expect.stringMatching(/^named: applied [x, ]{112}…runk1 = 57[y, ]{109}…$/),
+    `named: runk1 = ${"QUJD".repeat(3)}…${"QUJD".repeat(6)}== stored`,
   ]);
 });
 
