@@ -1,16 +1,18 @@
 /** The requests, replies and log lines that belong to a violation. Their text is untrusted. */
 
 /**
- * request: a request or a reply. named: a log line with the key or a value. unusual: one of a form
- * that the nodes did not log without faults. other: any other log line.
+ * request: a request or a reply. failure: a stack trace, or a line such as a panic. named: a log
+ * line with the key or a value. unusual: one of a form that the nodes did not log without faults.
+ * other: any other log line.
  */
-export const LINE_KINDS = ["request", "named", "unusual", "other"] as const;
+export const LINE_KINDS = ["request", "failure", "named", "unusual", "other"] as const;
 
 export interface TraceLine {
   /** ns since the start of the run. For a log line: when kvtest saw it. */
   readonly time: number;
   /** Such as `client 3 → n1`, or `n1.log:25` for a line of a log. */
   readonly source: string;
+  /** Only a stack trace has several lines. */
   readonly text: string;
   readonly kind: (typeof LINE_KINDS)[number];
 }

@@ -32,7 +32,7 @@ export interface LogLine extends Sighting {
   readonly node: string;
   /** From 1. */
   readonly number: number;
-  /** Its secrets are not hidden yet. */
+  /** Its secrets are not hidden yet. A stack trace counts as one line, and has line breaks. */
   readonly text: string;
 }
 
@@ -103,7 +103,9 @@ export class ActivityRecorder {
     }));
     return () => ({
       exchanges: this.#exchanges,
-      logs: logs.flatMap(({ node, sizes, content }) => dateLines(node, content, sizes)),
+      logs: logs.flatMap(({ node, sizes, content }) =>
+        joinStackTraces(dateLines(node, content, sizes)),
+      ),
     });
   }
 }
@@ -133,4 +135,31 @@ function dateLines(node: string, content: Buffer, sizes: readonly Size[]): reado
     from = end + 1;
   }
   return lines;
+}
+
+/** A frame as Java, Node.js, Rust, Ruby, Python and Go print it: indented, with a file and a line. */
+const FRAME = /^\s+(?:(?:at|from) .*:\d|File ".*", line \d|\S+\.go:\d)/;
+
+/** Joins the lines of each stack trace of one log, from the line before its first frame on. */
+function joinStackTraces(lines: readonly LogLine[]): readonly LogLine[] {
+  const isFrame = (i: number): boolean => FRAME.test(lines[i]?.text ?? "");
+  // Go names the function of a frame in a line before it, which is not indented.
+  const continuesTrace = (i: number): boolean =>
+    /^\s/.test(lines[i]!.text) || (isFrame(i + 1) && lines[i]!.time === lines[i - 1]!.time);
+
+  const joined: LogLine[] = [];
+  for (let start = 0, end = 1; start < lines.length; start = end++) {
+    const first = lines[start]!;
+    if (!isFrame(end)) {
+      joined.push(first);
+      continue;
+    }
+
+    while (end < lines.length && continuesTrace(end)) end++;
+    // Python names the exception after the frames.
+    if (first.text.includes("Traceback")) end++;
+    const texts = lines.slice(start, end).map(({ text }) => text);
+    joined.push({ ...first, text: texts.join("\n") });
+  }
+  return joined;
 }

@@ -11,6 +11,17 @@ import { openRegularFile } from "./run-directory.js";
 const END_BYTES = 8192;
 const SEARCHED_BYTES = 64 * 2 ** 20;
 
+const FAILURES = [
+  /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped/i,
+  /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
+  // PostgreSQL also warns that something "might be corrupted" when nothing is.
+  /\bcorruption\b|(?<!might be )\bcorrupted\b/i,
+];
+
+/** Whether a node reports its own failure in this line, such as a panic. */
+export const reportsFailure = (line: string): boolean =>
+  FAILURES.some((pattern) => pattern.test(line));
+
 /**
  * Of a Maelstrom test: the latest lines that each node wrote to standard error, if it wrote any.
  */

@@ -6,6 +6,7 @@
 import { isArray, type Json } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
 import { memoize } from "../../checker/base/memoize.js";
+import { formatCount } from "../../checker/base/text.js";
 import {
   clientOf,
   findAnsweringNode,
@@ -19,13 +20,14 @@ import { hideSecrets } from "../core/secrets.js";
 import { matchNames, type Trace, type TraceLine } from "../diagnosis/trace.js";
 import type { Violation } from "../diagnosis/violations.js";
 import type { LogLine, RecordedActivity, TimedExchange } from "./activity.js";
+import { reportsFailure } from "./node-logs.js";
 
 const OPERATIONS_MAX = 8;
 const WRITES_MAX = 3;
 /** The election before the first operation, and the replication after the last one, count too. ns. */
 const MARGIN = 1e9;
 /** What fits on a page. */
-const LINES_MAX = { named: 30, unusual: 30, other: 300 };
+const LINES_MAX = { failure: 6, named: 30, unusual: 30, other: 300 };
 /** About three rows of the page. */
 const LINE_LENGTH = 240;
 
@@ -52,10 +54,20 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
     key,
     values,
     lines: [...requests, ...lines]
-      .map((line) => ({ ...line, text: shortenLine(line.text, names) }))
+      .map((line) => ({ ...line, text: shortenText(line.text, names) }))
       .toSorted((a, b) => a.time - b.time),
     omitted,
   };
+}
+
+/** Most languages have the cause in the first lines of a stack trace, and Python in the last ones. */
+const STACK_LINES = { first: 3, last: 4 };
+
+function shortenText(text: string, names: RegExp): string {
+  const lines = text.split("\n");
+  const middle = lines.length - STACK_LINES.first - STACK_LINES.last;
+  if (middle > 1) lines.splice(STACK_LINES.first, middle, `  … ${formatCount(middle, "line")}`);
+  return lines.map((line) => shortenLine(line, names)).join("\n");
 }
 
 /** A word that is longer than a SHA-256 hash is data, such as a value in base64. */
@@ -151,8 +163,8 @@ function listTellingValues(
 }
 
 /**
- * Named and unusual lines may come from any node, because the one that is at fault need not have
- * answered a client. The others are those of the nodes that did, and of the leaders.
+ * Failures, named and unusual lines may come from any node, because the one that is at fault need
+ * not have answered a client. The others are those of the nodes that did, and of the leaders.
  */
 function chooseLogLines(
   operations: readonly Operation[],
@@ -183,8 +195,14 @@ function chooseLogLines(
   const firstFault = history.faults[0]?.time ?? Infinity;
   const isControl = ({ after, time }: LogLine): boolean =>
     time >= 0 && time < firstFault && (end >= firstFault || time < start + MARGIN || after > end);
-  const unnamed = meanwhile.filter((line) => !isNamed(line));
+  const unnamed = meanwhile.filter((line) => !isNamed(line) && !isFailure(line));
   const unusual = findUnusual(sortByDistance(unnamed), logs, isControl);
+
+  // A failure matters even if it is common without faults. One of each node and form is enough.
+  const failures = meanwhile.filter(isFailure);
+  const byOrigin = new Map<string, LogLine[]>();
+  for (const line of failures) addTo(byOrigin, `${line.node} ${findForm(line)}`, line);
+  const firstFailures = [...byOrigin.values()].map((lines) => lines[0]!);
 
   const leaders = listLeaderships(history).filter(
     ({ fromTime, toTime }) => fromTime <= end && toTime >= start,
@@ -199,9 +217,13 @@ function chooseLogLines(
     const left = lines.filter((line) => !kinds.has(line));
     for (const line of left.slice(0, LINES_MAX[kind])) kinds.set(line, kind);
   };
+  choose("failure", sortByDistance(firstFailures));
   choose("named", sortByDistance(named));
   choose("unusual", unusual);
-  choose("other", [...unusual, ...sortByDistance([...new Set([...named, ...others])])]);
+  choose("other", [
+    ...unusual,
+    ...sortByDistance([...new Set([...failures, ...named, ...others])]),
+  ]);
 
   return {
     lines: logs
@@ -212,9 +234,11 @@ function chooseLogLines(
         text: hideSecrets(line.text),
         kind: kinds.get(line)!,
       })),
-    omitted: new Set([...named, ...unusual, ...others]).size - kinds.size,
+    omitted: new Set([...failures, ...named, ...unusual, ...others]).size - kinds.size,
   };
 }
+
+const isFailure = ({ text }: LogLine): boolean => text.includes("\n") || reportsFailure(text);
 
 const measureDistance = ({ time }: LogLine, operations: readonly Operation[]): number =>
   Math.min(
@@ -224,8 +248,12 @@ const measureDistance = ({ time }: LogLine, operations: readonly Operation[]): n
   );
 
 /**
- * The candidates of a form that no line of the control has, the rarest in all logs first. Where a
- * node repeats a form, its first and its last line stand for the rest.
+ * The candidates of a form that no line of the control has, the most important first. Where a node
+ * repeats a form, its first and its last line stand for the rest.
+ *
+ * The lines that a node writes at once, such as its settings after a restart, are one event. Each
+ * event gets a line before any gets another one, so that a long one hides no short one. Among
+ * equals, the form that is rarest in all logs comes first.
  */
 function findUnusual(
   candidates: readonly LogLine[],
@@ -243,8 +271,15 @@ function findUnusual(
         .filter(({ node }, i) => own[i - 1]?.node !== node || own[i + 1]?.node !== node)
         .map((line) => ({ line, count: lines.length }));
     });
-  return found
+  const byRarity = found
     .toSorted((a, b) => a.count - b.count || order.get(a.line)! - order.get(b.line)!)
+    .map(({ line }) => line);
+
+  const events = new Map<string, LogLine[]>();
+  for (const line of byRarity) addTo(events, `${line.node} ${line.time}`, line);
+  return [...events.values()]
+    .flatMap((lines) => lines.map((line, turn) => ({ line, turn })))
+    .toSorted((a, b) => a.turn - b.turn)
     .map(({ line }) => line);
 }
 
@@ -255,14 +290,14 @@ const KEY = new RegExp(String.raw`${OWN_PREFIX}(?:.*${OWN_PREFIX})?[^\s"']*`, "g
  * Lines have the same form if they differ only in keys, and in words with digits, such as times,
  * terms and addresses.
  */
+const findForm = ({ text }: LogLine): string =>
+  text
+    .replaceAll(KEY, "0")
+    .replaceAll(/[\wµ]+/g, (word) => (/\d/.test(word) ? "0" : word))
+    .replaceAll(/0(?:\W+0)+/g, "0");
+
 const groupByForm = memoize((logs: readonly LogLine[]): ReadonlyMap<string, LogLine[]> => {
   const byForm = new Map<string, LogLine[]>();
-  for (const line of logs) {
-    const form = line.text
-      .replaceAll(KEY, "0")
-      .replaceAll(/[\wµ]+/g, (word) => (/\d/.test(word) ? "0" : word))
-      .replaceAll(/0(?:\W+0)+/g, "0");
-    addTo(byForm, form, line);
-  }
+  for (const line of logs) addTo(byForm, findForm(line), line);
   return byForm;
 });

@@ -53,6 +53,7 @@ pre,code{font-family:var(--mono);font-size:12px}
 .trace td:last-child{white-space:pre-wrap;width:100%;max-width:none;text-align:left}
 .trace .is-request{font-weight:700}
 .trace .is-unusual{color:var(--warn)}
+.trace .is-failure{color:var(--bad);font-weight:700}
 .trace .is-other{color:var(--dim)}
 .trace .is-event td:last-child{font-family:var(--font)}
 .trace:not(:has(:checked)) .is-other{display:none}

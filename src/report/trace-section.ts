@@ -55,8 +55,8 @@ function renderNotes({ lines, omitted }: Trace): Html {
 
   const folded = lines.filter(({ kind }) => kind === "other").length;
   const rest = omitted === 0 ? "" : ` (${formatCount(omitted, "more line")} in logs/)`;
-  const choice = lines.some(({ kind }) => kind === "named" || kind === "unusual")
-    ? html`These log lines name the <mark>key or a value</mark>, or have a form that is <span class="is-unusual">unusual without faults</span>.`
+  const choice = lines.some(({ kind }) => kind !== "request" && kind !== "other")
+    ? html`These log lines name the <mark>key or a value</mark>, have a form that is <span class="is-unusual">unusual without faults</span>, or report a <span class="is-failure">failure</span>.`
     : "No log line of that time names the key or a value, or has an unusual form.";
 
   return html`<p class="note">${choice} A line has the time at which kvtest saw it, usually within 20 ms.</p>

@@ -3,14 +3,8 @@
 import { stripVTControlCharacters } from "node:util";
 import type { LoggedFailure } from "../../checker/run/run-record.js";
 import { hideSecrets } from "../core/secrets.js";
-import { listLogs, readLogFrom } from "../directory/node-logs.js";
+import { listLogs, readLogFrom, reportsFailure } from "../directory/node-logs.js";
 
-const FAILURES = [
-  /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped/i,
-  /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
-  // PostgreSQL also warns that something "might be corrupted" when nothing is.
-  /\bcorruption\b|(?<!might be )\bcorrupted\b/i,
-];
 /** Of each node, so many forbidden lines are recorded, and as many others. */
 const LINES_MAX = 20;
 const LENGTH_MAX = 500;
@@ -55,7 +49,7 @@ export class LogWatch {
 
   #inspect(node: string, line: string): void {
     const isForbidden = this.#forbidden.some((pattern) => pattern.test(line));
-    if (!isForbidden && !FAILURES.some((pattern) => pattern.test(line))) return;
+    if (!isForbidden && !reportsFailure(line)) return;
 
     const similar = this.#found.filter(
       (one) => one.node === node && one.isForbidden === isForbidden,

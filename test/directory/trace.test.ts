@@ -144,6 +144,57 @@ test("a flood of one form hides no other line, and the lines that are left out a
   expect(traceViolation(violation, { ...source, logs }).omitted).toBe(198);
 });
 
+test("many new lines that a node writes at once do not hide a more common one", () => {
+  const settings = Array.from({ length: 60 }, (_, i) =>
+    log(5005, "a", `setting ${"x".repeat(i)} is on`),
+  );
+  const election = (ms: number) => log(ms, "b", "elected in term 2");
+
+  expect(listLogLines([...settings, election(-Infinity), election(4100)])).toContain(
+    "unusual: elected in term 2",
+  );
+});
+
+/** Records a log that is written at once during the operation. */
+function recordLog(lines: readonly string[]): ActivityRecorder {
+  const dir = freshDir();
+  const recorder = new ActivityRecorder();
+  mkdirSync(join(dir, "logs"));
+  writeFileSync(join(dir, "logs/a.log"), `${lines.join("\n")}\n`);
+  recorder.start(dir, () => 5010 * MS)();
+  return recorder;
+}
+
+test.each([
+  [
+    "Python",
+    ["Traceback (most recent call last):", '  File "a.py", line 3', "    f()", "KeyError"],
+  ],
+  ["Node.js", ["TypeError: no entry", "    at apply (/a.js:3:7)", "    at async Promise.all"]],
+  ["Java", ["java.io.IOException", "\tat A.f(A.java:3)", "Caused by: B", "\tat B.g(B.java:9)"]],
+  ["Go", ["main.apply(0x1)", "\t/a.go:3 +0x1d", "main.main()", "\t/a.go:9 +0x2b"]],
+])("a stack trace of %s is one failure, without the lines around it", (_, stack) => {
+  const { logs } = recordLog(["before", ...stack, "after", "  indented"]).finish()();
+
+  expect(listLogLines(logs)).toEqual([
+    "unusual: before",
+    `failure: ${stack.join("\n")}`,
+    "unusual: after",
+    "unusual:   indented",
+  ]);
+});
+
+test("a failure stands out once, even if it occurs without faults, and keeps its ends", () => {
+  const stack = "Error\n1\n2\n3\n4\n5\n6\n7\n8\n9";
+  const logs = [100, 5001, 5002].map((ms) => log(ms, "a", stack));
+
+  expect(listLogLines([...logs, log(4500, "b", "panic: index 3 is out of range")])).toEqual([
+    "failure: panic: index 3 is out of range",
+    "failure: Error\n1\n2\n  … 3 lines\n6\n7\n8\n9",
+    "other: Error\n1\n2\n  … 3 lines\n6\n7\n8\n9",
+  ]);
+});
+
 test("log lines get their number and the times between which they appeared", () => {
   const dir = freshDir();
   mkdirSync(join(dir, "logs"));
@@ -164,15 +215,11 @@ test("log lines get their number and the times between which they appeared", () 
 });
 
 test("kvtest's long keys and values lose their filler, so that the rest of a line stays", () => {
-  const dir = freshDir();
-  mkdirSync(join(dir, "logs"));
   const key = `run${SHAPES["very long keys"].pads[0]}runk1`;
   const text = `put ${key} = ${SHAPES["large values"].value(57)} at index 9`;
   const request = { method: "PUT", path: `/${key}`, headers: {}, body: text };
-  const recorder = new ActivityRecorder();
 
-  writeFileSync(join(dir, "logs/a.log"), `${text}\n`);
-  recorder.start(dir, () => 5010 * MS)();
+  const recorder = recordLog([text]);
   recorder.addExchange(1, { node: "a", tookMs: 10, request, reply: { status: 200, text } });
   const { lines } = traceViolation(violation, { ...source, ...recorder.finish()() });
 
