@@ -155,7 +155,9 @@ export class Cluster implements TestCluster {
       return { name, index, host: network.hostOf(name), port: portOf(name), dataDir, peers };
     });
     let nodes: readonly ClusterNode[] = [];
-    const runners = await Promise.all(hosts.map((host, index) => host.openNode(names[index]!)));
+    const runners = await Promise.all(
+      names.map((name, index) => hosts[index]!.openNode(name, logFileOf(name))),
+    );
     const hardware = await openHardware(specs, (spec) =>
       program.openHardware(spec, {
         pid: () => nodes[spec.index]?.pid ?? null,
@@ -178,6 +180,7 @@ export class Cluster implements TestCluster {
         placement: network.place(name),
         runner: runners[spec.index]!,
         logFile: logFileOf(name),
+        isRemote: options.hosts !== undefined,
         log,
         onReady: ({ port, path }) =>
           network.setListenAddress(name, path === undefined ? { port } : { port, path }),
@@ -458,11 +461,9 @@ export class Cluster implements TestCluster {
     this.inspectFiles();
     (this.#program.files ?? this.#program.clientFiles)?.close();
     const hardware = await Promise.allSettled(this.#all.map((node) => node.hardware.close()));
-    const logs = await Promise.allSettled(this.#hosts.map((host) => host.saveLogs(this.#dir)));
     const results = [
       ...killed,
       ...hardware,
-      ...logs,
       ...(await Promise.allSettled([this.#network.close()])),
     ];
     await Promise.all(this.#hosts.map((host) => host.close()));

@@ -9,7 +9,7 @@
 import {
   chmodSync,
   closeSync,
-  existsSync,
+  fstatSync,
   mkdirSync,
   openSync,
   readSync,
@@ -76,8 +76,14 @@ export interface HostAgent {
   tc(args: readonly string[]): Promise<string>;
   /** Why packets cannot be delayed; null if they can. */
   explainNoNetem(): Promise<string | null>;
-  /** At most `READ_BYTES_MAX` bytes of a node's log from `offset`, in base64. */
-  readLog(name: string, offset: number): Promise<string>;
+  /**
+   * At most `READ_BYTES_MAX` bytes of a node's log, in base64. They start at `offset`, or at 0 if the
+   * log has become shorter than that.
+   */
+  readLog(
+    name: string,
+    offset: number,
+  ): Promise<{ readonly start: number; readonly bytes: string }>;
   /** Reverts what earlier agents left behind on the host. */
   heal(): Promise<readonly HealResult[]>;
 }
@@ -104,6 +110,7 @@ const addresses = Object.values(networkInterfaces())
   .filter(({ internal }) => !internal);
 const journal = await openUndoJournal(undoJournalOf(dir));
 const host = openLocalHost(dir, { journal, isRemote: true });
+const logFileOf = (node: string): string => join(dir, "logs", `${node}.log`);
 let filters: number | null = null;
 
 const agent: HostAgent = {
@@ -130,7 +137,7 @@ const agent: HostAgent = {
     writeFileSync(join(dir, path), content, { encoding: "base64", mode });
   },
   async openNode(name) {
-    const runner = await host.openNode(name);
+    const runner = await host.openNode(name, logFileOf(name));
     objects.set(`node ${name}`, runner).set(`processes ${name}`, runner.processes);
   },
   async openReferenceHardware(name, seed) {
@@ -153,12 +160,13 @@ const agent: HostAgent = {
   tc: runTc,
   explainNoNetem,
   async readLog(name, offset) {
-    const path = join(dir, "logs", `${name}.log`);
-    if (!existsSync(path)) return "";
-    const file = openSync(path, "r");
+    const file = openSync(logFileOf(name), "a+");
     try {
-      const bytes = Buffer.alloc(READ_BYTES_MAX);
-      return bytes.subarray(0, readSync(file, bytes, 0, bytes.length, offset)).toString("base64");
+      const { size } = fstatSync(file);
+      const start = offset <= size ? offset : 0;
+      const buffer = Buffer.alloc(Math.min(size - start, READ_BYTES_MAX));
+      const length = readSync(file, buffer, 0, buffer.length, start);
+      return { start, bytes: buffer.toString("base64", 0, length) };
     } finally {
       closeSync(file);
     }

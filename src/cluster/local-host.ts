@@ -45,12 +45,13 @@ export interface Host {
   readonly replica: ReplicaCommand;
   /** Directory on the host with the nodes' files: `data/NODE/`, `logs/NODE.log`, `hardware/`. */
   readonly dir: string;
-  /** The processes of a node. Creates its data directory. */
-  openNode(name: string): Promise<NodeRunner>;
+  /**
+   * The processes of a node. Creates its data directory. Their output is appended to `logFile`,
+   * which is on this machine.
+   */
+  openNode(name: string, logFile: string): Promise<NodeRunner>;
   /** Hardware faults of a node of the reference store. `seed`: determines how files are damaged. */
   openReferenceHardware(name: string, seed: number): Promise<ReferenceHardware>;
-  /** Copies the nodes' logs to `logs/` in the run directory, unless the nodes write there. */
-  saveLogs(runDir: string): Promise<void>;
   /** Kills all nodes synchronously. */
   killNow(): void;
   /** Kills all nodes. */
@@ -134,15 +135,10 @@ export function openLocalHost(
       program: packageFile("dist/src/reference/server/main.js"),
     },
     dir,
-    async openNode(name) {
+    async openNode(name, logFile) {
       const dataDir = resolve(dir, "data", name);
       mkdirSync(dataDir, { recursive: true });
-      return createNodeRunner(name, {
-        dataDir,
-        logFile: join(dir, "logs", `${name}.log`),
-        guardian,
-        journal,
-      });
+      return createNodeRunner(name, { dataDir, logFile, guardian, journal });
     },
     openReferenceHardware: async (name, seed) =>
       createReferenceHardware({
@@ -150,7 +146,6 @@ export function openLocalHost(
         dataDir: join(dir, "data", name),
         seed,
       }),
-    saveLogs: () => Promise.resolve(),
     killNow: () => guardian.killAll(),
     close: () => guardian.close(),
   };

@@ -39,6 +39,8 @@ export interface ClusterNodeOptions {
   readonly runner: NodeRunner;
   /** Where the user finds the log when the node does not start. */
   readonly logFile: string;
+  /** Whether it runs on another machine. Default: no. */
+  readonly isRemote?: boolean;
   /** The log of kvtest itself. */
   readonly log?: Log;
   /**
@@ -61,10 +63,7 @@ const EXIT_LINES = 20;
 const RESTART_DELAY_MS = 500;
 const FIRST_STARTS_MAX = 12;
 
-/**
- * The last lines from the byte `from` on, unless the log was shortened. The log of a remote host is
- * not on this machine.
- */
+/** The last lines from the byte `from` on, unless the log was shortened. */
 export function readLogEnd(
   logFile: string,
   from: number,
@@ -346,7 +345,7 @@ export class ClusterNode {
 
   /** The sockets of a remote host cannot be seen from here. */
   async #findListeners(): Promise<readonly Address[] | null> {
-    if (this.#pid === null || !existsSync(this.#options.logFile)) return null;
+    if (this.#pid === null || this.#options.isRemote === true) return null;
     return findListeners(this.processes).catch(() => null);
   }
 

@@ -8,11 +8,19 @@
  */
 
 import { spawn } from "node:child_process";
-import { appendFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import {
+  appendFileSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+} from "node:fs";
 import { connect } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { text as readAll } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import { hideSecrets } from "../core/secrets.js";
@@ -34,6 +42,8 @@ const CLOSE_TIMEOUT_MS = 20_000;
 const PING_INTERVAL_MS = 5_000;
 const SILENCE_MAX_MS = 20_000;
 const CLOCK_SAMPLES = 5;
+/** As often as a run looks at the logs, to give their lines a time. */
+const COPY_INTERVAL_MS = 20;
 
 export interface RemoteHost extends Host, HostDescription {
   /** As the user named it. */
@@ -69,30 +79,30 @@ async function connectHost(name: string, via: string): Promise<RemoteHost> {
     const agent = connection.createProxy<HostAgent>("agent", AGENT_METHODS);
     const description = await agent.describe();
     const clock = await measureClock(agent);
-    const nodes: string[] = [];
     return {
       name,
       agent,
       lost: connection.lost,
       clock,
       ...description,
-      async openNode(node) {
+      async openNode(node, logFile) {
         await agent.openNode(node);
-        nodes.push(node);
+        mkdirSync(dirname(logFile), { recursive: true });
+        appendFileSync(logFile, "");
         const processes = connection.createProxy<Processes>(`processes ${node}`, PROCESSES_METHODS);
         const runner = connection.createProxy<Omit<NodeRunner, "processes">>(
           `node ${node}`,
           RUNNER_METHODS,
         );
-        return { ...runner, processes: { name: node, ...processes } };
+        return {
+          ...runner,
+          processes: { name: node, ...processes },
+          awaitEnd: () => followLog(runner.awaitEnd(), () => copyLog(agent, node, logFile)),
+        };
       },
       async openReferenceHardware(node, seed) {
         await agent.openReferenceHardware(node, seed);
         return connection.createProxy<ReferenceHardware>(`hardware ${node}`, HARDWARE_METHODS);
-      },
-      async saveLogs(runDir) {
-        mkdirSync(join(runDir, "logs"), { recursive: true });
-        for (const node of nodes) await saveLog(agent, node, join(runDir, "logs", `${node}.log`));
       },
       killNow: () => connection.abandon(),
       close: () => connection.close(),
@@ -103,12 +113,27 @@ async function connectHost(name: string, via: string): Promise<RemoteHost> {
   }
 }
 
-async function saveLog(agent: HostAgent, node: string, file: string): Promise<void> {
-  for (let offset = 0; ; ) {
-    const bytes = Buffer.from(await agent.readLog(node, offset), "base64");
-    if (bytes.length === 0) return;
-    appendFileSync(file, bytes);
-    offset += bytes.length;
+/** Copies a log while its node runs. Resolves like `end`, when the last lines are here too. */
+async function followLog<T>(end: Promise<T>, copy: () => Promise<void>): Promise<T> {
+  let hasEnded = false;
+  end.finally(() => (hasEnded = true)).catch(() => undefined);
+
+  for (let isLast = false; !isLast; ) {
+    await sleep(COPY_INTERVAL_MS);
+    isLast = hasEnded;
+    // A full disk must not hide the end of the node, and `end` reports a lost host.
+    await copy().catch(() => undefined);
+  }
+  return end;
+}
+
+/** Appends to the file what it lacks of the log on the host. */
+async function copyLog(agent: HostAgent, node: string, file: string): Promise<void> {
+  for (;;) {
+    const { start, bytes } = await agent.readLog(node, statSync(file).size);
+    if (bytes === "") return;
+    if (start === 0) truncateSync(file);
+    appendFileSync(file, bytes, "base64");
   }
 }
 

@@ -284,7 +284,7 @@ async function record(
     if (earlier.length + shared.length > 0) history.record("files", { earlier, shared });
     const messages = options.messages === "none" ? [] : await capture.all(() => history.now());
 
-    // The logs of remote hosts arrive only when their nodes are stopped.
+    // The last lines of remote hosts arrive only when their nodes are stopped.
     await recording.release();
     recordLogs(true);
     return messages;

@@ -69,6 +69,12 @@ test.runIf(can)(
       () => hosts.listResources(),
       (left) => left.filter((line) => /drop|server\/main|qdisc tbf/.test(line)).length >= 7,
     );
+    // The log of a node is here while it runs, so that its lines get their times.
+    await until(
+      "the log of n1 has arrived",
+      async () => readFileSync(join(out, "latest/logs/n1.log"), "utf8"),
+      (text) => text.includes("log recovered"),
+    );
     // The namespace of the hosts has no other kvtest.
     await hosts.run("pkill", "-KILL", "-f", "cli/main.js run");
     await running;
