@@ -78,6 +78,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       undecided: violations.length === 0 ? [] : listUndecided(verdict),
       messages: violations.map((each) => describeMessages(each, input.messages ?? [], format)),
       traces: violations.map(({ violation }) => findTrace(violation, input)),
+      isAttached: config?.database.isAttached,
       command: config && chooseCommand(config, verdict.status),
       name: config === null ? title : describeName(config),
       seconds: Math.max(1e-3, end / 1e9),

@@ -27,6 +27,8 @@ export interface Payload {
   readonly messages: readonly (readonly MessageOnPage[])[];
   /** For each violation of an external database. */
   readonly traces: readonly (Trace | null)[];
+  /** The cluster was running already, so kvtest has no logs of its nodes. */
+  readonly isAttached?: true;
   /** The command that repeats the run; null for imported histories. */
   readonly command: string | null;
   /** `register · 3 nodes · partition · seed 11` */

@@ -24,11 +24,12 @@ interface Period {
   readonly to: number;
 }
 
-type Surroundings = Pick<Payload, "lanes" | "faults">;
+type Surroundings = Pick<Payload, "lanes" | "faults" | "isAttached">;
 
-export function renderTrace(trace: Trace | null, { lanes, faults }: Surroundings): Html {
+export function renderTrace(trace: Trace | null, surroundings: Surroundings): Html {
   if (trace === null || trace.lines.length === 0) return EMPTY_HTML;
   const { key, values, lines } = trace;
+  const { lanes, faults, isAttached = false } = surroundings;
 
   const names = matchNames(key, values);
   const highlight = (text: string): Content =>
@@ -43,14 +44,17 @@ export function renderTrace(trace: Trace | null, { lanes, faults }: Surroundings
   const renderRow = ({ time, kind, source, content }: Row): Html =>
     html`<tr class="is-${kind}"><td>${formatTime(time, 3)}</td><th scope="row">${source}</th><td>${content}</td></tr>`;
 
-  return html`<div class="trace"><h3>What the nodes said</h3>${renderNotes(trace)}
+  return html`<div class="trace"><h3>What the nodes said</h3>${renderNotes(trace, isAttached)}
 <div tabindex="0" role="region" aria-label="Requests, replies and logs"><table>${rows.toSorted((a, b) => a.time - b.time).map(renderRow)}</table></div></div>`;
 }
 
 /** The style sheet shows the other lines while the box is checked, so that needs no script. */
-function renderNotes({ lines, omitted }: Trace): Html {
+function renderNotes({ lines, omitted }: Trace, isAttached: boolean): Html {
+  if (isAttached) {
+    return html`<p class="note">kvtest did not start these nodes, so it has none of their log lines.</p>`;
+  }
   if (lines.every(({ kind }) => kind === "request")) {
-    return html`<p class="note">kvtest saw no log line of the nodes involved at that time.</p>`;
+    return html`<p class="note">kvtest saw no log line of the nodes involved at that time. It reads their standard output and error, which a program may buffer.</p>`;
   }
 
   const folded = lines.filter(({ kind }) => kind === "other").length;

@@ -261,6 +261,16 @@ test("the page highlights the key and the value but no longer ones, and escapes 
   expect(markup).toContain("Show 1 other line");
 });
 
+test("the page says why it has no log lines", () => {
+  const requests = traceViolation(violation, source);
+  const surroundings = { lanes: { trials: [], states: [] }, faults: [] };
+
+  expect(renderTrace(requests, surroundings).markup).toContain("kvtest saw no log line");
+  expect(renderTrace(requests, { ...surroundings, isAttached: true }).markup).toContain(
+    "kvtest did not start these nodes",
+  );
+});
+
 test("the page shows between the lines who led and which links were cut", () => {
   const lead = (node: string, from: number, to: number) =>
     ({ node, state: "leader", from, to, source: "" }) as const;
