@@ -24,7 +24,7 @@ import { poll } from "../../nemesis/timeout.js";
 import type { StartContext } from "../core/database.js";
 import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import type { Log } from "../core/log.js";
+import { countMissing, type Log, logWait } from "../core/log.js";
 import type { NetworkKind } from "../core/network.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { type FaultNeeds, mergeNeeds, NO_NEEDS } from "../core/trial.js";
@@ -88,6 +88,7 @@ export class Cluster implements TestCluster {
   readonly #program: NodeProgram;
   /** The run directory. */
   readonly #dir: string;
+  readonly #log: Log | undefined;
   #stopped: Promise<void> | null = null;
 
   private constructor(
@@ -95,11 +96,12 @@ export class Cluster implements TestCluster {
     network: ClusterNetwork,
     hosts: readonly Host[],
     program: NodeProgram,
-    dir: string,
+    { dir, log }: ClusterOptions,
   ) {
     this.#all = nodes;
     this.nodes = nodes.filter(({ definition: { role } }) => role !== "helper" && role !== "task");
     this.#dir = dir;
+    this.#log = log;
     this.#network = network;
     this.#hosts = hosts;
     this.#program = program;
@@ -187,14 +189,12 @@ export class Cluster implements TestCluster {
         onExit: () => void network.setListenAddress(name, null).catch(() => undefined),
       });
     });
-    const cluster = new Cluster(nodes, network, hosts, program, dir);
+    const cluster = new Cluster(nodes, network, hosts, program, options);
     onCreated(cluster);
     const form = async (): Promise<void> => {
-      await cluster.#startInOrder();
+      await cluster.#awaitUp(cluster.#startInOrder());
       await Promise.all(nodes.map((node) => node.setUp()));
-      log?.("waiting for the nodes to form a cluster");
       await cluster.#awaitFormed();
-      log?.("finished waiting for the nodes to form a cluster");
       await program.prepare?.();
       await Promise.all(hardware.map(async ([, opened]) => opened.formed?.()));
     };
@@ -212,6 +212,22 @@ export class Cluster implements TestCluster {
       throw error;
     }
     return cluster;
+  }
+
+  /** Awaits `starting`, and logs which nodes are not ready meanwhile. */
+  async #awaitUp(starting: Promise<unknown>, signal?: AbortSignal): Promise<void> {
+    const listDown = () => this.nodes.flatMap(({ name, isUp }) => (isUp ? [] : name));
+    const logEnd = logWait(
+      { log: listDown().length === 0 ? undefined : this.#log, time: this.time },
+      {
+        what: "the nodes to be ready",
+        describe: () => countMissing(this.nodes.length, listDown()),
+      },
+    );
+    await starting.finally(() => {
+      if (listDown().length === 0) logEnd("finished");
+      else logEnd(signal?.aborted === true ? "stopped" : "gave up");
+    });
   }
 
   async #startInOrder(): Promise<void> {
@@ -253,12 +269,20 @@ export class Cluster implements TestCluster {
 
   async #awaitFormed(): Promise<void> {
     const { readyTimeoutMs } = this.#program;
+    const logEnd = logWait(
+      { log: this.#log, time: this.time },
+      {
+        what: "the nodes to form a cluster",
+        describe: () => countMissing(1, ["a formed cluster"]),
+      },
+    );
     const formed = await poll(
       readyTimeoutMs,
       async () => ((await this.isFormed()) ? true : null),
       REAL_TIME,
       100,
     );
+    logEnd(formed === null ? "gave up" : "finished");
     if (formed === null) {
       throw new NodeStartError(
         `the nodes formed no cluster within ${readyTimeoutMs / 1000} s; their logs: ${join(this.#dir, "logs")}${ALLOW_MORE_TIME}`,
@@ -286,7 +310,8 @@ export class Cluster implements TestCluster {
     // A signal of its own, which takes the listener with it.
     const aborted = once(AbortSignal.any([signal]), "abort");
     // A failure is reported as an exit.
-    await Promise.race([Promise.allSettled(this.nodes.map((node) => node.start())), aborted]);
+    const starting = Promise.allSettled(this.nodes.map((node) => node.start()));
+    await this.#awaitUp(Promise.race([starting, aborted]), signal);
     for (const node of this.nodes) node.waitsUntilMs = 0;
     return this.nodes.filter(({ pid }) => pid === null).map(({ name }) => name);
   }

@@ -170,6 +170,11 @@ export class ClusterNode {
     return this.#ready;
   }
 
+  /** Whether its current process has become ready. */
+  get isUp(): boolean {
+    return this.#state === "running" && this.#pid !== null;
+  }
+
   /** The first process, which leads a process group; null while the node is down. */
   get pid(): number | null {
     return this.#pid;
@@ -183,7 +188,11 @@ export class ClusterNode {
     const started: Promise<ReadyLine> = (this.#started ??= this.#start().catch((error: unknown) => {
       if (this.#started === started) this.#started = null;
       if (this.definition.role !== "task") {
-        this.#options.log?.(`${this.name} did not become ready`, { why: errorMessage(error) });
+        this.#options.log?.(
+          `${this.name} did not become ready`,
+          { why: errorMessage(error) },
+          "warn",
+        );
       }
       throw error;
     }));
@@ -269,7 +278,8 @@ export class ClusterNode {
     this.#started = null;
     program.afterEnd?.(this.name, state === "stopping" ? null : status);
     const ending = state === "stopping" ? "was stopped by kvtest" : "exited by itself";
-    this.#options.log?.(`${this.name} ${ending}`, { status: describeStatus(status) });
+    const level = state === "stopping" || this.definition.role === "task" ? "info" : "warn";
+    this.#options.log?.(`${this.name} ${ending}`, { status: describeStatus(status) }, level);
     if (state === "stopping") return status;
 
     const log = readLogEnd(this.#options.logFile, this.#logFrom);

@@ -77,7 +77,7 @@ export async function runAfterStart(
         : send(step, filled, node, limit);
     const problem = await attempt.catch(errorMessage);
     if (problem === null) log?.(`afterStart of ${node.name} succeeded`);
-    else log?.(`afterStart of ${node.name} failed`, { why: shorten(problem) });
+    else log?.(`afterStart of ${node.name} failed`, { why: shorten(problem) }, "warn");
     if (problem === null || signal.aborted) return;
 
     if (performance.now() >= lateMs) {

@@ -4,9 +4,10 @@
  */
 
 import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
-import { isConditional } from "../../checker/run/services.js";
+import { describeFailure, isConditional } from "../../checker/run/services.js";
 import { UNKNOWN_NODE } from "../core/client.js";
 import { homeOfThread } from "../core/datacenters.js";
+import { countMissing } from "../core/log.js";
 import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { findLeader, lookForLeader } from "./find-leader.js";
 import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
@@ -58,6 +59,7 @@ async function measureLeader(run: ConnectedRun): Promise<string | null> {
 
   const { isDone } = await waitFor(run, {
     what: "a measurement of which node leads",
+    describe: () => countMissing(1, ["a series of writes without a failure"]),
     patienceMs: () => JOIN_MS,
     look: isMeasured,
     pauseMs: () => RETRY_MS,
@@ -109,6 +111,11 @@ async function measureServices(
   };
   await waitFor(run, {
     what: "the nodes to serve the first probes",
+    describe: () => ({
+      done: servedHomes.write.size + servedHomes.read.size,
+      of: 2 * clients.homes.length,
+      missing: failed.map(describeFailure),
+    }),
     patienceMs: () => Math.max(JOIN_MS, 2 * test.timeoutMs),
     look: isMeasured,
     pauseMs: () => RETRY_MS,
@@ -154,6 +161,7 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
     if (best.hasFailures) {
       await waitFor(run, {
         what: "the database to work off the probes that timed out",
+        describe: () => countMissing(1, [`an answer in time from ${clients.homes[0]}`]),
         patienceMs: () => JOIN_MS,
         look: hasCaughtUp,
       });

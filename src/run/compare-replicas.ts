@@ -9,6 +9,7 @@
 
 import type { Json } from "../../checker/base/json.js";
 import type { ReplicaWait, FailedService } from "../../checker/run/run-record.js";
+import type { WaitState } from "../core/log.js";
 import { PROBE_PREFIX } from "./prober.js";
 import { recordLost } from "./recovery.js";
 import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
@@ -102,6 +103,7 @@ export async function compareReplicas(
   const stopAnnouncing = announceWait(run, () => "the replicas do not agree yet");
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the replicas to agree",
+    describe: () => comparison.describe(),
     patienceMs: choosePatience,
     look,
     pauseMs: choosePause,
@@ -198,6 +200,27 @@ class Comparison {
 
   isAgreed(): boolean {
     return this.differing.length === 0 && this.#listIncomplete().length === 0;
+  }
+
+  /** Counts the keys that are settled. */
+  describe(): WaitState {
+    const of = this.#keys.length;
+    if (!this.#isRead) {
+      const unread = this.#replicas.readers.filter(({ state }) => state === null);
+      const missing = unread.map(({ node, error }) => `${node}: ${error ?? "not read yet"}`);
+      return { done: 0, of, missing };
+    }
+
+    const describeHolders = (key: string): string =>
+      this.#replicas.readers
+        .map(({ node, state }) => `${node} has ${JSON.stringify(state?.get(key) ?? [])}`)
+        .join(", ");
+    const open = new Set([...this.differing, ...this.#listIncomplete()]);
+    return {
+      done: this.#keys.filter((key) => !open.has(key)).length,
+      of,
+      missing: [...open].map((key) => `${key}: ${describeHolders(key)}`),
+    };
   }
 
   /** Whether every replica was read, and none shows some acknowledged write. */

@@ -2,6 +2,7 @@
 
 import type { LinkCounters } from "../../nemesis/system.js";
 import { homeOfThread } from "../core/datacenters.js";
+import { countMissing } from "../core/log.js";
 import type { Prober } from "./prober.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
@@ -57,6 +58,7 @@ export async function awaitElection(run: Run, away: readonly string[]): Promise<
   const hasBegun = async () => sumBytes(await readCounters(run), present) > before;
   await waitFor(run, {
     what: "an election to begin",
+    describe: () => countMissing(1, [`a message between ${present.join(", ")}`]),
     patienceMs: () => Infinity,
     look: hasBegun,
     pauseMs: () => ELECTION_POLL_MS,

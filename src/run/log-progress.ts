@@ -1,5 +1,6 @@
 /** Copies to kvtest's own log what a run shows to the user, and what it records about itself. */
 
+import { isObject } from "../../checker/base/json.js";
 import { type HistoryEvent, isOpEvent } from "../../checker/history/event.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RunEventValues } from "../../checker/run/run-record.js";
@@ -60,23 +61,37 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
 };
 const MESSAGE_BY_EVENT = new Map(Object.entries(MESSAGES));
 
+/** The events that can explain an unknown verdict. */
+const TROUBLES: ReadonlySet<string> = new Set<keyof RunEventValues>([
+  "exit",
+  "logged",
+  "unrecovered",
+  "late",
+  "unwritable",
+  "no-result",
+]);
+
 /** `seconds` is the time in the history, which the report shows too. */
 export function logEvent(event: HistoryEvent, log: Log): void {
   if (isOpEvent(event)) return;
 
-  const message =
-    event.phase === "run"
-      ? MESSAGE_BY_EVENT.get(event.f)
-      : `the fault ${event.fault} (${event.f}) ${event.phase}s`;
-  if (typeof message !== "string") return;
+  const facts = { seconds: Math.round(event.time / 1e6) / 1000, value: event.value };
+  if (event.phase === "run") {
+    const message = MESSAGE_BY_EVENT.get(event.f);
+    if (typeof message === "string") log(message, facts, TROUBLES.has(event.f) ? "warn" : "info");
+    return;
+  }
 
-  log(message, { seconds: Math.round(event.time / 1e6) / 1000, value: event.value });
+  const message = `the fault ${event.fault} (${event.f}) ${event.phase}s`;
+  const { effective, errors } = isObject(event.value) ? event.value : {};
+  if (effective === false) log(`${message} without an effect`, facts, "warn");
+  else log(message, facts, errors === undefined ? "info" : "warn");
 }
 
 /** The verdict, after the reason of each check that did not pass. */
 export function logVerdict({ status, because, verdicts }: RunVerdict, log: Log): void {
   for (const check of verdicts.filter((one) => one.status !== "valid")) {
-    log(`the check "${check.checker}" is ${check.status}`, { because: check.because });
+    log(`the check "${check.checker}" is ${check.status}`, { because: check.because }, "warn");
   }
-  log(`the verdict is ${status}`, { because });
+  log(`the verdict is ${status}`, { because }, status === "valid" ? "info" : "warn");
 }

@@ -2,6 +2,7 @@
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { FailedService } from "../../checker/run/run-record.js";
+import { describeFailure } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
@@ -207,10 +208,11 @@ async function readUntilConverged(
 ): Promise<boolean> {
   const { time, signal, tracker, threads, cluster } = run;
   const readsOnce = (await cluster.awaitIdle?.(signal)) === true;
+  let results: Json[] = [];
   let isComplete = false;
   let convergedMs: number | null = null;
   const look = async (): Promise<boolean> => {
-    const results: Json[] = [];
+    results = [];
     await runWhileProgressing(
       run,
       reads,
@@ -223,6 +225,11 @@ async function readUntilConverged(
   };
   await waitFor(run, {
     what: "the final reads to converge",
+    describe: () => ({
+      done: results.length,
+      of: threads.count,
+      missing: [isComplete ? "results that agree and stay the same" : "a result for each client"],
+    }),
     patienceMs: () => chooseProgressPatience(run),
     look,
     pauseMs: () => READ_INTERVAL_MS,
@@ -242,10 +249,20 @@ async function runWhileProgressing(
   let hasEnded = false;
   let hasProgressed = false;
   let mayAccuse = true;
+  let done = 0;
+  const failuresByNode = new Map<string | undefined, string>();
   tracker.onCompletion = (event) => {
-    hasProgressed ||= event.type === "ok";
+    const { type, node, f, key, error = "" } = event;
+    if (type === "ok") {
+      done++;
+      failuresByNode.delete(node);
+    } else {
+      const service = { node: node ?? null, kind: f, key: key ?? undefined };
+      failuresByNode.set(node, describeFailure({ ...service, error }));
+    }
+    hasProgressed ||= type === "ok";
     // Minutes of waiting are for a kind of operation that has worked, and is not being refused.
-    const hasNeverWorked = tracker.inTrials.findFailure({ node: null, kind: event.f }) !== null;
+    const hasNeverWorked = tracker.inTrials.findFailure({ node: null, kind: f }) !== null;
     mayAccuse = !hasNeverWorked && !isMismatchError(event.error);
     onCompletion(event);
   };
@@ -265,6 +282,7 @@ async function runWhileProgressing(
         : chooseProgressPatience(run);
     return await waitFor(run, {
       what: "the reads of a read-back",
+      describe: () => ({ done, missing: [...failuresByNode.values()] }),
       patienceMs: choosePatience,
       look,
     });

@@ -8,10 +8,12 @@ import {
   describeFailure,
   listDueServices,
 } from "../../checker/run/services.js";
+import { countMissing, type WaitState } from "../core/log.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
 import {
   chooseRecoveryPatience,
   findRecoveryLimit,
+  listUnserved,
   waitFor,
   announceWait,
   chooseProgressPatience,
@@ -115,6 +117,7 @@ async function awaitClientsServed(
 ): Promise<boolean> {
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the clients to be served again",
+    describe: () => countMissing(services.length, listUnserved(run, services)),
     patienceMs: () => chooseRecoveryPatience(run, listLost(run, services).length > 0),
     look: () =>
       clientsEnded.aborted || services.every((one) => run.tracker.sinceReverted.serves(one)),
@@ -183,9 +186,18 @@ async function awaitEachKind(
     return test.workload.isBuiltIn ? chooseProgressPatience(run) : SHORT_PATIENCE_MS;
   };
 
+  const describe = (): WaitState => {
+    const missing = services.flatMap((service) => {
+      const failedProbe = unanswered.get(service);
+      return failedProbe ? describeFailure(failedProbe) : listUnserved(run, [service]);
+    });
+    return countMissing(services.length, missing);
+  };
+
   const wait = (patienceMs: () => number) =>
     waitFor(run, {
       what: "the nodes to serve what they served before the faults",
+      describe,
       patienceMs,
       look,
       pauseMs: () => PROBE_INTERVAL_MS,
@@ -231,14 +243,23 @@ async function sendProbe(run: Run, service: Service, unanswered: Unanswered): Pr
 
 async function awaitFormed(run: Run): Promise<void> {
   const { cluster } = run;
+  const { nodes } = cluster;
+  let answering = 0;
   const isFormed = async (): Promise<boolean> => {
-    for (const { name } of cluster.nodes) {
-      if (!(await cluster.isResponding(name, 1000))) return false;
+    for (answering = 0; answering < nodes.length; answering++) {
+      if (!(await cluster.isResponding(nodes[answering]!.name, 1000))) return false;
     }
     return (await cluster.isFormed?.()) ?? true;
   };
   await waitFor(run, {
     what: "all nodes to answer and form a cluster again",
+    describe: () => ({
+      done: answering,
+      of: nodes.length,
+      missing: [
+        answering < nodes.length ? `an answer of ${nodes[answering]!.name}` : "a formed cluster",
+      ],
+    }),
     patienceMs: () => chooseRecoveryPatience(run),
     look: isFormed,
     pauseMs: () => 50,

@@ -95,6 +95,8 @@ class StateReader {
   readonly node: string;
   /** Null: the latest attempt to read it failed. */
   state: State | null = null;
+  /** Why that attempt failed. */
+  error: string | null = null;
   /** The keys of kvtest's own probes that the node has shown. */
   readonly probes = new Set<string>();
   readonly #run: Run;
@@ -135,6 +137,7 @@ class StateReader {
     const error = await (this.#dump === undefined
       ? this.#readKeys([...keys, ...probes])
       : this.#readDump(this.#dump));
+    this.error = error;
     if (error !== null) {
       history.complete(op, { type: "fail", value: null, node: this.node, error });
       this.state = null;

@@ -9,6 +9,7 @@ import type { Grudge } from "../../nemesis/schedule/grudge.js";
 import { numberOfClient } from "../../nemesis/system.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { homeOfThread } from "../core/datacenters.js";
+import { logWait } from "../core/log.js";
 import type { Step, StepResult } from "../core/trial.js";
 import { awaitElection, forgetLeader } from "./find-leader.js";
 import type { Run } from "./run-context.js";
@@ -83,7 +84,9 @@ export class StepRunner {
       await revertEarlier();
     }
 
+    const logEnd = progress.logWait();
     const isTimeOver = await sleep(startMs + forMs, progress.hasHappened.signal);
+    logEnd(isTimeOver);
     if (!isTimeOver) await sleep(Math.min(startMs + forMs, time.nowMs() + (step.thenMs ?? 0)));
     // A fault that was to end by now is late, because it waited for a write or the machine is busy.
     // It gets its whole time.
@@ -191,6 +194,31 @@ class Progress {
     if (this.#missingWrites === 0) return;
     this.#waitedMs ??= Math.ceil(this.#run.time.nowMs() - this.#since.ms);
     if (--this.#missingWrites === 0) this.hasHappened.abort();
+  }
+
+  /** Logs the wait for writes, if the step has one. Returns the function that logs its end. */
+  logWait(): (isTimeOver: boolean) => void {
+    // The wait for an election logs itself.
+    if (!this.#until || this.#until === "election") return () => undefined;
+
+    const of = this.#until === "failover" ? 1 : this.#until;
+    const listPresent = () => this.#run.test.nodes.filter((node) => !this.#away.has(node));
+    const logEnd = logWait(this.#run, {
+      what: "acknowledged writes during the faults",
+      describe: () => ({
+        done: of - this.#missingWrites,
+        of,
+        missing: [
+          this.#pendingFaults > 0
+            ? "the beginning of a fault"
+            : `writes at ${listPresent().join(", ")}`,
+        ],
+      }),
+    });
+    return (isTimeOver) => {
+      if (this.#missingWrites === 0) logEnd("finished");
+      else logEnd(isTimeOver ? "gave up" : "stopped");
+    };
   }
 
   finish(isTimeOver: boolean): Omit<StepResult, "effective"> {

@@ -5,7 +5,9 @@
 
 import { formatDuration } from "../../checker/base/text.js";
 import type { TrialStart, Failover } from "../../checker/run/run-record.js";
+import { ANY_UPDATE } from "../../checker/run/services.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
+import { countMissing } from "../core/log.js";
 import {
   listFaults,
   listRoles,
@@ -19,7 +21,12 @@ import { interpret } from "./interpreter.js";
 import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
 import { StepRunner } from "./run-step.js";
-import { chooseProgressPatience, chooseRecoveryPatience, waitFor } from "./wait-for.js";
+import {
+  chooseProgressPatience,
+  chooseRecoveryPatience,
+  listUnserved,
+  waitFor,
+} from "./wait-for.js";
 
 export interface TrialOutcome extends Omit<TrialResult, "elapsedMs"> {
   /**
@@ -175,6 +182,7 @@ async function assignRoles(
     run.system.leader === undefined ? chooseProgressPatience(run) : chooseRecoveryPatience(run);
   await waitFor(run, {
     what: "a leader",
+    describe: () => countMissing(1, [`none of ${nodes.join(", ")} is known to lead`]),
     patienceMs: () => patienceMs,
     look: async () => (found = await findLeader(run)) !== null,
     pauseMs: () => 100,
@@ -211,7 +219,12 @@ async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): 
   const { isDone } = await waitFor(
     { ...run, signal },
     {
-      what: `acknowledged write number ${count}`,
+      what: "acknowledged writes",
+      describe: () => ({
+        done: run.tracker.succeeded.writes,
+        of: count,
+        missing: listUnserved(run, [{ node: null, kind: ANY_UPDATE }]),
+      }),
       patienceMs: choosePatience,
       look: () => run.tracker.succeeded.writes >= count,
     },

@@ -1,9 +1,12 @@
 /** The one way in which a run waits for the database, and how long it does so. */
 
+import type { Service } from "../../checker/run/run-record.js";
+import { describeFailure } from "../../checker/run/services.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { FAILOVER_MS } from "../core/database.js";
 import { shorten } from "../core/exchange-text.js";
 import { findConvergenceLimit } from "../core/expectation.js";
+import { type LoggedWait, logWait, type WaitEnding } from "../core/log.js";
 import type { Run } from "./run-context.js";
 
 /**
@@ -18,9 +21,7 @@ export interface Waited {
   readonly waitedMs: number;
 }
 
-interface Wait {
-  /** For the log. It follows the words "waiting for". */
-  readonly what: string;
+interface Wait extends LoggedWait {
   readonly patienceMs: () => number;
   readonly look: () => Sighting | Promise<Sighting>;
   /** The time between two looks. Default: 20 ms. */
@@ -33,29 +34,42 @@ interface Wait {
  * wait without one more look.
  */
 export async function waitFor(
-  { time, signal, log }: Pick<Run, "time" | "signal" | "log">,
-  { what, patienceMs, look, pauseMs = () => 20 }: Wait,
+  run: Pick<Run, "time" | "signal" | "log">,
+  wait: Wait,
 ): Promise<Waited> {
-  const startMs = time.nowMs();
-  log?.(`waiting for ${what}`);
+  const { time, signal } = run;
+  const { patienceMs, look, pauseMs = () => 20 } = wait;
+  const logEnd = logWait(run, wait);
+  let ending: WaitEnding = "stopped";
 
-  for (let progressMs = startMs; ; ) {
-    const lookedMs = time.nowMs();
-    const seen = !signal.aborted && (await look());
-    if (seen === "progress") progressMs = time.nowMs();
+  try {
+    for (let progressMs = time.nowMs(); ; ) {
+      const lookedMs = time.nowMs();
+      const seen = !signal.aborted && (await look());
+      if (seen === "progress") progressMs = time.nowMs();
 
-    const isDone = seen === true;
-    if (isDone || signal.aborted || lookedMs - progressMs >= patienceMs()) {
-      const tookMs = Math.round(time.nowMs() - startMs);
-      const waitedMs = Math.round(time.nowMs() - progressMs);
-      if (isDone) log?.(`finished waiting for ${what}`, { tookMs });
-      else if (signal.aborted) log?.(`was interrupted while waiting for ${what}`, { tookMs });
-      else log?.(`gave up waiting for ${what}`, { tookMs, withoutProgressMs: waitedMs }, "warn");
-      return { isDone, waitedMs };
+      const isDone = seen === true;
+      if (isDone || signal.aborted || lookedMs - progressMs >= patienceMs()) {
+        if (isDone) ending = "finished";
+        else if (!signal.aborted) ending = "gave up";
+        return { isDone, waitedMs: Math.round(time.nowMs() - progressMs) };
+      }
+      await sleepUntil(time.nowMs() + pauseMs(), signal, time);
     }
-    await sleepUntil(time.nowMs() + pauseMs(), signal, time);
+  } finally {
+    logEnd(ending);
   }
 }
+
+/** Those of the services that no client has got since the faults were reverted, with their errors. */
+export const listUnserved = ({ tracker }: Run, services: readonly Service[]): readonly string[] =>
+  services
+    .filter((service) => !tracker.sinceReverted.serves(service))
+    .map((service) => {
+      const failure = tracker.sinceReverted.findFailure(service);
+      if (failure !== null) return describeFailure({ ...service, error: failure.error });
+      return `the first ${service.kind} at ${service.node ?? "any node"}`;
+    });
 
 /** For a wait whose result cannot change the verdict. */
 export const SHORT_PATIENCE_MS = 1500;

@@ -61,9 +61,13 @@ test("faults and facts of the history are logged, but no operations", () => {
   history.invoke({ process: 0, f: "read", key: "k1", value: null, time: 0 }, "n1");
   history.record("probe", { node: "n1", kind: "read", error: "" });
   history.record("leader", "n2");
+  history.record("late", { ms: 900 });
+  history.fault({ id: "f1", f: "kill", phase: "end", value: { effective: false } });
 
   expect(readLines(dir)).toMatchObject([
     { msg: "the fault f1 (kill) begins", value: { nodes: ["n1"] } },
-    { msg: "the known leader changed", value: "n2" },
+    { msg: "the known leader changed", value: "n2", level: "info" },
+    { msg: "a timer of kvtest was late", level: "warn" },
+    { msg: "the fault f1 (kill) ends without an effect", level: "warn" },
   ]);
 });

@@ -1,7 +1,7 @@
 /** The one wait of a run, in virtual time. */
 
 import { expect, test } from "vitest";
-import type { Log } from "../../src/core/log.js";
+import { countMissing, type Log } from "../../src/core/log.js";
 import { waitFor } from "../../src/run/wait-for.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 
@@ -17,7 +17,7 @@ function wait(progressUntilMs: number, log?: Log) {
   return time.advanceUntil(
     waitFor(
       { time, signal: new AbortController().signal, log },
-      { what: "an event", patienceMs: () => 1000, look },
+      { what: "an event", describe: () => countMissing(3, ["n2"]), patienceMs: () => 1000, look },
     ),
   );
 }
@@ -30,15 +30,38 @@ test("a wait gives up when nothing has progressed for its patience", async () =>
   expect(await wait(2000)).toEqual({ isDone: false, waitedMs: 1000 });
 });
 
-test("a wait logs what it is for, and how it ended", async () => {
+test("a wait logs what it is for, what is missing, and how it ended", async () => {
   const lines: unknown[] = [];
   await wait(4500, (...line) => lines.push(line));
   await wait(2000, (...line) => lines.push(line));
 
+  const state = { done: 2, of: 3, missing: ["n2"] };
   expect(lines).toEqual([
-    ["waiting for an event"],
-    ["finished waiting for an event", { tookMs: 5000 }],
-    ["waiting for an event"],
-    ["gave up waiting for an event", { tookMs: 3000, withoutProgressMs: 1000 }, "warn"],
+    ["waiting for an event", state],
+    ["finished waiting for an event", { tookMs: 5000 }, "info"],
+    ["waiting for an event", state],
+    ["gave up waiting for an event", { tookMs: 3000, ...state }, "warn"],
+  ]);
+});
+
+test("a long wait logs its state, and warns once that stops changing", async () => {
+  const time = new VirtualTime();
+  const startMs = time.nowMs();
+  const lines: string[] = [];
+  const log: Log = (message, _, level = "info") => lines.push(`${level}: ${message}`);
+  const describe = () => countMissing(2, time.nowMs() - startMs < 5000 ? ["n1", "n2"] : ["n2"]);
+
+  await time.advanceUntil(
+    waitFor(
+      { time, signal: new AbortController().signal, log },
+      { what: "the nodes", describe, patienceMs: () => 25_000, look: () => false },
+    ),
+  );
+
+  expect(lines).toEqual([
+    "info: waiting for the nodes",
+    "info: still waiting for the nodes",
+    "warn: still waiting for the nodes",
+    "warn: gave up waiting for the nodes",
   ]);
 });
