@@ -11,7 +11,7 @@ import {
 } from "./config/worker.js";
 import type { PickTrial } from "./core/trial.js";
 import { isUsageError } from "./core/usage-error.js";
-import { isForeignError } from "./database/foreign-code.js";
+import { isForeignCode } from "./core/foreign-code.js";
 import { ClusterKeeper } from "./run/cluster-session.js";
 
 const keeper = new ClusterKeeper();
@@ -25,7 +25,7 @@ process.on("message", (message: MessageToWorker) => {
   else void keeper.release().finally(() => process.exit());
 });
 process.on("uncaughtException", (error) => {
-  if (!isForeignError()) fail(error);
+  if (!isForeignCode()) fail(error);
 });
 // The other process has ended, perhaps by SIGKILL.
 process.on("disconnect", () => process.exit());

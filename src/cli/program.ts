@@ -4,7 +4,7 @@ import { Command, CommanderError } from "commander";
 import { hideValues, hideInMessage } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { forgetInputs } from "../core/inputs.js";
-import { isForeignError } from "../database/foreign-code.js";
+import { isForeignCode } from "../core/foreign-code.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
@@ -18,7 +18,7 @@ import { guardRepeatedOptions } from "./given-options.js";
 export async function runProgram(): Promise<void> {
   handleOutputErrors();
   process.on("uncaughtException", (error) => {
-    if (!isForeignError()) process.exit(reportFailure(error));
+    if (!isForeignCode()) process.exit(reportFailure(error));
   });
   const failed = await runArguments(process.argv.slice(2));
   // What a failed command left open, such as a connection, must not keep the process alive.

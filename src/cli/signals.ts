@@ -3,7 +3,7 @@
  * process exits.
  */
 
-import { isForeignError } from "../database/foreign-code.js";
+import { isForeignCode } from "../core/foreign-code.js";
 import { EXIT } from "./exit.js";
 
 export interface Shutdown {
@@ -32,7 +32,7 @@ export function handleShutdown(onFirstSignal: (name: string) => void): Shutdown 
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   for (const signal of signals) process.on(signal, onSignal);
   const onCrash = (): void => {
-    if (!isForeignError()) emergency();
+    if (!isForeignCode()) emergency();
   };
   // Before the listener of `runProgram`, which exits.
   process.prependListener("uncaughtException", onCrash);

@@ -22,7 +22,7 @@ import {
   type OperationOptions,
 } from "./database-client.js";
 import { Encoding } from "./encoding.js";
-import { runForeignCode, runOwnCode } from "./foreign-code.js";
+import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import type { HeldLocks } from "./held-locks.js";
 import type { Invocation } from "../workload/generator.js";
 import type { JobRequest } from "../workload/jobs.js";

@@ -17,7 +17,7 @@ import type { Endpoint } from "../core/endpoint.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { type DatabaseDefinition, fillTemplate, type NamedAddress } from "./definition.js";
-import { runForeignCode } from "./foreign-code.js";
+import { runForeignCode } from "../core/foreign-code.js";
 import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./definition-program.js";
 
 const READY_TIMEOUT_MS = 3_000;

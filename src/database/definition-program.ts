@@ -25,7 +25,7 @@ import {
   hasOwnClient,
   isLeaderFoundByWrites,
 } from "./definition.js";
-import { runForeignCode, runOwnCode } from "./foreign-code.js";
+import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import { createTemplateClient } from "./templates/template-client.js";
 import { findTemplates } from "./templates/protocols.js";
 import { resolveLaunchCommand, resolveNode } from "../cluster/node-definition.js";

@@ -10,7 +10,7 @@ import { sleep } from "../../nemesis/timeout.js";
 import type { Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import { type DatabaseClient, DefiniteError } from "./database-client.js";
-import { runForeignCode } from "./foreign-code.js";
+import { runForeignCode } from "../core/foreign-code.js";
 import type { Invocation } from "../workload/generator.js";
 import { WATCHED_PREFIX, type WatchRequest } from "../workload/watch.js";
 import { awaitConnected, describeError, requireJson, TimedOut } from "./adapter-client.js";

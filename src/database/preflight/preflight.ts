@@ -26,7 +26,7 @@ import {
   hasOwnClient,
   listOperations,
 } from "../definition.js";
-import { runForeignCode, runOwnCode } from "../foreign-code.js";
+import { runForeignCode, runOwnCode } from "../../core/foreign-code.js";
 import { awaitConnected, requireJson } from "../adapter-client.js";
 import { findTemplates, type Templates } from "../templates/protocols.js";
 import { type FindEndpoint, isMismatch, lacksValue } from "../templates/template-client.js";

@@ -31,10 +31,10 @@ export function runForeignCode<T>(onError: (error: unknown) => void, work: () =>
 export const runOwnCode: typeof runForeignCode = (_, work) => work();
 
 /**
- * For other listeners for uncaught exceptions: whether the current one came from foreign code and
- * is handled.
+ * Whether foreign code has caused what runs now. In a listener for uncaught exceptions, this means
+ * that the exception is handled.
  */
-export const isForeignError = (): boolean => errorHandlers.getStore() !== undefined;
+export const isForeignCode = (): boolean => errorHandlers.getStore() !== undefined;
 
 function handle(error: unknown, event: "uncaughtException" | "unhandledRejection"): void {
   const onError = errorHandlers.getStore();
