@@ -27,6 +27,7 @@ import type { HealResult } from "../../nemesis/heal.js";
 import { openUndoJournal } from "../../nemesis/index.js";
 import { readProcess } from "../../nemesis/host/processes.js";
 import { readVariable } from "../../nemesis/host/node-processes.js";
+import { type CommandEvent, watchCommands } from "./commands.js";
 import {
   cleanUpHostDirectory,
   listHostDirectories,
@@ -96,10 +97,17 @@ export interface AgentCall {
   readonly args: readonly unknown[];
 }
 
-export type AgentReply = { readonly id: number } & (
+type AgentReply = { readonly id: number } & (
   | { readonly value: unknown }
   | { readonly error: string }
 );
+
+/** The agent also reports the commands that it starts. */
+export type AgentMessage = AgentReply | CommandEvent;
+
+const send = (message: AgentMessage): void =>
+  void process.stdout.write(`${JSON.stringify(message)}\n`);
+watchCommands(send);
 
 const dir = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "");
 mkdirSync(join(dir, WORKING_DIRECTORY));
@@ -204,7 +212,7 @@ async function answer({ id, object, method, args }: AgentCall): Promise<void> {
   } catch (error) {
     reply = { id, error: errorMessage(error) };
   }
-  process.stdout.write(`${JSON.stringify(reply)}\n`);
+  send(reply);
 }
 
 type AnyMethod = (...args: readonly unknown[]) => Promise<unknown>;

@@ -250,7 +250,7 @@ export interface RequiredProgram {
 }
 
 /** For kvtest's own log. Any variable may hold a secret, so only their names are given. */
-export function describeCommand({ command, args = [], cwd, env = {} }: LaunchCommand): object {
+export function describeCommand({ command, args = [], cwd, env = {} }: LaunchCommand) {
   // A secret would no longer be recognised after it has been quoted.
   const words = [command, ...args].map((word) => quoteArgument(hideSecrets(word)));
   return { command: hideInCommand(words.join(" ")), cwd, variables: Object.keys(env) };

@@ -22,6 +22,7 @@ import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import { createProcessTarget, type UndoJournal } from "../../nemesis/index.js";
 import type { Address } from "../core/endpoint.js";
 import { HostError } from "../core/usage-error.js";
+import { labelCommand } from "./commands.js";
 import { Guardian } from "./guardian.js";
 import type { LaunchCommand } from "./launch.js";
 import { limitLog } from "./log-limit.js";
@@ -231,6 +232,7 @@ export function createNodeRunner(
         stderr: pipes?.hasStderr === true ? "pipe" : log,
       });
       closeSync(log);
+      labelCommand(program.child, null);
       pipes?.open(program.child);
       const { pid: started = null, stdout } = program.child;
       pid = started;

@@ -25,7 +25,8 @@ import { packageFile } from "../../nemesis/host/package-file.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import { hideSecrets } from "../core/secrets.js";
 import { HostError } from "../core/usage-error.js";
-import type { AgentCall, AgentReply, HostAgent, HostDescription } from "./host-agent.js";
+import { reportCommand } from "./commands.js";
+import type { AgentCall, AgentMessage, HostAgent, HostDescription } from "./host-agent.js";
 import type { Host, NodeRunner } from "./local-host.js";
 import type { ReferenceHardware } from "./reference-hardware.js";
 
@@ -334,7 +335,7 @@ class Connection {
         `${this.#name}: Node.js ${major} is too old (expected ${NODE_MAJOR_MIN} or newer)`,
       );
     }
-    lines.on("line", (line) => this.#receive(JSON.parse(line) as AgentReply)); // Written by the agent.
+    lines.on("line", (line) => this.#receive(JSON.parse(line) as AgentMessage)); // Written by the agent.
     stdin.write(`${JSON.stringify(readProgram())}\n`);
     this.#heardAtMs = performance.now();
     const ping = setInterval(() => {
@@ -362,8 +363,14 @@ class Connection {
     });
   }
 
-  #receive(reply: AgentReply): void {
+  #receive(reply: AgentMessage): void {
     this.#heardAtMs = performance.now();
+    if ("words" in reply) {
+      // The clock of the host may differ.
+      reportCommand({ ...reply, host: this.#name, time: new Date().toISOString() });
+      return;
+    }
+
     const pending = this.#pending.get(reply.id);
     this.#pending.delete(reply.id);
     if ("error" in reply) pending?.reject(new HostError(`${this.#name}: ${reply.error}`));

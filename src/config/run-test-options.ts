@@ -6,7 +6,10 @@ import type { RunOptions } from "../run/run-options.js";
 
 /** How `runTest` runs a test. None of this changes what is tested. */
 export interface RunTestOptions
-  extends Pick<RunOptions, "failFast" | "learned" | "messages" | "suite" | "keeper"> {
+  extends Pick<
+    RunOptions,
+    "failFast" | "learned" | "messages" | "suite" | "keeper" | "earlierCommands"
+  > {
   /** The directory that gets the run directory. Default: "runs". */
   readonly out?: string;
   /**

@@ -1,5 +1,6 @@
 /** Runs a test. Every command and every program comes through here. */
 
+import { collectCommands } from "../cluster/commands.js";
 import { openHosts, describeClock } from "../cluster/open-hosts.js";
 import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.js";
 import { type RunObserver, completeObserver } from "../core/observer.js";
@@ -40,6 +41,7 @@ const OPTION_NAMES = [
   "pickTrial",
   "learned",
   "keeper",
+  "earlierCommands",
 ];
 
 /**
@@ -112,26 +114,27 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
       given?.warning?.(text);
     },
   };
+  const earlierCommands = [...(options.earlierCommands ?? [])];
   // The parent process has already printed these notes.
-  const programs = await requireResources(
-    planned,
-    HAS_PRIVATE_NETWORK ? () => undefined : observer.note,
-  );
-  const place = await chooseNetwork(
-    planned.test,
-    planned.loaded.origin === null ? CANNOT_MOVE : null,
-    observer.warning,
+  const note = HAS_PRIVATE_NETWORK ? () => undefined : observer.note;
+  const programs = await collectCommands(earlierCommands, () => requireResources(planned, note));
+  const obstacle = planned.loaded.origin === null ? CANNOT_MOVE : null;
+  const place = await collectCommands(earlierCommands, () =>
+    chooseNetwork(planned.test, obstacle, observer.warning),
   );
   if (place === "outside") {
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
-    const job = { test: packTest(planned), options: { ...rest, out, command } };
+    const job = { test: packTest(planned), options: { ...rest, out, command, earlierCommands } };
     // A job without an evaluation returns the result of this function.
     const result = (await worker.run(job, { signal, observer, pickTrial })) as RunResult;
     return { ...result, warnings };
   }
   const { run } = await loadRunner();
   const { hosts: names, via } = readOptions(HOST_OPTIONS, planned.loaded.options, []);
-  const hosts = place === "hosts" ? await openHosts(names ?? [], via) : undefined;
+  const hosts =
+    place === "hosts"
+      ? await collectCommands(earlierCommands, () => openHosts(names ?? [], via))
+      : undefined;
   try {
     for (const [i, host] of (hosts ?? []).entries()) {
       observer.phase(
@@ -156,6 +159,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         allowVacuous: allowsVacuous(planned),
         observer,
         hosts,
+        earlierCommands,
         // A cluster that shares its trials takes none before it is ready, so it needs no verdict.
         cancelStart: pickTrial === undefined ? undefined : signal,
         signal: AbortSignal.any([signal, ...(hosts ?? []).map(({ lost }) => lost)]),

@@ -7,10 +7,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
+import { labelCommand } from "../cluster/commands.js";
 import {
   type AfterStart,
   type ClusterDefinition,
-  describeCommand,
   type LaunchCommand,
   type NodeSpec,
   type LaunchTemplate,
@@ -61,8 +61,7 @@ export async function runAfterStart(
   const { afterStart: step, start } = resolveNode(definition, node.name);
   if (step === undefined) return;
   const filled = fillLaunchTemplate(definition, toLaunchTemplate(step, start), node);
-  const facts = "command" in step ? describeCommand(filled) : { path: step.path };
-  log?.(`running afterStart of ${node.name}`, facts);
+  log?.(`running afterStart of ${node.name}`, "command" in step ? {} : { path: step.path });
 
   let lateMs = performance.now() + withinMs;
   for (
@@ -108,6 +107,7 @@ async function runCommand(
     reject: false,
     detached: true,
   });
+  labelCommand(child, [launch.command, ...(launch.args ?? [])]);
   const end = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");

@@ -22,6 +22,7 @@ import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boun
 import { sendSignal } from "../../nemesis/host/signal.js";
 import type { ProcessId, Target } from "../../nemesis/system.js";
 import { isObject } from "../../checker/base/json.js";
+import { labelCommand } from "../cluster/commands.js";
 import type { Address } from "../core/endpoint.js";
 import {
   type ChangeBatch,
@@ -204,11 +205,10 @@ class RunningProgram {
     const all = nodes.map(({ host, port }) => `${host}:${port}`).join();
     const fill = (word: string): string =>
       fillTemplate(word, { host: at.host, port: String(at.port), nodes: all });
-    const { file, words, options } = wrapCommand(
-      { command: fill(command), args: args.map(fill), env, cwd },
-      boundary,
-    );
+    const filled = { command: fill(command), args: args.map(fill), env, cwd };
+    const { file, words, options } = wrapCommand(filled, boundary);
     this.#child = spawn(file, words, options);
+    labelCommand(this.#child, [filled.command, ...filled.args]);
     processes?.running.add(this.#child);
     this.#child.on("exit", () => processes?.running.delete(this.#child));
     this.#child.on("error", (error) => this.#end(error.message));

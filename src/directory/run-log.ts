@@ -3,12 +3,17 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { pino } from "pino";
+import type { CommandEvent } from "../cluster/commands.js";
+import { describeCommand } from "../cluster/launch.js";
+import { describeStatus } from "../cluster/node.js";
+import { shorten } from "../core/exchange-text.js";
 import type { Log } from "../core/log.js";
 import { hideSecrets, replaceTexts } from "../core/secrets.js";
 import { RUN_FILES } from "./files.js";
 
 export interface RunLog {
   readonly log: Log;
+  readonly logCommand: (event: CommandEvent) => void;
   /** Later lines are dropped, because the cluster may outlive the run and its directory. */
   readonly close: () => void;
 }
@@ -19,18 +24,91 @@ export function openRunLog(dir: string): RunLog {
   const logger = pino(
     {
       base: null,
-      timestamp: pino.stdTimeFunctions.isoTime,
+      // A command from before the run brings its own time.
+      timestamp: false,
       formatters: { level: (level) => ({ level }) },
     },
     { write: (line) => appendFileSync(file, line) },
   );
 
-  const log: Log = (message, facts = {}, level = "info") => {
+  const write: Log = (message, facts = {}, level = "info") => {
     try {
-      logger[level]({ msg: hideSecrets(message), ...replaceTexts(facts, hideSecrets) });
+      const time = new Date().toISOString();
+      logger[level]({ time, msg: hideSecrets(message), ...replaceTexts(facts, hideSecrets) });
     } catch {
       // The log is no evidence, so a line that does not fit on the disk must not change the run.
     }
   };
-  return { log, close: () => void (logger.level = "silent") };
+
+  const commands = new CommandLog(write);
+  return {
+    log(...line) {
+      commands.writeRepetitions();
+      write(...line);
+    },
+    logCommand: (event) => commands.add(event),
+    close() {
+      commands.writeRepetitions();
+      logger.level = "silent";
+    },
+  };
+}
+
+/** Tools end sooner, and need only the line of their exit. One that hangs must not go unseen. */
+const RUNNING_MS = 1000;
+
+/**
+ * Some commands are polled, and a client program starts again after each timeout. So a line that
+ * repeats is only counted, until a line that is not about a command is due.
+ *
+ * A failure is no warning, because kvtest also runs commands to find out whether they work.
+ */
+class CommandLog {
+  readonly #write: Log;
+  /** By host and process number. */
+  readonly #running = new Map<string, NodeJS.Timeout>();
+  readonly #written = new Map<string, { readonly facts: object; times: number }>();
+
+  constructor(write: Log) {
+    this.#write = write;
+  }
+
+  add({ time, words, pid, host, end }: CommandEvent): void {
+    const [program = "", ...args] = words;
+    const command = shorten(describeCommand({ command: program, args }).command);
+    const id = `${host} ${pid}`;
+
+    if (end === undefined) {
+      const write = () =>
+        this.#writeOnce("a command is running", { host, command }, { since: time });
+      this.#running.set(id, setTimeout(write, RUNNING_MS).unref());
+      return;
+    }
+
+    clearTimeout(this.#running.get(id));
+    this.#running.delete(id);
+    const status = end.error ?? describeStatus(end);
+    this.#writeOnce("a command ended", { host, command, status }, { time, tookMs: end.tookMs });
+  }
+
+  writeRepetitions(): void {
+    const commands = [...this.#written.values()].flatMap(({ facts, times }) =>
+      times === 0 ? [] : { ...facts, times },
+    );
+    if (commands.length > 0) this.#write("commands were repeated", { commands });
+    this.#written.clear();
+  }
+
+  /** `details` may differ between repetitions. */
+  #writeOnce(message: string, facts: object, details: object): void {
+    const identity = JSON.stringify(facts);
+    const earlier = this.#written.get(identity);
+    if (earlier !== undefined) {
+      earlier.times++;
+      return;
+    }
+
+    this.#written.set(identity, { facts, times: 0 });
+    this.#write(message, { ...facts, ...details });
+  }
 }

@@ -1,5 +1,6 @@
 /** What the run loop needs to know besides the test. */
 
+import type { CommandEvent } from "../cluster/commands.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 import type { RunObserver, Learned } from "../core/observer.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
@@ -39,4 +40,6 @@ export interface RunOptions {
    * a cluster of its own.
    */
   readonly keeper?: ClusterKeeper;
+  /** For the log: the commands that have prepared the run, such as ssh or podman. Default: none. */
+  readonly earlierCommands?: readonly CommandEvent[];
 }

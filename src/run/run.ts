@@ -10,6 +10,7 @@ import { judgeHistory, listModelMistakes } from "../../checker/judge.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
+import { watchCommands } from "../cluster/commands.js";
 import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { StartedDatabase, RunnableTest } from "../core/database.js";
@@ -68,7 +69,7 @@ export async function run(
   const { dir, config } = createRun(options.out, header, formatRunId(startedAt, idParts(test)));
   if (logging === null) return runInDirectory({ dir, config, keyPrefix }, runnable, options);
 
-  const { log, close } = logging.openRunLog(dir);
+  const { log, logCommand, close } = logging.openRunLog(dir);
   const observer = logObserver(options.observer, log);
   log(`kvtest ${config.version} begins a run`, {
     command: config.command,
@@ -76,6 +77,8 @@ export async function run(
     runtime: `Node.js ${process.version} on ${process.platform}`,
     cores: availableParallelism(),
   });
+  options.earlierCommands?.forEach(logCommand);
+  const stopWatching = watchCommands(logCommand);
   try {
     return await runInDirectory({ dir, config, keyPrefix, log }, runnable, {
       ...options,
@@ -86,6 +89,7 @@ export async function run(
     log("the run failed", { error: errorMessage(error), stack }, "error");
     throw error;
   } finally {
+    stopWatching();
     close();
   }
 }

@@ -54,6 +54,9 @@ test.runIf(can)(
         "log recovered",
       );
     }
+    const log = readFileSync(join(out, "latest/kvtest.log"), "utf8");
+    expect(log).toMatch(/"a command is running","command":"[^"]*ssh /);
+    expect(log).toMatch(/"a command ended","host":"db-1","command":"[^"]*nft /);
     expect(await hosts.listResources()).toEqual([]);
   },
 );

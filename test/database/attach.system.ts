@@ -62,6 +62,9 @@ test("consecutive runs do not see each other's data, and --node-command injects 
     expect(status, because).toBe("valid");
   }
   expect(await state()).toBe("running");
+  expect(readFileSync(join(dir, "runs/latest/kvtest.log"), "utf8")).toContain(
+    `"command":"sh -c 'kill -STOP ${server.pid}'","status":"exit code 0"`,
+  );
 });
 
 test("a fault is reverted when kvtest is killed", async () => {

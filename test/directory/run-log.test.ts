@@ -1,12 +1,19 @@
 /** The log that kvtest keeps of a run. */
 
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, readFileSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { runSystemTool } from "../../nemesis/host/run-program.js";
+import { watchCommands } from "../../src/cluster/commands.js";
 import { describeCommand } from "../../src/cluster/launch.js";
+import { runForeignCode } from "../../src/core/foreign-code.js";
 import { addSecrets } from "../../src/core/secrets.js";
+import { createProgramClient } from "../../src/database/program-client.js";
+import { SHELL } from "../../src/database/templates/shell.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
-import { openRunLog } from "../../src/directory/run-log.js";
+import { openRunLog, type RunLog } from "../../src/directory/run-log.js";
 import { logEvent } from "../../src/run/log-progress.js";
 import { freshDir } from "../cli/kvtest.js";
 
@@ -69,5 +76,93 @@ test("faults and facts of the history are logged, but no operations", () => {
     { msg: "the known leader changed", value: "n2", level: "info" },
     { msg: "a timer of kvtest was late", level: "warn" },
     { msg: "the fault f1 (kill) ends without an effect", level: "warn" },
+  ]);
+});
+
+async function logCommands(work: (log: RunLog["log"]) => Promise<unknown>) {
+  const dir = freshDir();
+  const { log, logCommand, close } = openRunLog(dir);
+  log("begins");
+  // Without the starts, the lines do not depend on the speed of the machine.
+  const stop = watchCommands((event) => event.end && logCommand(event));
+  await work(log).finally(stop);
+  close();
+  return readLines(dir).slice(1);
+}
+
+test("a tool is logged with its exit and without its secrets", async () => {
+  addSecrets({ TOKEN: "it's-a-secret" });
+  const script = "exit 3 # db://admin:hunter22@n1 --password abc it's-a-secret";
+
+  const lines = await logCommands(async () => {
+    await runSystemTool("sh", ["-c", script]).catch(() => null);
+    await runSystemTool("no-such-tool", []).catch(() => null);
+  });
+
+  const command = expect.stringMatching(
+    /sh -c 'exit 3 # db:..admin:\*{3}@n1 --password \*{3} \*{3}'$/,
+  );
+  expect(lines).toMatchObject([
+    { msg: "a command ended", command, status: "exit code 3" },
+    { command: "no-such-tool", status: "spawn no-such-tool ENOENT" },
+  ]);
+});
+
+test("a command that repeats is counted, until something else happens", async () => {
+  const lines = await logCommands(async (log) => {
+    for (let i = 0; i < 3; i++) await runSystemTool("true", []);
+    log("a fault");
+    await runSystemTool("true", []);
+  });
+
+  expect(lines).toMatchObject([
+    { msg: "a command ended" },
+    { msg: "commands were repeated", commands: [{ status: "exit code 0", times: 2 }] },
+    { msg: "a fault" },
+    { msg: "a command ended" },
+  ]);
+});
+
+test("a command that goes on running is logged before it ends, and a quick one is not", () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const dir = freshDir();
+  const { logCommand } = openRunLog(dir);
+  const time = "2026-05-04T09:30:12.204Z";
+
+  logCommand({ time, words: ["ssh", "db-1"], pid: 7 });
+  logCommand({ time, words: ["nft"], pid: 8 });
+  logCommand({ time, words: ["nft"], pid: 8, end: { code: 0, signal: null, tookMs: 5 } });
+  vi.runAllTimers();
+
+  expect(readLines(dir)).toMatchObject([
+    { msg: "a command ended", command: "nft", time },
+    { msg: "a command is running", command: "ssh db-1", since: time },
+  ]);
+});
+
+test("a client program is logged, but no command that is an operation", async () => {
+  const at = { name: "n1", host: "127.0.0.1", port: 1, connect: () => expect.fail() };
+  const request = { method: "", path: "", headers: {}, body: "echo put k1 5" };
+  const limits = { signal: new AbortController().signal, bytesMax: 100 };
+  const template = { read: { run: "" }, write: { run: "" } };
+  const client = createProgramClient({ command: "sh", args: ["-c", "exit 4 # {port}"] }, at);
+
+  const lines = await logCommands(async () => {
+    await SHELL.open(at, template, { cwd: "." }).send(request, limits);
+    await runForeignCode(
+      () => undefined,
+      () => once(spawn("echo", ["put", "k1", "6"]), "exit"),
+    );
+    await expect(
+      runForeignCode(
+        () => undefined,
+        () => client.connect!(),
+      ),
+    ).rejects.toThrow("code 4");
+  });
+
+  expect(lines).toMatchObject([
+    { msg: "a command ended", command: "sh -c 'exit 4 # 1'", status: "exit code 4" },
   ]);
 });

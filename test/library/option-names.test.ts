@@ -44,6 +44,7 @@ test("kvtest run has the options of a test and of runTest", () => {
     pickTrial: false,
     learned: false,
     keeper: false,
+    earlierCommands: false,
   };
   const shared = Object.fromEntries(Object.keys(TEST_OPTIONS).map((name) => [name, true]));
   expectSameNames(runCommand(), { ...own, ...shared }, [

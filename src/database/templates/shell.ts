@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
 import { wrapCommand } from "../../../nemesis/host/shared-boundary.js";
+import { labelCommand } from "../../cluster/commands.js";
 import type { Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
 import { DefiniteError } from "../database-client.js";
@@ -108,6 +109,7 @@ function runLine(
     detached: true,
     stdio: ["ignore", "pipe", "pipe"],
   });
+  labelCommand(child, null);
   const kill = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");

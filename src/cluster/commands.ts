@@ -1,0 +1,92 @@
+/**
+ * Notices the programs that kvtest starts, and their exits, for its log.
+ *
+ * Node.js announces each child process on a diagnostics channel, whichever part or library starts
+ * it. So a part needs to know of this only if its commands are to be logged differently. The few
+ * programs that are started synchronously are not announced.
+ */
+
+import type { ChildProcess } from "node:child_process";
+import { subscribe, unsubscribe } from "node:diagnostics_channel";
+import { errorMonitor, type EventEmitter } from "node:events";
+import { isForeignCode } from "../core/foreign-code.js";
+
+export interface CommandEvent {
+  /** An ISO date. */
+  readonly time: string;
+  /** The program and its arguments. Their secrets are not hidden yet. */
+  readonly words: readonly string[];
+  /** Absent: it could not be started. */
+  readonly pid?: number;
+  /** Absent: it runs on this machine. */
+  readonly host?: string;
+  /** Absent: it has just been started. `error`: why it could not be. */
+  readonly end?: {
+    readonly code: number | null;
+    readonly signal: string | null;
+    readonly tookMs: number;
+    readonly error?: string;
+  };
+}
+
+type Listener = (event: CommandEvent) => void;
+
+const listeners = new Set<Listener>();
+const labels = new WeakMap<object, readonly string[] | null>();
+
+/**
+ * Calls `listener` until the result is called. If a process has several runs at once, each gets the
+ * commands of all.
+ */
+export function watchCommands(listener: Listener): () => void {
+  if (listeners.size === 0) subscribe("child_process", onChild);
+  listeners.add(listener);
+  return () => {
+    listeners.delete(listener);
+    if (listeners.size === 0) unsubscribe("child_process", onChild);
+  };
+}
+
+/** Adds the events during `work` to `events`, for a log that does not exist yet. */
+export async function collectCommands<T>(
+  events: CommandEvent[],
+  work: () => Promise<T>,
+): Promise<T> {
+  const stop = watchCommands((event) => events.push(event));
+  return work().finally(stop);
+}
+
+/**
+ * Call it at once after the start. `words`: the command without the programs that kvtest wraps it in.
+ * Null: it is not logged here, because it is an operation or a node.
+ */
+export function labelCommand(child: object, words: readonly string[] | null): void {
+  labels.set(child, words);
+}
+
+export function reportCommand(event: CommandEvent): void {
+  for (const listener of listeners) listener(event);
+}
+
+function onChild(message: unknown): void {
+  // The channel is documented to carry this. The child has no command yet.
+  const { process: child } = message as { readonly process: ChildProcess };
+  const startMs = performance.now();
+  // The code of a user's client may start a program for each operation.
+  if (isForeignCode()) labels.set(child, null);
+
+  const report = (end?: Omit<NonNullable<CommandEvent["end"]>, "tookMs">): void => {
+    const words = labels.has(child) ? labels.get(child) : child.spawnargs;
+    if (!words) return;
+
+    const tookMs = Math.round(performance.now() - startMs);
+    const time = new Date().toISOString();
+    reportCommand({ time, words, pid: child.pid, end: end && { ...end, tookMs } });
+  };
+  child.once("spawn", () => report());
+  child.once("exit", (code, signal) => report({ code, signal }));
+  // Unlike a listener for "error", this one leaves the error to whoever started the child.
+  (child as EventEmitter).once(errorMonitor, ({ message: error }: Error) => {
+    if (child.pid === undefined) report({ code: null, signal: null, error });
+  });
+}
