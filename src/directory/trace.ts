@@ -137,7 +137,7 @@ function listRequests(operation: Operation, exchanges: readonly TimedExchange[])
  */
 function listTellingValues(
   operations: readonly Operation[],
-  { history, logs, keyPrefix }: TraceSource,
+  { history, logs }: TraceSource,
 ): readonly string[] {
   const listValues = ({ f, value, result }: Operation): readonly Json[] =>
     f === "cas" && isArray(value) ? value : [value, result];
@@ -154,7 +154,7 @@ function listTellingValues(
       const pattern = matchNames(null, [text]);
       const isAmbiguous = logs.some(
         (line) =>
-          line.time < invokedTime && pattern.test(line.text) && !line.text.includes(keyPrefix),
+          line.time < invokedTime && pattern.test(line.text) && !line.text.includes(OWN_PREFIX),
       );
       return isAmbiguous ? [] : text;
     }),
@@ -189,13 +189,18 @@ function chooseLogLines(
   const replicated = logs.filter(
     ({ after, text }) => after > end && after <= end + MARGIN && keyPattern.test(text),
   );
-  const named = [...meanwhile.filter(isNamed), ...replicated];
+  // Before the first operation, lines with the key are about other operations.
+  const named = [
+    ...meanwhile.filter((line) => line.time >= start + MARGIN && isNamed(line)),
+    ...replicated,
+  ];
 
   // A violation before the first fault must not make its own lines look usual.
   const firstFault = history.faults[0]?.time ?? Infinity;
   const isControl = ({ after, time }: LogLine): boolean =>
     time >= 0 && time < firstFault && (end >= firstFault || time < start + MARGIN || after > end);
-  const unnamed = meanwhile.filter((line) => !isNamed(line) && !isFailure(line));
+  const namedLines = new Set(named);
+  const unnamed = meanwhile.filter((line) => !namedLines.has(line) && !isFailure(line));
   const unusual = findUnusual(sortByDistance(unnamed), logs, isControl);
 
   // A failure matters even if it is common without faults. One of each node and form is enough.
@@ -210,7 +215,7 @@ function chooseLogLines(
   const involved = new Set([...operations, ...leaders].map(({ node }) => node));
   for (const operation of operations) involved.add(findAnsweringNode(operation));
   const isKnown = operations.every(({ node }) => node !== null);
-  const others = meanwhile.filter(({ node }) => !isKnown || involved.has(node));
+  const others = meanwhile.filter((line) => !isKnown || involved.has(line.node) || isNamed(line));
 
   const kinds = new Map<LogLine, TraceLine["kind"]>();
   const choose = (kind: keyof typeof LINES_MAX, lines: readonly LogLine[]): void => {

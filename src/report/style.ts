@@ -47,7 +47,7 @@ pre,code{font-family:var(--mono);font-size:12px}
 .trace{margin-top:12px}
 .trace h3{font-size:13px}
 .trace label{display:inline-flex;align-items:center;gap:6px;min-height:26px;cursor:pointer}
-.trace>div{max-height:420px;overflow:auto;margin-top:4px;padding:6px 10px;border-radius:6px;background:var(--soft)}
+.trace>div{max-height:max(420px,75vh);overflow:auto;margin-top:4px;padding:6px 10px;border-radius:6px;background:var(--soft)}
 .trace table{font:12px/18px var(--mono);border-collapse:collapse;width:100%;table-layout:auto}
 .trace td,.trace th{position:static;padding:0 12px 0 0;border:0;background:none;color:inherit;font:inherit;text-align:left;vertical-align:top;white-space:nowrap}
 .trace td:last-child{white-space:pre-wrap;width:100%;max-width:none;text-align:left}

@@ -5,7 +5,7 @@
 
 import { formatCount } from "../../checker/base/text.js";
 import { capitalize, formatTime } from "../diagnosis/format.js";
-import { matchNames, type Trace } from "../diagnosis/trace.js";
+import { matchNames, type Trace, type TraceLine } from "../diagnosis/trace.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import type { Payload } from "./payload.js";
 import { drawCut } from "./reach.js";
@@ -57,11 +57,22 @@ function renderNotes({ lines, omitted }: Trace, isAttached: boolean): Html {
     return html`<p class="note">kvtest saw no log line of the nodes involved at that time. It reads their standard output and error, which a program may buffer.</p>`;
   }
 
-  const folded = lines.filter(({ kind }) => kind === "other").length;
+  const count = (wanted: TraceLine["kind"]) => lines.filter(({ kind }) => kind === wanted).length;
+  const folded = count("other");
   const rest = omitted === 0 ? "" : ` (${formatCount(omitted, "more line")} in logs/)`;
-  const choice = lines.some(({ kind }) => kind !== "request" && kind !== "other")
-    ? html`These log lines name the <mark>key or a value</mark>, have a form that is <span class="is-unusual">unusual without faults</span>, or report a <span class="is-failure">failure</span>.`
-    : "No log line of that time names the key or a value, or has an unusual form.";
+  // The counts show what is further down in the list.
+  const shown = [
+    count("failure") > 0 &&
+      html`<span class="is-failure">${formatCount(count("failure"), "failure")}</span>`,
+    count("unusual") > 0 &&
+      html`${formatCount(count("unusual"), "line")} of a form that is <span class="is-unusual">unusual without faults</span>`,
+    count("named") > 0 &&
+      html`${formatCount(count("named"), "line")} with the <mark>key or a value</mark>`,
+  ].filter((part) => part !== false);
+  const choice =
+    shown.length === 0
+      ? "No log line of that time names the key or a value, or has an unusual form."
+      : html`From the logs: ${shown.map((part, i) => html`${i === 0 ? "" : ", "}${part}`)}.`;
 
   return html`<p class="note">${choice} A line has the time at which kvtest saw it, usually within 20 ms.</p>
 ${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(folded, "other line")} of that time${rest}</label>`}`;
@@ -78,7 +89,7 @@ function listLeaders({ states }: Payload["lanes"], period: Period): readonly Row
       time: from * 1e9,
       kind: "event",
       source: "leader",
-      content: `${node} is known to lead from here until ${formatTime(to * 1e9, 3)}.`,
+      content: `${node} is the last known leader from here until ${formatTime(to * 1e9, 3)}.`,
     }));
 }
 

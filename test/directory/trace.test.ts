@@ -80,6 +80,7 @@ test("lines with the key or the value stand out, and so do forms that did not oc
     log(200, "a", "stored runk7 = 3"),
     log(3000, "a", "long before, runk1"),
     log(4500, "a", "elected in term 2, password=hunter22"),
+    log(4900, "a", "stored runk1 = 56"),
     log(5001, "a", "stored runk12 = 57"),
     log(5002, "a", "heartbeat 90 took 1.57s"),
     log(5020, "a", "appended 57"),
@@ -93,6 +94,7 @@ test("lines with the key or the value stand out, and so do forms that did not oc
   expect(listLogLines(logs)).toEqual([
     "unusual: elected in term 2, password=***",
     "unusual: elected in term 3",
+    "other: stored runk1 = 56",
     "other: stored runk12 = 57",
     "other: heartbeat 90 took 1.57s",
     "named: appended 57",
@@ -127,7 +129,7 @@ test("a number that was logged before it was written is not taken for the value"
 });
 
 test("a value is recognised although another key had it before", () => {
-  const logs = [log(100, "a", "stored runk2 = 57"), log(5005, "a", "appended 57")];
+  const logs = [log(100, "a", "stored kvtest1k2 = 57"), log(5005, "a", "appended 57")];
 
   expect(listLogLines(logs)).toEqual(["named: appended 57"]);
 });
@@ -258,6 +260,7 @@ test("the page highlights the key and the value but no longer ones, and escapes 
   const { markup } = renderTrace(trace, { lanes: { trials: [], states: [] }, faults: [] });
 
   expect(markup).toContain("&lt;b&gt;<mark>k.1</mark> k.12 kx1 <mark>5</mark> 15");
+  expect(markup).toContain("1 line with the <mark>key or a value</mark>.");
   expect(markup).toContain("Show 1 other line");
 });
 
@@ -283,13 +286,15 @@ test("the page shows between the lines who led and which links were cut", () => 
     faults: [fault as unknown as FaultOnPage],
   });
 
-  expect(markup.match(/\w is known to lead|partition \w+|a\.log:\d|can neither send/g)).toEqual([
-    "a is known to lead",
+  expect(
+    markup.match(/\w is the last known leader|partition \w+|a\.log:\d|can neither send/g),
+  ).toEqual([
+    "a is the last known leader",
     "partition begins",
     "can neither send",
     "a.log:1",
     "partition ends",
-    "b is known to lead",
+    "b is the last known leader",
     "a.log:2",
   ]);
 });
