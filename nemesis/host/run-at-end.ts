@@ -1,9 +1,11 @@
 /** Runs a shell command when this process ends in any way, SIGKILL included. */
 
-import { spawn } from "node:child_process";
+import { type ChildProcess, spawn } from "node:child_process";
 import type { Writable } from "node:stream";
 
 export interface EndCommand {
+  /** It waits for the end. */
+  readonly shell: ChildProcess;
   runNow(): void;
   cancel(): void;
 }
@@ -20,5 +22,9 @@ export function runAtEnd(command: string, ...args: readonly string[]): EndComman
   // It is a socket, which keeps this process running.
   const input: Writable & { unref?(): void } = shell.stdin;
   input.unref?.();
-  return { runNow: () => void shell.stdin.end(), cancel: () => void shell.stdin.end("cancel\n") };
+  return {
+    shell,
+    runNow: () => void shell.stdin.end(),
+    cancel: () => void shell.stdin.end("cancel\n"),
+  };
 }

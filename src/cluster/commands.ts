@@ -57,8 +57,9 @@ export async function collectCommands<T>(
 }
 
 /**
- * Call it at once after the start. `words`: the command without the programs that kvtest wraps it in.
- * Null: it is not logged here, because it is an operation or a node.
+ * Call it at once after the start. `words` are logged in place of the real ones: the command without
+ * its wrappers, or a name for one that is secret. Null: it is not logged here, because it is an
+ * operation or a node.
  */
 export function labelCommand(child: object, words: readonly string[] | null): void {
   labels.set(child, words);

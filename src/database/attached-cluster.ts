@@ -10,6 +10,7 @@ import { errorMessage } from "../../checker/base/text.js";
 import { type EndCommand, runAtEnd } from "../../nemesis/host/run-at-end.js";
 import { REAL_TIME, type System, type Target } from "../../nemesis/index.js";
 import { poll, withTimeout } from "../../nemesis/timeout.js";
+import { labelCommand } from "../cluster/commands.js";
 import type { NodeAction } from "../cluster/launch.js";
 import type { NodeFiles } from "../cluster/node-files.js";
 import { NodeStartError } from "../cluster/node.js";
@@ -129,7 +130,9 @@ export class AttachedCluster implements TestCluster {
       const act = async (): Promise<void> => {
         const key = `${revertingAction} ${name}`;
         if (reverting !== null && !this.#reverting.has(key)) {
-          this.#reverting.set(key, runAtEnd(reverting));
+          const atEnd = runAtEnd(reverting);
+          labelCommand(atEnd.shell, `the command to ${key} if kvtest ends`.split(" "));
+          this.#reverting.set(key, atEnd);
         }
         await runCommand(`the command to ${action} ${name}`, command);
         last = action;
@@ -216,16 +219,21 @@ function parseEndpoint(text: string): { readonly host: string; readonly port: nu
   return { host: text.slice(0, at), port: Number(text.slice(at + 1)) };
 }
 
-/** The error is stored in the history, so it names the command only as `what`. */
+/** The command may have a password in any place, so the error and the log name it only as `what`. */
 const runCommand = (what: string, command: string): Promise<void> =>
   new Promise((resolve, reject) => {
-    execFile("sh", ["-c", command], { timeout: COMMAND_TIMEOUT_MS }, (error, _, stderr) =>
-      error === null
-        ? resolve()
-        : reject(
-            new Error(
-              `${what} failed (${error.code ?? error.signal}): ${hideSecrets(stderr.trim())}`,
+    const child = execFile(
+      "sh",
+      ["-c", command],
+      { timeout: COMMAND_TIMEOUT_MS },
+      (error, _, stderr) =>
+        error === null
+          ? resolve()
+          : reject(
+              new Error(
+                `${what} failed (${error.code ?? error.signal}): ${hideSecrets(stderr.trim())}`,
+              ),
             ),
-          ),
     );
+    labelCommand(child, what.split(" "));
   });

@@ -62,9 +62,11 @@ test("consecutive runs do not see each other's data, and --node-command injects 
     expect(status, because).toBe("valid");
   }
   expect(await state()).toBe("running");
-  expect(readFileSync(join(dir, "runs/latest/kvtest.log"), "utf8")).toContain(
-    `"command":"sh -c 'kill -STOP ${server.pid}'","status":"exit code 0"`,
-  );
+
+  // Any word of these commands may be a password.
+  const log = readFileSync(join(dir, "runs/latest/kvtest.log"), "utf8");
+  expect(log).toContain('"command":"the command to pause n1","status":"exit code 0"');
+  expect(log).not.toMatch(/-STOP|-CONT/);
 });
 
 test("a fault is reverted when kvtest is killed", async () => {
