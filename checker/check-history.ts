@@ -92,6 +92,7 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
     if (!read.ok) throw new HistoryError(read.problems);
     return read;
   }
+
   // Callers in JavaScript may pass anything.
   if (typeof given !== "object" || given === null) throw refuseInput();
   if (Symbol.iterator in given) {
@@ -99,6 +100,7 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
   }
   if ("ok" in given && "history" in given) return given;
   if (!("operations" in given && "faults" in given)) throw refuseInput();
+
   const unread = {
     format: "json",
     transactions: null,
@@ -120,7 +122,7 @@ const refuseInput = (): HistoryError =>
     { line: 0, message: "expected text, bytes, a list of events, or the result of pairEvents" },
   ]);
 
-/** The operations that the options select, with their initial values. */
+/** Keeps the operations on the keys that the options name, and adds their initial values. */
 export function selectOperations(history: History, options: CheckOptions): History {
   const { keys } = options;
   const init = separateInit(history, options);
@@ -129,13 +131,15 @@ export function selectOperations(history: History, options: CheckOptions): Histo
     keys === undefined
       ? rest
       : withChanges(rest, ({ key }) => (key !== null && keys.includes(key) ? {} : null));
+
   const initial = options.initial ?? init?.initial;
   return initial === undefined ? selected : withInitial(selected, initial);
 }
 
 /**
- * The rows of a first operation `init`, and the history to check with them. null unless the objects
- * are rows with values.
+ * Some histories begin with an operation `init` that lists the initial rows. Returns these rows and
+ * the history to check with them. Returns null if there is no such operation, or if the objects are
+ * not rows with values.
  */
 function separateInit(
   history: History,
@@ -143,8 +147,10 @@ function separateInit(
 ): { initial: Initial; rest: History } | null {
   const values = typeof model === "object" ? null : findInitialRows(columnsOf(history));
   if (values === null) return null;
+
   const initial = { kind: "by key", values } as const;
   if (transactionsOf(history)?.workload === "rw-register") return { initial, rest: history };
+
   const rest = withChanges(history, (_, row) => (row === 0 ? null : {}));
   const hasRows = ["register", "cas-register", "kv"].includes(suggestModel(rest) ?? "");
   return hasRows && rest.operations.every(({ f, key }) => key !== null || f === "scan")
@@ -157,6 +163,8 @@ function separateInit(
  * makes sure that the verdict does not depend on anything that the file leaves open. If it does,
  * the verdict is unknown and names the option that settles it.
  *
+ * @param given the text or bytes of a history file, its events, or the result of `pairEvents`
+ * @param asked what must hold, and whatever the history does not say about itself
  * @example
  * const { verdict } = checkHistory(readFileSync("history.jsonl"), { expect: "causal" });
  * @throws HistoryError if the input is invalid, or if the verdict depends on the meaning of a field or an outcome
@@ -166,48 +174,17 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const options =
     asked.expect === undefined ? asked : applyExpected(read, asked, [asked.expect].flat());
   const workload = chooseWorkload(read, options);
+
   const { availability = read.test.availability, consistency } = options;
   const registerClaim = consistency === undefined ? "linearizable" : "consistency";
   const claims = options.claims ?? [
     workload === null ? registerClaim : checkerForWorkload(workload.name)!,
     ...(availability === undefined ? [] : (["available"] as const)),
   ];
-  const record = readRunRecord(read.history);
-  // Whether a run was tested to its end does not depend on the keys that are checked.
-  const evidence: JudgeOptions["knownVerdicts"] =
-    record === null ? {} : { completed: checkCompletion(read.history, record) };
-  // Where the states of the replicas were not recorded, the final reads stand for them.
-  const { finalReads } = columnsOf(read.history);
-  const hasFinalReads =
-    finalReads.size > 0 ||
-    workload?.name === "eventual-set" ||
-    workload?.name === "eventual-counter";
-  const usesFinalReads =
-    hasFinalReads &&
-    claims.includes("converges") &&
-    record === null &&
-    read.history.dumps === undefined;
-  const judge = (reading: History, onlyClaims = false): Judged => {
-    const history = selectOperations(
-      workload?.name === "kafka" ? withoutClientCrashes(reading) : reading,
-      options,
-    );
-    const verdict = judgeHistory(history, {
-      ...options,
-      // Further checkers may use what the informational ones found.
-      ...(onlyClaims && (options.checkers ?? []).length === 0 ? { informational: [] } : {}),
-      workload: workload ?? undefined,
-      claims,
-      availability,
-      knownVerdicts: {
-        ...evidence,
-        ...(usesFinalReads ? { converges: checkFinalReads(history) } : {}),
-        ...(reading === read.history ? options.knownVerdicts : {}),
-      },
-    });
-    return { history, verdict, notes: [] };
-  };
+  const judge = createJudge(read, { ...options, claims, availability }, workload);
   const first = judge(read.history);
+
+  // The file may leave open how some of it is meant. The verdict must hold under each reading.
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
   const isObserved = options.initial?.kind === "observed";
   const isStartKnown =
@@ -220,20 +197,23 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     ...(options.model === undefined && read.doubts.length > 0 ? [NAMED_LOCKS] : []),
     ...(isStartKnown ? [] : [doubtInitial(proofOf(first.verdict), isObserved)]),
   ];
-  const resolve = { invalid: confirmViolation, valid: confirmValid, unknown: () => first }[
-    first.verdict.status
-  ];
-  const judged = resolve(first, { history: read.history, doubts, judge });
+
+  const readings = { history: read.history, doubts, judge };
+  let judged = first;
+  if (first.verdict.status === "invalid") judged = confirmViolation(first, readings);
+  if (first.verdict.status === "valid") judged = confirmValid(first, readings);
+
+  // Some doubts have no other reading to try. If one affects the verdict, the user must settle it.
   const { model = "auto" } = options;
   let builtIn: ModelName | null = null;
   if (workload === null && typeof model !== "object") {
     builtIn = model === "auto" ? suggestModel(first.history) : model;
   }
-
   for (const doubt of judged.verdict.status === "unknown" ? [] : doubts) {
     const because = doubt.affects?.(proofOf(judged.verdict), builtIn) ?? null;
     if (because !== null) throw new HistoryError([{ line: 0, message: because }]);
   }
+
   const isDetected =
     workload === null && options.workload?.name === undefined && options.model === undefined;
   const { history, verdict, notes } =
@@ -242,11 +222,55 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   return { history, workload, verdict, notes: [...read.notes, ...assumed, ...notes] };
 }
 
+/** Returns a function that judges the history as it was read, or another reading of it. */
+function createJudge(
+  read: ReadHistory,
+  options: CheckOptions & Pick<JudgeOptions, "claims">,
+  workload: CheckableWorkload | null,
+): Readings["judge"] {
+  // Whether a run was tested to its end does not depend on the keys that are checked.
+  const record = readRunRecord(read.history);
+  const evidence: JudgeOptions["knownVerdicts"] =
+    record === null ? {} : { completed: checkCompletion(read.history, record) };
+
+  // Where the states of the replicas were not recorded, the final reads stand for them.
+  const hasFinalReads =
+    columnsOf(read.history).finalReads.size > 0 ||
+    workload?.name === "eventual-set" ||
+    workload?.name === "eventual-counter";
+  const usesFinalReads =
+    hasFinalReads &&
+    options.claims.includes("converges") &&
+    record === null &&
+    read.history.dumps === undefined;
+
+  // The user's checkers may use what the informational ones found, so they need all of those.
+  const hasOwnCheckers = (options.checkers ?? []).length > 0;
+
+  return (reading, onlyClaims = false) => {
+    const history = selectOperations(
+      workload?.name === "kafka" ? withoutClientCrashes(reading) : reading,
+      options,
+    );
+    const verdict = judgeHistory(history, {
+      ...options,
+      informational: onlyClaims && !hasOwnCheckers ? [] : options.informational,
+      workload: workload ?? undefined,
+      knownVerdicts: {
+        ...evidence,
+        ...(usesFinalReads ? { converges: checkFinalReads(history) } : {}),
+        ...(reading === read.history ? options.knownVerdicts : {}),
+      },
+    });
+    return { history, verdict, notes: [] };
+  };
+}
+
 const isClaim = (name: string): name is ClaimName => CLAIM_NAMES.some((claim) => claim === name);
 
 /**
- * Any name that is no claim is a consistency model, or an isolation level if the history has
- * transactions.
+ * Turns the names in `expect` into options. A name that is no claim is a consistency model, or an
+ * isolation level if the history has transactions.
  */
 function applyExpected(
   read: ReadHistory,
@@ -256,6 +280,7 @@ function applyExpected(
   const models = names.filter((name) => !isClaim(name));
   const claims = names.filter(isClaim);
   if (models.length === 0) return { ...options, claims };
+
   return chooseWorkload(read, options) === null
     ? { ...options, claims: [...claims, "consistency"], consistency: models }
     : {
@@ -267,10 +292,11 @@ function applyExpected(
 
 type Judged = Omit<CheckedHistory, "workload">;
 
+/** The ways in which a history can be read, and the means to judge each. */
 interface Readings {
   readonly history: History;
   readonly doubts: readonly Doubt[];
-  /** `onlyClaims`: enough for the status and its reason, which is all that most readings need. */
+  /** With `onlyClaims`, it runs only the checkers that decide the status, which is faster. */
   readonly judge: (history: History, onlyClaims?: boolean) => Judged;
 }
 
@@ -283,10 +309,12 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
   const judgeClaims = memoize((one: History) => (one === history ? first : judge(one, true)));
   let judged = first;
   let current = history;
+
   for (const doubt of doubts) {
     const reading = doubt.lenient?.(current, (one) => judgeClaims(one).verdict.verdicts) ?? null;
     if (reading === null) continue;
     if (reading.isOpen === true) return leaveOpen(judged, doubt, reading.because);
+
     const other = judgeClaims(reading.history);
     if (reading.isRemote === true) {
       if (other.verdict.because !== judged.verdict.because) {
@@ -294,9 +322,11 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
       }
       continue;
     }
+
     if (other.verdict.status !== "invalid") {
       return leaveOpen({ ...judge(reading.history), notes: judged.notes }, doubt, reading.because);
     }
+
     current = reading.history;
     if (other.verdict.because !== judged.verdict.because) {
       judged = {
@@ -311,11 +341,13 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
   return judged;
 }
 
+/** Applies one strict reading after the other. The history is valid only if it is under each. */
 function confirmValid(first: Judged, { history, doubts, judge }: Readings): Judged {
   let current = history;
   for (const doubt of doubts) {
     const reading = doubt.strict?.(current) ?? null;
     if (reading === null) continue;
+
     current = reading.history;
     if (judge(current, true).verdict.status !== "valid") {
       return leaveOpen(first, doubt, reading.because);
@@ -324,9 +356,13 @@ function confirmValid(first: Judged, { history, doubts, judge }: Readings): Judg
   return first;
 }
 
-/** The same verdict, with its claims undecided. @throws HistoryError if the doubt calls for that */
+/**
+ * Returns the same verdict with its claims undecided.
+ * @throws HistoryError if the doubt is one that the user must settle
+ */
 function leaveOpen(judged: Judged, { refuses }: Doubt, because: string): Judged {
   if (refuses) throw new HistoryError([{ line: 0, message: because }]);
+
   const { claims } = judged.verdict;
   const verdicts = judged.verdict.verdicts.flatMap((verdict): Verdict<unknown>[] => {
     if (verdict.checker === claims[0]) {
@@ -339,8 +375,9 @@ function leaveOpen(judged: Judged, { refuses }: Doubt, because: string): Judged 
 }
 
 /**
- * Counters and sets have the same operations whether or not reads may lag behind. Maelstrom's may,
- * and it marks the final reads, but not in its logs.
+ * Counters and sets have the same operations whether or not their reads may lag behind. If a lag
+ * is all that is wrong, this adds a note. Maelstrom allows a lag, and its logs do not show which
+ * workload ran, so the verdict of such a log becomes unknown.
  */
 function allowLag(judged: Judged, { format }: ReadHistory): Judged {
   const { history, verdict, notes } = judged;
@@ -348,10 +385,12 @@ function allowLag(judged: Judged, { format }: ReadHistory): Judged {
   if (verdict.status !== "invalid" || keys.length > 0 || names.toSorted().join() !== "add,read") {
     return judged;
   }
+
   const name = (["eventual-counter", "eventual-set"] as const).find(
     (one) => checkWorkload(history, { name: one }).status === "valid",
   );
   if (name === undefined) return judged;
+
   const because = `reads lag behind, but end with the right value: add --workload ${name} if they may, or --model ${name.replace("eventual-", "")} if not`;
   return format === "log"
     ? leaveOpen(judged, { refuses: false }, because)

@@ -62,10 +62,11 @@ export interface IsolationOptions {
   readonly source?: History;
 }
 
+/** The default budget for a level that is claimed. A search uses it up within about a minute. */
 export const STEPS_MAX = 1e9;
 /**
- * For levels that say nothing about a claim, which should not take much longer than reading the
- * history.
+ * The budget for a level that says nothing about a claim. Its search should not take much longer
+ * than reading the history.
  */
 const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
 /**
@@ -79,6 +80,8 @@ const PASS_STEPS = 100;
 /**
  * Decides the isolation levels of transactions (Adya 1999, chapters 3 and 4; Biswas and Enea 2019).
  *
+ * @param history the transactions, from `fromOperations` or `readHistory`
+ * @param options the levels that must hold, and the budget of the search in steps
  * @example
  * const workload = "list-append";
  * checkIsolation(fromOperations(history.operations, workload), { workload, consistency: ["snapshot-isolation"] });
@@ -94,6 +97,7 @@ export const checkIsolation = (
   }
   const problems = levelProblems(consistency);
   if (problems.length > 0) throw new RangeError(problems.join("; "));
+
   // A claim of real time becomes one of program order if only that is known.
   const levels = levelsShownBy(history);
   const claimed = [
@@ -103,16 +107,18 @@ export const checkIsolation = (
         .map((claim) => levels.findLast((level) => implies(claim, level))!),
     ),
   ];
-  const empty = emptyDetails(history, claimed.map(({ name }) => name).sort());
+  const empty = emptyDetails(history, listNames(claimed));
   const unknown = (because: string, details: IsolationDetails): Verdict<IsolationDetails> => {
     return { status: "unknown", checker: "isolation", because, witness: [], details };
   };
   if (history.problemCount > 0) return unknown(describeProblems(history), empty);
+
   const retries = findRetries(history);
   if (retries.size > 0) {
     const check = (distinct: TxnHistory) => checkIsolation(distinct, options);
     return checkRetries(history, retries, { check, stepsMax: options.stepsMax ?? STEPS_MAX });
   }
+
   const separated = separateWrites(withMissedRows(history));
   const observed = observe(separated);
   const counted =
@@ -125,7 +131,7 @@ export const checkIsolation = (
   if (observed.committed.txns === 0) {
     return unknown("no transaction committed: there was nothing to check", counted);
   }
-  return verdict(separated.history, observed, claimed, counted, options);
+  return judgeLevels(separated.history, observed, claimed, counted, options);
 };
 
 /**
@@ -141,16 +147,21 @@ export function prepareStrictCheck(
   const levels = levelOf("strict-serializable");
   const empty = emptyDetails(history, ["strict-serializable"]);
   if (history.problemCount > 0) throw new Error(describeProblems(history));
+
   return (stepsMax) =>
-    verdict(separated.history, observed, levels, empty, { workload, stepsMax, levels });
+    judgeLevels(separated.history, observed, levels, empty, { workload, stepsMax, levels });
 }
 
+/** The levels that this history can prove or refute. Those of real time need times. */
 function levelsShownBy(history: TxnHistory): readonly Level[] {
   const levels = listLevels(history.predicates.size > 0);
   return isUntimed(history) ? levels.filter(({ order }) => order !== "realtime") : levels;
 }
 
-/** The weakest first. */
+const listNames = (levels: readonly Level[]): readonly string[] =>
+  levels.map(({ name }) => name).sort();
+
+/** All levels, the weakest first. Only predicates separate repeatable read from serializable. */
 const listLevels = (hasPredicates: boolean): readonly Level[] =>
   LEVELS.flatMap((level) =>
     hasPredicates && level.name === "serializable" ? [REPEATABLE_READ, level] : level,
@@ -187,7 +198,8 @@ const forbids = (level: Level, type: string): boolean => {
   return from !== undefined && levelOf(from).some((weakest) => implies(level, weakest));
 };
 
-const verdict = (
+/** Decides every level, and explains the violations of those that are claimed. */
+const judgeLevels = (
   history: TxnHistory,
   observed: Observed,
   claimed: readonly Level[],
@@ -200,6 +212,7 @@ const verdict = (
 ): Verdict<IsolationDetails> => {
   const { committed, findings, writers, missedOwnWrites } = observed;
   const stepsMax = budget ?? STEPS_MAX;
+
   // The same rule with a given order is often the fastest way to decide a claim.
   const provesClaim = (level: Level): boolean =>
     claimed.some((claim) => claim.rule === level.rule && implies(level, claim));
@@ -214,11 +227,13 @@ const verdict = (
       return budget ?? informationalStepsMax(history);
     },
   });
-  const those = (kind: Decision["kind"]): readonly Level[] =>
-    levels.filter((level) => decisions.get(level)!.kind === kind);
-  const violated = those("violated");
-  const not = weakestOf(violated);
 
+  const listDecided = (kind: Decision["kind"]): readonly Level[] =>
+    levels.filter((level) => decisions.get(level)!.kind === kind);
+  const violated = listDecided("violated");
+  const weakestViolated = weakestOf(violated);
+
+  // Count the anomalies that single reads prove, apart by whether a claim forbids them.
   const types = findings.types.filter((type) => claimed.some((level) => forbids(level, type)));
   const counts: { [type: string]: number } = {};
   const tolerated: { [type: string]: number } = {};
@@ -226,23 +241,26 @@ const verdict = (
     (types.includes(type) ? counts : tolerated)[type] = findings.counts.get(type)!;
   }
   const candidates = [...candidatesOf(history, writers, findings, types)];
+
   // Levels that allow reading a key twice with different results still forbid missing an own write.
   if (!types.includes("internal") && claimed.some((level) => forbids(level, "G1a"))) {
     for (const [type, count] of missedOwnWrites.counts) {
       counts[type] = count;
-      if ((tolerated[type] = (tolerated[type] ?? 0) - count) <= 0) delete tolerated[type];
+      tolerated[type] = (tolerated[type] ?? 0) - count;
+      if (tolerated[type] <= 0) delete tolerated[type];
       candidates.push(...candidatesOf(history, writers, missedOwnWrites, [type]));
     }
   }
+
+  // Add the anomalies between committed transactions. The forbidden ones get the budget first.
   const broken = claimed.filter((level) => decisions.get(level)!.kind === "violated");
   const isForbidden = (level: Level): boolean => broken.some((one) => implies(one, level));
-  const weakest = not.toSorted((a, b) => Number(isForbidden(b)) - Number(isForbidden(a)));
+  const weakest = weakestViolated.toSorted(
+    (a, b) => Number(isForbidden(b)) - Number(isForbidden(a)),
+  );
   const explaining = { left: explainStepsMax(committed) };
-  for (const contradiction of findContradictions(
-    observed,
-    { decisions, weakest, broken },
-    explaining,
-  )) {
+  const contradictions = findContradictions(observed, { decisions, weakest, broken }, explaining);
+  for (const contradiction of contradictions) {
     const { level } = contradiction;
     const { type, txns, explain } = describeContradiction(history, contradiction, explaining);
     const into = isForbidden(level) ? counts : tolerated;
@@ -253,19 +271,19 @@ const verdict = (
 
   const open = claimed.filter((level) => decisions.get(level)!.kind === "unknown");
   const status = toValidity({ isViolated: broken.length > 0, isUndecided: open.length > 0 });
-  const strongest = strongestOf(those("holds"));
-  const names = (levels: readonly Level[]): readonly string[] =>
-    levels.map(({ name }) => name).sort();
+  const strongest = strongestOf(listDecided("holds"));
   const anomalyTypes = Object.keys(counts).sort();
-  // The clearest first.
+
+  // The types of the selected anomalies come first, because those are the clearest.
   const found = new Set([...anomalies.map(({ type }) => type), ...anomalyTypes]);
   const because = {
-    invalid: `not ${names(broken).join(" and ")}: ${[...found].join(", ")}. ${anomalies[0]?.because ?? ""}`,
-    unknown: `${names(open).join(" and ")} could not be decided within ${stepsMax} steps`,
-    valid: `${names(claimed).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
+    invalid: `not ${listNames(broken).join(" and ")}: ${[...found].join(", ")}. ${anomalies[0]?.because ?? ""}`,
+    unknown: `${listNames(open).join(" and ")} could not be decided within ${stepsMax} steps`,
+    valid: `${listNames(claimed).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
   }[status];
   const { judged = 0, lost = 0, proven = 0 } = empty.lostAppends ?? {};
   const missing = `${lost} of ${judged} acknowledged appends ${lost === 1 ? "is" : "are"} missing in the last reads`;
+
   return {
     status,
     checker: "isolation",
@@ -275,30 +293,31 @@ const verdict = (
     details: {
       ...empty,
       decided: true,
-      ...(broken.length === 0 ? {} : { broken: names(broken) }),
+      ...(broken.length === 0 ? {} : { broken: listNames(broken) }),
       anomalyTypes,
       counts,
       tolerated,
       anomalies,
       explainSteps: Math.round(explainStepsMax(committed) - explaining.left),
-      not: names(not),
-      alsoNot: names(violated.filter((level) => !not.includes(level))),
-      strongest: names(strongest),
-      undecided: names(those("unknown")),
+      not: listNames(weakestViolated),
+      alsoNot: listNames(violated.filter((level) => !weakestViolated.includes(level))),
+      strongest: listNames(strongest),
+      undecided: listNames(listDecided("unknown")),
       certificate: certificateOf(history, committed, strongest, decisions),
     },
   };
 };
 
 /**
- * Violations that single reads prove. They have no transactions, because the findings contain
- * these.
+ * The levels that single reads refute. Their decisions name no transactions, because the findings
+ * already have them.
  */
 const knownViolations = ({ findings, missedOwnWrites }: Observed): ReadonlyMap<Level, Decision> => {
   const known = new Map<Level, Decision>();
   const violate = (name: string): void => {
     for (const level of levelOf(name)) known.set(level, { kind: "violated", txns: [] });
   };
+
   if (missedOwnWrites.types.length > 0) violate("read-committed");
   for (const type of findings.types) {
     if (FORBIDDEN_FROM[type] !== undefined) violate(FORBIDDEN_FROM[type]);
@@ -313,11 +332,14 @@ interface Contradiction {
   readonly part: Committed;
   /** The weakest level that they contradict, or one of several. */
   readonly level: Level;
-  /** As in `Decision`. */
+  /** If reads have several possible writers: a part that shows the contradiction for one choice. */
   readonly likeliest?: Committed;
 }
 
-/** False if the budget does not suffice. */
+/**
+ * Whether these transactions contradict the level. One attempt may use a quarter of the budget;
+ * if that is too little, the answer is false.
+ */
 const violates = (part: Committed, level: Level, budget: RemainingSteps): boolean =>
   budget.left > 0 && decide(part, level, budget.left / 4, budget).kind === "violated";
 
@@ -350,8 +372,10 @@ const findContradictions = (
   budget: RemainingSteps,
 ): readonly Contradiction[] => {
   const found: Contradiction[] = [];
-  // For describing them.
+
+  // Half of the budget is kept for describing the contradictions.
   const reserve = budget.left / 2;
+
   const add = (
     whole: Committed,
     { txns, likeliest }: Extract<Decision, { kind: "violated" }>,
@@ -359,8 +383,10 @@ const findContradictions = (
   ): void => {
     // A proof that goes through many possible writers is too expensive to repeat.
     if (whole.alternatives !== null && txns.length > WRITERS_MAX) {
-      return void found.push({ part: restrict(whole, txns), level, likeliest });
+      found.push({ part: restrict(whole, txns), level, likeliest });
+      return;
     }
+
     const part = minimizePart(whole, txns, level, budget);
     const weaker = listLevels(whole.readStep !== null).find(
       (one) => implies(level, one) && violates(part, one, budget),
@@ -370,16 +396,20 @@ const findContradictions = (
     }
     found.push({ part, level: weaker ?? level });
   };
+
   for (const level of weakest) {
     const decision = decisions.get(level)!;
-    // Proven by single reads.
+    // A violation without transactions was proven by single reads, and is explained elsewhere.
     if (decision.kind !== "violated" || decision.txns.length === 0) continue;
+
     const isShown = ({ part, level: other }: Contradiction): boolean =>
       part.alternatives !== null && part.txns > WRITERS_MAX
         ? implies(level, other)
         : violates(part, level, budget);
     if (budget.left > 0 && !found.some(isShown)) add(committed, decision, level);
   }
+
+  // Look for more among the transactions that no explanation has used yet.
   const explained = new Set(
     PROVED_BY_READS.flatMap((type) => findings.samples.get(type) ?? []).flatMap(txnsOf),
   );
@@ -388,8 +418,10 @@ const findContradictions = (
       for (const { part } of found) for (const txn of part.id) explained.add(txn);
       const others = [...committed.id.keys()].filter((txn) => !explained.has(committed.id[txn]!));
       const rest = restrict(committed, others);
+
       // If the remaining transactions have a serial order, searching them only wastes the budget.
       if (rest.alternatives !== null && findsSerialOrder(rest)) break;
+
       const decision = decide(rest, level, budget.left - reserve, budget);
       if (decision.kind !== "violated") break;
       add(rest, decision, level);
@@ -400,7 +432,12 @@ const findContradictions = (
 
 /** Anomalies that are visible both in single reads and between committed transactions. */
 const PROVED_BY_READS = ["lost-update", "internal"];
+/** More would only repeat the same defect. */
 const CONTRADICTIONS_MAX = 10;
+/**
+ * If reads have several possible writers, a proof with more transactions than this is too expensive
+ * to minimize.
+ */
 const WRITERS_MAX = 40;
 
 const describeContradiction = (
@@ -415,15 +452,18 @@ const describeContradiction = (
     part.alternatives === null
       ? part
       : minimizePart(likeliest, [...likeliest.id.keys()], level, budget);
+
   // A derivation tries both orders of all versions, which only a minimal part can afford.
   const derivation = budget.left > 0 || core.txns <= WRITERS_MAX ? derive(core, level) : null;
   const txns = [...part.id, ...findWitnesses(history, core, derivation)];
   const explained = explainContradiction(history, { txns, core, derivation, level: level.name });
+
   const because = `a read has several possible writers, and each choice leads to a contradiction. With the likeliest, ${explained.because}`;
   const anomaly = part.alternatives === null ? explained : { ...explained, because };
   return { type: anomaly.type, txns, explain: () => anomaly };
 };
 
+/** The order of commits that proves the strongest level. It is replayed as a check of the search. */
 const certificateOf = (
   history: TxnHistory,
   committed: Committed,
@@ -433,11 +473,14 @@ const certificateOf = (
   const level = strongest.at(-1);
   const decision = level === undefined ? undefined : decisions.get(level);
   if (level === undefined || decision?.kind !== "holds") return null;
+
   const replayed =
     decision.replayed === level || replay(decision.chosen ?? committed, level, decision.events);
   if (replayed === false) {
     throw new Error(`the order found for ${level.name} does not explain the history`);
   }
+
+  // Transaction t has the events 2t, its beginning, and 2t + 1, its commit.
   const transactions = committed.txns;
   const commits =
     transactions > COMMITS_SHOWN_MAX

@@ -18,19 +18,20 @@ import { RegisterKey } from "./linearizability/register-key.js";
 import { ScannedKeys } from "./linearizability/scanned-keys.js";
 import { effective, isRegisterModel, splitIntoParts } from "./linearizability/split.js";
 
-/** The checks of all parts. Those that need no search are already decided. */
+/**
+ * Splits the history into independent parts, and returns a check for each. Those that need no
+ * search are already decided.
+ */
 export function createKeyChecks(
   model: Model<unknown>,
   history: History,
   initial?: Json,
 ): KeyCheck[] {
   const name = WITH_INITIAL.find((one) => one === builtInName(model));
-  // A built-in model with an initial value has a state that is JSON.
-  const given =
-    initial ??
-    (name === undefined || model.init === createModel(name).init
-      ? undefined
-      : (model.init as Json));
+
+  // The value that all keys begin with. The state of these built-in models is JSON.
+  const hasOwnInit = name !== undefined && model.init !== createModel(name).init;
+  const given = initial ?? (hasOwnInit ? (model.init as Json) : undefined);
   const modelOf = (key: string | null): Model<unknown> => {
     const held = name === undefined ? undefined : (given ?? columnsOf(history).initial.get(key));
     return name === undefined || held === undefined ? model : createModel(name, held);
@@ -44,9 +45,12 @@ export function createKeyChecks(
       new ObjectKey(own, key, operations, checkAsTransactions)
     );
   };
+
   if (!isRegisterModel(model)) {
     return splitIntoParts(model, effective(history, model)).map(({ key, operations }) => {
       if (name !== "kv" || !operations.some(isScan)) return checkObject(key, operations);
+
+      // A scan ties the keys together, but each key is also checked by itself.
       const singles = Array.from(projectToKeys(operations, rows), ([one, ofKey]) =>
         checkObject(one, ofKey),
       );
@@ -59,6 +63,7 @@ export function createKeyChecks(
       );
     });
   }
+
   const refusals = findRefusals(history);
   return registersIn(columnsOf(history), given).map((register) => {
     const check = new RegisterKey(register);
@@ -73,17 +78,20 @@ const WITH_INITIAL = ["register", "cas-register", "kv", "counter", "semaphore"] 
 
 /**
  * A key of a key-value store that is only read and replaced is a register, which has faster
- * algorithms. Otherwise null.
+ * algorithms. Returns null for any other key.
  */
 function checkAsRegister(model: Model<unknown>, operations: readonly Operation[]): KeyCheck | null {
   // The state of the key-value model is JSON.
   const initial = model.init as Json;
-  const isAccess = (op: Operation): boolean =>
-    isGet(op) ||
-    (isPut(op)
-      ? valueOf(op) !== ""
-      : op.f === "cas" && !isRefused(op) && !casPair(op)!.includes(""));
+
+  // The empty string stands for a missing key, so a key that is given that value is no register.
+  const isAccess = (op: Operation): boolean => {
+    if (isGet(op)) return true;
+    if (isPut(op)) return valueOf(op) !== "";
+    return op.f === "cas" && !isRefused(op) && !casPair(op)!.includes("");
+  };
   if (initial === "" || !operations.every(isAccess)) return null;
+
   const accesses = operations.map((op) => {
     if (isGet(op)) {
       return copyOperation(op, { f: "read", result: op.result === "" ? null : op.result });

@@ -47,6 +47,8 @@ export interface LinearizableOptions extends ModelChoice {
  * Decides linearizability (Herlihy and Wing 1990, section 2.2). `unknown` if the step budget runs
  * out.
  *
+ * @param history paired operations, from `pairEvents` or `readHistory`
+ * @param options the model, and the budget of the search in steps
  * @throws ModelError if a user's model throws, changes a state, breaks one of its declarations, or
  * does not get its results
  * @example
@@ -72,20 +74,25 @@ export function checkLinearizable(
     }
     return mergeResults({ model: chosen.name, results: [], stepsMax, problem: chosen.because });
   }
+
   const { model } = chosen;
   const search = (one: typeof model) =>
     searchKeys(createKeyChecks(one, history, options.initial), stepsMax);
   const { checks, abandoned } = search(model);
+
+  // Before the database is accused, rule out that the user's model is at fault.
   if (hasViolation(checks)) {
     requireUseOfResults(model, history);
     requireResults(model, history, (other) => hasViolation(search(other).checks));
   }
+
   const explainedMax = options.explain === false ? 0 : EXPLAINED_MAX;
   const explained = new Set(
     checks.filter(({ answer }) => answer === "invalid").slice(0, explainedMax),
   );
   const budget = createExplainBudget(checks);
   if (explained.size > 0 && countWork(checks) > NOTICEABLE_STEPS) options.onViolation?.();
+
   const results = checks.map((check) => ({
     ...check.result,
     ...(options.order === true && check.answer === "valid" && { order: check.findOrder(stepsMax) }),
@@ -117,14 +124,17 @@ function searchKeys(
   stepsMax: number,
 ): { checks: KeyCheck[]; abandoned: KeyResult[] } {
   searchInTurn(checks, Math.min(SHARED_STEPS, stepsMax));
+
   const abandoned: KeyResult[] = [];
   let isInvalid = hasViolation(checks);
   for (let i = 0; i < checks.length && !isInvalid; i++) {
     const check = checks[i]!;
     if (!check.isOpen) continue;
+
     for (let round = ROUND_STEPS; check.isOpen && check.steps < stepsMax; round *= 10) {
       check.search(Math.min(round, stepsMax - check.steps));
     }
+
     isInvalid = check.answer === "invalid";
     if (check.answer !== "unknown") continue;
     abandoned.push(check.result);

@@ -1,3 +1,5 @@
+/** The exports of `kvtest/checker`: reading histories and checking them, without a cluster. */
+
 export type { Json } from "./base/json.js";
 export {
   type CheckedHistory,

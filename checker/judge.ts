@@ -65,8 +65,8 @@ export type ClaimName = (typeof CLAIM_NAMES)[number];
 export interface Checker {
   readonly name: string;
   /**
-   * `found`: the results of the built-in checkers. If it throws, the verdict is unknown and has the
-   * stack trace.
+   * `found` has the results of the built-in checkers. If this function throws, the verdict is
+   * unknown and has the stack trace.
    */
   readonly check: (
     history: History,
@@ -95,8 +95,8 @@ export interface JudgeOptions {
   /** Accept histories without ok reads, ok writes or effective faults. Default: false. */
   readonly allowVacuous?: boolean;
   /**
-   * The history is from a run of kvtest, so it must record the end of the run. Default: if it
-   * records any of it.
+   * Whether the history is from a run of kvtest, and so must record the end of that run. Default:
+   * true if it has any event of a run.
    */
   readonly isRun?: boolean;
   /**
@@ -125,7 +125,7 @@ export interface JudgeOptions {
    * Checkers to run in addition to those of the claims, for information. Default: all that apply.
    */
   readonly informational?: readonly string[];
-  /** Measure latency, throughput and availability, too. Default: true. */
+  /** Whether to measure latency, throughput and availability, too. Default: true. */
   readonly statistics?: boolean;
   /** Verdicts already computed elsewhere, by checker name. */
   readonly knownVerdicts?: { readonly [checker: string]: Verdict<unknown> };
@@ -143,22 +143,22 @@ export interface RunVerdict {
   /** Names of the checkers whose verdict counts. */
   readonly claims: readonly string[];
   readonly verdicts: readonly Verdict<unknown>[];
-  /** Null: not measured. */
+  /** The acknowledged writes that are missing at the end. Null: that was not measured. */
   readonly lostWrites: LostWrites | null;
 }
 
-/** Whether it decides that the database was tested, and not what the database guarantees. */
+/** Whether the verdict is about how well the database was tested, not about what it guarantees. */
 export const isEvidence = ({ role }: Pick<Verdict<unknown>, "role">): boolean =>
   role === "evidence";
 
-/**
- * `of` returns the cached verdict of another checker. null: the checker does not apply to this
- * history.
- */
+/** Returns the verdict of the named checker, or null if that does not apply to the history. */
+type GetVerdict = (checker: string) => Verdict<unknown> | null;
+
+/** A built-in checker. It may use the verdicts of others, and returns null if it does not apply. */
 type Check = (
   history: History,
   options: JudgeOptions,
-  of: (checker: string) => Verdict<unknown> | null,
+  verdictOf: GetVerdict,
 ) => Verdict<unknown> | null;
 
 /**
@@ -169,32 +169,35 @@ type Check = (
 const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
 
 /**
- * If wrong refusals already fail the test, their effects do not count as stale reads or lost writes
- * too. Otherwise those may be the only sign of them.
+ * The history in which stale reads and lost writes are looked for. A database may refuse a write
+ * and carry it out anyway. If that already fails the test, the refusals are corrected, so that one
+ * defect is not reported twice. Otherwise a stale read may be the only sign of it.
  */
 function chooseHistory(
   history: History,
   claims: readonly ClaimName[],
-  of: Parameters<Check>[2],
+  verdictOf: GetVerdict,
 ): History {
-  const hasFailed = claims.includes("linearizable") && of("linearizable")?.status === "invalid";
+  const hasFailed =
+    claims.includes("linearizable") && verdictOf("linearizable")?.status === "invalid";
   return (hasFailed ? correctRefusals(history) : null) ?? history;
 }
 
 /** Checkers that understand only register operations. */
 const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
   linearizable: (history, { stepsMax, model }) => checkLinearizable(history, { stepsMax, model }),
-  consistency: (history, { consistency, claims }, of) => {
-    const known = of("linearizable");
+  consistency: (history, { consistency, claims }, verdictOf) => {
+    const budget = claims.includes("consistency")
+      ? {}
+      : { stepsMax: informationalStepsMax(columnsOf(history).count), isInformational: true };
     return checkStrongest(history, {
-      ...(claims.includes("consistency")
-        ? {}
-        : { stepsMax: informationalStepsMax(columnsOf(history).count), isInformational: true }),
+      ...budget,
       claimed: consistency,
-      linearizable: known ?? undefined,
+      linearizable: verdictOf("linearizable") ?? undefined,
     });
   },
-  fresh: (history, { claims }, of) => checkStaleness(chooseHistory(history, claims, of)),
+  fresh: (history, { claims }, verdictOf) =>
+    checkStaleness(chooseHistory(history, claims, verdictOf)),
 };
 
 /** Checkers that decide whether the database was tested. */
@@ -231,14 +234,14 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
 /** Checkers that apply to every history. */
 const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   // The protocol of Maelstrom has no request for the state of a replica.
-  converges: (history, { claims, latestWriteWins = false }, of) =>
+  converges: (history, { claims, latestWriteWins = false }, verdictOf) =>
     claims.includes("protocol")
       ? null
-      : checkConvergence(chooseHistory(history, claims, of), {
+      : checkConvergence(chooseHistory(history, claims, verdictOf), {
           isWeak: !latestWriteWins && !claims.includes("linearizable"),
         }),
-  durable: (_, { claims }, of) =>
-    claims.includes("durable") ? checkDurability(of("converges")) : null,
+  durable: (_, { claims }, verdictOf) =>
+    claims.includes("durable") ? checkDurability(verdictOf("converges")) : null,
   intact: checkIntact,
   robust: (history) => {
     const record = readRunRecord(history);
@@ -259,28 +262,33 @@ function checkersFor(workload: CheckableWorkload | undefined): { readonly [name:
 }
 
 /**
- * Runs the checkers on paired operations and applies the rule for a pass. Never throws: a checker
- * that does gives `unknown`. `checkHistory` also reads the history and detects the options.
+ * Runs the checkers and applies the rule for a pass. Never throws: a checker that does gives
+ * `unknown`. `checkHistory` also reads the history and detects the options.
+ *
+ * @param history paired operations, from `pairEvents` or `readHistory`
+ * @param options what must hold, and the budgets of the searches in steps
  */
 export function judgeHistory(history: History, options: JudgeOptions): RunVerdict {
   const { informational, checkers: ownCheckers = [] } = options;
-  const checkers = checkersFor(options.workload);
-  const of = rememberVerdicts(history, options);
+  const verdictOf = rememberVerdicts(history, options);
+
   // A checker of the user replaces a built-in one of the same name, unless that decides whether the
   // database was tested.
   const replaced = ownCheckers
     .map(({ name }) => name)
     .filter((name) => !Object.hasOwn(EVIDENCE_CHECKERS, name));
-  const required = listRequired(history, options, of).filter((claim) => !replaced.includes(claim));
-  // The count of lost writes is among the details of convergence.
+  const required = listRequired(history, options, verdictOf).filter(
+    (claim) => !replaced.includes(claim),
+  );
+
+  // Durability is judged by the details of convergence.
   const needed = required.includes("durable") ? [...required, "converges"] : required;
+  const isWanted = (name: string): boolean =>
+    informational === undefined || informational.includes(name) || needed.includes(name);
   const destruction = findDestruction(history, options);
-  const answered = Object.keys(checkers)
-    .filter(
-      (name) =>
-        informational === undefined || informational.includes(name) || needed.includes(name),
-    )
-    .flatMap((name) => (replaced.includes(name) ? [] : (of(name) ?? [])))
+  const answered = Object.keys(checkersFor(options.workload))
+    .filter((name) => isWanted(name) && !replaced.includes(name))
+    .flatMap((name) => verdictOf(name) ?? [])
     .map((verdict) => {
       if (!required.includes(verdict.checker) || verdict.status === "valid") return verdict;
 
@@ -291,60 +299,58 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
         : findProofBefore(destruction?.index ?? Infinity, verdict, { history, options });
       return locateViolation(earlier ?? verdict, history, options);
     });
+
   // A claim without a checker must not pass silently.
+  const workload = options.workload?.name ?? "registers";
   const unanswered = required
     .filter((claim) => !answered.some(({ checker }) => checker === claim))
-    .map((claim) =>
-      undecided(
-        claim,
-        `no checker for ${options.workload?.name ?? "registers"} decides this claim`,
-      ),
-    );
+    .map((claim) => undecided(claim, `no checker for ${workload} decides this claim`));
+
   const { excused, excuse } = excuseDestruction(
     history,
     destruction,
     answered.filter(({ checker }) => required.includes(checker)),
   );
   const builtIn = [...answered, ...unanswered, ...excuse];
-  const found = {
-    verdicts: builtIn,
-    lostWrites: countLostWrites(builtIn, readRunRecord(history)?.hasFinalReads ?? true),
-  };
+
+  // The user's checkers come last, because they may use what the built-in ones found.
+  const lostWrites = countLostWrites(builtIn, readRunRecord(history)?.hasFinalReads ?? true);
+  const found = { verdicts: builtIn, lostWrites };
   const own = ownCheckers.map((checker) => runOwnChecker(checker, history, found));
-  const added = options.claims.length + own.length === 0 ? [reportObservations(found)] : own;
+  const isNothingExpected = options.claims.length === 0 && own.length === 0;
+  const added = isNothingExpected ? [reportObservations(found)] : own;
+
   const verdicts = [...builtIn, ...added];
   const claims = [
     ...required.filter((claim) => !excused.includes(claim)),
     ...[...excuse, ...added].map(({ checker }) => checker),
   ];
   const deciding = verdicts.filter(({ checker }) => claims.includes(checker));
-  const status = worstValidity(deciding);
   return {
     format: 1,
-    status,
+    status: worstValidity(deciding),
     because: summarizeReasons(deciding),
     claims,
     verdicts,
-    lostWrites: found.lostWrites,
+    lostWrites,
   };
 }
 
 /** Returns a function that runs each built-in checker at most once. */
-function rememberVerdicts(history: History, options: JudgeOptions): Parameters<Check>[2] {
+function rememberVerdicts(history: History, options: JudgeOptions): GetVerdict {
   const checkers = checkersFor(options.workload);
   const answers = new Map<string, Verdict<unknown> | null>(
     Object.entries(options.knownVerdicts ?? {}),
   );
-  const of = (name: string): Verdict<unknown> | null => {
+
+  const verdictOf: GetVerdict = (name) => {
     if (!answers.has(name)) {
-      answers.set(
-        name,
-        runChecker(name, () => checkers[name]?.(history, options, of) ?? null),
-      );
+      const verdict = runChecker(name, () => checkers[name]?.(history, options, verdictOf) ?? null);
+      answers.set(name, verdict);
     }
     return answers.get(name)!;
   };
-  return of;
+  return verdictOf;
 }
 
 /**
@@ -354,21 +360,26 @@ function rememberVerdicts(history: History, options: JudgeOptions): Parameters<C
 function listRequired(
   history: History,
   options: JudgeOptions,
-  of: Parameters<Check>[2],
+  verdictOf: GetVerdict,
 ): readonly string[] {
   const { claims, convergesIfReadable = true, allowVacuous = false } = options;
-  const isAdded =
+  const addsConvergence =
     convergesIfReadable &&
     readRunRecord(history)?.waits.some(({ addsClaim }) => addsClaim) === true;
-  // Such a run is no pass in any case, and what it did not get to is no further reason.
-  const { endedEarly = false } = (of("completed")?.details ?? {}) as Partial<CompletionDetails>;
+  const general = ["intact", "robust", "survived", "logs", "recovered", "completed"].filter(
+    (name) => verdictOf(name) !== null,
+  );
+
+  // A run that ended early is no pass in any case, and what it did not get to is no further reason.
+  const completion = (verdictOf("completed")?.details ?? {}) as Partial<CompletionDetails>;
+  // Every property holds of a history without operations, so that can never be allowed.
+  const mayBeVacuous =
+    completion.endedEarly === true || (allowVacuous && columnsOf(history).count > 0);
+
   return [
-    ...new Set([...claims, ...(isAdded ? ["converges"] : [])]),
-    ...["intact", "robust", "survived", "logs", "recovered", "completed"].filter(
-      (name) => of(name) !== null,
-    ),
-    // Of a history without operations everything holds, which says nothing.
-    ...(endedEarly || (allowVacuous && columnsOf(history).count > 0) ? [] : ["not-vacuous"]),
+    ...new Set([...claims, ...(addsConvergence ? ["converges"] : [])]),
+    ...general,
+    ...(mayBeVacuous ? [] : ["not-vacuous"]),
   ];
 }
 
@@ -382,7 +393,8 @@ const undecided = (checker: string, because: string): Verdict<null> => ({
 
 /**
  * After a fault that destroyed data which the database does not promise to keep, violations no
- * longer count. `excuse` says so.
+ * longer count. Returns the names of the checkers that are `excused`, and as `excuse` a verdict that
+ * says so and keeps the run from passing.
  */
 function excuseDestruction(
   history: History,
@@ -393,6 +405,7 @@ function excuseDestruction(
     ({ status, provenBefore }) => status === "invalid" && provenBefore === undefined,
   );
   if (destroyed === undefined || excused.length === 0) return { excused: [], excuse: [] };
+
   const because =
     `${nameFaults(history).get(destroyed.fault)} changed files, which the database does not promise to survive; ` +
     `require that with --expect. Observed: ${excused.map(describeVerdict).join(", ")}.`;
@@ -444,15 +457,16 @@ function locateViolation(
   if (verdict.status !== "invalid" || claim === undefined || !readsBack || trials.length === 0) {
     return verdict;
   }
-  const check = (count: number) =>
-    rememberVerdicts(
-      cutHistory(history, trials[count]!.to),
-      narrowOptions(options, [claim]),
-    )(claim);
-  const heldForTrials = countWhile(trials.length - 1, (count) => check(count)?.status === "valid");
+
+  const checkUpTo = (trial: number): Validity | undefined => {
+    const beginning = cutHistory(history, trials[trial]!.to);
+    return rememberVerdicts(beginning, narrowOptions(options, [claim]))(claim)?.status;
+  };
+  const heldForTrials = countWhile(trials.length - 1, (trial) => checkUpTo(trial) === "valid");
+
   // If the trial after those is undecided, it is not known to be the one that broke the property.
   const isNextInvalid =
-    heldForTrials === trials.length - 1 || check(heldForTrials)?.status === "invalid";
+    heldForTrials === trials.length - 1 || checkUpTo(heldForTrials) === "invalid";
   return isNextInvalid ? { ...verdict, heldForTrials } : verdict;
 }
 
@@ -461,7 +475,7 @@ const needsFinalReads = (checker: string): boolean =>
 
 /**
  * The violation that the events before `end` prove, whatever follows; null if they prove none.
- * `verdict`: what its checker says about the whole history.
+ * `verdict` is what the same checker says about the whole history.
  */
 export function findProofBefore(
   end: number,
@@ -469,13 +483,16 @@ export function findProofBefore(
   { history, options }: { readonly history: History; readonly options: JudgeOptions },
 ): Verdict<unknown> | null {
   const { checker, status, witness } = verdict;
-  // A failed recovery ends the run, so it precedes nothing.
+
+  // A failed recovery ends the run, so no fault can come after it.
   if (checker === "recovered") return null;
+
   // The witness of a crash is its event.
   if (isEvidence(verdict)) {
     const isEarlier = status === "invalid" && witness.some((index) => index < end);
     return isEarlier ? { ...verdict, provenBefore: end } : null;
   }
+
   // A share of all operations cannot be judged by some of them.
   if (checker === "available") return null;
 
@@ -512,8 +529,8 @@ function listTrialEnds(history: History, checker: string): readonly number[] {
 
 /**
  * The first violation that the beginning of a run proves, whatever follows; null if a quick check
- * finds none. `isSettled`: it ends with a read-back of replicas at rest. Otherwise the checkers
- * that rely on final reads are left out.
+ * finds none. `isSettled` says that the history ends with a read-back of replicas at rest. Otherwise
+ * the checkers that rely on final reads are left out.
  */
 export function findEarlyViolation(
   history: History,
@@ -525,6 +542,7 @@ export function findEarlyViolation(
     (claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)),
   );
   const judged = judgeHistory(history, narrowOptions(options, claims));
+
   const isFinding = ({ checker, status }: Verdict<unknown>): boolean =>
     status === "invalid" &&
     judged.claims.includes(checker) &&
@@ -532,17 +550,21 @@ export function findEarlyViolation(
   return judged.verdicts.find(isFinding) ?? null;
 }
 
-/** A power failure destroys nothing that was synced. */
+/** The first fault that destroyed data which the database does not promise to keep. */
 const findDestruction = ({ faults }: History, { unpromised = [], claims }: JudgeOptions) =>
   faults.find(({ f, fault, phase, value }) => {
     if (phase !== "begin" || claims.length === 0 || !unpromised.some((kind) => kind === f)) {
       return false;
     }
-    const { damage } = isObject(value) ? value : {};
-    const isDone = !faults.some(
+
+    const didNothing = faults.some(
       (event) => event.fault === fault && isObject(event.value) && "nothing" in event.value,
     );
-    return isDone && !(isObject(damage) && damage["kind"] === "lose-unsynced");
+
+    // A power failure destroys nothing that was synced.
+    const { damage } = isObject(value) ? value : {};
+    const isPowerFailure = isObject(damage) && damage["kind"] === "lose-unsynced";
+    return !didNothing && !isPowerFailure;
   });
 
 /** A checker in JavaScript may return anything, and only "valid" may count as a pass. */
@@ -559,6 +581,8 @@ function requireResult(result: CheckerResult): CheckerResult {
 /**
  * A checker for the linearizability of your own object.
  *
+ * @param model a model from `defineModel`, or the name of a built-in one
+ * @param options the budget of the search in steps
  * @example
  * const checker = linearizable(defineModel({ name: "counter", init: 0, step: (n, op) => (op.result === n ? n + 1 : INCONSISTENT) }));
  */
@@ -574,7 +598,7 @@ export function linearizable(
 /** The `check` functions that kvtest has made, so that their results are in its own words. */
 export const builtInChecks = new WeakSet<Checker["check"]>();
 
-/** The verdict if nothing is expected: everything holds of nothing, so it is no pass. */
+/** The verdict if nothing is expected. Such a test cannot fail, so it must not pass either. */
 function reportObservations({
   verdicts,
   lostWrites,
@@ -586,6 +610,7 @@ function reportObservations({
     ({ status, checker }) => status === "invalid" && checker !== "consistency",
   );
   const names = (violated.length > 0 ? violated : others).map(describeVerdict);
+
   const observed = `${names.join(", ") || "no violation"}; lost writes: ${describeLostWrites(lostWrites)}`;
   const because = `the database promises nothing in this test, so say what you expect with --expect. Observed: ${observed}.`;
   return { ...undecided("expected", because), role: "evidence" };
@@ -602,6 +627,7 @@ function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
     const confirmed = joinSentences(held.map(({ because }) => because));
     return covered === "" ? confirmed : `${confirmed.replace(/\.$/, "")}. ${covered}`;
   }
+
   // After a violation, missing evidence no longer matters.
   const shown = deciding
     .filter(
@@ -612,7 +638,8 @@ function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
   const reasons = shown.map((one) =>
     one.role === undefined ? `${describeVerdict(one)}: ${one.because}` : one.because,
   );
-  return `${status === "unknown" && isEvidence(shown[0]!) ? "Inconclusive: " : ""}${joinSentences(reasons)}`;
+  const isInconclusive = status === "unknown" && isEvidence(shown[0]!);
+  return `${isInconclusive ? "Inconclusive: " : ""}${joinSentences(reasons)}`;
 }
 
 const joinSentences = (texts: readonly string[]): string =>
@@ -654,6 +681,7 @@ export function describeVerdict(verdict: Verdict<unknown>): string {
   const { checker, status, role } = verdict;
   if (checker === "recovered" && status === "invalid") return "did not recover";
   if (role === "evidence") return status === "invalid" ? "a node failed" : "inconclusive";
+
   const summary = SUMMARIES[checker];
   if (status === "invalid") return summary?.invalid ?? checker;
   return summary?.unknown ?? `unknown whether "${nameProperty(verdict)}" holds`;

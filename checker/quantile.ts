@@ -1,6 +1,6 @@
 /** Exact quantiles of samples. */
 
-/** Ascending copy. Float64Array sorts millions of numbers several times faster than an array. */
+/** An ascending copy. Float64Array sorts millions of numbers several times faster than an array. */
 export const sortNumbers = (values: Iterable<number>): Float64Array =>
   Float64Array.from(values).sort();
 

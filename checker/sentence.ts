@@ -33,9 +33,10 @@ export function answeringNodePhrase(op: Pick<Operation, "node" | "redirectedTo">
   return id === null ? null : { kind: "node", id, text: describeAnsweringNode(op)! };
 }
 
+/** A longer key would push the rest of its sentence out of sight. */
 const KEY_LENGTH_MAX = 40;
 
-/** `rest`: what follows the key in the phrase, such as its value. */
+/** The phrase for a key. `rest` is what follows the key in it, such as its value. */
 export function keyPhrase(key: Json, rest = ""): Phrase {
   const id = typeof key === "string" ? key : JSON.stringify(key);
   return {

@@ -10,6 +10,7 @@ import type { History, Operation } from "./history/operation.js";
 import { readRunRecord } from "./run/run-record.js";
 import type { Verdict } from "./verdict.js";
 
+/** How a key, and the numbers that are written to it, are sent to the database. */
 export interface Shape {
   /** What a number is sent as. Different numbers give different values. */
   readonly value?: (n: number) => Json;
@@ -23,6 +24,7 @@ export interface Shape {
   readonly share?: number;
 }
 
+/** A text of at least this length that has the number at both ends, so that a cut shows. */
 const fill = (length: number, n: number): string => `v${n}`.padEnd(length, "abcdefg") + n;
 
 /** Leaves out the filler of the long values and keys below. What identifies them stays. */
@@ -60,7 +62,7 @@ export const SHAPES = {
 /** The name of a shape of keys or values. */
 export type ShapeName = keyof typeof SHAPES;
 
-// The keys of the object above.
+/** The names of all shapes. The order matters, because `findShape` draws a position. */
 export const SHAPE_NAMES = Object.keys(SHAPES) as readonly ShapeName[];
 
 /**
@@ -68,6 +70,7 @@ export const SHAPE_NAMES = Object.keys(SHAPES) as readonly ShapeName[];
  * fifth of all keys.
  */
 export function findShape(key: string, used: readonly string[]): ShapeName | null {
+  // A fifth of the positions lie beyond the end of the list.
   const name = SHAPE_NAMES[uniformIndex(draw(0, 0, key), 1.25 * SHAPE_NAMES.length)];
   if (name === undefined || !used.includes(name)) return null;
   const { share = 1 }: Shape = SHAPES[name];
@@ -85,6 +88,7 @@ export function checkIntact(
   const { shapes = [], changed = [] } = readRunRecord(history) ?? {};
   const found = new Map(changed.map(({ what, why }) => [what, why]));
   const witness: number[] = [];
+
   const inspect = ({ node, invoked }: Operation, key: string, value: Json | undefined): void => {
     if (typeof value !== "string") return;
     const name = findShape(key, shapes);
@@ -92,6 +96,7 @@ export function checkIntact(
     found.set(name, `${node ?? "the database"} returned ${key} ${value} (#${invoked})`);
     witness.push(invoked);
   };
+
   for (const op of shapes.length === 0 ? [] : history.operations) {
     if (op.f === "read" && op.key !== null) inspect(op, op.key, op.result);
   }
@@ -101,6 +106,7 @@ export function checkIntact(
     }
   }
   if (found.size === 0) return null;
+
   const because = `${[...found].map(([name, why]) => `${name}: ${why}`).join("; ")}.`;
   return {
     checker: "intact",

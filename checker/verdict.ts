@@ -7,7 +7,7 @@ import type { Json } from "./history/event.js";
  * valid.
  */
 export const SEVERITY = { valid: 0, unknown: 1, invalid: 2 } as const;
-/** valid, invalid (with a proof) or unknown. All are truthy: compare with "valid". */
+/** valid, invalid (with a proof) or unknown. All are truthy, so compare with "valid". */
 export type Validity = keyof typeof SEVERITY;
 
 /** The result of one checker. */
@@ -26,18 +26,19 @@ export interface Verdict<Details = Json> {
   /** Findings of the checker as JSON of bounded size: counts, counterexamples, samples. */
   readonly details: Details;
   /**
-   * evidence: it decides whether the database was tested, and not what it guarantees. limit: it
-   * compares a measurement with a bound. Absent: it decides a property of the database.
+   * - evidence: the verdict decides whether the database was tested, and not what it guarantees.
+   * - limit: it compares a measurement with a bound.
+   * - absent: it decides a property of the database.
    */
   readonly role?: "evidence" | "limit";
   /**
-   * Of an invalid verdict: the number of trials, from the first one on, after which the property
-   * still held. Absent: not known.
+   * For an invalid verdict: the number of trials, from the first one on, after which the property
+   * still held. Absent: that is not known.
    */
   readonly heldForTrials?: number;
   /**
-   * Of an invalid verdict: the events before this one prove it, and the later ones were excused or
-   * undecided. Absent: it is about the whole history.
+   * For an invalid verdict: the events before this one prove it, and the later ones were excused or
+   * undecided. Absent: the verdict is about the whole history.
    */
   readonly provenBefore?: number;
   /**
@@ -63,6 +64,7 @@ export interface LostWrites {
 export const hasThrown = ({ details }: Verdict<unknown>): boolean =>
   typeof details === "object" && details !== null && "stack" in details;
 
+/** The most severe status of these verdicts, or "valid" if there are none. */
 export const worstValidity = (verdicts: Iterable<{ readonly status: Validity }>): Validity => {
   let answer: Validity = "valid";
   for (const verdict of verdicts) {

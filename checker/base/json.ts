@@ -12,12 +12,12 @@ export function isArray(json: unknown): json is readonly Json[] {
   return Array.isArray(json);
 }
 
-/** A non-negative safe integer. */
+/** Whether the value is a safe integer that is not negative. */
 export function isCount(json: Json | undefined): json is number {
   return typeof json === "number" && Number.isSafeInteger(json) && json >= 0;
 }
 
-/** For text that may be incomplete or edited. Returns undefined if it is not JSON. */
+/** Parses text that may be incomplete or edited. Returns undefined if it is not JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -35,6 +35,7 @@ export function sameJson(a: Json, b: Json): boolean {
     );
   }
   if (!isObject(a) || !isObject(b)) return false;
+
   const names = Object.keys(a);
   return (
     names.length === Object.keys(b).length &&

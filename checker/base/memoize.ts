@@ -1,14 +1,17 @@
 /**
- * The same function, which computes the result for each object only once. Results are freed with
- * their objects.
+ * Wraps a function so that it computes the result for each object only once. Results are freed
+ * with their objects.
  */
 export function memoize<Key extends object, Result>(
   compute: (key: Key) => Result,
 ): (key: Key) => Result {
   const known = new WeakMap<Key, { readonly result: Result }>();
   return (key) => {
-    let found = known.get(key);
-    if (found === undefined) known.set(key, (found = { result: compute(key) }));
-    return found.result;
+    const found = known.get(key);
+    if (found !== undefined) return found.result;
+
+    const result = compute(key);
+    known.set(key, { result });
+    return result;
   };
 }

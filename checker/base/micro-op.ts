@@ -44,7 +44,7 @@ type MicroOpResult =
 
 type Op<F extends MicroOp[0]> = Extract<MicroOp, readonly [F, ...Json[]]>;
 
-/** `seen`: the value of the key, or for a scan its rows. */
+/** Runs one micro-operation. `seen` is the value of its key, or for a scan the rows in its range. */
 export function runMicroOp(op: MicroOp, seen: Json): MicroOpResult {
   switch (op[0]) {
     case "r":
@@ -80,11 +80,10 @@ export function runMicroOps(
   const results: DoneMicroOp[] = [];
   const writes = new Map<string, Json>();
   const read = (key: string): Json => (writes.has(key) ? writes.get(key)! : state.valueOf(key));
+
   for (const op of ops) {
-    const ran = runMicroOp(
-      op,
-      op[0] === "scan" ? scanRows(op, [state.keys(), writes.keys()], read) : read(op[1]),
-    );
+    const seen = op[0] === "scan" ? scanRows(op, [state.keys(), writes.keys()], read) : read(op[1]);
+    const ran = runMicroOp(op, seen);
     if (!ran.ok) return ran.why;
     if (ran.write !== null) writes.set(op[1], ran.write.value);
     results.push(ran.done);
@@ -92,7 +91,7 @@ export function runMicroOps(
   return { results, writes };
 }
 
-/** The result of a scan. `keys`: all that may exist. */
+/** The rows that a scan finds. `keys` are lists that together have every key that may exist. */
 export function scanRows(
   op: Op<"scan">,
   keys: readonly Iterable<string>[],
@@ -123,16 +122,18 @@ export function isReadThenWrite([f]: MicroOp): boolean {
 function append(op: Op<"append" | "include">, seen: Json): MicroOpResult {
   const [f, key, element] = op;
   const list = listOf(seen);
-  if (list === null) return { ok: false, why: notA("a list", key, seen) };
-  const there = f === "include" && list.some((each) => sameJson(each, element));
-  return { ok: true, done: op, write: there ? null : { value: [...list, element] } };
+  if (list === null) return { ok: false, why: describeWrongType("a list", key, seen) };
+
+  const isIncluded = f === "include" && list.some((each) => sameJson(each, element));
+  return { ok: true, done: op, write: isIncluded ? null : { value: [...list, element] } };
 }
 
 function add(op: Op<"add">, seen: Json): MicroOpResult {
   const [, key, delta, min] = op;
   if (seen !== null && typeof seen !== "number") {
-    return { ok: false, why: notA("a number", key, seen) };
+    return { ok: false, why: describeWrongType("a number", key, seen) };
   }
+
   const sum = (seen ?? 0) + delta;
   if (min !== undefined && sum < min) {
     return { ok: false, why: `${key} would become ${sum}, less than ${min}` };
@@ -143,7 +144,8 @@ function add(op: Op<"add">, seen: Json): MicroOpResult {
 /** Taking from an empty list returns null and writes nothing. */
 function pop([, key]: Op<"pop">, seen: Json): MicroOpResult {
   const list = listOf(seen);
-  if (list === null) return { ok: false, why: notA("a list", key, seen) };
+  if (list === null) return { ok: false, why: describeWrongType("a list", key, seen) };
+
   const [first, ...rest] = list;
   if (first === undefined) return { ok: true, done: ["pop", key, null], write: null };
   return { ok: true, done: ["pop", key, first], write: { value: rest } };
@@ -154,7 +156,11 @@ function listOf(json: Json): readonly Json[] | null {
   return isArray(json) ? json : null;
 }
 
-function notA(what: string, key: string, found: Json): string {
+/** A value may be megabytes long, and an error message should fit into a line. */
+const VALUE_LENGTH_MAX = 80;
+
+function describeWrongType(expected: string, key: string, found: Json): string {
   const text = JSON.stringify(found);
-  return `${key} is ${text.length <= 80 ? text : `${text.slice(0, 80)}...`}, not ${what}`;
+  const shown = text.length <= VALUE_LENGTH_MAX ? text : `${text.slice(0, VALUE_LENGTH_MAX)}...`;
+  return `${key} is ${shown}, not ${expected}`;
 }

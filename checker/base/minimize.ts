@@ -8,10 +8,11 @@ export interface RemainingSteps {
 }
 
 /**
- * Removes smaller and smaller pieces of a list, until no single item can be removed. `keep` returns
- * the rest if it suffices, perhaps without further items that are useless without the removed ones,
- * and otherwise null. Once `budget` is used up, which is for `keep` to count, the result is what is
- * left by then.
+ * Removes smaller and smaller pieces of a list, until no single item can be removed.
+ *
+ * `keep` gets the list without a piece. It returns null if that is not enough. Otherwise it returns
+ * the list, from which it may drop items that are useless without the piece. It also counts its
+ * work in `budget`; when that is used up, the result is what is left by then.
  */
 export function minimize<Item>(
   items: readonly Item[],
@@ -19,16 +20,25 @@ export function minimize<Item>(
   budget: RemainingSteps = { left: Number.POSITIVE_INFINITY },
 ): readonly Item[] {
   let kept = items;
-  for (let size = Math.ceil(kept.length / 2); size >= 1; ) {
-    let isSmaller = false;
+  let size = Math.ceil(kept.length / 2);
+
+  while (size >= 1) {
+    let hasShrunk = false;
     for (let at = 0; at < kept.length; ) {
       if (budget.left <= 0) return kept;
+
       const rest = keep(kept.toSpliced(at, size), kept.slice(at, at + size));
-      if (rest === null) at += size;
-      else [kept, isSmaller] = [rest, true];
+      if (rest === null) {
+        at += size;
+      } else {
+        kept = rest;
+        hasShrunk = true;
+      }
     }
+
+    // The removal of one item may have made another one useless, so single items are tried again.
     if (size > 1) size = Math.ceil(Math.min(size, Math.max(1, kept.length)) / 2);
-    else if (!isSmaller) break;
+    else if (!hasShrunk) break;
   }
   return kept;
 }

@@ -1,12 +1,10 @@
-/**
- * Finds things that must come one after the other, but each of which must come before the other.
- */
+/** Finds periods that overlap although they must come one after the other. */
 
 import { countBelow } from "./lists.js";
 
 /**
- * It has begun at `begunBy` at the latest, and lasts at least until `lastsUntil`, which may be
- * earlier.
+ * What is known about a period: it has begun by `begunBy`, and lasts at least until `lastsUntil`.
+ * If `lastsUntil` is the earlier of the two, the period may be a single moment between them.
  */
 export interface Extent {
   readonly begunBy: number;
@@ -14,20 +12,26 @@ export interface Extent {
 }
 
 /**
- * Pairs in which each has begun before the other can have ended, the earlier one first. If there is
- * none, all can be put in a sequence, as with the zones of Gibbons and Korach, "Testing Shared
- * Memories", section 4.1. O(n log n).
+ * Finds pairs in which each period has begun before the other can have ended. The one that begins
+ * earlier comes first. If there is no such pair, all periods can be put in a sequence, as with the
+ * zones of Gibbons and Korach, "Testing Shared Memories", section 4.1. O(n log n).
  */
 export function findOverlaps<Item extends Extent>(
   items: readonly Item[],
 ): readonly (readonly [Item, Item])[] {
   const sorted = items.toSorted((a, b) => a.begunBy - b.begunBy);
   const beginnings = sorted.map(({ begunBy }) => begunBy);
-  /** Of the first i + 1 items, the one that lasts longest. */
+
+  // Entry i is the item that lasts longest among the first i + 1.
   const longest: Item[] = [];
-  return sorted.flatMap((item, i) => {
-    const other = longest[countBelow(beginnings, item.lastsUntil, 0, i) - 1];
-    longest.push(i > 0 && longest[i - 1]!.lastsUntil >= item.lastsUntil ? longest[i - 1]! : item);
-    return other !== undefined && other.lastsUntil > item.begunBy ? [[other, item] as const] : [];
-  });
+  const pairs: (readonly [Item, Item])[] = [];
+  for (const [i, item] of sorted.entries()) {
+    const begunBeforeItsEnd = countBelow(beginnings, item.lastsUntil, 0, i);
+    const other = longest[begunBeforeItsEnd - 1];
+    if (other !== undefined && other.lastsUntil > item.begunBy) pairs.push([other, item]);
+
+    const soFar = longest.at(-1);
+    longest.push(soFar !== undefined && soFar.lastsUntil >= item.lastsUntil ? soFar : item);
+  }
+  return pairs;
 }

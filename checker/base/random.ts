@@ -8,9 +8,11 @@
 
 import { countAtMost } from "./lists.js";
 
-const TWO_32 = 4294967296;
+const TWO_21 = 2 ** 21;
+const TWO_32 = 2 ** 32;
+const TWO_53 = 2 ** 53;
 
-/** Uniform in [0, 1) with 53 random bits. Seed and index: safe integers. */
+/** A number that is uniform in [0, 1), with 53 random bits. Seed and index are safe integers. */
 export function draw(seed: number, index: number, label: string): number {
   // Two 32-bit lanes, because with one lane two of 100,000 draws would probably collide. Every step
   // is a bijection of its lane, so different indexes with the same seed and label never collide
@@ -23,15 +25,18 @@ export function draw(seed: number, index: number, label: string): number {
     b = Math.imul(b ^ word, 0x85ebca77);
     b ^= b >>> 13;
   };
+
   for (let i = 0; i < label.length; i++) absorb(label.charCodeAt(i));
   absorb(label.length);
   absorb(seed | 0);
   absorb(Math.floor(seed / TWO_32) | 0);
   absorb(index | 0);
   absorb(Math.floor(index / TWO_32) | 0);
+
+  // The result has the 32 bits of one lane, followed by 21 bits of the other.
   a = finalize(a ^ (b << 7));
   b = finalize(b ^ a);
-  return ((a >>> 0) * 2097152 + (b >>> 11)) / 9007199254740992;
+  return ((a >>> 0) * TWO_21 + (b >>> 11)) / TWO_53;
 }
 
 /**
@@ -48,7 +53,7 @@ function finalize(word: number): number {
 
 /** A separate seed for part `index` of a run: a safe integer. */
 export const deriveSeed = (seed: number, index: number, label: string): number =>
-  Math.floor(draw(seed, index, label) * 9007199254740992);
+  Math.floor(draw(seed, index, label) * TWO_53);
 
 /** Maps a uniform draw u to 0 .. n-1, all equally likely. */
 export const uniformIndex = (u: number, n: number): number => Math.min(Math.floor(u * n), n - 1);
@@ -66,6 +71,7 @@ export function zipf(n: number, skew: number): (u: number) => number {
     throw new RangeError(`zipf: skew is ${skew}, expected a number >= 0`);
   }
   if (skew === 0 || n === 1) return (u) => uniformIndex(u, n);
+
   const cumulative = new Float64Array(n);
   let sum = 0;
   for (let i = 0; i < n; i++) {

@@ -1,18 +1,18 @@
 /** Text for people: plural forms, tables, and messages of errors. */
 
-/** `1,234,567.891`. Without `toLocaleString`, because loading its data takes 20 ms. */
+/** Formats a number as `1,234,567.891`. `toLocaleString` would take 20 ms to load its data. */
 export const formatNumber = (n: number): string =>
   `${Number(n.toFixed(3))}`.replace(/(?<!\.\d*)\B(?=(?:\d{3})+(?!\d))/g, ",");
 
-/** `1,200 reads`, `1 read`. */
+/** A number with its noun, such as `1,200 reads` or `1 read`. */
 export const formatCount = (count: number, noun: string, plural = `${noun}s`): string =>
   `${formatNumber(count)} ${count === 1 ? noun : plural}`;
 
-/** `writeQuorum` -> `write-quorum`. */
+/** Turns `writeQuorum` into `write-quorum`. */
 export const toKebabCase = (name: string): string =>
   name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
 
-/** `a, b and c`. */
+/** Joins the items as in `a, b and c`. */
 export const formatList = (items: readonly string[], last: "and" | "or" = "and"): string =>
   items.length < 2
     ? (items[0] ?? "")
@@ -42,6 +42,7 @@ export function formatTable(
   );
 }
 
+/** A no-break space, so that a number and its unit stay on one line. */
 const SPACE = "\u00a0";
 
 /** A length of time: `0.42 ms`, `4.2 ms`, `412 ms`, `4.51 s`, `2 min 05 s`. */
@@ -54,14 +55,16 @@ export const formatDuration = (ms: number): string => {
   if (ms < 999.5) return `${ms.toFixed(0)}${SPACE}ms`;
   if (ms < 9995) return `${(ms / 1000).toFixed(2)}${SPACE}s`;
   if (ms < 59_950) return `${trimZero((ms / 1000).toFixed(1))}${SPACE}s`;
+
   const seconds = Math.round(ms / 1000);
   return `${Math.floor(seconds / 60)}${SPACE}min${SPACE}${String(seconds % 60).padStart(2, "0")}${SPACE}s`;
 };
 
-/** 0..1 -> `12.4 %`. Never rounds to `0 %` or `100 %`. */
+/** Formats a share from 0 to 1 as in `12.4 %`. Never rounds to `0 %` or `100 %`. */
 export const formatPercent = (share: number): string => {
   if (share === 0) return `0${SPACE}%`;
   if (share === 1) return `100${SPACE}%`;
+
   const hundred = share * 100;
   if (hundred < 0.01) return `<${SPACE}0.01${SPACE}%`;
   if (hundred > 99.99) return `>${SPACE}99.99${SPACE}%`;
@@ -69,7 +72,7 @@ export const formatPercent = (share: number): string => {
   return `${hundred.toFixed(digits)}${SPACE}%`;
 };
 
-/** Operations per second. */
+/** Formats operations per second, as in `1,200/s` or `4.5/s`. */
 export const formatRate = (perSecond: number): string =>
   `${perSecond >= 100 ? formatNumber(Math.round(perSecond)) : trimZero(perSecond.toFixed(1))}/s`;
 

@@ -24,14 +24,15 @@ export interface Scene extends Absence {
   readonly to: number;
   /** The requests that were open at some time during the absence. */
   readonly during: readonly Request[];
-  /** The writes that were sent and acknowledged during it: at the other nodes, and at its own. */
+  /** The writes that the other nodes acknowledged during the absence. */
   readonly missed: readonly Request[];
+  /** The writes that the absent nodes themselves acknowledged during it. */
   readonly own: readonly Request[];
-
   /** The requests that were open at its nodes between its end and their first success. */
   readonly atReturn: readonly Request[];
 }
 
+/** The absences of a run, and what is needed to judge their consequences. */
 export interface Timeline {
   readonly record: RunRecord;
   readonly scenes: readonly Scene[];
@@ -39,6 +40,7 @@ export interface Timeline {
   readonly lastReads: ReadonlyMap<string | null, number>;
 }
 
+/** Whether the request was sent to one of the absent nodes. */
 export const isAt = ({ nodes }: Absence, { node }: Request): boolean => nodes.includes(node ?? "");
 
 export function createTimeline(history: History, record: RunRecord): Timeline {
@@ -59,11 +61,13 @@ export function createTimeline(history: History, record: RunRecord): Timeline {
     const acknowledged = during.filter(
       ({ isWrite, type, sent, ended }) => isWrite && type === "ok" && sent >= from && ended < to,
     );
+
     const later = around.filter((one) => one.ended > to && isAt(absence, one));
     const servedAgain = later.reduce(
       (first, { type, ended }) => (type === "ok" ? Math.min(first, ended) : first),
       Infinity,
     );
+
     return {
       ...absence,
       to,

@@ -7,11 +7,11 @@ import { markLoad } from "./run-record.js";
 export interface AvailabilityDetails {
   readonly operations: number;
   readonly ok: number;
-  /** 0..1. */
+  /** The share of the operations that must succeed, from 0 to 1. */
   readonly required: number;
 }
 
-/** `required`: the minimum share of operations that end ok, 0..1. */
+/** Invalid if a smaller share of the operations than `required` (from 0 to 1) ends ok. */
 export const checkAvailability = (
   history: History,
   required: number,
@@ -22,6 +22,7 @@ export const checkAvailability = (
   const ok = operations.length - failed.length;
   const details = { operations: operations.length, ok, required };
   const because = `${ok} of ${operations.length} operations succeeded (required: ${100 * required} %)`;
+
   const [first] = failed;
   if (first === undefined || ok >= required * operations.length) {
     return {
@@ -32,6 +33,7 @@ export const checkAvailability = (
       details,
     };
   }
+
   const why = `${because}; first error: ${first.f} on ${first.node ?? "a node"}, ${first.error ?? "no reply"}`;
   return { status: "invalid", checker, because: why, witness: [first.invoked], details };
 };

@@ -36,7 +36,7 @@ export interface Untested {
   readonly why: string;
 }
 
-/** The strength of a pass, in words. Each is empty if there is nothing to say. */
+/** What a run covered, in words. Each field is empty if there is nothing to say. */
 interface Coverage {
   /** Such as `leader isolated, all nodes killed (3 times)`. */
   readonly trials: string;
@@ -56,7 +56,7 @@ export interface CompletionDetails extends Coverage {
   /** The situations that the database went through. Null: the run had no faults. */
   readonly reached: Reached | null;
   readonly interrupted: boolean;
-  /** It was interrupted, or ended after its baseline. */
+  /** Whether the run was interrupted, or ended after its baseline. */
   readonly endedEarly: boolean;
   /** Whether the database worked after the last fault, however little it did before. */
   readonly recovered: boolean;
@@ -87,6 +87,7 @@ export function checkCompletion(
     ...atEnd,
     ...before,
   ];
+
   const coverage = record === null ? NO_COVERAGE : describeCoverage(history, record);
   const parts = {
     "Served by": coverage.served,
@@ -100,6 +101,7 @@ export function checkCompletion(
   const covered = Object.entries(parts).flatMap(([name, text]) =>
     text === "" ? [] : `${name}: ${text}.`,
   );
+
   const interrupted = record?.end === "interrupted";
   return {
     checker: "completed",
@@ -139,11 +141,13 @@ export function checkRecovery(history: History, record: RunRecord): Verdict<null
       : formatList(lost.map(describeFailure));
   const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? "the last fault" : `the trial "${name}"`}, ${services}`;
   const verdict = { checker: "recovered", role: "evidence" as const, witness: [], details: null };
+
   const doubt =
     baseline === null
       ? "the history does not record what it served before"
       : blameMachine(record, unrecovered);
   if (doubt !== null) return { ...verdict, status: "unknown", because: `${what}, but ${doubt}.` };
+
   const failed = history.operations.findLast((op) => op.invoked < index && op.type !== "ok");
   const because = `${what}. It did before. To allow more time, set --recovery-timeout.`;
   return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
@@ -162,14 +166,13 @@ function isServedAfter(index: number, service: FailedService, history: History):
 }
 
 /**
- * Why the run ended after its baseline, with the line that the definition lacks. Null: it went on.
+ * A run ends after its baseline if some node serves no client. Returns that reason, with the line
+ * that the definition may lack, or null if the run went on.
  */
-function explainSilentNodes({
-  serving,
-  baseline,
-}: RunRecord): ReturnType<typeof listMissing> | null {
+function explainSilentNodes({ serving, baseline }: RunRecord): MissingEvidence | null {
   const silent = baseline === null ? [] : listSilentNodes(serving, baseline);
   if (baseline === null || silent.length === 0) return null;
+
   const { error = "" } = baseline.failed.findLast(({ node }) => node === silent[0]) ?? {};
   const others = serving.filter((node) => !silent.includes(node));
   const advice = `if that is intended, add "clientNodes: leader" or "clientNodes: [${others.join(", ")}]" to the definition`;
@@ -188,52 +191,49 @@ function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): stri
     : "the run was interrupted: its history stops before the end";
 }
 
-/** What is missing after the last trial, and in the trials. */
-function listMissing(
-  history: History,
-  record: RunRecord,
-): Record<"atEnd" | "before", readonly string[]> {
-  const columns = columnsOf(history);
-  const { count, type, node, nodes, invoked } = columns;
-  const isLoad = markLoad(history);
-  const { reverted } = record.trials.at(-1)!;
-  const servedEver = new Set<string>();
-  const served = new Set<string>();
-  const failed = [] as Operation[];
-  let hasWrite = false;
-  let hasEarlierWrite = false;
-  let attempted = 0;
-  let succeeded = 0;
-  for (let row = 0; row < count; row++) {
-    const isLate = invoked[row]! > reverted;
-    attempted += isLoad[row]!;
-    if (type[row] !== OK) {
-      if (isLate) failed.push(columns.operation(row));
-      continue;
-    }
-    succeeded += isLoad[row]!;
-    for (const set of isLate ? [servedEver, served] : [servedEver]) {
-      set.add(nodes[node[row]!] ?? "");
-    }
-    if (isLate) hasWrite ||= effectsOfRow(columns, row, record.operations).writes;
-    else hasEarlierWrite ||= effectsOfRow(columns, row, record.operations).writes;
-  }
-  const errorOn = (those: readonly string[]) =>
-    quoteError(failed.filter((op) => those.includes(op.node ?? "")));
-  const silent = record.serving.filter((name) => !served.has(name));
+/** What keeps a run from passing, in words. */
+interface MissingEvidence {
+  /** What is missing after the last trial. */
+  readonly atEnd: readonly string[];
+  /** What is missing in the trials, or before them. */
+  readonly before: readonly string[];
+}
+
+function listMissing(history: History, record: RunRecord): MissingEvidence {
+  const { servedEver, servedAtEnd, failedAtEnd, hasLateWrite, hasEarlierWrite, load } =
+    surveyOperations(history, record);
+  const quoteErrorAt = (nodes: readonly string[]): string =>
+    quoteError(failedAtEnd.filter((op) => nodes.includes(op.node ?? "")));
+
+  const atEnd: string[] = [];
+  const silent = record.serving.filter((name) => !servedAtEnd.has(name));
   const after = history.faults.length === 0 ? "at the end" : "after the last fault";
-  const hint =
-    silent.length < record.serving.length && !silent.some((name) => servedEver.has(name))
+  if (silent.length > 0) {
+    const mayBeIntended =
+      silent.length < record.serving.length && !silent.some((name) => servedEver.has(name));
+    const hint = mayBeIntended
       ? ' (if that is intended, name the others or "leader" in clientNodes of the definition)'
       : "";
-  const reasons = [
-    ...(silent.length === 0
-      ? []
-      : [`${silent.join(", ")} served no operation ${after}${errorOn(silent)}${hint}`]),
-    ...(hasWrite
-      ? []
-      : [`no write succeeded ${after}${silent.length === 0 ? quoteError(failed) : ""}`]),
-  ];
+    atEnd.push(`${silent.join(", ")} served no operation ${after}${quoteErrorAt(silent)}${hint}`);
+  }
+  if (!hasLateWrite) {
+    atEnd.push(`no write succeeded ${after}${silent.length === 0 ? quoteError(failedAtEnd) : ""}`);
+  }
+
+  if (!record.hasFinalReads) {
+    // Failed final reads are repeated until kvtest gives up, so the last failures are theirs.
+    const lastFailures = failedAtEnd.slice(-LAST_FAILURES);
+    const unread = [...new Set(lastFailures.flatMap((op) => op.node ?? []))].sort();
+    const where = unread.length === 0 ? "" : ` on ${unread.join(", ")}`;
+
+    // A workload may read with another operation, such as taking a lock to see that it is free.
+    const last = lastFailures.at(-1);
+    const isPlainRead = last === undefined || last.f === "read" || last.key === null;
+    const how = isPlainRead ? "" : ` (${last.f} of ${last.key})`;
+    const error = atEnd.length === 0 ? quoteErrorAt(unread) : "";
+    atEnd.push(`the final reads${how} did not succeed${where}${error}`);
+  }
+
   const before: string[] = [];
   if (record.unrecovered !== null && checkRecovery(history, record) === null) {
     before.push("the database served again only after kvtest had given up waiting for it");
@@ -248,34 +248,66 @@ function listMissing(
       );
     }
   }
-  if (hasWrite && !hasEarlierWrite) before.push("no write succeeded during the trials");
-  else if (succeeded < Math.min(FEW_SUCCESSES, SUCCESS_SHARE_MIN * attempted)) {
+
+  if (hasLateWrite && !hasEarlierWrite) {
+    before.push("no write succeeded during the trials");
+  } else if (load.succeeded < Math.min(FEW_SUCCESSES, SUCCESS_SHARE_MIN * load.attempted)) {
     before.push(
-      `only ${succeeded} of ${formatCount(attempted, "operation")} succeeded during the trials`,
+      `only ${load.succeeded} of ${formatCount(load.attempted, "operation")} succeeded during the trials`,
     );
   }
-  if (record.hasFinalReads) return { atEnd: reasons, before };
-  // Failed final reads are repeated until kvtest gives up, so the last failures are theirs.
-  const unread = [...new Set(failed.slice(-20).flatMap((op) => op.node ?? []))].sort();
-  const where = unread.length === 0 ? "" : ` on ${unread.join(", ")}`;
-  const last = failed.at(-1);
-  // A workload may read with another operation, such as taking a lock to see that it is free.
-  const how =
-    last === undefined || last.f === "read" || last.key === null
-      ? ""
-      : ` (${last.f} of ${last.key})`;
-  const unfinished = `the final reads${how} did not succeed${where}${reasons.length === 0 ? errorOn(unread) : ""}`;
-  return { atEnd: [...reasons, unfinished], before };
+  return { atEnd, before };
 }
 
+/** So many failures are enough to name each node at which the final reads were repeated. */
+const LAST_FAILURES = 20;
+
+/** What the nodes served. "At the end" and "late" mean after the last fault was reverted. */
+function surveyOperations(history: History, record: RunRecord) {
+  const columns = columnsOf(history);
+  const { count, type, node, nodes, invoked } = columns;
+  const isLoad = markLoad(history);
+  const { reverted } = record.trials.at(-1)!;
+
+  const servedEver = new Set<string>();
+  const servedAtEnd = new Set<string>();
+  const failedAtEnd: Operation[] = [];
+  const load = { attempted: 0, succeeded: 0 };
+  let hasLateWrite = false;
+  let hasEarlierWrite = false;
+
+  for (let row = 0; row < count; row++) {
+    const isLate = invoked[row]! > reverted;
+    load.attempted += isLoad[row]!;
+    if (type[row] !== OK) {
+      if (isLate) failedAtEnd.push(columns.operation(row));
+      continue;
+    }
+
+    const name = nodes[node[row]!] ?? "";
+    load.succeeded += isLoad[row]!;
+    servedEver.add(name);
+    if (isLate) {
+      servedAtEnd.add(name);
+      hasLateWrite ||= effectsOfRow(columns, row, record.operations).writes;
+    } else {
+      hasEarlierWrite ||= effectsOfRow(columns, row, record.operations).writes;
+    }
+  }
+  return { servedEver, servedAtEnd, failedAtEnd, hasLateWrite, hasEarlierWrite, load };
+}
+
+/** A database may answer with a whole page of HTML, and a reason should fit into a line or two. */
 const ERROR_LENGTH_MAX = 120;
 
+/** The most frequent error of these operations, as the end of a sentence. Empty if none has one. */
 function quoteError(failed: readonly Operation[]): string {
-  const [first] = [...countEach(failed.flatMap(({ error }) => error ?? []))].sort(
-    ([, a], [, b]) => b - a,
-  );
-  if (first === undefined) return "";
-  return `: ${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`;
+  const counts = countEach(failed.flatMap(({ error }) => error ?? []));
+  const [mostFrequent] = [...counts].sort(([, a], [, b]) => b - a);
+  if (mostFrequent === undefined) return "";
+
+  const [error, count] = mostFrequent;
+  return `: ${formatCount(count, "operation")} ended with "${error.slice(0, ERROR_LENGTH_MAX)}"`;
 }
 
 /** A trial counts as tested if one of its faults took effect. */
@@ -283,11 +315,13 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
   const facts = summarizeFaults(history, []);
   const tested: string[] = [];
   const idle: Remark[] = [];
+
   for (const { name, from, to, cast } of record.trials) {
     if (cast?.isConfirmed === false) {
       idle.push({ what: name, why: "no leader was found, so it may have hit other nodes" });
       continue;
     }
+
     const own = facts.filter(({ index }) => index > from && index < to);
     const isEffective = (kind: string | null) =>
       own.some(({ f, effective }) => f === kind && effective !== false);
@@ -301,6 +335,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
       });
     }
   }
+
   const failAbsent = record.baseline?.failAbsent ?? [];
   if (failAbsent.length > 0) {
     idle.push({
@@ -308,13 +343,14 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
       why: `${failAbsent.join(", ") || "the database"} fails to read them even without faults`,
     });
   }
-  const byReason = new Map<string, string[]>();
-  for (const { what, why } of [
+
+  const remarks = [
     ...idle.filter(({ what }) => !tested.includes(what)),
     ...(record.untested ?? []),
-  ]) {
-    addTo(byReason, why, what);
-  }
+  ];
+  const byReason = new Map<string, string[]>();
+  for (const { what, why } of remarks) addTo(byReason, why, what);
+
   return {
     trials: [...countEach(tested)]
       .map(([name, times]) => (times === 1 ? name : `${name} (${times} times)`))
@@ -332,14 +368,17 @@ function describeServed(history: History, { operations }: RunRecord): string {
   for (let row = 0; row < count; row++) {
     const name = nodes[node[row]!] ?? null;
     if (name === null) continue;
-    const served = byNode.get(name) ?? byNode.set(name, { reads: false, writes: false }).get(name)!;
+
+    if (!byNode.has(name)) byNode.set(name, { reads: false, writes: false });
+    const served = byNode.get(name)!;
     if (type[row] !== OK || (served.reads && served.writes)) continue;
     served[effectsOfRow(columns, row, operations).writes ? "writes" : "reads"] = true;
   }
+
+  // Shorter names come first, so that n2 is before n10.
+  const sorted = [...byNode].sort(([a], [b]) => a.length - b.length || (a < b ? -1 : 1));
   const byService = new Map<string, string[]>();
-  for (const [name, { reads, writes }] of [...byNode].sort(
-    ([a], [b]) => a.length - b.length || (a < b ? -1 : 1),
-  )) {
+  for (const [name, { reads, writes }] of sorted) {
     let served = "nothing";
     if (reads) served = writes ? "reads and writes" : "reads";
     else if (writes) served = "writes";
@@ -358,6 +397,7 @@ function describeReadBack(history: History, { finalFrom, operations }: RunRecord
   let writes = 0;
   let reads = 0;
   let hasRegisters = true;
+
   for (let row = 0; row < count; row++) {
     const name = names[f[row]!]!;
     if (type[row] !== OK) continue;
@@ -370,6 +410,7 @@ function describeReadBack(history: History, { finalFrom, operations }: RunRecord
       written.add(key[row]!);
     }
   }
+
   const all = formatCount(writes, "acknowledged write");
   if (reads === 0) return `none of ${all}, because the workload has no final reads`;
   return hasRegisters

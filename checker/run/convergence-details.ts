@@ -43,12 +43,11 @@ export interface ComparisonResult {
 
 /** The `details` of `checkConvergence`. */
 export interface ConvergenceDetails {
-  /**
-   * Only for runs of kvtest: each comparison of the replicas, and the event and the source of the
-   * one that the other fields describe.
-   */
+  /** The result of each comparison of the replicas. Only runs of kvtest have these. */
   readonly comparisons?: readonly ComparisonResult[];
+  /** The event that ended the comparison which the fields below describe. */
   readonly at?: number;
+  /** How that comparison learned the states of the replicas. */
   readonly source?: "dump" | "reads";
   readonly agreed: boolean;
   /**
@@ -64,11 +63,11 @@ export interface ConvergenceDetails {
   readonly replicas: readonly ReplicaState[];
   readonly missingReplicas: readonly string[];
   readonly disagreementCount: number;
-  /** The first fifty, sorted by key. */
+  /** The first fifty keys on which the replicas differ, sorted by key. */
   readonly disagreements: readonly Disagreement[];
   /** Acknowledged writes that are on no replica and were not overwritten. The first fifty. */
   readonly lost: readonly LostWrite[];
-  /** The invocations of the first hundred thousand. */
+  /** The invocations of the first hundred thousand lost writes. */
   readonly lostAt?: readonly number[];
   /**
    * Number of all lost writes; null: not measured. Reports and limits use `RunVerdict.lostWrites`.

@@ -6,8 +6,7 @@
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
-import { type Validity, type Verdict, toValidity } from "../verdict.js";
-
+import { type Verdict, toValidity } from "../verdict.js";
 import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
 import { type Dump, type DumpRounds, collectDumpRounds } from "./rounds.js";
 import {
@@ -42,6 +41,7 @@ export interface ConvergenceOptions {
   readonly replicas?: number;
 }
 
+/** The details are limited, so that `verdict.json` stays small however much went wrong. */
 const FINDINGS_MAX = 50;
 const FINAL_KEYS_MAX = 100;
 const LOST_LISTED_MAX = 100_000;
@@ -71,15 +71,15 @@ export function checkConvergence(
   options: ConvergenceOptions = {},
 ): Verdict<ConvergenceDetails> {
   const { waits = [], finalFrom = null } = readRunRecord(history) ?? {};
+  const lastWait = waits.at(-1);
   const final =
-    waits.at(-1) !== undefined && waits.at(-1)!.index > (finalFrom ?? Infinity)
-      ? waits.at(-1)!
-      : null;
+    lastWait !== undefined && lastWait.index > (finalFrom ?? Infinity) ? lastWait : null;
   const compare = (wait: RecordedWait): Verdict<ConvergenceDetails> => {
     const keys = wait.keys && new Set(wait.keys);
     const isCompared = ({ key }: Operation): boolean => key === null || keys?.has(key) !== false;
     return compareStates(cutHistory(history, wait.index + 1, isCompared), wait, options, wait.from);
   };
+
   // Where the run saw equal replicas with every acknowledged write, there is nothing to look for.
   const earlier = waits
     .filter((wait) => wait !== final)
@@ -88,6 +88,8 @@ export function checkConvergence(
   const all = [...earlier, ...(final === null ? [] : [{ wait: final, verdict: last }])];
   const verdicts = [...earlier.flatMap(({ verdict }) => verdict ?? []), last];
   const shown = verdicts.find(({ status }) => status === "invalid") ?? last;
+
+  // A lost write may be missing in several comparisons. It counts for the first one.
   const lostAt = new Set<number>();
   const comparisons = all.map(({ wait, verdict }): ComparisonResult => {
     const { lostAt: own = [], lostCount = null } = verdict?.details ?? { lostCount: 0 };
@@ -101,6 +103,8 @@ export function checkConvergence(
     };
   });
   for (const invoked of last.details.lostAt ?? []) lostAt.add(invoked);
+
+  // The lost writes of registers are found here. Those of other objects were recorded by the run.
   const lostCount =
     lostAt.size + waits.reduce((sum, { shortfall }) => sum + (shortfall?.lost ?? 0), 0);
   const isMeasured =
@@ -108,6 +112,7 @@ export function checkConvergence(
   const lost = new Map(
     verdicts.flatMap(({ details }) => details.lost).map((write) => [write.invoked, write]),
   );
+
   const details = {
     ...shown.details,
     lost: [...lost.values()].slice(0, FINDINGS_MAX),
@@ -139,12 +144,15 @@ const compareStates = (
   const written = quiet.dumps.length === 0 ? null : collectWrittenValues(history);
   const final = findFinalStates(quiet, replicas);
   const waitedMs = quietTimeMs(final.states, quiet);
+
+  // Whether the replicas had enough time, so that a difference between them is a proof.
   const settled =
     quiet.disturbance.openFaults.length === 0 &&
     (record === null
       ? waitedMs >= (options.timeoutMs ?? 0)
       : wait?.outcome === "stalled" && excuse === null);
   const differing = final.disagreements;
+
   // A replica that was not read, or is still catching up, may have a write that the others lack.
   const isAtRest =
     differing.length === 0
@@ -157,6 +165,7 @@ const compareStates = (
     canLose && written !== null
       ? findLostWrites(final.states, written, { replicas, isWeak: options.isWeak })
       : [];
+
   const comparison: Comparison = {
     quiet,
     final,
@@ -177,9 +186,11 @@ const compareStates = (
           ),
     agreement: findAgreement(quiet, replicas),
   };
-  const bad = (differing.length > 0 && settled) || comparison.phantoms.length > 0;
-  const open = !canLose || differing.length > 0 || (wait?.skipped.length ?? 0) > 0;
-  const status: Validity = toValidity({ isViolated: bad, isUndecided: open });
+
+  const status = toValidity({
+    isViolated: (differing.length > 0 && settled) || comparison.phantoms.length > 0,
+    isUndecided: !canLose || differing.length > 0 || (wait?.skipped.length ?? 0) > 0,
+  });
   const describe = {
     valid: describeAgreement,
     invalid: describeViolation,
@@ -195,11 +206,12 @@ const compareStates = (
 };
 
 /**
- * `invalid` if an acknowledged write is on no replica and was not overwritten. `convergence`: the
- * verdict of `checkConvergence`.
+ * `invalid` if an acknowledged write is on no replica and was not overwritten.
+ *
+ * @param convergence the verdict of `checkConvergence`, which has looked for such writes
  */
 export function checkDurability(convergence: Verdict<unknown> | null): Verdict<null> {
-  // Of that checker, unless it has failed.
+  // If that checker has thrown, its details have none of these fields.
   const {
     lost = [],
     lostCount = null,
@@ -207,6 +219,7 @@ export function checkDurability(convergence: Verdict<unknown> | null): Verdict<n
   } = (convergence?.details ?? {}) as Partial<ConvergenceDetails>;
   const verdict = { checker: "durable", witness: [], details: null };
   const [first] = lost;
+
   if (lostCount === null) {
     return {
       ...verdict,
@@ -217,6 +230,7 @@ export function checkDurability(convergence: Verdict<unknown> | null): Verdict<n
   if (first === undefined) {
     return { ...verdict, status: "valid", because: "No acknowledged write is missing at the end." };
   }
+
   const because =
     `${formatCount(lostCount, "acknowledged write")} ${lostCount === 1 ? "is" : "are"} lost: ${formatValue(first.value)}, ` +
     `written to ${formatValue(first.key)} (#${first.invoked}), is returned by no replica, nor is a later write.`;
@@ -226,18 +240,22 @@ export function checkDurability(convergence: Verdict<unknown> | null): Verdict<n
   return { ...verdict, status: "invalid", because, witness };
 }
 
+/** The states of the replicas at the end. */
 interface Final {
   /** One dump per replica whose state is known, sorted by node. */
   readonly states: readonly Dump[];
+  /** The nodes whose final state is not known. */
   readonly missing: readonly string[];
   readonly keys: readonly string[];
   readonly disagreements: readonly Disagreement[];
 }
 
+/** Everything that one comparison of the replicas has found. */
 interface Comparison {
   readonly quiet: DumpRounds;
   readonly final: Final;
   readonly waitedMs: number;
+  /** Whether the replicas had enough time to agree. */
   readonly settled: boolean;
   readonly wait: RecordedWait | null;
   /** Why the machine explains that the replicas did not catch up in time. */
@@ -263,6 +281,7 @@ interface Comparison {
 const findFinalStates = ({ nodes, rounds }: DumpRounds, replicas: number | undefined): Final => {
   const latest = new Map<string, Dump>();
   for (const dump of rounds.flat()) latest.set(dump.node, dump);
+
   const last = rounds.findLast((dumps) => dumps.length > 0) ?? [];
   const current = new Set(last.map(({ fingerprint }) => fingerprint));
   const readInLast = new Set(last.map(({ node }) => node));
@@ -272,6 +291,7 @@ const findFinalStates = ({ nodes, rounds }: DumpRounds, replicas: number | undef
         readInLast.has(node) || (current.size === 1 && current.has(fingerprint)),
     )
     .sort((a, b) => (a.node < b.node ? -1 : 1));
+
   const known = new Set(states.map(({ node }) => node));
   const keys = [...new Set(states.flatMap(({ state }) => [...state.keys()]))].sort();
   const unread = nodes.length - states.length;
@@ -291,6 +311,7 @@ const differsIn = (key: string, states: readonly Dump[], holdersMin: number): bo
   return held.length > 0 && (held.length < holdersMin || new Set(held).size > 1);
 };
 
+/** What each replica holds for the key. */
 const tableRow = (key: string, states: readonly Dump[]): Disagreement => ({
   key,
   values: Object.fromEntries(
@@ -306,30 +327,33 @@ const findAgreement = (
   const latest = new Map<string, Dump>();
   let since: number | null = null;
   let differedForMs = 0;
+
   for (const dumps of rounds) {
     let end = 0;
     for (const dump of dumps) {
       latest.set(dump.node, dump);
       end = Math.max(end, dump.op.completedTime ?? dump.op.invokedTime);
     }
+
     const states = [...latest.values()];
     const keys = new Set(states.flatMap(({ state }) => [...state.keys()]));
     const agreed =
       nodes.length > 0 &&
       nodes.every((node) => latest.has(node)) &&
       ![...keys].some((key) => differsIn(key, states, replicas));
-    if (
-      dumps.some(({ state }) =>
-        [...state.keys()].some((key) =>
-          differsIn(key, dumps, replicas - nodes.length + dumps.length),
-        ),
-      )
-    ) {
-      differedForMs = (Math.min(...dumps.map(({ op }) => op.invokedTime)) - disturbance.time) / 1e6;
-    }
     if (!agreed) since = null;
     else since ??= end;
+
+    // Only the dumps of this round show that the replicas still differed at its time.
+    const holdersMin = replicas - nodes.length + dumps.length;
+    const hasDifference = dumps.some(({ state }) =>
+      [...state.keys()].some((key) => differsIn(key, dumps, holdersMin)),
+    );
+    if (hasDifference) {
+      differedForMs = (Math.min(...dumps.map(({ op }) => op.invokedTime)) - disturbance.time) / 1e6;
+    }
   }
+
   return since === null
     ? { agreed: false, afterMs: null, differedForMs }
     : { agreed: true, differedForMs, afterMs: Math.max(0, (since - disturbance.mainTime) / 1e6) };
@@ -408,6 +432,7 @@ const describeUnknown = (comparison: Comparison): string => {
   if (quiet.rounds.length === 0) {
     return "No replica state was recorded after the last fault and write.";
   }
+
   const differ = final.disagreements.length > 0 ? `${describeDisagreement(final)}, but ` : "";
   if (differ !== "" && openFaults.length > 0) {
     return `${differ}${formatList(openFaults)} never ended.`;
@@ -424,6 +449,7 @@ const describeUnknown = (comparison: Comparison): string => {
   if (differ !== "") {
     return `${differ}they were read only ${waitedMs.toFixed(0)} ms after the last fault and write.`;
   }
+
   if (final.missing.length > 0) {
     return `The final state of ${final.missing.join(", ")} is unknown; the other replicas agree.`;
   }
@@ -442,6 +468,7 @@ const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Compari
     );
     if (wait !== null) sentences.push(describeStall(wait));
   }
+
   const phantom = phantoms[0];
   if (phantom !== undefined) {
     const more = phantoms.length > 1 ? ` (and ${phantoms.length - 1} more)` : "";
@@ -464,6 +491,7 @@ export function describeStall({ behind, waitedMs }: ReplicaWait): string {
 const describeDisagreement = ({ disagreements }: Final): string => {
   const [first] = disagreements;
   if (first === undefined) return "";
+
   const holders = new Map<string, string[]>();
   for (const [node, values] of Object.entries(first.values)) {
     addTo(holders, formatValues(values), node);

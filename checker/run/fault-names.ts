@@ -1,4 +1,4 @@
-/** The names by which sentences and pages refer to faults. An id such as f1 tells a reader nothing. */
+/** The names by which sentences and pages refer to faults. An id such as f1 means nothing to a reader. */
 
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
@@ -16,14 +16,14 @@ export const nameFaultByTime = (kind: string, ms: number): string =>
   `${nameKind(kind)} at ${(ms / 1000).toFixed(3)} s`;
 
 /**
- * The name of each fault that began, by its id. It has the name of its trial if that tells it from
- * the other faults, as in `the partition "leader isolated"`, and otherwise its time.
+ * The name of each fault that began, by its id. It has the name of its trial if that is the only
+ * such fault there, as in `the partition "leader isolated"`, and otherwise its time.
  */
 export const nameFaults = memoize((history: History): ReadonlyMap<string, string> => {
   const trials = listTrials(history);
   const begins = history.faults.filter(({ phase }) => phase === "begin");
 
-  // In a history without times, all are 0.
+  // In a history without times, every time is 0.
   const hasTimes = history.faults.some(({ time }) => time > 0);
   const names = new Map(
     begins.map(({ fault, f, time, index }) => [
@@ -41,8 +41,8 @@ export const nameFaults = memoize((history: History): ReadonlyMap<string, string
 
     for (const [kind, own] of byKind) {
       // A drawn trial has only the name of its kind.
-      const isTelling = own.length === 1 && name !== "" && name !== kind;
-      if (isTelling) names.set(own[0]!.fault, `${nameKind(kind)} "${name}"`);
+      const isNamedByTrial = own.length === 1 && name !== "" && name !== kind;
+      if (isNamedByTrial) names.set(own[0]!.fault, `${nameKind(kind)} "${name}"`);
     }
   }
   return names;

@@ -16,23 +16,26 @@ export interface FaultInterval extends Interval {
 
 /**
  * One interval per fault that began, in order of their ends. A fault that never ended lasts until
- * `end`.
+ * `end`. `positionOf` returns the time of an event, or its index.
  */
 export const faultIntervals = (
   faults: readonly FaultEvent[],
   end: number,
-  of: (event: FaultEvent) => number,
+  positionOf: (event: FaultEvent) => number,
 ): readonly FaultInterval[] => {
   const begun = new Map<string, number>();
   const spans: FaultInterval[] = [];
   for (const event of faults) {
     const { fault: id } = event;
     const from = begun.get(id);
-    if (event.phase === "begin") begun.set(id, from ?? of(event));
-    else if (from !== undefined && begun.delete(id)) {
-      spans.push({ id, from, to: of(event), ended: true });
+    if (event.phase === "begin") {
+      begun.set(id, from ?? positionOf(event));
+    } else if (from !== undefined) {
+      begun.delete(id);
+      spans.push({ id, from, to: positionOf(event), ended: true });
     }
   }
+
   for (const [id, from] of begun) spans.push({ id, from, to: Math.max(from, end), ended: false });
   return spans;
 };

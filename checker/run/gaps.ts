@@ -9,9 +9,11 @@ import { ABORTED, REJECTED, SERVED } from "./latency.js";
 import type { TimeRange } from "./performance-details.js";
 import type { Samples } from "./samples.js";
 
+/** A time in which operations waited and none succeeded. */
 export interface Gap extends TimeRange {
-  /** Whether an operation failed in it, and whether no success ends it. */
+  /** Whether an operation failed during the gap. */
   readonly hasFailure: boolean;
+  /** Whether the operations end before a success closes the gap. */
   readonly isOpen: boolean;
 }
 
@@ -20,8 +22,8 @@ export interface Gap extends TimeRange {
  * or, if all clients were idle then, with the next operation. A compare-and-set that finds another
  * value is neither a success nor a wait.
  *
- * `rows`: in order of invocation. `isOwn`: false for an operation that only kept others from being
- * sent.
+ * `rows` must be in order of invocation. `isOwn` is false for an operation that is among them only
+ * because it kept others from being sent.
  */
 export function findGaps(
   samples: Samples,
@@ -39,11 +41,16 @@ export function findGaps(
   const successes = listEnds(true);
   const failures = listEnds(false);
   const lastMs = waiting.reduce((ms, row) => Math.max(ms, endMs[row]!), 0);
+
+  // Gap i ends with success i, and the last one with the last operation. `first` is the earliest
+  // operation that had not ended by the previous success.
   const gaps: Gap[] = [];
-  for (let i = 0, first = 0; i <= successes.length; i++) {
+  let first = 0;
+  for (let i = 0; i <= successes.length; i++) {
     const previous = successes[i - 1] ?? -1;
     const toMs = successes[i] ?? lastMs;
     while (first < waiting.length && endMs[waiting[first]!]! <= previous) first++;
+
     const fromMs = Math.max(previous, startMs[waiting[first] ?? -1] ?? toMs);
     const hasFailure = countAtMost(failures, toMs) > countAtMost(failures, previous);
     if (toMs > fromMs) gaps.push({ fromMs, toMs, hasFailure, isOpen: i === successes.length });
@@ -60,8 +67,7 @@ export function findGaps(
  * during an election. So a gap of `stallMs` is an outage too, unless a serving node ends it, and
  * has kept nobody waiting for that long. Nor is a gap in which the serving nodes were not asked.
  *
- * `rows`: in order of invocation. `node`: the node of each row. `hasFixedNodes`: no request follows
- * a leader to another node, so the history shows which nodes were asked.
+ * `rows` must be in order of invocation.
  */
 export function findOutages(
   samples: Samples,
@@ -71,26 +77,33 @@ export function findOutages(
     stallMs,
     hasFixedNodes,
   }: {
+    /** The node of each row. */
     readonly node: ArrayLike<number>;
+    /** No request follows a leader to another node, so the history shows which nodes were asked. */
     readonly hasFixedNodes: boolean;
     readonly stallMs: number;
   },
 ): Gap[] {
   const { startMs, endMs, outcome } = samples;
+
   // To lose a conflict is an answer of a working database.
   const asked = rows.filter((row) => outcome[row] !== REJECTED && outcome[row] !== ABORTED);
   const byNode = groupRows(asked, (row) => node[row] ?? null);
+
   const isLong = (gap: Gap): boolean => lengthOf(gap) >= stallMs && !gap.isOpen;
   const stalls = [...byNode.values()].flatMap((own) =>
     findGaps(samples, own, () => true).filter(isLong),
   );
   const stallEnds = new Set(stalls.map(({ toMs }) => toMs));
+
+  // Replay the answers in the order of their arrival, to know which nodes serve in each gap.
   const isServed = (row: number): boolean => outcome[row] === SERVED;
   const byEnd = asked.toSorted(
     (a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b)),
   );
   const serving = new Set<number>();
   let next = 0;
+
   return findGaps(samples, asked, () => true).filter((gap) => {
     let hasLostNode = false;
     // This stops at the success that ends the gap.
@@ -119,22 +132,29 @@ export const lengthOf = ({ fromMs, toMs }: TimeRange): number => toMs - fromMs;
 /** The time that is in both lists, which are ascending and disjoint. */
 export function intersectRanges(a: readonly TimeRange[], b: readonly TimeRange[]): TimeRange[] {
   const common: TimeRange[] = [];
-  for (let i = 0, j = 0; i < a.length && j < b.length; a[i]!.toMs < b[j]!.toMs ? i++ : j++) {
-    const range = {
-      fromMs: Math.max(a[i]!.fromMs, b[j]!.fromMs),
-      toMs: Math.min(a[i]!.toMs, b[j]!.toMs),
-    };
-    if (range.toMs > range.fromMs) common.push(range);
+  let i = 0;
+  let j = 0;
+  while (i < a.length && j < b.length) {
+    const fromMs = Math.max(a[i]!.fromMs, b[j]!.fromMs);
+    const toMs = Math.min(a[i]!.toMs, b[j]!.toMs);
+    if (toMs > fromMs) common.push({ fromMs, toMs });
+
+    // The range that ends first overlaps nothing else.
+    if (a[i]!.toMs < b[j]!.toMs) i++;
+    else j++;
   }
   return common;
 }
 
-/** Rows without a key are left out. */
+/** Groups the rows by a key. Rows without a key are left out. */
 export function groupRows<Key>(
   rows: readonly number[],
   keyOf: (row: number) => Key | undefined,
 ): Map<Key, number[]> {
   const groups = new Map<Key, number[]>();
-  for (const row of rows) if (keyOf(row) !== undefined) addTo(groups, keyOf(row)!, row);
+  for (const row of rows) {
+    const key = keyOf(row);
+    if (key !== undefined) addTo(groups, key, row);
+  }
   return groups;
 }

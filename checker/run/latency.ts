@@ -9,15 +9,16 @@ import type { Latency, LatencyValue, LatencyWindow, TimeRange } from "./performa
 /** How an operation ended, as far as latency and availability are concerned. */
 export const SERVED = 0;
 export const TIMED_OUT = 1;
-// The following have no latency: a quick no would only flatter it.
+// The following outcomes have no latency, because a quick refusal would make it look better.
 /** The answer was no: a compare-and-set found another value. */
 export const REJECTED = 2;
 /** A transaction lost a conflict. */
 export const ABORTED = 3;
-/** It failed quickly, without being processed. */
+/** The operation failed quickly, without being processed. */
 export const REFUSED = 4;
 /**
- * It began during start-up or after the time of a trial, or had just begun when the history ended.
+ * The operation began during start-up or after the time of a trial, or had just begun when the
+ * history ended.
  */
 export const UNMEASURED = 5;
 
@@ -45,17 +46,22 @@ export function measureLatency(columns: LatencyColumns, rows: Iterable<number>):
   const values: number[] = [];
   let samples = 0;
   let shortestTimeout = Number.POSITIVE_INFINITY;
+
   for (const row of rows) {
     const ended = result[row]!;
     if (ended > TIMED_OUT) continue;
+
     const ms = endMs[row]! - startMs[row]!;
     samples++;
     values.push(ms);
+
     if (ended !== TIMED_OUT) continue;
     shortestTimeout = Math.min(shortestTimeout, ms);
     for (let i = 0; i < blocked[row]!; i++) values.push(ms);
   }
   if (samples === 0) return null;
+
+  // A high percentile needs enough samples for one of them to lie above it.
   const ascending = Float64Array.from(values).sort();
   const percentile = (percent: number, samplesMin: number): LatencyValue => {
     const ms = ascending[Math.ceil((percent * ascending.length) / 100) - 1]!;
@@ -82,6 +88,7 @@ export function measureWindows(
   const width = (toMs - fromMs) / count;
   const groups = new Map<number, number[]>();
   for (const row of rows) addTo(groups, Math.floor((columns.startMs[row]! - fromMs) / width), row);
+
   return Array.from({ length: count }, (_, i) => {
     const latency = measureLatency(columns, groups.get(i) ?? []);
     return latency === null

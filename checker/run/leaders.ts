@@ -19,15 +19,19 @@ export interface Leadership {
 }
 
 /**
- * In order of their beginnings; empty if the history does not tell. Reports are up to half a second
- * late. Periods that writes show last from the first write that a node accepted to the last one
- * before it failed one, and overlap if two nodes led.
+ * The periods in which each node led, in order of their beginnings. Empty if the history does not
+ * show who led.
+ *
+ * The database's own reports are up to half a second late. Without reports, a period lasts from the
+ * first write that a node accepted to the last one before it failed one. Such periods overlap if two
+ * nodes led.
  */
 export const listLeaderships = memoize((history: History): readonly Leadership[] => {
   const reports = (history.run ?? []).filter(({ f }) => f === "leader");
   if (reports.length === 0) {
     return readRunRecord(history)?.writesShowLeader === true ? inferFromWrites(history) : [];
   }
+
   return reports.flatMap(({ value: node, index: from, time: fromTime }, i) => {
     const { index: to = Infinity, time: toTime = Infinity } = reports[i + 1] ?? {};
     return typeof node === "string" ? { node, from, to, fromTime, toTime } : [];
@@ -38,7 +42,8 @@ function inferFromWrites(history: History): readonly Leadership[] {
   const columns = columnsOf(history);
   const { isWrite, isRejected } = classifyOperations(history);
   const periods: Leadership[] = [];
-  /** By node: the position of its current period. */
+
+  // The position in `periods` of the one that each node is still in.
   const current = new Map<string, number>();
   for (let row = 0; row < columns.count; row++) {
     if (isWrite[row] === 0 || isRejected[row] === 1) continue;
@@ -48,6 +53,7 @@ function inferFromWrites(history: History): readonly Leadership[] {
       current.delete(node);
       continue;
     }
+
     const at = current.get(node) ?? periods.length;
     const { from = invoked, fromTime = invokedTime } = periods[at] ?? {};
     periods[at] = { node, from, fromTime, to: completed!, toTime: completedTime! };

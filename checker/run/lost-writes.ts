@@ -4,7 +4,7 @@ import { formatCount, formatNumber } from "../base/text.js";
 import type { LostWrites, Verdict } from "../verdict.js";
 
 /**
- * The count of one checker. That of the workload has the first word, because it knows each write by
+ * Takes the count of one checker. That of the workload is preferred, because it knows each write by
  * name, and a run ends with reads of every key. The comparison of the replicas counts where the
  * workload has no such checker, as for registers and counters. Null: neither has measured it.
  */
@@ -16,7 +16,7 @@ export function countLostWrites(
   const ofWorkload = verdicts.find((one) => !isComparison(one) && one.lostWrites)?.lostWrites;
   const ofReplicas = verdicts.find(isComparison)?.lostWrites;
 
-  // Without the final reads, the checker of the workload may only have looked at too little.
+  // Without the final reads, the checker of the workload may have seen too little to find a loss.
   const isMeasured = ofWorkload !== undefined && (hasFinalReads || ofWorkload.count > 0);
   return isMeasured ? ofWorkload : (ofReplicas ?? null);
 }
@@ -24,6 +24,7 @@ export function countLostWrites(
 /** Such as `3 acknowledged writes, and perhaps 2 more`, `none` or `not measured`. */
 export function describeLostWrites(lost: LostWrites | null): string {
   if (lost === null) return "not measured";
+
   const { count, possibly } = lost;
   if (count > 0) {
     return (

@@ -20,6 +20,7 @@ export function blameMachine(
   }: { readonly index: number; readonly time: number; readonly waitedMs: number },
 ): string | null {
   if (unwritable !== null && unwritable.index < index) return unwritable.why;
+
   const lateMs = measureLateness(late, { fromMs: time / 1e6 - waitedMs, toMs: time / 1e6 });
   if (2 * lateMs <= waitedMs) return null;
   return `the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that time`;

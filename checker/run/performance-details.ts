@@ -17,7 +17,7 @@ export interface TimeRange {
 
 export interface LatencyValue {
   readonly ms: number;
-  /** It falls among timeouts, so the true value is higher. */
+  /** Whether the value falls among timeouts, so that the true one is higher. */
   readonly isLowerBound: boolean;
   /**
    * Too few operations were sent for this statistic: p99 needs 100, p95 needs 20, the others 10.
@@ -38,13 +38,13 @@ export type Latency = {
 export interface Service {
   /** The share of the time outside outages, 0..1. */
   readonly availability: number | null;
-  /** 0 if there was none. */
+  /** The length of the longest outage, or 0 if there was none. */
   readonly longestOutageMs: number | null;
 }
 
-/** Of one kind of operation, in all trials or in some periods of them. */
+/** The figures of one kind of operation, in all trials or in some periods of them. */
 export interface Figures extends Service {
-  /** The length of the periods. Null, like all times: the history has no times. */
+  /** The length of the periods. Like all times, it is null if the history has no times. */
   readonly durationMs: number | null;
   /**
    * The longest time between successes while operations waited, whether or not it was an outage.
@@ -54,7 +54,7 @@ export interface Figures extends Service {
   readonly ok: number;
   readonly fail: number;
   readonly info: number;
-  /** Of `fail`: the database answered no, to a compare-and-set or because of a conflict. */
+  /** Those failures that are a plain no: to a compare-and-set, or because of a conflict. */
   readonly rejected: number;
   /** Operations that were due but had no free client. Null: the history has no due times. */
   readonly unsent: number | null;
@@ -63,16 +63,16 @@ export interface Figures extends Service {
   readonly latency: Latency | null;
 }
 
-/** Of the operations that were sent to one node, or by the clients in one data centre. */
+/** The figures of the operations that one node got, or that one data centre's clients sent. */
 export interface PlaceFigures extends Service {
   readonly name: string;
   readonly latency: Latency | null;
 }
 
-/** During the faults of a trial, if it has any. An outage counts until it ends. */
+/** The figures of a trial while its faults lasted, if it has any. An outage counts until it ends. */
 export interface TrialFigures extends Service {
   readonly name: string;
-  /** Service did not return as long as a fault lasted. */
+  /** Whether service stayed away for as long as a fault lasted. */
   readonly hasStopped: boolean;
   readonly nodes: readonly PlaceFigures[];
 }
@@ -82,9 +82,9 @@ export interface LatencyWindow extends TimeRange {
   readonly latency: Latency;
 }
 
-/** Of the reads or of the writes, in all trials. */
+/** The figures of the reads, or of the writes, in all trials. */
 export interface KindFigures extends Figures {
-  /** Null: there was no such time. */
+  /** Each of these two is null if the run had no such time. */
   readonly duringFaults: Figures | null;
   readonly outsideFaults: Figures | null;
   /** The length of all outages together, each until it ended. */
@@ -98,6 +98,7 @@ export interface KindFigures extends Figures {
   readonly windows: readonly LatencyWindow[];
 }
 
+/** What one fault did to the reads, or to the writes. */
 export interface FaultImpact {
   /**
    * The longest outage that overlaps the fault, from its beginning until it ends or the next fault
@@ -106,7 +107,7 @@ export interface FaultImpact {
   readonly outageMs: number;
   /** From the end of the fault until every client was served again. Null: some never was. */
   readonly recoveryMs: number | null;
-  /** Another fault was active before that. `recoveryMs` is only the time until then. */
+  /** Another fault began before the recovery. `recoveryMs` is then only the time until that fault. */
   readonly isCut?: true;
 }
 
@@ -118,7 +119,8 @@ export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
 }
 
 /**
- * From the end of a fault until the last of the requests that all failed. `node` null: any node.
+ * A service that stayed away after a fault: from the end of the fault until the last of the requests
+ * that all failed. `node` is null if any node would have done.
  */
 export interface SlowService extends TimeRange {
   readonly node: string | null;
@@ -130,7 +132,7 @@ export interface SlowService extends TimeRange {
 export interface PerformanceDetails extends ByKind<KindFigures> {
   /** From the first operation, or the end of start-up, until the time of the last trial is over. */
   readonly span: TimeRange | null;
-  /** In the order of their beginnings. */
+  /** The faults, in the order of their beginnings. */
   readonly faults: readonly FaultFigures[];
   /** The service that was the last to return after a fault. Absent: none failed after one. */
   readonly slowest?: SlowService;

@@ -16,11 +16,11 @@ export const NOT_MEASURED = "not measured";
 /** Explains the mark of `formatLatency`. */
 export const FEW_SAMPLES_NOTE = "* too few samples";
 
-/** `4.2 ms`; `> 500 ms` among timeouts; `4.2 ms*` with too few samples. */
+/** Such as `4.2 ms`, or `> 500 ms` among timeouts, or `4.2 ms*` with too few samples. */
 export const formatLatency = ({ ms, isLowerBound, hasFewSamples }: LatencyValue): string =>
   `${isLowerBound ? ">\u00a0" : ""}${formatDuration(ms)}${hasFewSamples ? "*" : ""}`;
 
-/** `2,010 ok (134/s), 40 unknown; p50 4.2 ms, p99 > 500 ms` */
+/** Such as `2,010 ok (134/s), 40 unknown; p50 4.2 ms, p99 > 500 ms`. */
 function describeFigures({ ok, fail, rejected, info, throughput, latency }: Figures): string {
   const all = { rejected, failed: fail - rejected, unknown: info };
   const others = Object.entries(all).filter(([, count]) => count > 0);
@@ -29,6 +29,7 @@ function describeFigures({ ok, fail, rejected, info, throughput, latency }: Figu
     ...others.map(([name, count]) => `${formatNumber(count)} ${name}`),
   ].join(", ");
   if (latency === null) return `${counts}; latency ${NOT_MEASURED}`;
+
   const note = latency.p99.hasFewSamples ? ` (${FEW_SAMPLES_NOTE})` : "";
   return `${counts}; p50 ${formatLatency(latency.p50)}, p99 ${formatLatency(latency.p99)}${note}`;
 }
@@ -46,8 +47,8 @@ export function describePerformance(details: PerformanceDetails): string {
 const NAMES = { read: "Reads", write: "Writes" } as const;
 
 /**
- * `Writes were unavailable for 4.2 s of 15 s, at most 3.0 s at a time (leader isolated). Reads
- * ...`. Empty if nothing was measured.
+ * Such as `Writes were unavailable for 4.2 s in all, at most 3.0 s at a time (leader isolated).
+ * Reads were always available.` Empty if nothing was measured.
  */
 export const describeAvailability = (details: PerformanceDetails): string =>
   (describeOutages(details) + describeSlowest(details)).trim();
@@ -64,12 +65,15 @@ export function summarizeAvailability(details: PerformanceDetails): string {
   return `Longest outage: ${outages.join(", ")}.${describeSlowest(details)}`;
 }
 
-/** A service that returned later than the fault had lasted, and than any outage of the cluster. */
+/** A sentence about a service that took longer to return than the fault and any outage lasted. */
 function describeSlowest({ slowest, faults, read, write }: PerformanceDetails): string {
   if (slowest === undefined) return "";
+
   const { node, kind, isWrite, fromMs, toMs } = slowest;
   const faultMs = fromMs - (faults.find((one) => one.toMs === fromMs)?.fromMs ?? fromMs);
-  if (toMs - fromMs <= Math.max(faultMs, (isWrite ? write : read)?.longestOutageMs ?? 0)) return "";
+  const outageMs = (isWrite ? write : read)?.longestOutageMs ?? 0;
+  if (toMs - fromMs <= Math.max(faultMs, outageMs)) return "";
+
   return ` After the end of a fault, ${node ?? "the cluster"} served no ${kind} for ${formatDuration(toMs - fromMs)}.`;
 }
 
@@ -77,6 +81,7 @@ function describeOutages(details: PerformanceDetails): string {
   if (details.read?.longestOutageMs === 0 && details.write?.longestOutageMs === 0) {
     return "Reads and writes were always available.";
   }
+
   const sentences = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures === null || figures.availability === null) return [];
@@ -127,16 +132,18 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
       : { name, hasStopped, ms: outages.reduce((a, b) => Math.max(a, b)) };
   });
   if (kinds.length === 0) return "";
+
   const stopped = kinds.filter(({ hasStopped }) => hasStopped).map(({ name }) => name);
   const paused = kinds.filter(({ hasStopped, ms }) => !hasStopped && ms > 0);
   const after = `after ${formatDuration(Math.max(0, ...paused.map(({ ms }) => ms)))}`;
-  const parts = [
-    ...(stopped.length === 0 ? [] : [`${formatList(stopped)} stop`]),
-    ...(paused.length === 0
-      ? []
-      : [paused.length === 2 ? after : `${paused[0]!.name} resume ${after}`]),
-  ];
-  return parts.join(", ") || (kinds.length === 2 ? "yes" : `yes, for ${kinds[0]!.name}`);
+
+  const parts: string[] = [];
+  if (stopped.length > 0) parts.push(`${formatList(stopped)} stop`);
+  if (paused.length === 1) parts.push(`${paused[0]!.name} resume ${after}`);
+  if (paused.length === 2) parts.push(after);
+  if (parts.length > 0) return parts.join(", ");
+
+  return kinds.length === 2 ? "yes" : `yes, for ${kinds[0]!.name}`;
 }
 
 /** The trial of the longest outage, or in a single trial the faults that it overlaps. */
@@ -146,6 +153,7 @@ function locateOutage(
 ): string {
   const outage = outages.find(({ fromMs, toMs }) => toMs - fromMs === longestOutageMs);
   if (outage === undefined) return "";
+
   const during = faults.filter(({ fromMs, toMs }) => fromMs < outage.toMs && toMs > outage.fromMs);
   const trial =
     trials.length > 1 ? trials.find((one) => one.longestOutageMs === longestOutageMs) : undefined;

@@ -33,6 +33,7 @@ import { classifyOperations, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
 import { errorName } from "./services.js";
 import { listSlowServices } from "./slow-services.js";
 
+/** The number of windows over which latency is reported: enough for a curve across a page. */
 const WINDOWS = 60;
 
 /** The measurements as a verdict that is always valid, because they claim nothing. */
@@ -94,12 +95,13 @@ export function selectOperations(
 }
 
 /**
- * `during`: a kind of fault, "faults" for any, or "calm" for the time outside them. Ascending and
- * disjoint.
+ * The measured periods, ascending and disjoint, in which a kind of fault was active. `during` may
+ * also be "faults" for any kind, or "calm" for the time outside all faults.
  */
 function findPeriods(history: History, during: string): readonly TimeRange[] {
   const { span, periods } = classifyOperations(history);
   if (span === null) return [];
+
   const chosen = listFaults(history).filter(({ f }) => [f, "faults", "calm"].includes(during));
   const merged = mergeIntervals(chosen.map(({ fromMs, toMs }) => ({ from: fromMs, to: toMs })));
   const faults = merged.map(({ from, to }) => ({ fromMs: from, toMs: to }));
@@ -115,6 +117,7 @@ type FaultTime = Omit<FaultFigures, OperationKind>;
 const listFaults = memoize((history: History): readonly FaultTime[] => {
   const { span } = classifyOperations(history);
   if (span === null) return [];
+
   const begins = new Map(
     history.faults.filter(({ phase }) => phase === "begin").map((event) => [event.fault, event]),
   );
@@ -123,7 +126,7 @@ const listFaults = memoize((history: History): readonly FaultTime[] => {
     .sort((a, b) => a.fromMs - b.fromMs || begins.get(a.id)!.index - begins.get(b.id)!.index);
 });
 
-/** Outages are listed for the timeline if they are this share of the run. */
+/** An outage is listed for the timeline if it lasts at least this share of the run. */
 const VISIBLE_SHARE = 0.01;
 /**
  * A database that is always slow is available. It has stalled if a wait is so many times its median
@@ -150,6 +153,7 @@ class Selection {
   readonly #gaps: readonly Gap[];
   readonly #stallMs: number;
   readonly #outages: readonly Gap[];
+  /** The gaps as each single client saw them. They are computed when first needed. */
   #clientGaps: readonly Gap[] | null = null;
 
   constructor(
@@ -164,12 +168,14 @@ class Selection {
     this.#samples = samples;
     this.#kind = kind;
     this.#rows = rows;
+
     const isOwn = samples.isWrite.map((writes, row) => {
       const name = columns.names[columns.f[row]!];
       return Number((writes === 1) === (kind === "write") && name === (f ?? name));
     });
     this.#isOwn = (row) => isOwn[row] === 1;
     this.isOwnService = (one) => one.isWrite === (kind === "write") && one.kind === (f ?? one.kind);
+
     this.#trials = listTrials(history).map((trial) => {
       const from = countBelow(columns.invoked, trial.from);
       const to = countBelow(columns.invoked, trial.stopped);
@@ -180,6 +186,7 @@ class Selection {
       };
     });
     this.#gaps = this.#trials.flatMap((one) => this.#findGaps(one.rows));
+
     const faults = findPeriods(history, "faults");
     const { startMs, endMs } = samples;
     const served = rows.filter((row) => columns.type[row] === OK);
@@ -191,14 +198,20 @@ class Selection {
       TIMEOUT_MIN_MS,
       served.length === 0 ? 0 : STALL_FACTOR * quantile(usualMs, 0.5),
     );
+
     this.#outages = this.#trials.flatMap((one) => this.#findOutages(one.rows));
   }
 
-  /** In all trials, or in the periods of `findPeriods`. Null if there is no such period. */
+  /**
+   * The figures of all trials if `during` is null, and otherwise of the periods of `findPeriods`.
+   * Null if there is no such period.
+   */
   measure(during: string | null): Figures | null {
     const { span, endMs, isRejected, result, unsent } = this.#samples;
     const periods = during === null ? this.#samples.periods : findPeriods(this.#history, during);
     if (during !== null && periods.length === 0) return null;
+
+    // An operation that touches a fault at all counts for the fault, and not for the time outside.
     const faults = during === "calm" ? findPeriods(this.#history, "faults") : periods;
     const isIn = (row: number): boolean =>
       during === null || this.#overlaps(row, faults) !== (during === "calm");
@@ -206,6 +219,7 @@ class Selection {
     const { type } = columnsOf(this.#history);
     const counts = { ok: 0, fail: 0, info: 0 };
     for (const row of rows) counts[TYPES[type[row]!]!]++;
+
     const durationMs = sumLengths(periods);
     const involved = this.#trials.flatMap((one) =>
       one.rows.filter((row) => result[row] !== UNMEASURED && isIn(row)),
@@ -216,6 +230,7 @@ class Selection {
     const done = this.#rows.filter(
       (row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!),
     );
+
     return {
       durationMs: span === null ? null : durationMs,
       ...counts,
@@ -234,6 +249,7 @@ class Selection {
     const visibleMs = span === null ? Infinity : VISIBLE_SHARE * lengthOf(span);
     const places = readRunRecord(this.#history)?.load?.datacenters ?? [];
     const byTrial = this.#trials.map(({ rows }) => rows);
+
     return {
       ...this.measure(null)!,
       duringFaults,
@@ -257,11 +273,13 @@ class Selection {
   measureFault(fault: TimeRange): FaultImpact | null {
     const { span, client } = this.#samples;
     if (span === null) return null;
+
     const faults = listFaults(this.#history);
     const isOverlapping = ({ fromMs, toMs }: TimeRange): boolean =>
       fromMs <= fault.toMs && toMs > fault.fromMs;
     const gaps = this.#gaps.filter(isOverlapping);
     if (gaps.length === 0) return null;
+
     const nextMs =
       faults.find(({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs)?.fromMs ??
       Infinity;
@@ -270,6 +288,7 @@ class Selection {
         { fromMs: fault.fromMs, toMs: nextMs },
       ]),
     );
+
     this.#clientGaps ??= this.#trials.flatMap(({ rows }) =>
       [...groupRows(rows, (row) => client[row]).values()].flatMap((own) => this.#findGaps(own)),
     );
@@ -283,6 +302,8 @@ class Selection {
       ),
     ];
     const servedMs = waiting.reduce((ms, { toMs }) => Math.max(ms, toMs), fault.toMs);
+
+    // Once the next fault has begun, the recovery from this one can no longer be measured.
     const calmUntilMs = Math.max(
       fault.toMs,
       faults.find(({ toMs }) => toMs > fault.toMs)?.fromMs ?? Infinity,
@@ -304,6 +325,7 @@ class Selection {
     const periods = faults.length > 0 ? faults : intersectRanges(this.#samples.periods, [trial]);
     const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
     const outages = this.#findOutages(rows);
+
     // The end of a fault is recorded once it has been reverted, so service may return a moment
     // earlier.
     const lastsThrough = (outage: TimeRange, fault: TimeRange): boolean =>
@@ -319,6 +341,7 @@ class Selection {
     };
   }
 
+  /** The node that an operation was sent to. */
   readonly #nameNode = (row: number): string | undefined => {
     const { node, nodes } = columnsOf(this.#history);
     return nodes[node[row] ?? -1];
@@ -332,6 +355,7 @@ class Selection {
     const groups = byTrial.map((rows) => groupRows(rows, placeOf));
     const names =
       this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];
+
     return names
       .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))
       .map((name) => {
@@ -351,6 +375,7 @@ class Selection {
     if (periods.length === 0 || !rows.some(this.#isOwn)) {
       return { availability: null, longestOutageMs: null };
     }
+
     const availability = 1 - sumLengths(intersectRanges(outages, periods)) / sumLengths(periods);
     return { availability, longestOutageMs: findLongest(outages) };
   }
@@ -361,11 +386,12 @@ class Selection {
     );
   }
 
-  /** Without those that the machine explains, as in `blameMachine`. */
+  /** Leaves out the outages that a busy machine explains, by the rule of `blameMachine`. */
   #findOutages(rows: readonly number[]): readonly Gap[] {
     const { late = [], baseline } = readRunRecord(this.#history) ?? {};
     const hasFixedNodes = baseline?.leader === null && listLeaderships(this.#history).length === 0;
     const options = { hasFixedNodes, node: columnsOf(this.#history).node, stallMs: this.#stallMs };
+
     const parts = this.#splitAtQuiet(rows.filter(this.#isOwn));
     const outages = this.#dropStartUp(
       parts.flatMap((part) => findOutages(this.#samples, part, options)),
@@ -416,6 +442,7 @@ function countErrors(history: History, rows: readonly number[]): PerformanceDeta
     const known = counts.has(name) || counts.size < ERROR_NAMES_MAX ? name : "(other)";
     counts.set(known, (counts.get(known) ?? 0) + 1);
   }
+
   // fromEntries defines own properties, so an error named __proto__ is safe.
   return Object.fromEntries([...counts].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)));
 }

@@ -11,6 +11,7 @@ export const checkProtocol = (history: History): Verdict<{ readonly malformedRep
   );
   const details = { malformedReplies: malformed.length };
   const [first] = malformed;
+
   if (first === undefined) {
     return {
       status: "valid",
@@ -20,6 +21,7 @@ export const checkProtocol = (history: History): Verdict<{ readonly malformedRep
       details,
     };
   }
+
   const problem = first.error?.replace(/^malformed-reply: /, "") ?? "";
   const because = `the reply of ${first.node ?? "a node"} to ${first.f} was malformed: ${problem}`;
   return { status: "invalid", checker, because, witness: eventsOf([first]), details };

@@ -4,7 +4,7 @@ import { canonical } from "../history/canonical.js";
 import type { FaultEvent, Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, FAIL, NEVER } from "../history/operation-columns.js";
-import { isArray } from "../base/json.js";
+import { isArray, isObject } from "../base/json.js";
 import { listTrials, readRunRecord, type RecordedWait } from "./run-record.js";
 import { effectsOfRow } from "./vacuity.js";
 
@@ -33,10 +33,7 @@ interface Disturbance {
   readonly index: number;
   /** In ns since the start of the run. */
   readonly time: number;
-  /**
-   * The same without the writes after the last trial, which only show that the database still
-   * works.
-   */
+  /** Like `time`, without the writes after the last trial, which only show that the database works. */
   readonly mainTime: number;
   /** Faults that never ended. */
   readonly openFaults: readonly FaultEvent[];
@@ -52,7 +49,10 @@ export interface DumpRounds {
   readonly dumps: readonly Dump[];
 }
 
-/** `wait`: the comparison of the replicas that ends the history, if kvtest recorded one. */
+/**
+ * Collects the dumps and groups the final ones. `wait` is the comparison of the replicas that ends
+ * the history, if kvtest recorded one.
+ */
 export const collectDumpRounds = (history: History, wait: RecordedWait | null): DumpRounds => {
   const disturbance = findLastDisturbance(history);
   const attempts = (history.dumps ?? []).filter((op) => op.node !== null);
@@ -61,6 +61,7 @@ export const collectDumpRounds = (history: History, wait: RecordedWait | null): 
     const dump = parseDump(op);
     if (dump !== null) dumps.set(op, dump);
   }
+
   return {
     nodes: wait?.nodes.toSorted() ?? nodesOf(history),
     disturbance,
@@ -87,6 +88,7 @@ const groupIntoRounds = (
       round = { nodes: new Set(), dumps: [] };
       rounds.push(round);
     }
+
     round.nodes.add(op.node);
     const dump = dumps.get(op);
     if (dump !== undefined) round.dumps.push(dump);
@@ -97,58 +99,52 @@ const groupIntoRounds = (
 /** All nodes named by operations and dumps, sorted. */
 const nodesOf = (history: History): string[] => {
   const { node, nodes } = columnsOf(history);
+  const asked = [...new Set(node)].flatMap((position) => nodes[position] ?? []);
   const dumped = (history.dumps ?? []).flatMap((dump) => dump.node ?? []);
-  return [
-    ...new Set([...[...new Set(node)].flatMap((each) => nodes[each] ?? []), ...dumped]),
-  ].sort();
+  return [...new Set([...asked, ...dumped])].sort();
 };
 
 const findLastDisturbance = (history: History): Disturbance => {
-  const { count, f, names, type, invoked, completed, invokedTime, completedTime } =
-    columnsOf(history);
+  const columns = columnsOf(history);
+  const { count, f, names, type, invoked, completed, invokedTime, completedTime } = columns;
+  const declared = readRunRecord(history)?.operations;
+  const finalFrom = listTrials(history).at(-1)!.reverted;
+
   let index = -1;
   let time = 0;
   let mainTime = 0;
-  const finalFrom = listTrials(history).at(-1)!.reverted;
-  const at = (otherIndex: number, otherTime: number): void => {
+  const note = (otherIndex: number, otherTime: number): void => {
     if (otherIndex < finalFrom) mainTime = Math.max(mainTime, otherTime);
     if (otherIndex <= index) return;
     index = otherIndex;
     time = otherTime;
   };
-  const looks = names.map((name) => name === "read");
+
+  const isPlainRead = names.map((name) => name === "read");
   for (let row = 0; row < count; row++) {
-    if (looks[f[row]!] === true || type[row] === FAIL) continue;
-    if (
-      invoked[row]! > finalFrom &&
-      !effectsOfRow(columnsOf(history), row, readRunRecord(history)?.operations).writes
-    ) {
-      continue;
-    }
-    if (completed[row] === NEVER) at(invoked[row]!, invokedTime[row]!);
-    else at(completed[row]!, completedTime[row]!);
+    if (isPlainRead[f[row]!] === true || type[row] === FAIL) continue;
+
+    // The final reads of other workloads have other names.
+    if (invoked[row]! > finalFrom && !effectsOfRow(columns, row, declared).writes) continue;
+
+    if (completed[row] === NEVER) note(invoked[row]!, invokedTime[row]!);
+    else note(completed[row]!, completedTime[row]!);
   }
+
   const openFaults = new Map<string, FaultEvent>();
   for (const event of history.faults) {
-    at(event.index, event.time);
+    note(event.index, event.time);
     if (event.phase === "begin") openFaults.set(event.fault, event);
     else openFaults.delete(event.fault);
   }
   return { index, time, mainTime, openFaults: [...openFaults.values()] };
 };
 
-/** null if the dump failed or did not return an object with keys. */
+/** Returns null if the dump failed or did not return an object with keys. */
 const parseDump = (op: Operation): Dump | null => {
   const { node, result } = op;
-  if (
-    op.type !== "ok" ||
-    node === null ||
-    result === null ||
-    typeof result !== "object" ||
-    isArray(result)
-  ) {
-    return null;
-  }
+  if (op.type !== "ok" || node === null || !isObject(result)) return null;
+
   const state = new Map<string, KeyState>();
   const fingerprint: string[] = [];
   for (const [key, siblings] of Object.entries(result).sort(([a], [b]) => (a < b ? -1 : 1))) {

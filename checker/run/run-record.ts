@@ -11,6 +11,7 @@ import type { History } from "../history/operation.js";
 import { columnsOf, NEVER } from "../history/operation-columns.js";
 import { faultIntervals } from "./fault-times.js";
 
+/** Something that a cluster does for its clients: one kind of operation, at one node or at any. */
 export type Service = {
   /** Null: any node. */
   readonly node: string | null;
@@ -18,8 +19,13 @@ export type Service = {
   readonly kind: string;
 };
 
-/** `error`: that of the last attempt. `key`: only the requests for this key are known to fail. */
-export type FailedService = Service & { readonly error: string; readonly key?: string };
+/** A service that the cluster did not give. */
+export type FailedService = Service & {
+  /** The error of the last attempt. */
+  readonly error: string;
+  /** If present, only the requests for this key are known to fail. */
+  readonly key?: string;
+};
 
 /** The values of run events, by their `f`. */
 export type RunEventValues = {
@@ -30,8 +36,8 @@ export type RunEventValues = {
   readonly unsent: readonly UnsentEntry[];
   readonly trial: TrialStart;
   /**
-   * A trial has waited for the cluster to go on without a node. `ms`: from the fault until it did;
-   * null: not within the trial.
+   * A trial has waited for the cluster to go on without a node. `ms` is the time from the fault until
+   * it did, or null if it did not within the trial.
    */
   readonly failover: { readonly ms: number | null };
   /** What the trial that measures the failover has found. */
@@ -41,15 +47,12 @@ export type RunEventValues = {
   /** On purpose, the clients send nothing for a while. */
   readonly quiet: null;
   /**
-   * Its time is over and its faults are reverted. The clients go on until the database serves them
-   * again.
+   * The time of a trial is over and its faults are reverted. The clients go on until the database
+   * serves them again.
    */
   readonly reverted: null;
   readonly unrecovered: LostService;
-  /**
-   * During that wait, a probe has asked for a service. `error` is "" if
-   * it got it.
-   */
+  /** During the wait for recovery, a probe has asked for a service. `error` is "" if it got it. */
   readonly probe: FailedService;
   /** The clients have stopped, and keys are read back. */
   readonly "read-back": null;
@@ -61,7 +64,7 @@ export type RunEventValues = {
   readonly unwritable: string;
   /**
    * The method of a user's client for this operation has returned nothing, which the history has as
-   * null. Once for each.
+   * null. This is recorded once for each method.
    */
   readonly "no-result": string;
   /** What the plan did not test, and the ids of the planned faults whose trials did not begin. */
@@ -90,18 +93,17 @@ export type Absence = {
   readonly fault: string;
   readonly nodes: readonly string[];
   readonly how: (typeof ABSENCE_KINDS)[number];
-  /** The first event for which the fault was fully in effect, and for how long it was. */
+  /** The first event for which the fault was fully in effect. */
   readonly from: number;
+  /** For how long it was in effect. */
   readonly ms: number;
-  /**
-   * Whether one of the nodes is known to have led, and whether the fault followed an
-   * acknowledgement at once.
-   */
+  /** Whether one of the nodes is known to have led. */
   readonly isLeader: boolean;
+  /** Whether the fault followed an acknowledgement at once. */
   readonly isAfterWrite: boolean;
 };
 
-/** Some paths, as the nodes see them. */
+/** Files that may falsify a test. The paths are those that the nodes see. */
 export type FileFindings = {
   /** Files from before the run, in places where nodes keep their data. */
   readonly earlier: readonly string[];
@@ -113,7 +115,7 @@ export type FileFindings = {
 export type Baseline = {
   /** What each node served. Empty: the workload or the database allows no probes. */
   readonly services: readonly Service[];
-  /** What they did not serve. */
+  /** What the nodes did not serve. */
   readonly failed: readonly FailedService[];
   /** The nodes that answer the read of a key that does not exist with an error. */
   readonly failAbsent: readonly string[];
@@ -122,12 +124,13 @@ export type Baseline = {
    * was found.
    */
   readonly rate: number | null;
-  /** Null: no node leads, or kvtest cannot tell which. */
+  /** The node that leads. Null: none does, or kvtest cannot find out which. */
   readonly leader: string | null;
   /** As the database states it, or as an earlier cluster has shown it. Absent: not known yet. */
   readonly failover?: Failover;
 };
 
+/** What the history records when a trial begins. */
 export type TrialStart = {
   readonly name: string;
   /** The name of all trials that differ from it only in the node that they hit. Absent: its own. */
@@ -145,10 +148,12 @@ export type TrialStart = {
   readonly cast?: { readonly node: string; readonly role?: string; readonly isConfirmed: boolean };
 };
 
+/** What the history records when a run begins. */
 export type RunPlan = {
   readonly nodes: readonly string[];
   /** Whether the workload reads and overwrites a few keys all the time. */
   readonly hasRegisters: boolean;
+  /** The number of writes after which the database is likely to have taken a snapshot. */
   readonly writesUntilSnapshot: number;
   /**
    * Nodes that must each serve clients. Empty: any node will do, for example the current leader.
@@ -160,8 +165,8 @@ export type RunPlan = {
    */
   readonly optional: readonly string[];
   /**
-   * For a workload of the user: which operations are reads and which are writes. Absent: their
-   * names tell.
+   * For a workload of the user: which operations are reads and which are writes. Absent: that follows
+   * from their names.
    */
   readonly operations?: { readonly [f: string]: Json };
   /** Whether the reads after each trial are all that the checker of the workload needs. */
@@ -202,20 +207,21 @@ type LostService = {
   readonly isUserLimit?: boolean;
 };
 
-/** The event indexes and times (ms) at which a trial began and its faults had been reverted. */
+/** A trial as the history records it. Fields without a unit are event indexes. */
 export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "faults" | "cast"> {
   readonly aims: readonly string[];
   readonly isFullSpeed: boolean;
   /** Whether a fault was ended because the cluster had gone on in spite of it. */
   readonly hasFailedOver: boolean;
+  /** The event with which the trial began. */
   readonly from: number;
+  /** When its faults had been reverted. This and the later ones are infinite if the history stops. */
   readonly reverted: number;
-  /**
-   * The event after which its clients had stopped, and the one that ends its read-back. Infinite:
-   * the history stops before.
-   */
+  /** When its clients had stopped. */
   readonly stopped: number;
+  /** The end of its read-back. */
   readonly to: number;
+  /** The times of `from` and `reverted`. */
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -223,7 +229,7 @@ export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "fau
 /** What the clients are asked to do in the trials. */
 export type Load = {
   readonly clients: number;
-  /** With their stand-ins, which send while a client waits for a reply. Absent: they have none. */
+  /** The clients and their stand-ins, which send while a client waits. Absent: there are none. */
   readonly threads?: number;
   readonly timeLimitMs: number;
   /** Operations per second. Null: as many as possible, so none is ever due. */
@@ -242,8 +248,9 @@ export type UnsentEntry = readonly [index: number, reads: number, writes: number
 export type NodeExit = {
   readonly node: string;
   /**
-   * running: it had been ready. starting: it exited before it was ready. not-ready: it was killed
-   * after a timeout.
+   * - running: it had been ready.
+   * - starting: it exited before it was ready.
+   * - not-ready: it was killed after a timeout.
    */
   readonly state: "running" | "starting" | "not-ready";
   /** Such as "exit code 2" or "signal SIGSEGV". */
@@ -257,27 +264,32 @@ export type NodeExit = {
   readonly allowed: string | null;
 };
 
-/** A line in which a node reports its own failure. `isForbidden`: its definition says so. */
+/** A line in which a node reports its own failure. */
 export type LoggedFailure = {
   readonly node: string;
   readonly text: string;
+  /** Whether the definition of the database forbids such a line. */
   readonly isForbidden: boolean;
 };
 
 /**
- * How the wait for the replicas ended. agreed: they are equal. stalled: new writes were
- * acknowledged, and nothing else changed for `waitedMs`; those in `behind` did not get all of them.
- * not-replicating: no new write succeeded. changing: they never rested. abandoned: kvtest gave up
- * early, because the verdict did not depend on them.
+ * How the wait for the replicas ended.
+ * - agreed: they are equal.
+ * - stalled: new writes were acknowledged, and nothing else changed for `waitedMs`.
+ * - not-replicating: no new write succeeded.
+ * - changing: they never came to rest.
+ * - abandoned: kvtest gave up early, because the verdict did not depend on them.
  */
 const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing", "abandoned"] as const;
 
 export type ReplicaWait = {
   readonly outcome: (typeof WAIT_OUTCOMES)[number];
   readonly waitedMs: number;
-  /** The nodes that were asked for their state, and those that cannot be asked. */
+  /** The nodes that were asked for their state. */
   readonly nodes: readonly string[];
+  /** The nodes that cannot be asked. */
   readonly skipped: readonly string[];
+  /** After a stall, the nodes that did not even get all of the new writes. */
   readonly behind: readonly string[];
   /** `converges` is claimed, because nodes that serve no clients answer reads. */
   readonly addsClaim?: boolean;
@@ -302,12 +314,13 @@ export type ReplicaWait = {
   };
 };
 
-/** The index of an event, and its time in ns. */
+/** A value with the index of its event, and the time of that event in ns. */
 type Recorded<Value> = Value & { readonly index: number; readonly time: number };
 
-/** `from`: the index of the event that precedes its first dump. */
+/** A recorded comparison of the replicas. `from` is the event that precedes its first dump. */
 export type RecordedWait = Recorded<ReplicaWait> & { readonly from: number };
 
+/** Everything that a history says about the run that produced it. */
 export interface RunRecord extends RunPlan {
   /** The ids of the planned faults. */
   readonly faults: readonly string[];
@@ -315,7 +328,7 @@ export interface RunRecord extends RunPlan {
   readonly baseline: Baseline | null;
   /** Undefined: it was neither stated nor measured. */
   readonly failover: Failover | undefined;
-  /** Those of the faults that took effect, in the order of their ends. */
+  /** The absences whose faults took effect, in the order of their ends. */
   readonly absences: readonly Recorded<Absence>[];
   readonly exits: readonly Recorded<NodeExit>[];
   readonly logged: readonly Recorded<LoggedFailure>[];
@@ -324,7 +337,7 @@ export interface RunRecord extends RunPlan {
   readonly unrecovered: Recorded<LostService> | null;
   readonly probes: readonly Recorded<FailedService>[];
   readonly late: readonly Recorded<{ readonly ms: number }>[];
-  /** The first such event; null: there is none. */
+  /** When and why the machine first kept something from writing. Null: it never did. */
   readonly unwritable: Recorded<{ readonly why: string }> | null;
   /** Index of the event that begins the final phase; null: the run did not get there. */
   readonly finalFrom: number | null;
@@ -334,30 +347,34 @@ export interface RunRecord extends RunPlan {
   /** Each comparison of the replicas, in their order. */
   readonly waits: readonly RecordedWait[];
   /**
-   * missing: the history stops before the end of the run, for example because kvtest was killed.
+   * How the run ended. It is "missing" if the history just stops, for example because kvtest was
+   * killed.
    */
   readonly end: "complete" | "interrupted" | "missing";
 }
 
 /**
- * Null for histories that kvtest did not record. The events are untrusted: a malformed field counts
- * as no evidence.
+ * Reads the events about the run. Returns null for histories that kvtest did not record. The events
+ * are untrusted, so a malformed field counts as no evidence.
  */
 export const readRunRecord = memoize(
   ({ run = [], faults: ofFaults }: History): RunRecord | null => {
     if (run.length === 0) return null;
+
     const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
+    const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
+
     const plan = fieldsOf(last("start")?.value);
     const { operations = null } = plan;
     const { shared, earlier } = fieldsOf(last("files")?.value);
     const unrecovered = last("unrecovered");
     const { lost, waitedMs, isUserLimit } = fieldsOf(unrecovered?.value);
-    const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
     const leftOut = fieldsOf(last("left-out")?.value);
     const trials = parseTrials(run);
     const effective = new Set(
       ofFaults.flatMap(({ fault, value }) => (fieldsOf(value)["effective"] === true ? fault : [])),
     );
+
     const { interrupted } = fieldsOf(last("end")?.value);
     let end: "interrupted" | "complete" | "missing" = "missing";
     if (interrupted === true) end = "interrupted";
@@ -479,9 +496,11 @@ function parseWaits(run: readonly RunEvent[]): readonly RecordedWait[] {
   return run.flatMap(({ f, index, time, value }): RecordedWait | [] => {
     const before = from;
     if (f === "read-back" || f === "final" || f === "replicas") from = index;
+
     const wait = fieldsOf(value);
     const outcome = WAIT_OUTCOMES.find((one) => f === "replicas" && one === wait["outcome"]);
     if (outcome === undefined) return [];
+
     const { lost, older, keys } = fieldsOf(wait["shortfall"]);
     return {
       index,
@@ -507,13 +526,16 @@ const parseRemarks = (value: Json = null): readonly Remark[] =>
   );
 
 function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
+  // Without any trial, the position -1 stands for one that covers the whole history.
   const starts = run.flatMap(({ f }, i) => (f === "trial" ? i : []));
+
   return (starts.length === 0 ? [-1] : starts).map((start, i) => {
     const begin = run[start];
     const next = run[starts[i + 1] ?? run.length];
     const own = run.slice(start + 1, starts[i + 1]);
     const stop = own.find(({ f }) => f === "read-back" || f === "final") ?? next;
     const end = own.find(({ f }) => f === "reverted") ?? stop;
+
     const { name, family, faults, aims, isFullSpeed, cast } = fieldsOf(begin?.value);
     const { role, node, isConfirmed } = fieldsOf(cast);
     return {
@@ -557,22 +579,27 @@ function parseLoad(value: Json | undefined): Load | undefined {
   };
 }
 
-/** Each becomes a sample of the latency, so a forged count must not exhaust the memory. */
+/**
+ * Each unsent operation becomes a sample of the latency, so a forged count must not exhaust the
+ * memory.
+ */
 const UNSENT_MAX = 2e7;
 
-/** Null if the history has no due times, or malformed counts. */
+/** The operations that were due and not sent. Null without due times, or with malformed counts. */
 export function readUnsent(history: History): readonly UnsentEntry[] | null {
   if ((readRunRecord(history)?.load?.rate ?? null) === null) return null;
+
   const entries = (history.run ?? []).flatMap(({ f, value }) => {
     if (f !== "unsent") return [];
     return isArray(value) ? value : null;
   });
+
   const isEntry = (entry: Json): entry is UnsentEntry =>
     isArray(entry) && entry.length === 3 && entry.every(isCount);
   if (!entries.every(isEntry)) return null;
-  return entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0) <= UNSENT_MAX
-    ? entries
-    : null;
+
+  const total = entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0);
+  return total <= UNSENT_MAX ? entries : null;
 }
 
 export function parseExit(value: Json): NodeExit {
@@ -599,9 +626,9 @@ const textsOf = (value: Json | undefined): readonly string[] =>
   value !== undefined && isArray(value) ? value.filter((one) => typeof one === "string") : [];
 
 /**
- * For each operation: 1 if it was invoked within the time of a trial. With the others, kvtest
- * inspects the database. Also 0 while a fault hits its own client, whose waiting says nothing about
- * the database.
+ * Marks with 1 each operation that was invoked within the time of a trial. With the others, kvtest
+ * inspects the database. An operation also gets 0 if a fault hit its own client meanwhile, because
+ * its waiting says nothing about the database.
  */
 export const markLoad = memoize((history: History): Uint8Array => {
   const { count, invoked, completed, process } = columnsOf(history);
@@ -609,6 +636,7 @@ export const markLoad = memoize((history: History): Uint8Array => {
   for (const { from, reverted } of listTrials(history)) {
     isLoad.fill(1, countBelow(invoked, from), countBelow(invoked, reverted));
   }
+
   const threads = readRunRecord(history)?.load?.clients ?? Infinity;
   const ofClients = history.faults.filter(
     ({ phase, value }) => phase === "end" || "clients" in fieldsOf(value),
@@ -616,13 +644,10 @@ export const markLoad = memoize((history: History): Uint8Array => {
   for (const { id, from, to } of faultIntervals(ofClients, Infinity, ({ index }) => index)) {
     const { clients = null } = fieldsOf(ofClients.find(({ fault }) => fault === id)?.value);
     if (!isArray(clients)) continue;
+
     for (let row = countBelow(invoked, to) - 1; row >= 0; row--) {
-      if (
-        (completed[row] === NEVER || completed[row]! > from) &&
-        clients.includes(process[row]! % threads)
-      ) {
-        isLoad[row] = 0;
-      }
+      const wasOpen = completed[row] === NEVER || completed[row]! > from;
+      if (wasOpen && clients.includes(process[row]! % threads)) isLoad[row] = 0;
     }
   }
   return isLoad;

@@ -38,7 +38,7 @@ export interface Samples extends LatencyColumns {
    * times.
    */
   readonly periods: readonly TimeRange[];
-  /** From the first of them to the last. */
+  /** From the beginning of the first period to the end of the last. */
   readonly span: TimeRange | null;
   /** The operations within the time of a trial. */
   readonly rows: { readonly [kind in OperationKind]: readonly number[] };
@@ -46,7 +46,7 @@ export interface Samples extends LatencyColumns {
   readonly outcome: Uint8Array;
   readonly isWrite: Uint8Array;
   readonly isRejected: Uint8Array;
-  /** Processes that replaced each other are one client. */
+  /** The client of each operation. Processes that replaced each other are one client. */
   readonly client: Int32Array;
   /**
    * Operations that were due and not sent while this one was in progress. Null: the history has no
@@ -55,11 +55,13 @@ export interface Samples extends LatencyColumns {
   readonly unsent: { readonly [kind in OperationKind]: Uint32Array } | null;
 }
 
+/** Classifies every operation, and finds the periods that are measured. */
 export const classifyOperations = memoize((history: History): Samples => {
   const columns = columnsOf(history);
   const { count, completed, invokedTime, completedTime } = columns;
   const record = readRunRecord(history);
   const isLoad = markLoad(history);
+
   const rows = { read: [] as number[], write: [] as number[] };
   const isWrite = new Uint8Array(count);
   let firstMs = Number.POSITIVE_INFINITY;
@@ -68,9 +70,11 @@ export const classifyOperations = memoize((history: History): Samples => {
     isWrite[row] = Number(effectsOfRow(columns, row, record?.operations).writes);
     if (isLoad[row] === 0) continue;
     rows[isWrite[row] === 1 ? "write" : "read"].push(row);
+
     firstMs = Math.min(firstMs, invokedTime[row]! / 1e6);
     lastMs = Math.max(lastMs, (completed[row] === NEVER ? invokedTime : completedTime)[row]! / 1e6);
   }
+
   const startMs = invokedTime.map((ns) => ns / 1e6);
   const endMs = completedTime.map((ns, row) =>
     completed[row] === NEVER ? Math.max(lastMs, startMs[row]!) : ns / 1e6,
@@ -78,6 +82,7 @@ export const classifyOperations = memoize((history: History): Samples => {
   const outcome = Uint8Array.from(isLoad, (_, row) =>
     classifyResult(columns, row, endMs[row]! - startMs[row]!),
   );
+
   // A run begins as soon as the nodes answer, which may be before their first election.
   const readyMs = rows.write.reduce(
     (ms, row) => (outcome[row] === SERVED ? Math.min(ms, endMs[row]!) : ms),
@@ -86,6 +91,7 @@ export const classifyOperations = memoize((history: History): Samples => {
   const hasStartUp =
     record !== null && readyMs < Math.min(lastMs, (history.faults[0]?.time ?? Infinity) / 1e6);
   const beginMs = hasStartUp ? readyMs : firstMs;
+
   const periods = listTrials(history)
     .map(({ fromMs, toMs }) => ({
       fromMs: Math.max(fromMs, beginMs),
@@ -94,18 +100,22 @@ export const classifyOperations = memoize((history: History): Samples => {
     .filter(({ fromMs, toMs }) => toMs > fromMs && lastMs > 0);
   const span =
     periods.length === 0 ? null : { fromMs: periods[0]!.fromMs, toMs: periods.at(-1)!.toMs };
+
   const result = outcome.map((ended, row) =>
     isLoad[row] === 1 && startMs[row]! >= beginMs ? ended : UNMEASURED,
   );
   const isRejected = outcome.map((ended) => Number(ended === REJECTED || ended === ABORTED));
+
   const unsent = countUnsent(history, columns);
   const blocked = Uint32Array.from(
     isWrite,
     (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0,
   );
+
   const clients = record?.load?.clients;
   const client =
     clients === undefined ? identifyClients(columns) : columns.client.map((one) => one % clients);
+
   return {
     periods,
     span,
@@ -121,7 +131,10 @@ export const classifyOperations = memoize((history: History): Samples => {
     unsent,
   };
 });
+
+/** The names of the errors with which databases end a transaction that has lost a conflict. */
 const ABORT = /conflict|abort|rollback|serializ|deadlock/i;
+/** The names of the errors that mean a timeout, however soon they arrive. */
 const TIMEOUT = /time-?out|timed|no-quorum|partial/i;
 /** The clients of external databases pause for 200 ms before they report these errors. */
 const PAUSED = /^(?:unreachable|not-leader|reset|crash)$/;
@@ -134,10 +147,12 @@ function classifyResult(columns: OperationColumns, row: number, ms: number): num
   const { type, completed, errors } = columns;
   if (type[row] === OK) return SERVED;
   if (completed[row] === NEVER) return ms >= TIMEOUT_MIN_MS ? TIMED_OUT : UNMEASURED;
+
   const error = errors.get(row) ?? "";
   if (wasRejected(columns, row)) return REJECTED;
   if (type[row] === FAIL && ABORT.test(errorName(error))) return ABORTED;
   if (CONNECTION_REFUSED.test(error)) return REFUSED;
+
   const waitedMs = PAUSED.test(errorName(error)) ? ms - PAUSE_MS : ms;
   return waitedMs >= TIMEOUT_MIN_MS || TIMEOUT.test(errorName(error)) ? TIMED_OUT : REFUSED;
 }
@@ -159,6 +174,7 @@ function identifyClients({ count, process, type, invoked, completed }: Operation
       if (isReplacement) ended.delete(replaced);
       known.set(process[row]!, own);
     }
+
     client[row] = own;
     if (type[row] === INFO && completed[row] !== NEVER) ended.add(row);
   }
@@ -168,6 +184,7 @@ function identifyClients({ count, process, type, invoked, completed }: Operation
 function countUnsent(history: History, { count, invoked }: OperationColumns): Samples["unsent"] {
   const entries = readUnsent(history);
   if (entries === null) return null;
+
   const unsent = { read: new Uint32Array(count), write: new Uint32Array(count) };
   for (const [index, reads, writes] of entries) {
     const row = countBelow(invoked, index);

@@ -34,11 +34,14 @@ export function listKinds({
   });
 }
 
-/** These change a key only if it has a value. A store that can no longer do so may still refuse. */
+/**
+ * These kinds change a key only if it has a value. A store that can no longer write may still answer
+ * them with a refusal.
+ */
 export const isConditional = (kind: string): boolean => kind === "cas" || kind === "delete";
 
 /**
- * All kinds of service that an operation shows if it succeeds. `writes`: whether it changes data.
+ * All kinds of service that an operation shows if it succeeds. `writes` says whether it changes data.
  */
 export function listServiceKinds(
   op: Pick<Operation, "f" | "key" | "value">,
@@ -73,8 +76,8 @@ export function describeFailure({ node, kind, error, key }: FailedService): stri
 }
 
 /**
- * The nodes that should serve clients, but answered no probe although other nodes did. With any, a
- * run cannot pass.
+ * The nodes that should serve clients, but answered no probe although other nodes did. A run with
+ * such a node cannot pass.
  */
 export const listSilentNodes = (
   serving: readonly string[],
@@ -88,7 +91,7 @@ export const listSilentNodes = (
 export const errorName = (error: string | undefined): string =>
   /^[^\s:]*/.exec(error ?? "")?.[0] ?? "";
 
-/** The names of errors in kvtest, Jepsen and Maelstrom. */
+/** The names of the errors that mean an unmet condition, in kvtest, Jepsen and Maelstrom. */
 const REJECTION = /mismatch|precondition|not-?found|does-?not-?exist|empty/i;
 
 /** Whether the database answered that the condition of this operation did not hold. */

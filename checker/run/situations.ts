@@ -21,7 +21,7 @@ type Obstacle = (timeline: Timeline) => string | false;
 interface Situation {
   readonly name: string;
   readonly obstacles: readonly Obstacle[];
-  /** Whether it happened during or just after this absence of nodes. */
+  /** Whether the situation came about during this absence of nodes, or just after it. */
   readonly occursIn: (scene: Scene, timeline: Timeline) => boolean;
 }
 
@@ -58,6 +58,7 @@ const needsDeletes: Obstacle = ({ record }) =>
   record.baseline?.services.some(({ kind }) => kind === "delete") !== true &&
   "the test has no deletes";
 
+/** What the situations about elections need, and what those about single reads need. */
 const OF_ELECTIONS = [needsPeers, needsElections, needsWritesWithoutNode];
 const OF_READS = [needsPeers, needsKeys, needsClientsEverywhere];
 
@@ -230,11 +231,17 @@ export interface SituationCount {
 /** What the database went through. */
 export interface Reached {
   readonly situations: readonly SituationCount[];
-  /** Leaders that came and went unseen are missing. Null: no leader is known. */
+  /**
+   * How often the leader changed. One that came and went unseen is not counted. Null: no leader is
+   * known.
+   */
   readonly leaderChanges: number | null;
 }
 
-/** Null: kvtest did not record the history, or injected no fault. */
+/**
+ * Counts how often each situation happened. Returns null if kvtest did not record the history, or
+ * injected no fault.
+ */
 export function countSituations(history: History): Reached | null {
   const record = readRunRecord(history);
   if (record === null || record.nodes.length === 0 || history.faults.length === 0) return null;
@@ -244,6 +251,7 @@ export function countSituations(history: History): Reached | null {
     ([id, { name, obstacles, occursIn }]) => {
       const found = timeline.scenes.filter((scene) => occursIn(scene, timeline));
       const trials = record.trials.flatMap((trial) => (trial.aims.includes(id) ? trial.name : []));
+
       // The database may have been too slow for the trial, which the plan has recorded then.
       const remark = record.untested?.find(({ what }) => trials.includes(what));
       const obstacle =
@@ -281,6 +289,7 @@ function countLeaderChanges(history: History, { scenes, record }: Timeline): num
       nodes: record.nodes.filter((node) => !scene.nodes.includes(node)),
     }));
 
+  // Count the fewest changes that explain all this. `possible` are the nodes that may lead by then.
   let changes = 0;
   let possible = record.nodes;
   for (const { nodes } of [...seen, ...implied].sort((a, b) => a.at - b.at)) {
@@ -298,18 +307,20 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
 
   const situations = all[0]!.situations.map(({ id, name }) => {
     const counts = all.flatMap((run) => run.situations.filter((one) => one.id === id));
+
     // A run that has tried to reach it knows best whether that is possible.
     const tried = counts.filter(({ trials }) => trials.length > 0);
     const witnesses = tried.length > 0 ? tried : counts;
-    const telling = witnesses.find((one) => one.obstacle === null) ?? witnesses[0];
+    const decisive = witnesses.find((one) => one.obstacle === null) ?? witnesses[0];
     return {
       id,
       name,
       count: counts.reduce((sum, { count }) => sum + count, 0),
-      obstacle: telling?.obstacle ?? null,
+      obstacle: decisive?.obstacle ?? null,
       trials: [...new Set(tried.flatMap(({ trials }) => trials))],
     };
   });
+
   const changes = all.flatMap(({ leaderChanges }) => leaderChanges ?? []);
   return {
     situations,
@@ -325,7 +336,7 @@ export const listMissed = (reached: Reached | null): readonly SituationCount[] =
     ({ count, obstacle, trials }) => count === 0 && obstacle === null && trials.length > 0,
   ) ?? [];
 
-/** A sentence for each. */
+/** A sentence for each situation that was missed. */
 export const describeMissed = (missed: readonly SituationCount[]): string =>
   missed
     .map(({ name, trials }) => `It never happened that ${name} (tried by: ${trials.join(", ")}).`)
@@ -356,7 +367,7 @@ export interface SituationGroup {
   readonly situations: readonly Pick<SituationCount, "name" | "count">[];
 }
 
-/** Those that happened come first, under the total. */
+/** The situations that happened come first, under the total. The others follow by their reason. */
 export function groupSituations(reached: Reached | null): readonly SituationGroup[] {
   if (reached === null) return [];
 

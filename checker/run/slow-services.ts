@@ -21,14 +21,14 @@ interface Request extends Service {
 }
 
 /**
- * The slowest comes first. Conflicts count neither as successes nor as failures. A history that
- * kvtest did not record has none.
+ * Lists each service that still failed after a fault, the slowest first. Conflicts count neither as
+ * successes nor as failures. A history that kvtest did not record has none.
  */
 export const listSlowServices = memoize((history: History) => findSlowServices(history, false));
 
 /**
- * The same if conflicts count as failures. Other clients may have caused them, so these times prove
- * nothing against the database.
+ * Like `listSlowServices`, but conflicts count as failures. Other clients may have caused them, so
+ * these times prove nothing against the database.
  */
 export const listUnconfirmedServices = memoize((history: History) =>
   findSlowServices(history, true),
@@ -71,6 +71,7 @@ function groupRequests(
   const columns = columnsOf(history);
   const byKind = new Map<string, Request[]>();
 
+  // The services of the baseline count as requests that were served before the history began.
   const first = (baseline?.services ?? []).map((one) => ({ ...one, time: -1, error: "" }));
   for (const { node, kind, time, error } of [...first, ...probes]) {
     const result = { sentMs: time / 1e6, isServed: error === "" };

@@ -10,16 +10,15 @@ import type { RunRecord } from "./run-record.js";
 type RecordedExit = RunRecord["exits"][number];
 
 export interface SurvivalDetails {
-  /**
-   * The first twenty of each: exits that fail the run, and those that do not, with the reason in
-   * `allowed`.
-   */
+  /** The first twenty exits that fail the run. */
   readonly crashes: readonly RecordedExit[];
+  /** The first twenty exits that do not, each with the reason in its field `allowed`. */
   readonly allowed: readonly RecordedExit[];
   readonly crashCount: number;
   readonly allowedCount: number;
 }
 
+/** A node that crashes again and again must not make the verdict large. */
 const LISTED_MAX = 20;
 
 /**
@@ -39,33 +38,29 @@ export function checkSurvival(history: History, record: RunRecord): Verdict<Surv
     crashCount: crashes.length,
     allowedCount: allowed.length,
   };
+  const verdict = { checker: "survived", role: "evidence" } as const;
+
   const [first] = crashes;
   if (first === undefined) {
     const because = record.seesExits
       ? describeAllowed(allowed)
       : "kvtest cannot see the processes of this cluster.";
-    return {
-      checker: "survived",
-      role: "evidence",
-      status: "valid",
-      because,
-      witness: [],
-      details,
-    };
+    return { ...verdict, status: "valid", because, witness: [], details };
   }
+
   const others = [...new Set(crashes.map(({ node }) => node))].filter(
     (node) => node !== first.node,
   );
-  const lastLine =
+  const alsoFailed = others.length === 0 ? "" : ` Also failed: ${others.join(", ")}.`;
+  const hint = first.state === "not-ready" ? "To allow more time, set --recovery-timeout. " : "";
+  const lastLines =
     first.log.length === 0
       ? "Its log is empty."
       : `Its log ends with: ${first.log.slice(-3).join(" | ")}`;
-  const hint = first.state === "not-ready" ? "To allow more time, set --recovery-timeout. " : "";
   return {
-    checker: "survived",
-    role: "evidence",
+    ...verdict,
     status: "invalid",
-    because: `${describeExit(first)}.${others.length === 0 ? "" : ` Also failed: ${others.join(", ")}.`} ${hint}${lastLine}`,
+    because: `${describeExit(first)}.${alsoFailed} ${hint}${lastLines}`,
     witness: details.crashes.map(({ index }) => index),
     details,
   };
@@ -91,8 +86,8 @@ function describeAllowed([first, ...others]: readonly RecordedExit[]): string {
 }
 
 /**
- * Circumstances under which an exit proves nothing. A node that stays down still keeps the run from
- * passing.
+ * Why this exit proves nothing against the database, or null if it does. A node that stays down
+ * still keeps the run from passing.
  */
 function findExcuse(
   { state, status, index, time, log }: RecordedExit,
@@ -102,6 +97,7 @@ function findExcuse(
   if (record.end !== "complete" && /SIG(?:TERM|INT|HUP|KILL)/.test(status)) {
     return "the signal that ended the run may have reached it too";
   }
+
   // Only a node that was not ready in time has missed a deadline. It had that time since the faults
   // were reverted.
   const revertedMs = record.trials.findLast(({ reverted }) => reverted < index)?.toMs ?? 0;
@@ -111,14 +107,19 @@ function findExcuse(
     waitedMs: state === "not-ready" ? time / 1e6 - revertedMs : 0,
   });
   if (machine !== null) return machine;
+
+  // The remaining excuses are for a node that did not start again.
   if (state === "running") return null;
   if (log.some((line) => /address (?:is )?already in use|EADDRINUSE/i.test(line))) {
     return "its port was not free";
   }
-  if (record.trials.some(({ reverted, to }) => reverted < index && index < to)) return null;
+
+  const isAfterFaults = record.trials.some(({ reverted, to }) => reverted < index && index < to);
+  if (isAfterFaults) return null;
   if (state === "not-ready") return "it gets another try after the faults";
+
+  // One of the active faults is the one that stopped the node.
   const faults = faultIntervals(history.faults, Number.POSITIVE_INFINITY, (event) => event.index);
-  // One of them is the fault that stopped the node.
   const active = faults.filter(({ from, to }) => from < index && index < to);
   return active.length > 1 ? "another fault was active while it started" : null;
 }

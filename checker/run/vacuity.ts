@@ -25,7 +25,7 @@ import { countEach, addTo } from "../base/lists.js";
 import type { RunPlan } from "./run-record.js";
 import { listKinds, wasRejected } from "./services.js";
 
-/** As in the plan of a run. */
+/** What a run of kvtest had planned. */
 export interface VacuityOptions {
   /** Ids of all planned faults, as in faults.json. */
   readonly plannedFaults: readonly string[];
@@ -64,21 +64,26 @@ export const checkVacuity = (
     effective: faults.filter(({ effective }) => effective === true).length,
     overlapped: countOverlapping(history, faultEventIntervals(history)),
   };
+
+  // A fault that needs no effect is judged like one whose effect was not recorded.
   const judged = faults.map((fault) =>
     optional.includes(fault.f ?? "") && fault.bypassed !== true
       ? { ...fault, effective: null }
       : fault,
   );
+
   const outcomes = countOutcomes(columnsOf(history));
-  const missingEffects = explainMissingEffects(history, counts);
-  const reasons = [
-    ...(missingEffects.length > 0
-      ? missingEffects
-      : [...explainUnansweredKinds(history), ...explainFewAnswers(history, outcomes)]),
-    ...(options === undefined
-      ? []
-      : [...collectReasons(counts, judged, history), ...explainEarlyCrashes(history, options)]),
-  ];
+  const reasons = [...explainMissingEffects(history, counts)];
+  if (reasons.length === 0) {
+    reasons.push(...explainUnansweredKinds(history), ...explainFewAnswers(history, outcomes));
+  }
+  if (options !== undefined) {
+    reasons.push(
+      ...collectReasons(counts, judged, history),
+      ...explainEarlyCrashes(history, options),
+    );
+  }
+
   return {
     checker: "not-vacuous",
     status: reasons.length === 0 ? "valid" : "unknown",
@@ -94,6 +99,7 @@ export const checkVacuity = (
 
 type Counts = Omit<VacuityDetails, "faults" | "reasons" | "outcomes">;
 
+/** Which operations of a user's workload are reads, and which are writes. */
 type Declared = RunPlan["operations"];
 
 interface Effects {
@@ -101,7 +107,7 @@ interface Effects {
   readonly writes: boolean;
 }
 
-/** Whether a successful operation showed or changed something. `value`: its argument. */
+/** Whether a successful operation showed or changed something. `value` is its argument. */
 export function effectsOf(f: string, value: Json, declared?: Declared): Effects {
   // Without any read, the results of the writes are all that is checked.
   if (declared !== undefined) {
@@ -110,7 +116,9 @@ export function effectsOf(f: string, value: Json, declared?: Declared): Effects 
       writes: declared[f] === "write",
     };
   }
+
   if (f !== "txn") return effectsOfSignature(signatureOf(f));
+
   const micro = parseMicroOps(value) ?? [];
   return {
     reads: micro.some(([step]) => isReadStep(step)),
@@ -118,7 +126,10 @@ export function effectsOf(f: string, value: Json, declared?: Declared): Effects 
   };
 }
 
-/** Without what an optional answer shows. An operation that nothing declares counts as both. */
+/**
+ * An answer that is optional does not count as showing something. An operation that nothing declares
+ * counts as both a read and a write.
+ */
 const effectsOfSignature = (signature: Signature | null): Effects =>
   signature === null
     ? { reads: true, writes: true }
@@ -127,6 +138,7 @@ const effectsOfSignature = (signature: Signature | null): Effects =>
         writes: signature.writes,
       };
 
+/** Like `effectsOf`, for a row. It avoids building the operation where it can. */
 export function effectsOfRow(columns: OperationColumns, row: number, declared?: Declared): Effects {
   const { f, names, transaction, transactions } = columns;
   const name = names[f[row]!]!;
@@ -135,6 +147,7 @@ export function effectsOfRow(columns: OperationColumns, row: number, declared?: 
   if (txn === -1 || transactions === null) {
     return effectsOf(name, name === "txn" ? columns.operation(row).value : null);
   }
+
   const start = transactions.mopStart[txn]!;
   const count = transactions.mopCount[txn]!;
   let writes = 0;
@@ -151,6 +164,8 @@ const countEffects = (
 ): { readonly okReads: number; readonly okWrites: number } => {
   const columns = columnsOf(history);
   const { type, f, names, value, result } = columns;
+
+  // For most operations the name decides, so that is looked up once for each name.
   const byName = names.map((name) => {
     if (name === "txn" || declared !== undefined) return null;
     const own = model !== undefined && declares(model, name) ? model.operations![name]! : null;
@@ -159,22 +174,27 @@ const countEffects = (
     const mayAnswer = signature?.answer !== "none" || (own === null && model !== undefined);
     return { ...effectsOfSignature(signature), mayAnswer };
   });
+
   let okReads = 0;
   let okWrites = 0;
   for (let row = 0; row < type.length; row++) {
     if (type[row] !== OK) continue;
-    const plain = (columns.transaction?.[row] ?? -1) === -1 ? byName[f[row]!]! : null;
-    const { reads: shows, writes } = plain ?? effectsOfRow(columns, row, declared);
+
+    const isTransaction = (columns.transaction?.[row] ?? -1) !== -1;
+    const plain = isTransaction ? null : byName[f[row]!]!;
+    const { reads, writes } = plain ?? effectsOfRow(columns, row, declared);
+
+    // An answer that only repeats the argument, or says "ok", cannot be wrong.
     const answer = result[row]!;
-    const reads =
-      shows ||
-      (plain?.mayAnswer === true && answer !== value[row] && answer !== NULL && answer !== OK_WORD);
-    if (reads) okReads++;
+    const hasAnswer =
+      plain?.mayAnswer === true && answer !== value[row] && answer !== NULL && answer !== OK_WORD;
+    if (reads || hasAnswer) okReads++;
     if (writes) okWrites++;
   }
   return { okReads, okWrites };
 };
 
+/** A database may answer with a whole page of HTML, and a reason should fit into a few lines. */
 const ERROR_LENGTH_MAX = 200;
 
 /**
@@ -190,21 +210,20 @@ const explainMissingEffects = (
     ...(okWrites === 0 ? ["no write succeeded"] : []),
   ];
   if (missing.length === 0) return [];
+
   // A mismatch is an answer, so other errors explain more.
   const weigh = ([error, count]: readonly [string, number]): number =>
     error.startsWith("mismatch") ? 0 : count;
-  const [first] = [...countEach(columnsOf(history).errors.values())].sort(
-    (a, b) => weigh(b) - weigh(a),
-  );
-  return first === undefined
-    ? missing
-    : [
-        ...missing,
-        `${formatCount(first[1], "operation")} ended with "${first[0].slice(0, ERROR_LENGTH_MAX)}"`,
-      ];
+  const errors = countEach(columnsOf(history).errors.values());
+  const [mostFrequent] = [...errors].sort((a, b) => weigh(b) - weigh(a));
+  if (mostFrequent === undefined) return missing;
+
+  const [error, count] = mostFrequent;
+  const quoted = error.slice(0, ERROR_LENGTH_MAX);
+  return [...missing, `${formatCount(count, "operation")} ended with "${quoted}"`];
 };
 
-/** Numbers of operations. `rejected`: the answer was that their condition did not hold. */
+/** Numbers of operations by outcome. A rejected one got the answer that its condition was unmet. */
 export type Outcomes = Record<"ok" | "rejected" | "fail" | "info", number>;
 
 /** A failure without a reason is an answer only if the operation can be answered with a no. */
@@ -262,7 +281,8 @@ function explainUnansweredKinds(history: History): readonly string[] {
 /** With a smaller share of successes, almost everything has failed. */
 export const SUCCESS_SHARE_MIN = 0.05;
 /**
- * Long faults may explain that. The history is still a test then, unless it has fewer successes.
+ * Long faults may explain why almost everything has failed. The history is still a test then, if it
+ * has at least this many successes.
  */
 export const FEW_SUCCESSES = 50;
 
@@ -290,6 +310,7 @@ const CRASHES: ReadonlySet<string> = new Set(["kill", "damage"]);
 function explainEarlyCrashes(history: History, { operations }: VacuityOptions): readonly string[] {
   const last = history.faults.findLast(({ f, phase }) => phase === "begin" && CRASHES.has(f));
   if (last === undefined) return [];
+
   const columns = columnsOf(history);
   const { count, type, invoked, completed } = columns;
   let tried = 0;
@@ -299,6 +320,7 @@ function explainEarlyCrashes(history: History, { operations }: VacuityOptions): 
     if (type[row] === OK) return [];
     tried++;
   }
+
   if (tried === 0) return [];
   return [
     `none of ${formatCount(tried, "write")} succeeded before ${nameFaults(history).get(last.fault)}, so there was nothing to lose`,
@@ -320,32 +342,29 @@ const collectReasons = (
     if (found.length > NAMED_MAX) reasons.push(`${found.length - NAMED_MAX} more faults ${more}`);
   };
 
-  // A history has only the id of a fault that never began, which would tell a reader nothing.
+  // A history has only the id of a fault that never began, which would mean nothing to a reader.
   const omitted = faults.filter(({ began }) => !began).length;
   if (omitted > 0) reasons.push(`${formatCount(omitted, "planned fault")} never began`);
 
   const isKindEffective = (kind: string | null): boolean =>
     faults.some(({ f, effective }) => f === kind && effective === true);
+  const idle = faults.filter(
+    ({ f, effective, bypassed }) =>
+      effective === false && (bypassed === true || !isKindEffective(f)),
+  );
   addReasons(
-    faults
-      .filter(
-        ({ f, effective, bypassed }) =>
-          effective === false && (bypassed === true || !isKindEffective(f)),
-      )
-      .map(
-        (fault) => `${nameOf(fault)} had no effect (${fault.evidence ?? "no evidence recorded"})`,
-      ),
+    idle.map((one) => `${nameOf(one)} had no effect (${one.evidence ?? "no evidence recorded"})`),
     "had no effect",
   );
+
+  const open = faults.filter(({ began, ended }) => began && !ended);
   addReasons(
-    faults
-      .filter(({ began, ended }) => began && !ended)
-      .map(
-        (fault) =>
-          `${nameOf(fault)} never ended${fault.evidence === null ? "" : ` (${fault.evidence})`}`,
-      ),
+    open.map(
+      (one) => `${nameOf(one)} never ended${one.evidence === null ? "" : ` (${one.evidence})`}`,
+    ),
     "never ended",
   );
+
   if (counts.began > 0 && counts.overlapped === 0) reasons.push("no operation overlapped a fault");
   return reasons;
 };
@@ -376,7 +395,7 @@ const describeFaults = (
 
 const listKnownFaults = ({ faults }: History) => faults.filter((one) => !one.isUninterpreted);
 
-/** In event indexes, so that overlaps follow from the order of events and not from the clock. */
+/** The faults' intervals in event indexes, so that overlaps do not depend on the clock. */
 const faultEventIntervals = (history: History) =>
   faultIntervals(listKnownFaults(history), Number.POSITIVE_INFINITY, ({ index }) => index);
 
@@ -429,13 +448,14 @@ const evidenceOf = (value: Json): string | null => {
   return typeof evidence === "string" ? evidence : null;
 };
 
+/** What a history records about one fault. */
 interface FaultFacts {
   /** Id in faults.json. */
   readonly id: string;
   /** Fault kind, such as partition or kill; null for a planned fault that never began. */
   readonly f: string | null;
   readonly began: boolean;
-  /** Of its begin event; -1: it has none. */
+  /** The index of the event with which it began, or -1 if it has none. */
   readonly index: number;
   readonly ended: boolean;
   /** Whether the fault took effect, as measured by the nemesis; null if not recorded. */
@@ -443,7 +463,7 @@ interface FaultFacts {
   /** How the nemesis measured the effect; null if not recorded. */
   readonly evidence: string | null;
   /**
-   * The nodes went around it, so its effect was not tested, whatever other faults did. Absent: no.
+   * Whether the nodes went around the fault. Its effect was then not tested, whatever other faults did.
    */
   readonly bypassed?: boolean;
   /** Number of operations that overlap the fault. */
@@ -454,6 +474,7 @@ export interface VacuityDetails {
   readonly outcomes: Outcomes;
   readonly okReads: number;
   readonly okWrites: number;
+  /** The numbers of faults that were planned, that began, that ended and that took effect. */
   readonly planned: number;
   readonly began: number;
   readonly ended: number;

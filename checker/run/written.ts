@@ -24,6 +24,7 @@ interface Writers {
   readonly last: number;
 }
 
+/** The values that were written to the registers of a history. */
 export interface WrittenValues {
   /** By key, then by canonical value. */
   readonly byKey: ReadonlyMap<string, ReadonlyMap<string, Writers>>;
@@ -68,8 +69,8 @@ export interface PhantomValue {
 }
 
 /**
- * Values in dumps that no write invoked before the end of the dump can explain. Once per key, value
- * and node.
+ * Finds values in dumps that no write invoked before the end of the dump can explain. Each is listed
+ * once for each key and node.
  */
 export const findPhantomValues = (
   dumps: readonly Dump[],
@@ -82,6 +83,7 @@ export const findPhantomValues = (
       for (const [i, id] of ids.entries()) {
         const writers = written.byKey.get(key)?.get(id);
         if (id === "null" || (writers !== undefined && writers.first < endOf(op))) continue;
+
         const name = JSON.stringify([node, key, id]);
         if (!phantoms.has(name)) {
           phantoms.set(name, { key, value: values[i] ?? null, node, dump: op });
@@ -116,11 +118,13 @@ export const findLostWrites = (
   for (const register of written.registers) {
     const { key, values, writes } = register;
     if (key === null || !written.isKnown(key)) continue;
+
     const held = new Set(
       replicasOf(key, states, replicas).flatMap(({ state }) => state.get(key)?.ids ?? "null"),
     );
     const writers = written.byKey.get(key);
     const explainedUntil = Math.max(-1, ...[...held].map((id) => writers?.get(id)?.last ?? -1));
+
     // A value that was written several times may remain from any of these writes, so the node must
     // have seen each.
     const hasSeen = ({ node, invoked }: Operation, id: string): boolean => {
@@ -131,12 +135,14 @@ export const findLostWrites = (
       );
       return own.every(isBefore) || (own.length === 1 && id !== "null" && wasRead);
     };
+
     for (const [i, op] of writes.entries()) {
       if (op.type !== "ok" || op.invoked <= explainedUntil) continue;
       if (isWeak && ![...held].every((id) => hasSeen(op, id))) continue;
       lost.push({ key, value: values[register.written[i]!] ?? null, invoked: op.invoked, op });
     }
   }
+
   return lost.sort((a, b) => {
     if (a.key === b.key) return a.invoked - b.invoked;
     return a.key < b.key ? -1 : 1;

@@ -19,13 +19,15 @@ export interface StaleRead {
 /** The `details` of `checkStaleness`. */
 export interface StalenessDetails {
   /**
-   * ok reads that were checked, without the fresh ones of the final phase of a run, and how many of
-   * them missed a write that had been acknowledged.
+   * The number of successful reads that were checked. Those outside the trials of a run count only
+   * if they were not fresh.
    */
   readonly reads: number;
+  /** How many of them missed a write that had been acknowledged. */
   readonly stale: number;
-  /** Of `reads`: successful compare-and-sets, and reads outside the trials that were not fresh. */
+  /** How many of `reads` are successful compare-and-sets. */
   readonly compares?: number;
+  /** How many of `reads` were sent outside the trials. */
   readonly readBacks?: number;
   /**
    * Reads that missed no acknowledged write, but one that another read had already returned. They
@@ -40,7 +42,7 @@ export interface StalenessDetails {
    * key.
    */
   readonly ambiguous: number;
-  /** Of `reads`: those with several possible writers. The newest of them is assumed. */
+  /** How many of `reads` have several possible writers. The newest of those is assumed. */
   readonly severalWriters?: number;
   /** Reads of phantom values (never written). They are wrong, but not stale. */
   readonly unwritten?: number;

@@ -25,24 +25,29 @@ export function findDisappearedWrites({
   returned,
   siblings,
 }: Register): Operation[] {
+  // For each value: the last event at which one of its writes may have taken effect.
   const lastWritten = new Map<number, number>([[INITIAL_ID, -1]]);
   for (const [i, op] of writes.entries()) {
     lastWritten.set(written[i]!, Math.max(lastWritten.get(written[i]!) ?? -1, endOf(op)));
   }
+
+  // Going backwards, find for each read the oldest value that it or a later read returned. The age of
+  // a value is its entry in `lastWritten`.
   const lastRead = new Map<number, number>();
-  /** By position in `reads`: the smallest `explained` of this and all later reads. */
   const oldestSince = new Float64Array(reads.length + 1).fill(Number.POSITIVE_INFINITY);
   for (let i = reads.length - 1; i >= 0; i--) {
     const values = [returned[i]!, ...(siblings.get(i) ?? [])];
     for (const value of values) {
       lastRead.set(value, Math.max(lastRead.get(value) ?? -1, endOf(reads[i]!)));
     }
+
     // A phantom value gives no evidence about overwritten writes.
     const explained = Math.max(
       ...values.map((value) => lastWritten.get(value) ?? Number.POSITIVE_INFINITY),
     );
     oldestSince[i] = Math.min(oldestSince[i + 1]!, explained);
   }
+
   const invocations = reads.map(({ invoked }) => invoked);
   return writes.filter((op, i) => {
     if (op.type !== "ok") return false;

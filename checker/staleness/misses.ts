@@ -24,9 +24,11 @@ import { computeReadBounds, FRESH, NOBODY } from "./per-read.js";
 
 /** The reads of one node that missed the same write. */
 export interface Miss {
-  /** The first of them, and their number. A cas that succeeded counts as a read. */
+  /** The first of these reads. A cas that succeeded counts as a read. */
   readonly read: Operation;
+  /** The number of these reads. */
   readonly reads: number;
+  /** The write that they missed. */
   readonly write: Operation;
   /**
    * The operation that shows that the value of the read had been written before `write`; null: it
@@ -44,15 +46,17 @@ export interface Miss {
    */
   readonly caughtUp: number | null;
   /**
-   * kept: some node returned what was missed. overwritten: a newer write came first. missing: no
-   * later read was up to date.
+   * What became of the write.
+   * - kept: some node returned it later.
+   * - overwritten: a newer write came first.
+   * - missing: no later read was up to date.
    */
   readonly fate: "kept" | "overwritten" | "missing";
 }
 
 /**
- * In the order of their first reads. Sound like `checkStaleness`, and linear in the number of reads
- * after it.
+ * Finds all misses, in the order of their first reads. Sound like `checkStaleness`, and linear in
+ * the number of reads after it.
  */
 export const findMisses = (history: History): readonly Miss[] =>
   registersOf(history)
@@ -62,14 +66,17 @@ export const findMisses = (history: History): readonly Miss[] =>
 function findMissesOf(register: Register): readonly Miss[] {
   const { overwriter, missed, inPlaceBy } = computeReadBounds(register);
   if (missed.every((position) => position === FRESH)) return [];
+
   const { reads, writes } = register;
   const writtenBy = findLatestSources(register);
+
+  // Group the stale reads by write and node. `fresh` has each node's latest up-to-date read.
   const misses = new Map<string, Miss & { readonly at: number }>();
-  /** By node: the latest read that was up to date. */
   const fresh = new Map<string | null, number>();
   for (const [at, read] of reads.entries()) {
     if (overwriter[at] === FRESH) fresh.set(findAnsweringNode(read), at);
     if (missed[at] === FRESH) continue;
+
     const write = writes[missed[at]!]!;
     const id = `${missed[at]} ${findAnsweringNode(read)}`;
     const first = misses.get(id) ?? {
@@ -88,15 +95,20 @@ function findMissesOf(register: Register): readonly Miss[] {
     };
     misses.set(id, { ...first, reads: first.reads + 1 });
   }
-  // The same backwards, for the next read that was up to date.
+
+  // Go backwards in the same way, to find the next read that was up to date after each miss.
   const byPosition = new Map([...misses.values()].map(({ at, ...miss }) => [at, miss]));
   const found: Miss[] = [];
   fresh.clear();
   let next = -1;
   for (let at = reads.length - 1; at >= 0; at--) {
-    if (overwriter[at] === FRESH) fresh.set(findAnsweringNode(reads[at]!), (next = at));
+    if (overwriter[at] === FRESH) {
+      next = at;
+      fresh.set(findAnsweringNode(reads[at]!), at);
+    }
     const miss = byPosition.get(at);
     if (miss === undefined) continue;
+
     const showsOldWrite = (position = -1): boolean =>
       position >= 0 && writtenBy[position]! < miss.read.invoked;
     const here = fresh.get(findAnsweringNode(miss.read));
@@ -123,10 +135,12 @@ function findLatestSources({
 }: Register): Float64Array {
   const ends = new Float64Array(valueCount).fill(-1);
   const latest = new Float64Array(returned.length);
-  let next = 0;
-  for (const at of Uint32Array.from(returned.keys()).sort(
+  const byEnd = Uint32Array.from(returned.keys()).sort(
     (a, b) => readSpans.end[a]! - readSpans.end[b]!,
-  )) {
+  );
+
+  let next = 0;
+  for (const at of byEnd) {
     for (; next < written.length && writeSpans.start[next]! < readSpans.end[at]!; next++) {
       ends[written[next]!] = Math.max(ends[written[next]!]!, writeSpans.end[next]!);
     }
@@ -135,7 +149,7 @@ function findLatestSources({
   return latest;
 }
 
-/** `Client 7 read k2 = nil from n3 after client 1's write of 2 had completed.` */
+/** Such as `Client 7 read k2 = nil from n3 after client 1's write of 2 had completed.` */
 export function describeMiss({ read, write }: Pick<Miss, "read" | "write">): Sentence {
   const seen = formatShort(valueRead(read));
   const [from, to] = [valueRead(write), valueWritten(write)].map(formatShort);

@@ -62,23 +62,26 @@ interface BoundOptions {
 }
 
 /**
- * Cached for atomic registers, because the count of stale reads and the list of missed writes share
- * the bounds.
+ * The bounds for an atomic register. They are cached, because both the count of stale reads and the
+ * list of missed writes need them.
  */
 export const computeReadBounds = memoize((register: Register) =>
   computeBounds(register, { readsProve: true }),
 );
 
+/** Computes the bounds of every read of the register. */
 export const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBounds => {
   const { readSpans, writeSpans, returned, siblings } = register;
   const found = candidatesByValue(register);
   if (readsProve) attributeReads(register, found);
   rankCandidates(found);
+
   const count = readSpans.rows.length;
   const overwriter = new Int32Array(count).fill(FRESH);
   const missed = new Int32Array(count).fill(FRESH);
   const candidates = new Int32Array(count);
   const inPlaceBy = new Int32Array(count).fill(NOBODY);
+
   const { provenBy, provenAt } = collectProofs(writeSpans.rows.length, found);
   const earliest = earliestInPlaceFrom(provenAt);
   const earliestAcknowledged = earliestInPlaceFrom(writeSpans.end);
@@ -86,6 +89,7 @@ export const computeBounds = (register: Register, { readsProve }: BoundOptions):
   const after = new Int32Array(count);
 
   for (let i = 0; i < count; i++) {
+    // Find the newest write that the read may have read from. Its `at` is the event F.
     const completed = readSpans.end[i]!;
     let source = freshestCandidate(found, returned[i]!, completed);
     candidates[i] = countInvokedBefore(found, returned[i]!, completed);
@@ -98,9 +102,12 @@ export const computeBounds = (register: Register, { readsProve }: BoundOptions):
       overwriter[i] = UNWRITTEN;
       continue;
     }
+
+    // The read has an overwriter if a write that began after F was in place before the read began.
     const from = countBelow(writeSpans.start, found.at[source]!);
     const first = from < earliest.length ? earliest[from]! : -1;
     if (first === -1 || provenAt[first]! >= readSpans.start[i]!) continue;
+
     overwriter[i] = first;
     const acknowledged = earliestAcknowledged[from]!;
     if (acknowledged !== -1 && writeSpans.end[acknowledged]! < readSpans.start[i]!) {
@@ -109,6 +116,7 @@ export const computeBounds = (register: Register, { readsProve }: BoundOptions):
     after[i] = from;
     inPlaceBy[i] = found.by[source]!;
   }
+
   const versionsBehind = countOverwriters(register, { overwriter, after, provenAt });
   return { overwriter, missed, versionsBehind, candidates, provenBy, provenAt, inPlaceBy };
 };
@@ -136,16 +144,21 @@ interface Candidates {
 
 const candidatesByValue = ({ valueCount, writeSpans, written }: Register): Candidates => {
   const { rows, start, end } = writeSpans;
+
+  // This is a counting sort: count the writes of each value, and sum the counts up.
   const first = new Int32Array(valueCount + 1);
   first[INITIAL_ID + 1] = 1;
   for (const id of written) first[id + 1]!++;
   for (let id = 0; id < valueCount; id++) first[id + 1]! += first[id]!;
+
   const next = first.slice();
   const count = rows.length + 1;
   const position = new Int32Array(count);
   const invoked = new Float64Array(count);
   const at = new Float64Array(count);
   const by = new Int32Array(count);
+
+  // The position -1 is the initial value.
   for (let i = -1; i < rows.length; i++) {
     const entry = next[i === -1 ? INITIAL_ID : written[i]!]!++;
     position[entry] = i;
@@ -187,6 +200,7 @@ const attributeReads = ({ siblings, readSpans, returned }: Register, found: Cand
   }
 };
 
+/** Fills in `latest`. */
 const rankCandidates = ({ first, at, latest }: Candidates): void => {
   for (let id = 0; id + 1 < first.length; id++) {
     let best = first[id]!;
@@ -221,7 +235,10 @@ const earliestInPlaceFrom = (provenAt: Float64Array): Int32Array => {
   let best = -1;
   let bestAt = Number.POSITIVE_INFINITY;
   for (let i = provenAt.length - 1; i >= 0; i--) {
-    if (provenAt[i]! < bestAt) [best, bestAt] = [i, provenAt[i]!];
+    if (provenAt[i]! < bestAt) {
+      best = i;
+      bestAt = provenAt[i]!;
+    }
     earliest[i] = best;
   }
   return earliest;
@@ -242,22 +259,23 @@ const countOverwriters = (
 ): Int32Array => {
   const versionsBehind = new Int32Array(overwriter.length);
   if (overwriter.every((position) => position < 0)) return versionsBehind;
+
   const entering = Uint32Array.from(provenAt.keys())
     .filter((position) => provenAt[position] !== Number.POSITIVE_INFINITY)
     .sort((a, b) => provenAt[a]! - provenAt[b]!);
   const tree = new Int32Array(provenAt.length + 1);
   let entered = 0;
+
   for (let i = 0; i < overwriter.length; i++) {
     if (overwriter[i]! < 0) continue;
-    for (
-      ;
-      entered < entering.length && provenAt[entering[entered]!]! < readSpans.start[i]!;
-      entered++
-    ) {
+
+    while (entered < entering.length && provenAt[entering[entered]!]! < readSpans.start[i]!) {
       for (let node = entering[entered]! + 1; node < tree.length; node += node & -node) {
         tree[node]!++;
       }
+      entered++;
     }
+
     let before = 0;
     for (let node = after[i]!; node > 0; node -= node & -node) before += tree[node]!;
     versionsBehind[i] = entered - before;

@@ -24,6 +24,7 @@ export interface RegularDetails {
   readonly first: readonly number[];
 }
 
+/** More violations would only make the verdict large. */
 const FIRST_MAX = 100;
 
 /**
@@ -45,11 +46,13 @@ export const checkWeakRegister = (
   let reads = 0;
   let overlapped = 0;
   let ambiguous = 0;
+
   for (const register of registers) {
     if (register.isForeign) {
       ambiguous += register.reads.length;
       continue;
     }
+
     reads += register.reads.length;
     const overlaps = overlapsOf(register);
     overlapped += overlaps.reduce((count, some) => count + (some ? 1 : 0), 0);
@@ -57,6 +60,7 @@ export const checkWeakRegister = (
       if (kind === "regular" || !(overlaps[violation.position] ?? false)) bad.push(violation);
     }
   }
+
   bad.sort((a, b) => a.read.invoked - b.read.invoked);
   const [worst] = bad;
   return {
@@ -72,7 +76,7 @@ export const checkWeakRegister = (
     witness:
       worst === undefined
         ? []
-        : eventsOf([worst.read, worst.source, worst.over].filter((op) => op !== null)),
+        : eventsOf([worst.read, worst.source, worst.overwriter].filter((op) => op !== null)),
     details: {
       reads,
       overlapped,
@@ -93,21 +97,22 @@ interface Violation {
    * A write that completed before the read and was invoked after `source` completed; null for a
    * phantom value.
    */
-  readonly over: Operation | null;
+  readonly overwriter: Operation | null;
 }
 
 const findViolations = (register: Register): Violation[] => {
   const bounds = computeBounds(register, { readsProve: false });
   const found: Violation[] = [];
   for (const [position, read] of register.reads.entries()) {
-    const over = bounds.overwriter[position] ?? FRESH;
-    if (over === FRESH) continue;
+    const overwriter = bounds.overwriter[position] ?? FRESH;
+    if (overwriter === FRESH) continue;
+
     const source = bounds.inPlaceBy[position]!;
     found.push({
       position,
       read,
       source: source === NOBODY ? null : register.operation(source),
-      over: over === UNWRITTEN ? null : (register.writes[over] ?? null),
+      overwriter: overwriter === UNWRITTEN ? null : (register.writes[overwriter] ?? null),
     });
   }
   return found;
@@ -119,8 +124,8 @@ const overlapsOf = ({ reads, writes }: Register): boolean[] => {
   const ended = Float64Array.from(writes, endOf).sort();
   return reads.map((read) => {
     const begun = countBelow(invoked, endOf(read));
-    const over = countBelow(ended, read.invoked);
-    return begun - over > (read.f === "cas" ? 1 : 0);
+    const finished = countBelow(ended, read.invoked);
+    return begun - finished > (read.f === "cas" ? 1 : 0);
   });
 };
 
@@ -135,14 +140,14 @@ const describeNoViolation = (kind: WeakRegister, reads: number, ambiguous: numbe
 
 const describeViolation = (
   kind: WeakRegister,
-  { read, over }: Violation,
+  { read, overwriter }: Violation,
   count: number,
 ): string => {
   const value = formatValue(valueRead(read));
   const why =
-    over === null
+    overwriter === null
       ? "which was never written"
-      : `although client ${clientOf(over)}'s ${over.f} (#${over.invoked}) had overwritten it`;
+      : `although client ${clientOf(overwriter)}'s ${overwriter.f} (#${overwriter.invoked}) had overwritten it`;
   const more = count > 1 ? ` ${count} reads violate a ${kind} register.` : "";
   return `Client ${clientOf(read)} read ${value} (#${read.invoked}), ${why}.${more}`;
 };

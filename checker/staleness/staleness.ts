@@ -57,29 +57,28 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
     if (register.isForeign) tally.ambiguous += register.reads.length;
     else judgeReads(register, tally, history);
   }
+
   tally.found.sort(
     (a, b) => b.stale.staleForMs - a.stale.staleForMs || a.stale.invoked - b.stale.invoked,
   );
-  const worst = tally.found[0];
+  const [worst] = tally.found;
+  const finding =
+    worst === undefined ? describeNoStaleRead(tally) : describeWorstRead(worst, tally);
+  const proof = worst === undefined ? [] : [worst.read, worst.overwriter, worst.valueProof];
+
   return {
     checker: "fresh",
     status: toValidity({
       isViolated: worst !== undefined,
       isUndecided: tally.reads === 0 || tally.unwritten !== null,
     }),
-    because: `${worst === undefined ? describeNoStaleRead(tally) : describeWorstRead(worst, tally)}${describeInversions(tally)}`,
-    witness:
-      worst === undefined
-        ? []
-        : eventsOf([
-            worst.read,
-            worst.overwriter,
-            ...(worst.valueProof === null ? [] : [worst.valueProof]),
-          ]),
+    because: finding + describeInversions(tally),
+    witness: eventsOf(proof.filter((op) => op !== null)),
     details: detailsOf(tally),
   };
 };
 
+/** A stale read, with the operations that prove it. */
 interface Found {
   readonly stale: StaleRead;
   readonly read: Operation;
@@ -88,6 +87,7 @@ interface Found {
   readonly valueProof: Operation | null;
 }
 
+/** The counts so far. `StalenessDetails` explains them. */
 interface Tally {
   reads: number;
   compares: number;
@@ -103,6 +103,7 @@ const judgeReads = (register: Register, tally: Tally, history: History): void =>
   const isLoad = markLoad(history);
   const { f, names } = columnsOf(history);
   const bounds = computeReadBounds(register);
+
   for (let i = 0; i < bounds.overwriter.length; i++) {
     const position = bounds.overwriter[i]!;
     if (position === UNWRITTEN) {
@@ -110,6 +111,7 @@ const judgeReads = (register: Register, tally: Tally, history: History): void =>
       tally.unwritten = { count: (tally.unwritten?.count ?? 0) + 1, first };
       continue;
     }
+
     // The many reads after a trial, when nothing is written, would lower the share of stale ones.
     const row = register.readSpans.rows[i]!;
     if (position === FRESH && isLoad[row] === 0) continue;
@@ -196,6 +198,7 @@ const describeWorstRead = (worst: Found, { found, reads }: Tally): string => {
   const { read, overwriter, stale } = worst;
   const newer = formatValue(valueWritten(overwriter));
   const overwritten = `client ${clientOf(overwriter)}'s ${overwriter.f} ${overwriter.f === "cas" ? "to" : "of"} ${newer} (#${overwriter.invoked}) had completed`;
+
   const [low, high] = wilsonInterval(found.length, reads);
   const share = `${formatPercent(found.length / reads)}, 95 % interval ${formatPercent(low).slice(0, -2)}-${formatPercent(high)}`;
   return (
@@ -205,14 +208,14 @@ const describeWorstRead = (worst: Found, { found, reads }: Tally): string => {
   );
 };
 
-/** `client 2 read "x" = 1 on n2 (#10)` */
+/** Such as `client 2 read "x" = 1 on n2 (#10)`. */
 const describeRead = (read: Operation): string => {
   const key = read.key === null ? "" : `${formatValue(read.key)} = `;
   const node = read.node === null ? "" : ` on ${describeAnsweringNode(read)}`;
   return `client ${clientOf(read)} read ${key}${formatValue(valueRead(read))}${node} (#${read.invoked})`;
 };
 
-/** With two significant digits. */
+/** Formats a share from 0 to 1 with two significant digits. */
 const formatPercent = (share: number): string =>
   `${100 * share >= 10 ? (100 * share).toFixed(0) : Number((100 * share).toPrecision(2))} %`;
 const formatMs = (ms: number): string => `${ms < 10 ? ms.toFixed(2) : ms.toFixed(0)} ms`;
