@@ -12,37 +12,47 @@ export interface Components {
   readonly of: Int32Array;
 }
 
+/** A graph in the form of `Digraph`. */
 export interface Successors {
   readonly nodes: number;
   readonly start: Int32Array;
   readonly to: Int32Array;
 }
 
-/** `follow(edge)` returns false for edges to ignore; null: use all edges. */
+/** Finds the components. `follow` returns false for the edges to ignore; null uses all edges. */
 export const components = (
   graph: Successors,
   follow: ((edge: number) => boolean) | null = null,
 ): Components => {
   const { nodes, start, to } = graph;
-  // 0: not visited. While a node is open: the number of the oldest open node that it can reach.
-  // Then: its component, counted down from `nodes`, so that it is larger than the numbers of open
-  // nodes.
+
+  // The rank of a node is 0 until it is visited. While the node is open, it is the number of the
+  // oldest open node that it can reach. After that it is its component, counted down from `nodes`,
+  // so that it is larger than the numbers of open nodes.
   const rank = new Int32Array(nodes);
-  const cursor = new Int32Array(nodes);
-  const notRoot = new Uint8Array(nodes);
-  const path = new Int32Array(nodes);
-  const pending = new Int32Array(nodes);
-  let pendingCount = 0;
   let next = 1;
   let component = nodes;
+
+  // The depth-first search keeps its own stack, `path`, and the next edge of each node in `cursor`.
+  const path = new Int32Array(nodes);
+  const cursor = new Int32Array(nodes);
+
+  // A node that reaches an older one is not the root of its component, and waits for that root.
+  const notRoot = new Uint8Array(nodes);
+  const pending = new Int32Array(nodes);
+  let pendingCount = 0;
+
   for (let first = 0; first < nodes; first++) {
     if (rank[first] !== 0) continue;
+
     let depth = 0;
     let node = first;
     path[0] = node;
     rank[node] = next++;
     cursor[node] = start[node]!;
+
     while (depth >= 0) {
+      // Look for a successor that was not visited yet.
       const end = start[node + 1]!;
       let at = cursor[node]!;
       let mine = rank[node]!;
@@ -60,9 +70,9 @@ export const components = (
           notRoot[node] = 1;
         }
       }
+
+      // The cursor stays at this edge, so that the node takes over the child's rank on its return.
       rank[node] = mine;
-      // Does not advance, so that the loop visits this edge again after the child and takes over
-      // the child's rank.
       cursor[node] = at;
       if (child >= 0) {
         node = child;
@@ -71,6 +81,8 @@ export const components = (
         cursor[node] = start[node]!;
         continue;
       }
+
+      // The node is finished. If it is a root, it closes its component.
       if (notRoot[node] === 1) {
         pending[pendingCount++] = node;
       } else {
@@ -84,6 +96,7 @@ export const components = (
       node = path[--depth] ?? 0;
     }
   }
+
   for (let node = 0; node < nodes; node++) rank[node] = nodes - rank[node]!;
   return { count: nodes - component, of: rank };
 };

@@ -3,14 +3,14 @@
  * and their names.
  */
 
-/** Kinds of edges. */
+/** The kinds of edges: write-write, write-read, read-write, the order of a process, and real time. */
 export const WW = 1;
 export const WR = 2;
 export const RW = 4;
 export const PROCESS = 8;
 export const REALTIME = 16;
 
-/** The last step of a cycle leads back to the first one. */
+/** One edge of a cycle. The last step of a cycle leads back to the first one. */
 export interface Step {
   readonly from: number;
   readonly to: number;
@@ -18,17 +18,18 @@ export interface Step {
 }
 
 /**
- * Name of the anomaly (Adya's names with Elle's suffixes). null if only the given order is cyclic,
- * which is impossible.
+ * The name of the anomaly: Adya's names with Elle's suffixes. Returns null if the cycle has only
+ * edges of process order and real time, which cannot happen.
  */
 export const classify = (steps: readonly Step[]): string | null => {
-  const anti = steps.map((step) => step.kind === RW);
   const has = (kind: number): boolean => steps.some((step) => step.kind === kind);
-  const count = anti.filter(Boolean).length;
-  const adjacent = anti.some((isAnti, i) => isAnti && anti[(i + 1) % anti.length] === true);
+  const isAnti = steps.map((step) => step.kind === RW);
+  const antiCount = isAnti.filter(Boolean).length;
+  const hasAdjacentAnti = isAnti.some((one, i) => one && isAnti[(i + 1) % isAnti.length] === true);
+
   let base: string;
-  if (count === 1) base = "G-single-item";
-  else if (count > 1) base = adjacent ? "G2-item" : "G-nonadjacent-item";
+  if (antiCount === 1) base = "G-single-item";
+  else if (antiCount > 1) base = hasAdjacentAnti ? "G2-item" : "G-nonadjacent-item";
   else if (has(WR)) base = "G1c";
   else if (has(WW)) base = "G0";
   else return null;
@@ -48,6 +49,19 @@ export const CYCLE_KINDS: readonly string[] = [
 
 /** All names of cycles, the most informative first. */
 export const CYCLE_TYPES: readonly string[] = [
-  "G-single-item G0 G-nonadjacent-item G-single-item-process G1c G-nonadjacent-item-process G-single-item-realtime G2-item",
-  "G-nonadjacent-item-realtime G0-process G1c-process G2-item-process G0-realtime G1c-realtime G2-item-realtime",
-].flatMap((names) => names.split(" "));
+  "G-single-item",
+  "G0",
+  "G-nonadjacent-item",
+  "G-single-item-process",
+  "G1c",
+  "G-nonadjacent-item-process",
+  "G-single-item-realtime",
+  "G2-item",
+  "G-nonadjacent-item-realtime",
+  "G0-process",
+  "G1c-process",
+  "G2-item-process",
+  "G0-realtime",
+  "G1c-realtime",
+  "G2-item-realtime",
+];

@@ -12,12 +12,13 @@ export interface Digraph {
   readonly to: Int32Array;
 }
 
+/** Collects edges, and turns them into a `Digraph`. */
 export class EdgeList {
   #from: Int32Array<ArrayBuffer>;
   #to: Int32Array<ArrayBuffer>;
   #count = 0;
 
-  /** `expected`: approximate number of edges. */
+  /** `expected` is the approximate number of edges. The list grows if there are more. */
   constructor(expected: number) {
     this.#from = new Int32Array(expected + 16);
     this.#to = new Int32Array(expected + 16);
@@ -55,18 +56,21 @@ const sorted = (nodes: number, from: Int32Array, to: Int32Array, count: number):
 };
 
 /**
- * Returns the nodes in topological order (Kahn's algorithm); null if there is a cycle. `more`:
- * further edges of the first nodes, of which those to -1 are ignored.
+ * Returns the nodes in topological order (Kahn's algorithm), or null if there is a cycle. `more` has
+ * further edges of the first nodes; those that lead to -1 are ignored.
  */
 export const topological = (graph: Digraph, more: Digraph = NO_EDGES): Int32Array | null => {
+  // A node joins the sequence once it waits for no predecessor any more.
   const waiting = new Int32Array(graph.nodes);
   countRows(graph.to, waiting);
   countRows(more.to, waiting);
+
   const sequence = new Int32Array(graph.nodes);
   let count = 0;
   for (let node = waiting.indexOf(0); node !== -1; node = waiting.indexOf(0, node + 1)) {
     sequence[count++] = node;
   }
+
   const release = ({ start, to }: Digraph, node: number): void => {
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       const next = to[edge]!;

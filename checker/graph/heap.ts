@@ -25,14 +25,16 @@ export class Heap {
     this.#put(node, at);
   }
 
-  /** -1 if empty. */
+  /** Removes and returns the node with the smallest rank, or -1 if the heap is empty. */
   pop(): number {
     const nodes = this.#nodes;
     const last = nodes.pop();
     if (last === undefined) return -1;
+
     const top = nodes[0] ?? last;
     this.#place[top] = -1;
     if (nodes.length === 0) return top;
+
     let at = 0;
     for (;;) {
       let child = 2 * at + 1;

@@ -44,8 +44,8 @@ export class IncrementalOrder {
   #moved: number[] = [];
 
   /**
-   * `position` must be a topological order of the graph. It is changed in place. `backwards`: the
-   * graph with reversed edges.
+   * `backwards` is the same graph with reversed edges. `position` must be a topological order of the
+   * graph, and is changed in place.
    */
   constructor(graph: Digraph, backwards: Digraph, position: Int32Array) {
     this.#out = graph;
@@ -95,6 +95,7 @@ export class IncrementalOrder {
       const before = this.#reach(from, to, false);
       this.#reorder(before!, after);
     }
+
     this.#nextOut.push(this.#firstOut[from]!);
     this.#nextIn.push(this.#firstIn[to]!);
     this.#firstOut[from] = this.#from.length;
@@ -106,8 +107,8 @@ export class IncrementalOrder {
   }
 
   /**
-   * Visits the successors of a node with the labels of the edges. `added`: use only this many added
-   * edges.
+   * Visits the successors of a node with the labels of the edges. Of the added edges, it follows only
+   * the first `added`.
    */
   successors(
     node: number,
@@ -130,19 +131,24 @@ export class IncrementalOrder {
     const first = forwards ? this.#firstOut : this.#firstIn;
     const next = forwards ? this.#nextOut : this.#nextIn;
     const end = forwards ? this.#to : this.#from;
+
     const position = this.position;
     const seen = this.#seen;
     const parent = this.#parent;
     const parentLabel = this.#parentLabel;
+
     const search = ++this.#search;
     const limit = position[bound]!;
     const found = [origin];
     seen[origin] = search;
     if (origin === bound && forwards) return null;
+
+    // Search breadth first, along the initial edges of each node and then along the added ones.
     for (let i = 0; i < found.length; i++) {
       const node = found[i]!;
       const last = start[node + 1]!;
       this.work += 1 + last - start[node]!;
+
       for (let edge = start[node]!; edge < last; edge++) {
         const other = to[edge]!;
         if (
@@ -157,6 +163,7 @@ export class IncrementalOrder {
         if (other === bound && forwards) return null;
         found.push(other);
       }
+
       for (let edge = first[node]!; edge >= 0; edge = next[edge]!) {
         const other = end[edge]!;
         this.work++;

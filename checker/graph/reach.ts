@@ -21,15 +21,22 @@ export class Reach {
     this.#size = nodes.length;
     this.#words = (nodes.length + 31) >> 5;
     this.#rows = new Int32Array(nodes.length * this.#words);
+
     const rows = this.#rows;
     const words = this.#words;
     let work = 0;
+
     for (let at = nodes.length - 1; at >= 0; at--) {
       const row = at * words;
       order.successors(nodes[at]!, (successor) => {
         const other = this.#position[successor]! - this.#start;
-        if (other >= this.#size || (rows[row + (other >> 5)]! & (1 << (other & 31))) !== 0) return;
-        rows[row + (other >> 5)]! |= 1 << (other & 31);
+        if (other >= this.#size) return;
+
+        // If the node reaches this successor already, it also reaches all that the successor does.
+        const bit = 1 << (other & 31);
+        if ((rows[row + (other >> 5)]! & bit) !== 0) return;
+        rows[row + (other >> 5)]! |= bit;
+
         // A node reaches only later ones, so the words before it are empty.
         for (let word = other >> 5; word < words; word++) {
           rows[row + word]! |= rows[other * words + word]!;
@@ -40,7 +47,10 @@ export class Reach {
     this.work = work;
   }
 
-  /** Returns false if one of them is not among the nodes. A node reaches itself. */
+  /**
+   * Whether a path leads from one node to the other. A node reaches itself. False if either is not
+   * among the nodes.
+   */
   has(from: number, to: number): boolean {
     const a = this.#position[from]! - this.#start;
     const b = this.#position[to]! - this.#start;

@@ -9,16 +9,21 @@ import type { Digraph } from "./digraph.js";
  */
 const STARTS_MAX = 32;
 
-/** @throws RangeError if the graph has no cycle */
+/**
+ * The nodes of a short cycle, in order.
+ * @throws RangeError if the graph has no cycle
+ */
 export const shortCycle = (graph: Digraph): readonly number[] => {
   const { count, of } = components(graph);
   const size = new Int32Array(count);
   for (const component of of) size[component]!++;
+
   let smallest = -1;
   size.forEach((nodes, component) => {
     if (nodes > 1 && (smallest < 0 || nodes < size[smallest]!)) smallest = component;
   });
   if (smallest < 0) throw new RangeError("the graph has no cycle");
+
   let best: readonly number[] | null = null;
   let tried = 0;
   for (let node = 0; node < graph.nodes && tried < STARTS_MAX; node++) {
@@ -46,6 +51,7 @@ const cycleThrough = (
         while (path.at(-1) !== origin) path.push(parent.get(path.at(-1)!)!);
         return path.reverse();
       }
+
       if (of[next] !== of[origin] || parent.has(next)) continue;
       parent.set(next, node);
       queue.push(next);

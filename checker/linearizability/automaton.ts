@@ -12,7 +12,7 @@ import {
 import { hashState, isPrimitive, isSameState, mixHash } from "../model/state.js";
 import { NONE } from "./register-history.js";
 
-/** Returned if the operation is not possible in this state. */
+/** The result of `next` if the operation is not possible in this state. */
 export const NO_STEP = -1;
 /**
  * A state that can do nothing that another one cannot, so an optional operation that leads to it
@@ -59,31 +59,34 @@ export class RegisterAutomaton implements Automaton {
   readonly #needs: readonly number[];
   readonly #leaves: readonly number[];
 
-  /** `from` and `to` as in RegisterHistory. */
+  /** For each operation, `from` is the value that it requires and `to` the one that it writes. */
   constructor(from: ArrayLike<number>, to: ArrayLike<number>) {
     this.classOf = new Int32Array(from.length);
     const needs: number[] = [];
     const leaves: number[] = [];
     const ids = new Map<number, number>();
+
     for (let i = 0; i < from.length; i++) {
-      const a = from[i]!;
-      const b = to[i]!;
-      // Encodes the pair as one number. There are far fewer than 2^26 values.
-      const pair = (a + 1) * 0x4000000 + b + 1;
+      const needed = from[i]!;
+      const left = to[i]!;
+
+      // The pair is encoded as one number. There are far fewer than 2^26 values.
+      const pair = (needed + 1) * 2 ** 26 + left + 1;
       let id = ids.get(pair);
       if (id === undefined) {
         id = needs.length;
         ids.set(pair, id);
-        needs.push(a);
-        leaves.push(b);
+        needs.push(needed);
+        leaves.push(left);
       }
       this.classOf[i] = id;
     }
+
     this.#needs = needs;
     this.#leaves = leaves;
-    this.effects = needs.map((a, id) => {
+    this.effects = needs.map((needed, id) => {
       if (leaves[id] === NONE) return "read";
-      return a === NONE ? "blind" : "update";
+      return needed === NONE ? "blind" : "update";
     });
   }
 
@@ -99,19 +102,21 @@ export class RegisterAutomaton implements Automaton {
   }
 }
 
-/** Entries in the cache of steps, and how many of them `verify` repeats. */
+/** The largest number of entries in the cache of steps. */
 const CACHED_MAX = 2 ** 14;
+/** `verify` repeats so many of the cached steps, which is cheap beside a search. */
 const REPEATED_MAX = 2 ** 10;
-/** A new state is compared with this many others of the same hash. */
+/** A new state is compared with this many others of the same hash, so that a poor hash stays cheap. */
 const COMPARED_MAX = 8;
 
-/** Any other model. */
+/** The automaton of any model. It numbers the states as the search reaches them. */
 export class ModelAutomaton<State> implements Automaton {
   readonly classOf: Int32Array;
   readonly effects: readonly OperationEffect[];
   readonly isAlike?: (a: number, b: number) => boolean;
   readonly hashOf?: (state: number) => number;
   readonly #model: Model<State>;
+  /** One operation of each class. */
   readonly #examples: Operation[] = [];
   readonly #states: State[] = [];
   /**
@@ -132,18 +137,23 @@ export class ModelAutomaton<State> implements Automaton {
 
   constructor(model: Model<State>, operations: readonly Operation[]) {
     this.#model = model;
+
+    // Operations with the same identity share a class. Without an identity, each has its own.
     const ids = new Map<string, number>();
     this.classOf = Int32Array.from(operations, (op) => {
       const identity = model.identity?.(op);
-      const id =
-        (identity === undefined ? undefined : ids.get(identity)) ?? this.#examples.push(op) - 1;
+      const known = identity === undefined ? undefined : ids.get(identity);
+      const id = known ?? this.#examples.push(op) - 1;
       if (identity !== undefined) ids.set(identity, id);
       return id;
     });
     this.effects = this.#examples.map((op) => model.effect(op));
+
+    // The cache has a power of two of entries: 16 to 32 for each operation.
     this.#mask = Math.min(CACHED_MAX, 2 ** (36 - Math.clz32(operations.length))) - 1;
     this.#cache = new Int32Array(3 * (this.#mask + 1));
     this.#intern(model.init);
+
     if (model.equal === undefined) return;
     this.isAlike = (a, b) => this.#isEqual(this.#states[a]!, this.#states[b]!);
     this.hashOf = (state) => hashState(model.hash?.(this.#states[state]!));
@@ -161,11 +171,13 @@ export class ModelAutomaton<State> implements Automaton {
     const cache = this.#cache;
     const at = 3 * (mixHash(state, cls) & this.#mask);
     if (cache[at] === state && cache[at + 1] === cls + 1) return cache[at + 2]!;
+
     const after = this.#model.step(this.#states[state]!, this.#examples[cls]!);
     const id = after === INCONSISTENT ? NO_STEP : this.#numberAfter(state, cls, after);
     cache[at] = state;
     cache[at + 1] = cls + 1;
-    return (cache[at + 2] = id);
+    cache[at + 2] = id;
+    return id;
   }
 
   /**
@@ -175,40 +187,44 @@ export class ModelAutomaton<State> implements Automaton {
   verify(): void {
     const model = this.#model;
     if (builtInName(model) !== null) return;
+
     if (this.#states.some((state, id) => hashState(state) !== this.#fingerprints.buffer[id])) {
       throw new ModelError(
         `the step function of the model ${model.name} changed a state: it must return a changed copy`,
       );
     }
+
     const cache = this.#cache;
     for (let at = 0; at < Math.min(cache.length, 3 * REPEATED_MAX); at += 3) {
       const op = this.#examples[cache[at + 1]! - 1];
       if (op === undefined) continue;
-      if (
-        (model.step(this.#states[cache[at]!]!, op) === INCONSISTENT) ===
-        (cache[at + 2] === NO_STEP)
-      ) {
-        continue;
-      }
+
+      const isRejected = model.step(this.#states[cache[at]!]!, op) === INCONSISTENT;
+      const wasRejected = cache[at + 2] === NO_STEP;
+      if (isRejected === wasRejected) continue;
       throw new ModelError(
         `the step function of the model ${model.name} changed a state or depends on something else: it gave two answers for ${op.f} (#${op.invoked})`,
       );
     }
   }
 
+  /** The number of the state that a step has returned. */
   #numberAfter(state: number, cls: number, after: State): number {
     const before = this.#states[state]!;
-    // A later step may undo a change before `verify` sees it.
+
+    // The step may have changed its state in place, and a later one may undo that before the end.
     if (Object.is(after, before)) {
       if (this.effects[cls] !== "read" && hashState(after) !== this.#fingerprints.buffer[state]) {
         this.verify();
       }
       return state;
     }
+
     if (this.effects[cls] !== "read") return this.#intern(after);
     if (this.#isEqual(before, after) || hashState(after) === this.#fingerprints.buffer[state]) {
       return state;
     }
+
     const { f, invoked } = this.#examples[cls]!;
     throw new ModelError(
       `the model ${this.#model.name} declares ${f} (#${invoked}) readonly, but it led to another state`,
@@ -219,19 +235,20 @@ export class ModelAutomaton<State> implements Automaton {
     return this.#model.equal?.(a, b) ?? isSameState(a, b);
   }
 
+  /** The number of a state. It gets a new one unless an equal state is known. */
   #intern(state: State): number {
     const size = { units: 20 + (typeof state === "string" ? state.length >> 2 : 0) };
     const fingerprint = hashState(state, size);
-    // Small integers are the fastest keys.
+
+    // The fingerprint is shortened, because small integers are the fastest keys.
     const key = this.#model.hash?.(state) ?? (isPrimitive(state) ? state : fingerprint >> 2);
     const latest = this.#latest.get(key) ?? NONE;
-    for (
-      let id = latest, left = COMPARED_MAX;
-      id !== NONE && left > 0;
-      id = this.#earlier.buffer[id]!, left--
-    ) {
+    let id = latest;
+    for (let compared = 0; id !== NONE && compared < COMPARED_MAX; compared++) {
       if (this.#isEqual(this.#states[id]!, state)) return id;
+      id = this.#earlier.buffer[id]!;
     }
+
     this.#latest.set(key, this.#states.length);
     this.#earlier.push(latest);
     this.#fingerprints.push(fingerprint);

@@ -18,7 +18,7 @@ import { LOST, NO_STEP } from "./automaton.js";
 import type { SearchInput } from "./levels.js";
 import { type Answer, NUMBERS_MAX, type Searcher } from "./search.js";
 
-/** The numbers of a node. */
+/** A node of the search tree is WIDTH consecutive numbers. These are their offsets. */
 const PARENT = 0;
 const OPERATION = 1;
 const STATE = 2;
@@ -36,10 +36,11 @@ export class Backtracking implements Searcher {
   stuckState = 0;
   readonly #input: SearchInput;
   readonly #numbersMax: number;
+  /** The number of operations. */
   readonly #n: number;
   /**
-   * Events that are not placed, as a ring with the head 2n: invocations (position) and completions
-   * (position + n).
+   * The events that are not placed, as a doubly linked ring. The invocation of operation i is the
+   * event i, its completion is n + i, and the head of the ring is 2n.
    */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -57,38 +58,51 @@ export class Backtracking implements Searcher {
   #resume: number;
   /** Hash of the set of placed operations. */
   #placedHash = 0;
+  /** The number of operations that have completed and are not placed yet. */
   #owed = 0;
   #looks = 0;
 
   constructor(input: SearchInput, numbersMax = NUMBERS_MAX) {
-    const { automaton, start, end } = (this.#input = input);
+    const { automaton, start, end } = input;
+    const n = automaton.classOf.length;
+    this.#input = input;
     this.#numbersMax = numbersMax;
-    const n = (this.#n = automaton.classOf.length);
+    this.#n = n;
     this.#next = new Int32Array(2 * n + 1);
     this.#previous = new Int32Array(2 * n + 1);
     this.#isRead = new Uint8Array(n);
     this.#twin = new Int32Array(n).fill(NONE);
     this.#isPlaced = new Uint8Array(n);
+
     const byEnd: number[] = [];
     const lastOfClass = new Map<number, number>();
     for (let i = 0; i < n; i++) {
       const cls = automaton.classOf[i]!;
       if (automaton.effects[cls] === "read") this.#isRead[i] = 1;
-      if (end[i] !== Number.POSITIVE_INFINITY) byEnd.push(i);
-      else {
+      if (end[i] !== Number.POSITIVE_INFINITY) {
+        byEnd.push(i);
+      } else {
         this.#twin[i] = lastOfClass.get(cls) ?? NONE;
         lastOfClass.set(cls, i);
       }
     }
-    this.#owed = byEnd.sort((a, b) => end[a]! - end[b]!).length;
-    let last = (this.#resume = 2 * n);
+    byEnd.sort((a, b) => end[a]! - end[b]!);
+    this.#owed = byEnd.length;
+
+    // Merge the invocations and the completions into the ring, in the order of the history.
+    const head = 2 * n;
+    let last = head;
     for (let begun = 0, ended = 0; ended < byEnd.length; ) {
-      const event =
-        begun === n || end[byEnd[ended]!]! < start[begun]! ? n + byEnd[ended++]! : begun++;
+      const isCompletion = begun === n || end[byEnd[ended]!]! < start[begun]!;
+      const event = isCompletion ? n + byEnd[ended++]! : begun++;
       this.#previous[event] = last;
-      last = this.#next[last] = event;
+      this.#next[last] = event;
+      last = event;
     }
-    this.#next[last] = 2 * n;
+    this.#next[last] = head;
+    this.#resume = head;
+
+    // The root has no parent and no operation, and the initial state.
     for (const number of [NONE, NONE, 0, 0]) this.#nodes.push(number);
   }
 
@@ -132,8 +146,11 @@ export class Backtracking implements Searcher {
     const next = this.#next;
     const state = this.#nodes.buffer[this.#node + STATE]!;
     const isNew = this.#resume === 2 * n;
+
     // Whatever can follow instead of a read that matches can also follow after it.
     if (!isNew && this.#isRead[this.#resume] === 1) return false;
+
+    // Try the reads that have begun before the first completion.
     let event = next[this.#resume]!;
     for (; event < n; event = next[event]!) {
       this.#looks++;
@@ -142,20 +159,22 @@ export class Backtracking implements Searcher {
         return this.#visit(event, state);
       }
     }
+
+    // The operation of that completion must be placed before anything that begins later.
     const due = event - n;
     if (this.stuckAt === NONE || end[due]! > end[this.stuckAt]!) {
-      [this.stuckAt, this.stuckState] = [due, state];
+      this.stuckAt = due;
+      this.stuckState = state;
       this.#furthest = this.#node;
     }
     if (isNew && pruner?.allows(automaton.stateOf(state), due, end[due]!) === false) return false;
+
+    // Try the other operations that have begun.
     for (let i = next[this.#resume]!; i < n; i = next[i]!) {
-      if (
-        this.#isRead[i] === 1 ||
-        (this.#twin[i] !== NONE && this.#isPlaced[this.#twin[i]!] === 0)
-      ) {
-        continue;
-      }
+      const isTwinWaiting = this.#twin[i] !== NONE && this.#isPlaced[this.#twin[i]!] === 0;
+      if (this.#isRead[i] === 1 || isTwinWaiting) continue;
       if (mayComeNext?.(i, this.#isPlaced, end[due]!) === false) continue;
+
       const after = automaton.next(state, automaton.classOf[i]!);
       if (after === NO_STEP) continue;
       if (end[i] === Number.POSITIVE_INFINITY && (after === state || after === LOST)) continue;
@@ -171,25 +190,27 @@ export class Backtracking implements Searcher {
     const nodes = this.#nodes;
     const mask = this.#table.length - 1;
     this.#looks += LOOKS_PER_STEP / 2;
+
     let at = hash & mask;
-    for (let node = this.#table[at]!; node !== ROOT; node = this.#table[(at = (at + 1) & mask)]!) {
+    for (; this.#table[at] !== ROOT; at = (at + 1) & mask) {
+      const known = this.#table[at]!;
       this.#looks++;
-      if (nodes.buffer[node + HASH] !== hash) continue;
-      const other = nodes.buffer[node + STATE]!;
-      if (
-        (other === state || automaton.isAlike?.(other, state) === true) &&
-        this.#hasSameOperations(node, i)
-      ) {
-        return false;
-      }
+      if (nodes.buffer[known + HASH] !== hash) continue;
+
+      const other = nodes.buffer[known + STATE]!;
+      const isSameState = other === state || automaton.isAlike?.(other, state) === true;
+      if (isSameState && this.#hasSameOperations(known, i)) return false;
     }
-    const node = (this.#table[at] = nodes.length);
+
+    const node = nodes.length;
+    this.#table[at] = node;
     nodes.push(this.#node);
     nodes.push(i);
     nodes.push(state);
     nodes.push(hash);
     if (2 * nodes.length > WIDTH * mask) this.#growTable();
     this.exhausted = nodes.buffer.length + this.#table.length + automaton.weight > this.#numbersMax;
+
     this.#node = node;
     this.#placedHash ^= hashPosition(i);
     this.#isPlaced[i] = 1;
@@ -209,24 +230,25 @@ export class Backtracking implements Searcher {
     const nodes = this.#nodes.buffer;
     let other = node;
     let own = this.#node;
+
     // Paths have no repetitions, so two of the same length have the same operations if one contains
     // the other.
-    for (
-      ;
-      nodes[other + PARENT] !== own;
-      other = nodes[other + PARENT]!, own = nodes[own + PARENT]!
-    ) {
+    while (nodes[other + PARENT] !== own) {
       const operation = nodes[other + OPERATION]!;
       if (own === ROOT || other === ROOT || (operation !== i && this.#isPlaced[operation] === 0)) {
         return false;
       }
       this.#looks++;
+      other = nodes[other + PARENT]!;
+      own = nodes[own + PARENT]!;
     }
     return nodes[other + OPERATION] === i || this.#isPlaced[nodes[other + OPERATION]!] === 1;
   }
 
   #growTable(): void {
-    const table = (this.#table = new Int32Array(2 * this.#table.length));
+    const table = new Int32Array(2 * this.#table.length);
+    this.#table = table;
+
     const { buffer, length } = this.#nodes;
     for (let node = WIDTH; node < length; node += WIDTH) {
       let at = buffer[node + HASH]! & (table.length - 1);
@@ -237,7 +259,8 @@ export class Backtracking implements Searcher {
 
   /** Events are linked again in reverse order, so each returns to its old place. */
   #takeBack(): void {
-    const i = (this.#resume = this.#nodes.buffer[this.#node + OPERATION]!);
+    const i = this.#nodes.buffer[this.#node + OPERATION]!;
+    this.#resume = i;
     this.#node = this.#nodes.buffer[this.#node + PARENT]!;
     this.#placedHash ^= hashPosition(i);
     this.#isPlaced[i] = 0;

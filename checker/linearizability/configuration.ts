@@ -16,12 +16,14 @@
 
 export type Configuration = Int32Array;
 
+/** The position of the state in a configuration. */
 export const STATE = 0;
 /**
- * 1: the last operation was blind and nobody has observed it yet. Another blind operation directly
- * after it would be pointless.
+ * The position of the flag. It is 1 if the last operation was blind and nobody has observed it yet.
+ * Another blind operation directly after it would be pointless.
  */
 export const UNSEEN = 1;
+/** The position at which the bits of the available operations begin. */
 export const AVAILABLE = 2;
 
 /**
@@ -43,6 +45,8 @@ export const initialConfiguration = ({ words, counts }: Layout): Configuration =
  */
 function dominates(a: Configuration, b: Configuration, words: number): boolean {
   if (a[UNSEEN]! > b[UNSEEN]!) return false;
+
+  // Compare the available bits, then the owed bits, then the counts.
   let at = AVAILABLE;
   for (const end = at + words; at < end; at++) if ((b[at]! & ~a[at]!) !== 0) return false;
   for (const end = at + words; at < end; at++) if ((a[at]! & ~b[at]!) !== 0) return false;
@@ -71,8 +75,10 @@ export class Antichain {
       this.#byState.set(state, [configuration]);
       return true;
     }
+
     this.comparisons += peers.length;
     for (const peer of peers) if (dominates(peer, configuration, this.#words)) return false;
+
     let kept = 0;
     for (const peer of peers) {
       if (dominates(configuration, peer, this.#words)) this.#dropped.add(peer);

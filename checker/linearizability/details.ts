@@ -11,7 +11,7 @@ export interface ShownOperation {
   readonly completed: number | null;
   readonly start: number;
   readonly end: number | null;
-  /** The number of its client: `clientOf`. */
+  /** The number of its client, as `clientOf` gives it. */
   readonly process: number;
   /** The node that the client asked, and the one that answered if that is another. */
   readonly node: string | null;
@@ -19,10 +19,11 @@ export interface ShownOperation {
   readonly type: "ok" | "fail" | "info";
   readonly f: string;
   readonly key: string | null;
-  /** Argument of a write or cas, result of a read. */
+  /** The argument of a write or cas, or the result of a read. */
   readonly value: Json;
 }
 
+/** Operations on one key that prove a violation, with their explanation. */
 export interface Counterexample {
   readonly key: string | null;
   /** One sentence that explains the violation and names the operations by index. */
@@ -61,7 +62,7 @@ export interface Counterexample {
    */
   readonly deadEnds?: readonly ShownDeadEnd[];
   readonly deadEndCount?: number;
-  /** For a user's model. Absent: none was found within the budget. */
+  /** This is shown for a user's model. Absent: none was found within the budget. */
   readonly longestOrder?: LongestOrder;
 }
 
@@ -83,7 +84,7 @@ export interface LongestOrder {
 
 interface OrderedOperation {
   readonly operation: ShownOperation;
-  /** "client 2's withdraw of 5 returned true" */
+  /** Such as "client 2's withdraw of 5 returned true". */
   readonly text: string;
 }
 
@@ -117,7 +118,7 @@ interface ShownStart {
   /** The state as plain data (null if it has none), and its description. */
   readonly state: Json;
   readonly holds: string;
-  /** Invocations. */
+  /** The invocations of the open operations that had taken effect. */
   readonly done: readonly number[];
 }
 
@@ -134,7 +135,7 @@ export interface LinearizabilityDetails {
   readonly unknownKeys: readonly string[];
   readonly invalidKeyCount: number;
   readonly unknownKeyCount: number;
-  /** The ones with the fewest operations first, at most ten. */
+  /** At most ten counterexamples, those with the fewest operations first. */
   readonly counterexamples: readonly Counterexample[];
   /** Steps used by the search, and its budget. */
   readonly steps: number;

@@ -29,15 +29,17 @@ export type DistinctAnswer =
    */
   | { readonly kind: "invalid"; readonly positions: readonly number[] };
 
-/** Bounds of a cluster or chain, and the operations that define them (NONE: the initial state). */
+/** The bounds of a cluster or chain, and the operations that define them (NONE: the initial state). */
 interface Zone {
-  /** f and s. */
+  /** The earliest completion, f, and the operation that has it. */
   begunBy: number;
-  lastsUntil: number;
   fAt: number;
+  /** The latest invocation, s, and the operation that has it. */
+  lastsUntil: number;
   sAt: number;
 }
 
+/** Decides one register, unless some value is written more than once. */
 export function checkDistinct(history: RegisterNumbers): DistinctAnswer {
   const keep = markRelevant(history);
   const answer = findContradiction(history, keep);
@@ -53,12 +55,16 @@ function findContradiction(
 ): "valid" | "declined" | number[] {
   const writer = findWriters(history, keep);
   if (writer === null) return "declined";
+
   const impossible = findImpossibleRead(history, keep, writer);
   if (impossible !== null) return impossible;
+
   const next = findSuccessors(history, keep, writer);
   if (!(next instanceof Int32Array)) return next;
+
   const zones = buildChains(history, buildClusters(history, keep), { writer, next });
   if (!Array.isArray(zones)) return zones.positions;
+
   const [pair] = findOverlaps(zones);
   return pair?.flatMap(({ fAt, sAt }) => [fAt, sAt]).filter((at) => at !== NONE) ?? "valid";
 }
@@ -77,19 +83,15 @@ function addWitnesses(
   for (let at = 0; at < all.length; at++) {
     const i = all[at]!;
     if (end[i] !== Number.POSITIVE_INFINITY) continue;
+
+    // The first reader that completed is the best witness. Without one, the first reader will do.
     let witness = NONE;
-    for (
-      let j = 0;
-      j < from.length && (witness === NONE || end[witness] === Number.POSITIVE_INFINITY);
-      j++
-    ) {
-      if (
-        from[j] === to[i] &&
-        keep[j] === 1 &&
-        (witness === NONE || end[j] !== Number.POSITIVE_INFINITY)
-      ) {
-        witness = j;
-      }
+    for (let j = 0; j < from.length; j++) {
+      if (from[j] !== to[i] || keep[j] !== 1) continue;
+
+      const hasCompleted = end[j] !== Number.POSITIVE_INFINITY;
+      if (witness === NONE || hasCompleted) witness = j;
+      if (hasCompleted) break;
     }
     if (witness !== NONE && !all.includes(witness)) all.push(witness);
   }
@@ -126,8 +128,8 @@ function findImpossibleRead(
 }
 
 /**
- * The cas that replaced each value. If there are two, returns them and the write between them that
- * is missing.
+ * The cas that replaced each value. If two replaced the same value, it returns a contradiction
+ * instead: these two and the write of that value.
  */
 function findSuccessors(
   { from, to, valueCount }: RegisterNumbers,
@@ -145,6 +147,7 @@ function findSuccessors(
   return next;
 }
 
+/** The zone of each value. */
 function buildClusters(
   { from, to, start, end, valueCount }: RegisterNumbers,
   keep: Uint8Array,
@@ -155,20 +158,32 @@ function buildClusters(
     fAt: NONE,
     sAt: NONE,
   }));
+
   for (let i = 0; i < from.length; i++) {
     if (keep[i] === 0) continue;
+
     // A cas belongs to the cluster of the value that it wrote. The chains ensure that it directly
     // follows the value that it read.
     const made = to[i]!;
     const zone = zones[made === NONE ? from[i]! : made];
     if (zone === undefined) continue;
-    const s = start[i]!;
-    const f = end[i]!;
-    if (f < zone.begunBy) [zone.begunBy, zone.fAt] = [f, i];
-    if (s > zone.lastsUntil) [zone.lastsUntil, zone.sAt] = [s, i];
+
+    if (end[i]! < zone.begunBy) {
+      zone.begunBy = end[i]!;
+      zone.fAt = i;
+    }
+    if (start[i]! > zone.lastsUntil) {
+      zone.lastsUntil = start[i]!;
+      zone.sAt = i;
+    }
   }
+
+  // The initial value is there before any operation.
   const initial = zones[INIT];
-  if (initial !== undefined) [initial.begunBy, initial.fAt] = [Number.NEGATIVE_INFINITY, NONE];
+  if (initial !== undefined) {
+    initial.begunBy = Number.NEGATIVE_INFINITY;
+    initial.fAt = NONE;
+  }
   return zones;
 }
 
@@ -183,29 +198,36 @@ function buildChains(
 ): Zone[] | { positions: number[] } {
   const zones: Zone[] = [];
   let chained = 0;
+
   for (let value = 0; value < clusters.length; value++) {
     const by = writer[value]!;
     if (value !== INIT && (by === NONE || from[by] !== NONE)) continue;
     const first = clusters[value];
     if (first === undefined) continue;
+
     const chain = { ...first };
-    for (let cas = next[value]!; cas !== NONE; ) {
+    for (let cas = next[value]!; cas !== NONE; cas = next[to[cas]!]!) {
       chained++;
-      const made = to[cas]!;
-      const link = clusters[made];
+      const link = clusters[to[cas]!];
       if (link === undefined) break;
+
       // An operation of a later cluster ended before one of an earlier cluster began.
       if (link.begunBy < chain.lastsUntil) return { positions: [link.fAt, chain.sAt] };
-      if (link.begunBy < chain.begunBy) [chain.begunBy, chain.fAt] = [link.begunBy, link.fAt];
-      if (link.lastsUntil > chain.lastsUntil) {
-        [chain.lastsUntil, chain.sAt] = [link.lastsUntil, link.sAt];
+
+      if (link.begunBy < chain.begunBy) {
+        chain.begunBy = link.begunBy;
+        chain.fAt = link.fAt;
       }
-      cas = next[made]!;
+      if (link.lastsUntil > chain.lastsUntil) {
+        chain.lastsUntil = link.lastsUntil;
+        chain.sAt = link.sAt;
+      }
     }
     zones.push(chain);
   }
+
+  // A cas that is in no chain follows only other cas operations and no write, so it is on a cycle.
   const links = next.filter((cas) => cas !== NONE);
-  // Every cas follows another one, and none follows a write: this is a cycle.
   if (chained < links.length) {
     return { positions: findCycle({ from, to }, links, { writer, next }) };
   }
@@ -226,6 +248,7 @@ function findCycle(
       at = writer[from[at]!]!;
     }
     if (!seen.has(at)) continue;
+
     const positions: number[] = [];
     for (let on = at; !positions.includes(on); on = next[to[on]!]!) positions.push(on);
     return positions;

@@ -4,7 +4,7 @@ import { Interner } from "../history/canonical.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { countWhile } from "../base/lists.js";
 
-/** Times are event indexes; +Infinity for a removal that never happened. */
+/** When an element was added and removed, in event indexes. A removal that never came is infinite. */
 export interface Element {
   readonly putStart: number;
   readonly putEnd: number;
@@ -33,13 +33,18 @@ export function collectElements(
   const interner = new Interner();
   const puts: Operation[] = [];
   const empties: { start: number; end: number }[] = [];
+
   for (const op of operations) {
     if (op.f === put) {
       if (interner.intern(op.value) < puts.length) return "declined";
       puts.push(op);
-    } else if (op.f !== take || op.type !== "ok") return "declined";
-    else if (op.result === null) empties.push({ start: op.invoked, end: endOf(op) });
+      continue;
+    }
+
+    if (op.f !== take || op.type !== "ok") return "declined";
+    if (op.result === null) empties.push({ start: op.invoked, end: endOf(op) });
   }
+
   const taken: (Operation | undefined)[] = [];
   for (const op of operations) {
     if (op.f !== take || op.result === null) continue;
@@ -48,6 +53,7 @@ export function collectElements(
     if (endOf(op) < (puts[element]?.invoked ?? 0)) return "invalid";
     taken[element] = op;
   }
+
   const all = puts.flatMap((op, element): Element[] => {
     const putEnd = endOf(op);
     const out = taken[element];
@@ -70,6 +76,7 @@ export function isEmptyWhileFull(empties: Elements["empties"], held: readonly Sp
   });
 }
 
+/** A time in which the object certainly was not empty. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -98,15 +105,16 @@ export function computeSpans(elements: readonly Element[]): Span[] {
   return spans;
 }
 
-/** `low`: what later intervals must at least have as `high`. */
+/** An interval whose place in an order is restricted by a range of ranks. */
 export interface Ranked {
   readonly start: number;
   readonly end: number;
+  /** Every interval that begins after this one has ended must have a `high` of at least this. */
   readonly low: number;
   readonly high: number;
 }
 
-/** Whether no interval ended before one began whose `high` is less than its `low`. O(n log n). */
+/** Whether every two intervals that follow each other in time keep the rule of `low`. O(n log n). */
 export function isInOrder(intervals: readonly Ranked[]): boolean {
   const byEnd = intervals.toSorted((a, b) => a.end - b.end);
   let least = Number.NEGATIVE_INFINITY;

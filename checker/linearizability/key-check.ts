@@ -19,11 +19,9 @@ export abstract class KeyCheck {
   isOpen = true;
   /** The event up to which an order was found. Meaningful while the answer is unknown. */
   reached = 0;
-  /**
-   * The position of the operation that no order of the search has passed, and a
-   * state there.
-   */
+  /** The position of the operation that no order of the search has passed. */
   protected stuckAt = -1;
+  /** One of the states in which the search arrived at that operation. */
   protected stuckState: unknown;
   #search: Portfolio | null = null;
 
@@ -34,18 +32,24 @@ export abstract class KeyCheck {
    */
   abstract explain(budget: RemainingSteps, history: History): Counterexample;
 
-  /** Uses about `stepsMax` steps. @throws ModelError */
+  /**
+   * Continues the search for about `stepsMax` steps.
+   * @throws ModelError if a user's model is at fault
+   */
   search(stepsMax: number): void {
-    const search = (this.#search ??= new Portfolio(this.createInput()));
+    this.#search ??= new Portfolio(this.createInput());
+    const search = this.#search;
     const before = search.steps;
     this.answer = search.run(stepsMax);
     this.steps += search.steps - before;
     this.reached = search.reached;
     if (search.stuck !== null) {
-      [this.stuckAt, this.stuckState] = [search.stuck.position, search.stuck.state];
+      this.stuckAt = search.stuck.position;
+      this.stuckState = search.stuck.state;
     }
+
+    // A search that has ended is dropped, which frees its large tables.
     this.isOpen = this.answer === "unknown" && !search.exhausted;
-    // Frees the large tables of the searches, which are no longer needed.
     if (!this.isOpen) this.#search = null;
   }
 
@@ -72,8 +76,8 @@ export interface KeyResult {
   readonly reached: number;
   /** Whether the answer is unknown because the memory ran out. More steps would not help then. */
   readonly isOutOfMemory: boolean;
-  /** Only for valid keys, if requested. */
+  /** A legal order. Only valid keys have one, and only if it was requested. */
   readonly order?: readonly number[] | null;
-  /** Only for invalid keys, if requested. */
+  /** Only invalid keys have a counterexample, and only if it was requested. */
   readonly counterexample: Counterexample | null;
 }

@@ -10,6 +10,7 @@ import { isGet, isPut, textOf } from "../model/kv.js";
 import type { OperationEffect } from "../model/model.js";
 import { type Automaton, LOST, NO_STEP } from "./automaton.js";
 
+/** The root is nobody's child or sibling, so its number also means that there is none. */
 const NO_NODE = 0;
 
 export class TextAutomaton implements Automaton {
@@ -30,11 +31,12 @@ export class TextAutomaton implements Automaton {
   readonly #sibling = new Ints();
   readonly #goals: readonly string[];
 
-  /** `gets`: the operations whose results distinguish states. */
+  /** The results of `gets` are the goals: the strings whose prefixes become states. */
   constructor(operations: readonly Operation[], gets: readonly Operation[] = operations) {
     this.#goals = [...new Set(gets.filter(isGet).map(textOf))];
     this.#addState(0, 0, 0);
     for (const goal of this.#goals.keys()) this.#insert(goal);
+
     const ids = {
       read: new Map<string, number>(),
       blind: new Map<string, number>(),
@@ -48,6 +50,7 @@ export class TextAutomaton implements Automaton {
       const text = textOf(op);
       const known = ids[effect].get(text);
       if (known !== undefined) return known;
+
       ids[effect].set(text, this.#texts.length);
       this.effects.push(effect);
       this.#states.push(effect === "update" ? LOST : this.#follow(0, text));
@@ -62,7 +65,7 @@ export class TextAutomaton implements Automaton {
     return state !== LOST && state === this.#states[cls] ? state : NO_STEP;
   }
 
-  /** undefined for LOST, and null for the missing key. */
+  /** The string of a state. It is undefined for LOST, and null for the missing key. */
   stateOf(state: number): string | null | undefined {
     if (state <= 0) return state === LOST ? undefined : null;
     return this.#goals[this.#goal.buffer[state]!]!.slice(0, this.#length.buffer[state]);

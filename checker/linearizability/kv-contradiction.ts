@@ -18,26 +18,31 @@ export interface KvContradiction {
   readonly because: string;
 }
 
-/** How many gets are compared with each append or earlier get. */
+/** Each append or get is compared with so many later gets, which keeps the check near linear. */
 const LOOKS_MAX = 4;
 
 /**
- * `operations`: of one key, in order of invocation, without failed ones. Returns the first
- * contradiction, or null.
+ * Returns the contradiction that shows first, or null. `operations` are those of one key, in order
+ * of invocation and without failed ones.
  */
 export function findKvContradiction(operations: readonly Operation[]): KvContradiction | null {
   const gets = operations.filter((op) => isGet(op) && op.type === "ok");
   const puts = new Puts(operations.filter(isPut));
   let first: KvContradiction | null = null;
-  let shows = Number.POSITIVE_INFINITY;
+  let firstShownAt = Number.POSITIVE_INFINITY;
+
   for (const before of operations) {
     if (isPut(before) || before.type !== "ok") continue;
-    let at = firstAfter(gets, endOf(before));
-    for (let looks = 0; looks < LOOKS_MAX && at < gets.length; looks++, at++) {
-      const get = gets[at];
-      if (get === undefined || endOf(get) >= shows || puts.canComeBetween(before, get)) continue;
-      const contradiction = between(before, get);
-      if (contradiction !== null) [first, shows] = [contradiction, endOf(get)];
+
+    const from = firstAfter(gets, endOf(before));
+    for (let at = from; at < Math.min(from + LOOKS_MAX, gets.length); at++) {
+      const get = gets[at]!;
+      if (endOf(get) >= firstShownAt || puts.canComeBetween(before, get)) continue;
+
+      const contradiction = findContradictionBetween(before, get);
+      if (contradiction === null) continue;
+      first = contradiction;
+      firstShownAt = endOf(get);
     }
   }
   return first;
@@ -65,15 +70,17 @@ class Puts {
   }
 }
 
-function between(before: Operation, get: Operation): KvContradiction | null {
+function findContradictionBetween(before: Operation, get: Operation): KvContradiction | null {
   const text = textOf(get);
   const saw = `get at ${get.invoked} returned ${formatShort(text)}`;
   const noPut = "and no put can have taken effect in between";
+
   if (before.f === "append") {
     if (text.includes(textOf(before))) return null;
     const because = `${saw}, without ${formatShort(before.value)}, whose append at ${before.invoked} completed at ${before.completed}, ${noPut}`;
     return { operations: [before, get], pattern: "lost append", because };
   }
+
   if (text.startsWith(textOf(before))) return null;
   const because = `${saw}, which does not begin with what get at ${before.invoked} had returned (completed at ${before.completed}), ${formatShort(textOf(before))}, ${noPut}`;
   return { operations: [before, get], pattern: "stale read", because };

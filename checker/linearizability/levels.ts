@@ -11,11 +11,12 @@
 import type { Automaton } from "./automaton.js";
 import type { Pruner } from "./pruner.js";
 
-/** Operations in order of invocation. */
+/** What a search needs to know about the operations, which are in order of invocation. */
 export interface SearchInput {
   readonly automaton: Automaton;
+  /** The event index of each invocation. */
   readonly start: ArrayLike<number>;
-  /** +Infinity if the outcome is unknown. */
+  /** The event index of each completion; infinite if the outcome is unknown. */
   readonly end: ArrayLike<number>;
   /**
    * Like `end`, but for an operation of unknown outcome the event at which its client gave up, if
@@ -39,8 +40,8 @@ export interface SearchInput {
 }
 
 /**
- * Uses plain arrays. A level has many of them with a few numbers each, and creating small typed
- * arrays is slow.
+ * The open operations at one completion. It uses plain arrays, because it has many with a few
+ * numbers each, and creating small typed arrays is slow.
  */
 export interface Level {
   /**
@@ -53,12 +54,11 @@ export interface Level {
   /** Index of the completion. */
   readonly end: number;
   readonly isRead: boolean;
-  /**
-   * Bits of the operations invoked since the previous level: those that must take effect, and those
-   * that are not reads.
-   */
+  /** The bits of the operations invoked since the previous level that must take effect. */
   readonly newOwed: readonly number[];
+  /** The bits of the operations invoked since then that are not reads. */
   readonly newAvailable: readonly number[];
+  /** Whether any operation was invoked since then. */
   readonly hasNew: boolean;
   /** Bits of the open blind operations. */
   readonly blind: readonly number[];
@@ -70,6 +70,7 @@ export interface Level {
   readonly crashed: readonly number[];
 }
 
+/** Each open operation has a slot, which is the number of its bit in a configuration. */
 interface Slots {
   readonly byPosition: Map<number, number>;
   readonly free: number[];
@@ -78,6 +79,7 @@ interface Slots {
 /** Creates levels in order, when the search reaches them. */
 export class Levels {
   readonly count: number;
+  /** The number of 32-bit words that hold one bit for each slot. */
   readonly words: number;
   /** The classes of crashed operations that can change the state. */
   readonly crashedClasses: readonly number[];
@@ -99,6 +101,7 @@ export class Levels {
   constructor(input: SearchInput) {
     this.#input = input;
     const { automaton, end } = input;
+
     const byEnd: number[] = [];
     for (let i = 0; i < automaton.classOf.length; i++) {
       const cls = automaton.classOf[i]!;
@@ -110,6 +113,7 @@ export class Levels {
     this.#byEnd = byEnd.sort((a, b) => end[a]! - end[b]!);
     this.count = byEnd.length;
     this.crashedClasses = [...this.#crashedPlace.keys()];
+
     const widest = countMaxOpen(input, byEnd);
     this.words = Math.max(1, Math.ceil(widest / 32));
     for (let slot = widest - 1; slot >= 0; slot--) this.#slots.free.push(slot);
@@ -135,6 +139,7 @@ export class Levels {
     const { automaton, start, end } = this.#input;
     const previous = this.#made.at(-1);
     if (previous !== undefined) this.#close(previous);
+
     const newOwed = zeros(this.words);
     const newAvailable = zeros(this.words);
     const moment = end[position]!;
@@ -142,7 +147,9 @@ export class Levels {
     for (; this.#next < automaton.classOf.length && start[this.#next]! < moment; this.#next++) {
       this.#invoke(this.#next, newOwed, newAvailable);
     }
+
     const cls = automaton.classOf[position]!;
+    // The figures estimate the memory of a level, of its arrays, and of each open read and class.
     this.weight += 100 + 4 * this.words + 2 * this.#reads.length + 24 * this.#open.size;
     return {
       position,
@@ -176,19 +183,23 @@ export class Levels {
     return open;
   }
 
+  /** Opens an operation, and sets its bits in the level that is being made. */
   #invoke(position: number, newOwed: number[], newAvailable: number[]): void {
     const { automaton, end } = this.#input;
     const cls = automaton.classOf[position]!;
     const effect = automaton.effects[cls];
+
     if (end[position] === Number.POSITIVE_INFINITY) {
       const place = this.#crashedPlace.get(cls);
       if (place === undefined) return;
+
       // Levels share the array as long as no operation crashes.
       this.#crashed = this.#crashed.slice();
       this.weight += 2 * this.#crashed.length;
       this.#crashed[place] = this.#crashed[place]! + 1;
       return;
     }
+
     const slot = this.#slots.free.pop() ?? 0;
     this.#slots.byPosition.set(position, slot);
     if (this.#input.isOptional?.(position) !== true) setBit(newOwed, slot);
@@ -196,11 +207,13 @@ export class Levels {
       this.#reads.push({ slot, cls });
       return;
     }
+
     setBit(newAvailable, slot);
     if (effect === "blind") setBit(this.#blind, slot);
     const peers = this.#open.get(cls);
-    if (peers === undefined) this.#open.set(cls, [position]);
-    else {
+    if (peers === undefined) {
+      this.#open.set(cls, [position]);
+    } else {
       const after = peers.findIndex((peer) => end[peer]! > end[position]!);
       peers.splice(after === -1 ? peers.length : after, 0, position);
     }
@@ -211,13 +224,13 @@ export class Levels {
     this.#slots.byPosition.delete(position);
     this.#slots.free.push(slot);
     this.#blind[slot >> 5] = this.#blind[slot >> 5]! & ~(1 << (slot & 31));
+
     if (isRead) {
-      this.#reads.splice(
-        this.#reads.findIndex((read) => read.slot === slot),
-        1,
-      );
+      const at = this.#reads.findIndex((read) => read.slot === slot);
+      this.#reads.splice(at, 1);
       return;
     }
+
     const peers = this.#open.get(cls) ?? [];
     peers.splice(peers.indexOf(position), 1);
     if (peers.length === 0) this.#open.delete(cls);

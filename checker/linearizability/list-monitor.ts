@@ -20,6 +20,8 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
     (most, list) => (list.length > most.length ? list : most),
     [],
   );
+
+  // Every list must be a beginning of the longest one.
   if (lists.some((list) => list.some((element, i) => element !== longest[i]))) return "invalid";
   const placeOf = new Map(longest.map((element, i) => [element, 2 * i + 1]));
   if (placeOf.size < longest.length) return "declined";
@@ -28,6 +30,7 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
   const add = (op: Operation, rank: number): void => {
     placed.push({ start: op.invoked, end: endOf(op), low: rank, high: rank });
   };
+
   const appended = new Set<string>();
   for (const op of operations) {
     if (op.f !== "append") continue;
@@ -39,6 +42,7 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
     if (place !== undefined || op.type === "ok") add(op, place ?? 2 * longest.length + 1);
   }
   if (longest.some((element) => !appended.has(element))) return "invalid";
+
   for (const [i, op] of reads.entries()) add(op, 2 * lists[i]!.length);
   return isInOrder(placed) ? "valid" : "invalid";
 }
@@ -51,15 +55,16 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
 export function checkGrowingSet(operations: readonly Operation[]): MonitorAnswer {
   const elements = new Interner();
   const adds = operations.filter(({ f }) => f !== "read");
-  if (
-    adds.some((op, i) => op.f !== "add" || op.result === false || elements.intern(op.value) < i)
-  ) {
-    return "declined";
-  }
+  const isNewElement = (op: Operation, i: number): boolean =>
+    op.f === "add" && op.result !== false && elements.intern(op.value) >= i;
+  if (!adds.every(isNewElement)) return "declined";
+
   const reads = operations
     .filter(({ f, type }) => f === "read" && type === "ok")
     .map((op) => ({ op, members: isArray(op.result) ? op.result : [] }))
     .sort((a, b) => a.members.length - b.members.length);
+
+  // `seen` counts the elements of all reads so far. A read with fewer lacks one of a smaller read.
   const ranks = new Float64Array(adds.length).fill(Number.POSITIVE_INFINITY);
   const lastRead = new Int32Array(adds.length).fill(-1);
   let seen = 0;
@@ -67,11 +72,16 @@ export function checkGrowingSet(operations: readonly Operation[]): MonitorAnswer
     for (const member of members) {
       const element = elements.find(member);
       if (element === -1 || lastRead[element] === read) return "invalid";
-      if (lastRead[element] === -1) [ranks[element], seen] = [members.length - 0.5, seen + 1];
+
+      if (lastRead[element] === -1) {
+        ranks[element] = members.length - 0.5;
+        seen++;
+      }
       lastRead[element] = read;
     }
     if (seen > members.length) return "invalid";
   }
+
   const rank = (op: Operation, at: number): Ranked => ({
     start: op.invoked,
     end: endOf(op),

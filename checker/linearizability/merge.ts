@@ -6,17 +6,22 @@ import type { Verdict, Validity } from "../verdict.js";
 import type { Counterexample, LinearizabilityDetails } from "./details.js";
 import type { KeyCheck, KeyResult } from "./key-check.js";
 
+/** The default budget of each key. A search uses it up within about twenty seconds. */
 export const STEPS_MAX = 40_000_000;
 /** Steps per key in the first round. Each round has ten times as many as the previous one. */
 export const ROUND_STEPS = 1000;
+/** More counterexamples would only repeat the same defect. */
 export const EXPLAINED_MAX = 10;
+/** More names of keys would only make the verdict large. */
 const LISTED_MAX = 100;
+/** Reading an operation takes about as long as this many steps of a search. */
+const STEPS_PER_OPERATION = 12;
 /** Enough to find a minimal counterexample in a short history: a fraction of a second. */
 const SHORT_EXPLAIN_STEPS = 1_000_000;
 
 /** What the verdict cost, in steps: reading the operations, and the search. */
 export const countWork = (checks: readonly KeyCheck[]): number =>
-  checks.reduce((sum, { operations, steps }) => sum + 12 * operations + steps, 0);
+  checks.reduce((sum, { operations, steps }) => sum + STEPS_PER_OPERATION * operations + steps, 0);
 
 /**
  * The one budget for all counterexamples of a history: enough for any short one, and otherwise in
@@ -52,11 +57,12 @@ export function mergeResults({
       completed === null ? [invoked] : [invoked, completed],
     ),
   );
+
   const conclude = (): readonly [status: Validity, because: string] => {
     if (problem !== null) return ["unknown", problem];
     if (invalid.length > 0) return ["invalid", describeInvalid(counterexamples, invalid.length)];
-    if (unknown.length > 0) return ["unknown", unknownBecause(unknown, results.length, stepsMax)];
-    return ["valid", validBecause(results)];
+    if (unknown.length > 0) return ["unknown", describeUnknown(unknown, results.length, stepsMax)];
+    return ["valid", describeValid(results)];
   };
 
   const [status, because] = conclude();
@@ -69,8 +75,8 @@ export function mergeResults({
       model,
       keys: results.length,
       operations: results.reduce((sum, { operations }) => sum + operations, 0),
-      invalidKeys: named(invalid),
-      unknownKeys: named(unknown),
+      invalidKeys: listKeys(invalid),
+      unknownKeys: listKeys(unknown),
       invalidKeyCount: invalid.length,
       unknownKeyCount: unknown.length,
       counterexamples,
@@ -81,7 +87,7 @@ export function mergeResults({
   };
 }
 
-const named = (results: readonly KeyResult[]): string[] =>
+const listKeys = (results: readonly KeyResult[]): string[] =>
   results
     .map(({ key }) => key ?? "(no key)")
     .sort()
@@ -92,22 +98,23 @@ function describeInvalid(counterexamples: readonly Counterexample[], count: numb
   return count === 1 ? first : `${first} (and ${count - 1} more ${count === 2 ? "key" : "keys"})`;
 }
 
-function unknownBecause(unknown: readonly KeyResult[], count: number, stepsMax: number): string {
+function describeUnknown(unknown: readonly KeyResult[], count: number, stepsMax: number): string {
   const [first] = unknown;
   const progress =
     first === undefined
       ? ""
       : `; ${first.key === null ? "the object" : `key ${first.key}`} is linearizable up to event ${first.reached}`;
-  const full = unknown.filter(({ isOutOfMemory }) => isOutOfMemory).length;
+
+  const outOfMemory = unknown.filter(({ isOutOfMemory }) => isOutOfMemory).length;
   const memory = "within 1 GB of memory (more steps would not help)";
-  const limit =
-    full === unknown.length
-      ? memory
-      : `within ${stepsMax} steps${full === 0 ? "" : `, ${full} of them not ${memory}`}`;
+  let limit = `within ${stepsMax} steps`;
+  if (outOfMemory === unknown.length) limit = memory;
+  else if (outOfMemory > 0) limit += `, ${outOfMemory} of them not ${memory}`;
+
   return `${unknown.length} of ${count} keys were not decided ${limit}${progress}`;
 }
 
-function validBecause(results: readonly KeyResult[]): string {
+function describeValid(results: readonly KeyResult[]): string {
   const operations = results.reduce((sum, result) => sum + result.operations, 0);
   return `all ${formatCount(operations, "operation")} on ${formatCount(results.length, "key")} are linearizable`;
 }

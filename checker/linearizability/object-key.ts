@@ -52,7 +52,7 @@ export class ObjectKey extends KeyCheck {
   #secondTurn: number;
   #secondProof: Counterexample | null = null;
 
-  /** `operations`: of this part, without failed ones and reads with an unknown outcome. */
+  /** `operations` are those of this part, without failed ones and reads with an unknown outcome. */
   constructor(
     model: Model<unknown>,
     key: string | null,
@@ -62,13 +62,18 @@ export class ObjectKey extends KeyCheck {
     super();
     this.key = key;
     this.operations = operations.length;
-    // A changed copy of a built-in model may have another step function.
+
+    // A changed copy of a built-in model may have another step function, so it gets no shortcuts.
     this.#createSecond = builtInName(model) === null ? undefined : createSecond;
     this.#secondTurn = TRY_STEPS_MAX + SECOND_SETUP_STEPS * operations.length;
     const prepared = builtInName(model) === null ? undefined : model.prepare?.(operations);
+    const kept = prepared?.operations ?? operations;
     this.#model = prepared?.model ?? model;
-    const kept = (this.#all = this.#kept = prepared?.operations ?? operations);
+    this.#all = kept;
+    this.#kept = kept;
     this.#isText = builtInName(this.#model) === "kv" && isText(model.init, kept);
+
+    // Try to decide it without a search.
     const monitor = monitorOf(builtInName(model));
     let answer = monitor?.(kept) ?? "declined";
     if (this.#isText) {
@@ -78,6 +83,7 @@ export class ObjectKey extends KeyCheck {
       const withoutOrder = (this.#clash ?? this.#contradiction) === null ? "declined" : "invalid";
       answer = found === "valid" ? found : withoutOrder;
     }
+
     this.#monitor = answer === "declined" ? null : monitor;
     if (answer === "declined") return;
     this.answer = answer;
@@ -117,28 +123,35 @@ export class ObjectKey extends KeyCheck {
     this.isOpen = false;
   }
 
+  /** Tries to prove that the operation at which the search is stuck can never be passed. */
   #refuteStuck(stepsMax: number): void {
     const stuck = this.#all[this.stuckAt];
     const canAskModel = stuck !== undefined && builtInName(this.#model) !== null;
     if (canAskModel && this.#model.rulesOut?.(stuck, this.#all) === true) {
       this.answer = "invalid";
       this.isOpen = false;
-    } else this.#refuteStretch(stepsMax);
+    } else {
+      this.#refuteStretch(stepsMax);
+    }
   }
 
+  /** Looks for a violation in ever wider stretches around the furthest point of the search. */
   #refuteStretch(stepsMax: number): void {
     const limit = this.steps + stepsMax;
     const all = this.#all;
     const at = countWhile(all.length, (i) => all[i]!.invoked < this.reached);
+
     for (const width of WIDTHS) {
       if (at <= width || this.steps >= limit) return;
       const until = all[at + width]?.invoked ?? Number.POSITIVE_INFINITY;
       const stretch = dropBeginning(this.#model, this.#until(until), all[at - width]!.invoked);
       if (stretch === null) return;
+
       const portfolio = new Portfolio(this.createInput(stretch, until));
       portfolio.run(limit - this.steps);
       this.steps += portfolio.steps;
       if (portfolio.answer !== "invalid") continue;
+
       this.#kept = stretch;
       this.stuckAt = portfolio.stuck!.position;
       this.stuckState = portfolio.stuck!.state;
@@ -166,6 +179,7 @@ export class ObjectKey extends KeyCheck {
   explain(budget: RemainingSteps, history: History): Counterexample {
     if (this.#secondProof !== null) return this.#secondProof;
     const prefix = this.key === null ? "" : `key ${this.key}: `;
+
     if (this.#contradiction !== null) {
       const { operations, pattern, because } = this.#contradiction;
       const shown = new Set([...operations, ...findLatestSources(this.#kept, operations)]);
@@ -177,13 +191,15 @@ export class ObjectKey extends KeyCheck {
         pattern,
       };
     }
-    let proofSteps = this.steps;
+
     // Shrinking leaves half of the budget to the search for the causes.
     const shrinking = { left: budget.left / 2 };
     const spend = (steps: number): void => {
       shrinking.left -= steps;
       budget.left -= steps;
     };
+
+    let proofSteps = this.steps;
     const search = (part: readonly Operation[], until: number, stepsMax: number): boolean => {
       const portfolio = new Portfolio(this.createInput(part, until));
       const answer = portfolio.run(Math.min(budget.left / STEP_COST, stepsMax));
@@ -196,15 +212,14 @@ export class ObjectKey extends KeyCheck {
       spend(part.length);
       if (this.#monitor !== null) return this.#monitor(part) === "invalid";
       if (this.#clash !== null) return typeof checkText(part) !== "string";
+
       // Without the removed operations, a search can take much longer. If it exceeds this limit,
       // they are kept.
-      return search(
-        part,
-        until,
-        Math.min(shrinking.left / STEP_COST, Math.max(TRY_STEPS_MAX, TRY_FACTOR * proofSteps)),
-      );
+      const tryStepsMax = Math.max(TRY_STEPS_MAX, TRY_FACTOR * proofSteps);
+      return search(part, until, Math.min(shrinking.left / STEP_COST, tryStepsMax));
     };
-    const stuck = this.#kept[this.stuckAt];
+
+    // A string has its own way of shrinking. Other objects begin with their illegal beginning.
     const text = this.#isText
       ? shrinkText(this.#all, this.#findSuspects(), {
           isIllegal: (part) => isIllegal(part, Number.POSITIVE_INFINITY),
@@ -222,14 +237,18 @@ export class ObjectKey extends KeyCheck {
             budget: shrinking,
           })
         : { operations, withReads: operations, only: null, isReduced: false };
+
+    // kvtest cannot explain the states of a user's model, so it shows how far an order gets.
+    const stuck = this.#kept[this.stuckAt];
     const longestOrder =
       builtInName(this.#model) !== null || stuck === undefined
         ? null
         : findLongestOrder(
             shrunk.operations,
             this.createInput(shrunk.operations, until - 1),
-            TRY_STEPS_MAX + 50 * shrunk.operations.length,
+            budgetForPart(shrunk.operations),
           );
+
     const example = explainObject({
       key: this.key,
       prefix,
@@ -241,7 +260,7 @@ export class ObjectKey extends KeyCheck {
       stuck:
         stuck === undefined || this.#isText ? null : { operation: stuck, state: this.stuckState },
       isIllegal: (part) =>
-        budget.left > 0 && search(part, Number.POSITIVE_INFINITY, TRY_STEPS_MAX + 50 * part.length),
+        budget.left > 0 && search(part, Number.POSITIVE_INFINITY, budgetForPart(part)),
       budget,
     });
     return longestOrder === null ? example : { ...example, longestOrder };
@@ -266,8 +285,10 @@ export class ObjectKey extends KeyCheck {
   ): IllegalPart {
     const all = { operations: this.#kept, until: Number.POSITIVE_INFINITY };
     if (this.stuckAt === -1) return all;
+
     const stuck = endOf(this.#kept[this.stuckAt]!);
     if (!this.#isText) return { operations: this.#until(stuck), until: stuck };
+
     const ends = this.#kept
       .map(endOf)
       .filter((end) => end >= stuck && end !== Number.POSITIVE_INFINITY)
@@ -304,6 +325,10 @@ const WIDTHS = [16, 64, 256];
 const SECOND_SETUP_STEPS = 2;
 /** A step of a model takes about as long as this many steps of a register. */
 const STEP_COST = 4;
-/** Limit for one attempt to remove operations: in steps, and in proportion to the last proof. */
+/** An attempt to remove operations may always take so many steps. */
 const TRY_STEPS_MAX = 10_000;
+/** It may also take this many times the steps of the last proof. */
 const TRY_FACTOR = 2;
+
+/** The steps for the search of a part of a history. It is in proportion to its length. */
+const budgetForPart = (part: readonly Operation[]): number => TRY_STEPS_MAX + 50 * part.length;

@@ -13,12 +13,13 @@ import { NONE, INIT, markRelevant, type RegisterNumbers } from "./register-histo
 /** Number of operations to look at, per operation of the history, before it gives up. */
 const LOOKS_PER_OPERATION = 30;
 
-/** Whether it found an order. */
+/** Whether it found an order. False proves nothing. */
 export function findsOrder(columns: RegisterNumbers): boolean {
   const n = columns.from.length;
   const buffers = n <= REUSED_MAX ? REUSED : createBuffers(n);
   const completed = sortCompletions(columns.end, buffers.byEnd);
   if (completed === null) return false;
+
   linkEvents(columns, markRelevant(columns), completed, buffers);
   return new Attempt(columns, completed, buffers).succeeds();
 }
@@ -39,13 +40,17 @@ type Buffers = ReturnType<typeof createBuffers>;
 const REUSED_MAX = 4096;
 const REUSED = createBuffers(REUSED_MAX);
 
-/** Returns the number of completed operations; null if operations are open for too long. */
+/**
+ * Fills `byEnd` with the completed operations, in the order of their completions, and returns their
+ * number. Returns null if operations are open for so long that sorting would be slow.
+ */
 function sortCompletions(end: Float64Array, byEnd: Int32Array): number | null {
   let completed = 0;
   let left = LOOKS_PER_OPERATION * end.length;
   for (let i = 0; i < end.length; i++) {
     const until = end[i]!;
     if (until === Number.POSITIVE_INFINITY) continue;
+
     // Insertion sort: the completions are almost sorted, because only concurrent operations are out
     // of order.
     let at = completed++;
@@ -70,6 +75,7 @@ function linkEvents(
 ): void {
   const { byEnd, next, previous } = buffers;
   const n = start.length;
+
   let last = 2 * n;
   for (let begun = 0, ended = 0; begun < n || ended < completed; ) {
     const isCompletion = begun === n || (ended < completed && end[byEnd[ended]!]! < start[begun]!);
@@ -92,7 +98,7 @@ class Attempt {
   readonly #to: Int32Array;
   readonly #end: Float64Array;
   readonly #n: number;
-  /** Stands before the first event. */
+  /** The head of the ring, which stands before the first event. */
   readonly #head: number;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -103,13 +109,15 @@ class Attempt {
   #state = INIT;
   /** Number of completed operations that are not placed yet. */
   #owed: number;
+  /** The number of looks that are left before it gives up. */
   #looks: number;
 
   constructor({ from, to, end }: RegisterNumbers, completed: number, buffers: Buffers) {
     this.#from = from;
     this.#to = to;
     this.#end = end;
-    const n = (this.#n = from.length);
+    const n = from.length;
+    this.#n = n;
     this.#head = 2 * n;
     this.#next = buffers.next;
     this.#previous = buffers.previous;
@@ -129,6 +137,7 @@ class Attempt {
         after = this.#head;
         continue;
       }
+
       // Placing a read of the current value is never wrong: whatever follows it can follow it later
       // as well.
       do {
@@ -139,7 +148,7 @@ class Attempt {
     return this.#owed === 0;
   }
 
-  /** The first open read of the current value. */
+  /** The first open read of the current value, or NONE. */
   #read(): number {
     for (let i = this.#next[this.#head]!; i < this.#n; i = this.#next[i]!) {
       this.#looks--;
@@ -148,7 +157,7 @@ class Attempt {
     return NONE;
   }
 
-  /** The first open write, or cas that fits, after `after`. */
+  /** The first open write, or cas that fits, that follows the operation `after`; or NONE. */
   #change(after: number): number {
     for (let i = this.#next[after]!; i < this.#n; i = this.#next[i]!) {
       this.#looks--;
@@ -163,6 +172,7 @@ class Attempt {
     this.#before[this.#depth++] = this.#state;
     const made = this.#to[i]!;
     if (made !== NONE) this.#state = made;
+
     this.#remove(i);
     if (this.#end[i] === Number.POSITIVE_INFINITY) return;
     this.#remove(this.#n + i);

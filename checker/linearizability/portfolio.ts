@@ -17,6 +17,7 @@ import { Backtracking } from "./backtracking.js";
 import { Levels, type SearchInput } from "./levels.js";
 import { type Answer, Search, type Searcher } from "./search.js";
 
+/** One of the searches. It is created when it has its first turn. */
 interface Member {
   readonly create: () => Searcher;
   /** Which of its answers count. */
@@ -30,7 +31,10 @@ interface Member {
   search?: Searcher;
 }
 
+/** The longest turn of one search. */
 const TURN_STEPS = 10_000;
+/** The first turn is short, and each later one about doubles the steps, up to `TURN_STEPS`. */
+const FIRST_TURN_STEPS = 100;
 /** Steps per operation before the second kind of search starts. Most histories need fewer. */
 const HEAD_START = 50;
 
@@ -38,33 +42,44 @@ export class Portfolio {
   answer: Answer = "unknown";
   steps = 0;
   reached = 0;
-  /**
-   * The operation that no order has passed so far, and a state in which an order
-   * ends there.
-   */
+  /** The operation that no order has passed so far, and a state in which an order ends there. */
   stuck: { readonly position: number; readonly state: unknown } | null = null;
   readonly #input: SearchInput;
   #members: readonly Member[];
 
   constructor(input: SearchInput) {
     this.#input = input;
-    let shared: Levels | undefined;
-    const late = (unlimited: boolean) => () =>
-      new Search(input, { unlimited, levels: (shared ??= new Levels(input)) });
+
+    // The two late searches of the whole input share their levels.
+    let levels: Levels | undefined;
+    const createLate = (unlimited: boolean) => () => {
+      levels ??= new Levels(input);
+      return new Search(input, { unlimited, levels });
+    };
+
     const headStart = HEAD_START * input.start.length;
-    const [earlyDelay, lateDelay] =
-      input.automaton instanceof RegisterAutomaton ? [headStart, 0] : [0, headStart];
-    const timely = forbidLateEffects(input);
-    this.#members = [
-      { create: late(false), proves: "both", delay: lateDelay, share: 1 },
-      ...(Array.from(input.end).includes(Number.POSITIVE_INFINITY)
-        ? [{ create: late(true), proves: "invalid", delay: lateDelay, share: 1 } as const]
-        : []),
-      { create: () => new Backtracking(input), proves: "both", delay: earlyDelay, share: 2 },
-      ...(timely === null
-        ? []
-        : [{ create: () => new Search(timely), proves: "valid", delay: 0, share: 1 } as const]),
+    const isRegister = input.automaton instanceof RegisterAutomaton;
+    const earlyDelay = isRegister ? headStart : 0;
+    const lateDelay = isRegister ? 0 : headStart;
+
+    const members: Member[] = [
+      { create: createLate(false), proves: "both", delay: lateDelay, share: 1 },
     ];
+    if (Array.from(input.end).includes(Number.POSITIVE_INFINITY)) {
+      members.push({ create: createLate(true), proves: "invalid", delay: lateDelay, share: 1 });
+    }
+    members.push({
+      create: () => new Backtracking(input),
+      proves: "both",
+      delay: earlyDelay,
+      share: 2,
+    });
+
+    const timely = forbidLateEffects(input);
+    if (timely !== null) {
+      members.push({ create: () => new Search(timely), proves: "valid", delay: 0, share: 1 });
+    }
+    this.#members = members;
   }
 
   /** Whether all exact searches ran out of memory. */
@@ -74,18 +89,23 @@ export class Portfolio {
 
   /**
    * Continues until the answer is known or about `stepsMax` further steps are used.
-   * @throws ModelError
+   * @throws ModelError if a user's model is at fault
    */
   run(stepsMax: number): Answer {
     const until = this.steps + stepsMax;
     const turnOf = ({ delay, share, search }: Member): number =>
       delay + (search?.steps ?? 0) / share;
+
     while (this.answer === "unknown" && !this.exhausted && this.steps < until) {
       const member = this.#members.reduce((a, b) => (turnOf(b) < turnOf(a) ? b : a));
       const before = member.search?.steps ?? 0;
-      const search = (member.search ??= member.create());
-      const answer = search.run(Math.min(TURN_STEPS, until - this.steps, 100 + before));
+      member.search ??= member.create();
+      const { search } = member;
+      const answer = search.run(
+        Math.min(TURN_STEPS, until - this.steps, FIRST_TURN_STEPS + before),
+      );
       this.steps += search.steps - before;
+
       const isFurther = member.proves !== "invalid" && search.reached > this.reached;
       if (isFurther) this.reached = search.reached;
       if (member.proves === "both" || member.proves === answer) this.answer = answer;
@@ -95,10 +115,12 @@ export class Portfolio {
           state: this.#input.automaton.stateOf(search.stuckState),
         };
       }
+
       if (answer !== "unknown" || search.exhausted) {
         this.#members = this.#members.filter((one) => one !== member);
       }
     }
+
     this.#input.automaton.verify?.();
     return this.answer;
   }

@@ -18,7 +18,7 @@ import { addTo, countBelow } from "../base/lists.js";
  */
 export interface Pruner {
   /**
-   * `position`: the operation that completes next, at event `moment`. It has not taken effect yet.
+   * The operation at `position` completes next, at the event `moment`, and has not taken effect yet.
    */
   allows(state: unknown, position: number, moment: number): boolean;
 }
@@ -32,14 +32,12 @@ interface Goal {
 export class KvPruner implements Pruner {
   /** The goal of each get; null for other operations. */
   readonly #goals: readonly (Goal | null)[];
-  /**
-   * Positions of gets by invocation, and for each of them the get that completes first from there
-   * on.
-   */
+  /** The invocations of the gets. */
   readonly #starts: readonly number[];
+  /** For each get: the position of the one that completes first, among it and the later ones. */
   readonly #firstFrom: readonly number[];
 
-  /** Operations of one key, in order of invocation. */
+  /** `operations` are those of one key, in order of invocation. */
   constructor(operations: readonly Operation[]) {
     // For each text: the invocations of its puts, and the latest completion up to each of them.
     const starts = new Map<string, number[]>();
@@ -49,9 +47,12 @@ export class KvPruner implements Pruner {
       addTo(starts, text, put.invoked);
       addTo(latestEnds, text, Math.max(endOf(put), latestEnds.get(text)?.at(-1) ?? 0));
     }
+
+    // A put can start the text of a get if it is a prefix of that text.
     const lengths = [...new Set([...starts.keys()].map(({ length }) => length))];
     this.#goals = operations.map((op) => {
       if (!isGet(op) || op.type !== "ok") return null;
+
       const text = textOf(op);
       let restartUntil = Number.NEGATIVE_INFINITY;
       for (const length of lengths) {
@@ -61,6 +62,7 @@ export class KvPruner implements Pruner {
       }
       return { text, restartUntil };
     });
+
     const gets = operations.flatMap((_, i) => (this.#goals[i] === null ? [] : [i]));
     this.#starts = gets.map((i) => operations[i]?.invoked ?? 0);
     const firstFrom: number[] = Array.from(gets, () => -1);
@@ -68,7 +70,10 @@ export class KvPruner implements Pruner {
     let earliest = Number.POSITIVE_INFINITY;
     for (let at = gets.length - 1; at >= 0; at--) {
       const op = operations[gets[at]!];
-      if (op !== undefined && endOf(op) < earliest) [first, earliest] = [gets[at]!, endOf(op)];
+      if (op !== undefined && endOf(op) < earliest) {
+        first = gets[at]!;
+        earliest = endOf(op);
+      }
       firstFrom[at] = first;
     }
     this.#firstFrom = firstFrom;
@@ -82,8 +87,8 @@ export class KvPruner implements Pruner {
 }
 
 /**
- * A put that completed before `moment` has already taken effect. `state`: as
- * `TextAutomaton.stateOf` returns it.
+ * Whether the goal can still be reached from a state of `TextAutomaton.stateOf`. A put that
+ * completed before `moment` has already taken effect, so it cannot start the string anew.
  */
 const leadsTo = (state: unknown, goal: Goal | null, moment: number): boolean =>
   goal === null ||

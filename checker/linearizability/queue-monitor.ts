@@ -25,6 +25,7 @@ export function checkQueue(operations: readonly Operation[]): MonitorAnswer {
     "dequeue",
   );
   if (known === "invalid" || known === "declined") return known;
+
   // Dequeues of unknown outcome can only have taken elements that nobody returned. The earliest one
   // takes the element that was inside first: no other assignment lets an element leave earlier
   // without keeping an older one longer.
@@ -34,16 +35,13 @@ export function checkQueue(operations: readonly Operation[]): MonitorAnswer {
     .filter(isMissing)
     .sort((a, b) => a.putEnd - b.putEnd)
     .map((element, i) => ({ ...element, takeStart: takes[i]?.invoked ?? element.takeStart }));
-  const elements = {
-    ...known,
-    all: [...known.all.filter((element) => !isMissing(element)), ...missing],
-  };
+  const all = [...known.all.filter((element) => !isMissing(element)), ...missing];
+
   // An element that was added after another one is not removed before the removal of that one
   // begins.
-  const ranked = elements.all.map(({ putStart, putEnd, takeStart, takeEnd }) => {
+  const ranked = all.map(({ putStart, putEnd, takeStart, takeEnd }) => {
     return { start: putStart, end: putEnd, low: takeStart, high: takeEnd };
   });
-  return isInOrder(ranked) && !isEmptyWhileFull(elements.empties, computeSpans(elements.all))
-    ? "valid"
-    : "invalid";
+  const isLegal = isInOrder(ranked) && !isEmptyWhileFull(known.empties, computeSpans(all));
+  return isLegal ? "valid" : "invalid";
 }

@@ -51,6 +51,7 @@ export function findRefusals(history: History): ReadonlyMap<string | null, reado
   return byKey;
 }
 
+/** The operations of the register together with its refusals, in order of invocation. */
 function addRefusals(register: RegisterHistory, refusals: readonly Operation[]): Operation[] {
   const refused = new Set(refusals.map(({ invoked }) => invoked));
   const others = register.operations.filter(({ invoked }) => !refused.has(invoked));
@@ -161,7 +162,7 @@ export class RefusingKey extends ObjectKey {
       : first.explain(budget, history);
   }
 
-  /** Words a counterexample that has refusals. */
+  /** Rewords a counterexample that has refusals, so that it blames those. */
   #accuse(example: Counterexample): Counterexample {
     const refusals = example.operations.flatMap(({ invoked }) => this.#refusals.get(invoked) ?? []);
     if (refusals.length === 0) return example;

@@ -45,9 +45,12 @@ export const registersIn = (columns: OperationColumns, initial?: Json): Register
 function removeEmptyChanges(accesses: KeyAccesses): KeyAccesses {
   const { from, to, end } = accesses;
   const isEmpty = (i: number): boolean => from[i] === to[i];
+
+  // Most registers have no such cas, and are not copied.
   let first = 0;
   while (first < to.length && from[first] !== to[first]) first++;
   if (first === to.length) return accesses;
+
   const kept = Int32Array.from(to.keys()).filter(
     (i) => !isEmpty(i) || end[i] !== Number.POSITIVE_INFINITY,
   );
@@ -61,7 +64,7 @@ function removeEmptyChanges(accesses: KeyAccesses): KeyAccesses {
   };
 }
 
-/** The part that decides the verdict, without the part for explanations. */
+/** The part of a register's history that decides the verdict. Only explanations need the rest. */
 export type RegisterNumbers = Pick<RegisterHistory, "from" | "to" | "start" | "end" | "valueCount">;
 
 class ColumnRegister implements RegisterHistory {
@@ -112,21 +115,27 @@ class ColumnRegister implements RegisterHistory {
 export function markRelevant(history: RegisterNumbers): Uint8Array {
   const { from, to, end, valueCount } = history;
   const keep = new Uint8Array(from.length).fill(1);
-  /** By value + 1, so that NONE needs no test. */
+
+  // `observed` is indexed by value + 1, so that NONE needs no test.
   const observed = new Uint8Array(valueCount + 1);
   const uncertain = new Map<number, number[]>();
   for (let i = 0; i < from.length; i++) {
-    if (end[i] !== Number.POSITIVE_INFINITY) observed[from[i]! + 1] = 1;
-    else {
+    if (end[i] !== Number.POSITIVE_INFINITY) {
+      observed[from[i]! + 1] = 1;
+    } else {
       keep[i] = 0;
       if (to[i] !== NONE) addTo(uncertain, to[i]!, i);
     }
   }
+
   keepObserved(from, uncertain, { observed, keep });
   return keep;
 }
 
-/** `uncertain`: the operations with an unknown outcome, by the values that they write. */
+/**
+ * Marks the operations with an unknown outcome whose values were observed, directly or through
+ * others. `uncertain` has these operations by the values that they write.
+ */
 function keepObserved(
   from: Int32Array,
   uncertain: ReadonlyMap<number, readonly number[]>,

@@ -51,17 +51,18 @@ export class RegisterKey extends KeyCheck {
       this.answer = "valid";
       return;
     }
+
     const answer = checkDistinct(this.#history);
     if (answer.kind !== "declined") this.answer = answer.kind;
     if (answer.kind === "valid") return;
+
     // If a single operation is impossible, that is the shortest explanation, whichever check found
     // the violation.
     const impossible = new Sources(this.#history).impossible();
     if (impossible.length > 0) this.#clash = impossible;
-    else {
-      this.#clash =
-        answer.kind === "invalid" ? answer.positions : findImpossibleAfterReads(this.#history);
-    }
+    else if (answer.kind === "invalid") this.#clash = answer.positions;
+    else this.#clash = findImpossibleAfterReads(this.#history);
+
     if (this.#clash.length > 0) this.answer = "invalid";
   }
 
@@ -71,6 +72,7 @@ export class RegisterKey extends KeyCheck {
     const positions: number[] = [];
     for (let i = 0; i < keep.length; i++) if (keep[i] === 1) positions.push(i);
     this.#positions = positions;
+
     const automaton = new RegisterAutomaton(
       positions.map((i) => from[i]!),
       positions.map((i) => to[i]!),
@@ -101,6 +103,8 @@ function seenUntil(
       byValue[seen] = Math.max(byValue[seen]!, until);
     }
   }
+
+  // Pass the times back along the crashed cas operations, until nothing changes any more.
   const crashed = positions.filter((i) => from[i] !== NONE && end[i] === Number.POSITIVE_INFINITY);
   for (let changed = true; changed; ) {
     changed = false;
@@ -112,6 +116,7 @@ function seenUntil(
       changed = true;
     }
   }
+
   const byClass = new Float64Array(automaton.effects.length);
   for (const [at, i] of positions.entries()) {
     byClass[automaton.classOf[at]!] = byValue[to[i]!] ?? Number.NEGATIVE_INFINITY;

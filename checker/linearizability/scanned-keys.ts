@@ -21,7 +21,7 @@ export class ScannedKeys extends ObjectKey {
   /** The checks of single keys that have not found an order. */
   #singles: readonly KeyCheck[];
 
-  /** `singles`: the checks of the operations that `projectToKeys` returns. */
+  /** `singles` are the checks of the operations that `projectToKeys` returns. */
   constructor(
     model: Model<unknown>,
     operations: readonly Operation[],
@@ -36,6 +36,7 @@ export class ScannedKeys extends ObjectKey {
   }
 
   override search(stepsMax: number): void {
+    // The single keys share one half of the steps, and the whole object gets the other.
     for (const single of this.#singles) {
       const before = single.steps;
       single.search(Math.ceil(stepsMax / 2 / this.#singles.length));
@@ -47,12 +48,9 @@ export class ScannedKeys extends ObjectKey {
 
   #collectAnswers(): void {
     this.#singles = this.#singles.filter(({ answer, isOpen }) => isOpen || answer === "invalid");
-    if (
-      this.#impossible === undefined &&
-      !this.#singles.some(({ answer }) => answer === "invalid")
-    ) {
-      return;
-    }
+    const hasInvalidKey = this.#singles.some(({ answer }) => answer === "invalid");
+    if (this.#impossible === undefined && !hasInvalidKey) return;
+
     this.answer = "invalid";
     this.isOpen = false;
   }
@@ -61,6 +59,8 @@ export class ScannedKeys extends ObjectKey {
     if (this.#impossible !== undefined) return explainImpossibleScan(this.#impossible);
     const single = this.#singles.find(({ answer }) => answer === "invalid");
     if (single === undefined) return super.explain(budget, history);
+
+    // The counterexample of the key has the scans as reads, so the real operations are put back.
     const example = single.explain(budget, history);
     const key = single.key!;
     const named = new Set(example.operations.map(({ invoked }) => invoked));
@@ -70,6 +70,7 @@ export class ScannedKeys extends ObjectKey {
       .map(
         (scan) => `; client ${clientOf(scan)} read it with a scan of ${formatShort(scan.value)}`,
       );
+
     return {
       ...example,
       because: example.because + scans.join(""),

@@ -53,7 +53,7 @@ export type Answer = "valid" | "invalid" | "unknown";
 export interface Searcher {
   readonly answer: Answer;
   readonly steps: number;
-  /** Memory ran out, so continuing is pointless. */
+  /** Whether the memory ran out, so that continuing is pointless. */
   readonly exhausted: boolean;
   /**
    * Position of the operation whose completion no order has passed, and a state in which an order
@@ -73,9 +73,22 @@ interface Place {
   readonly waiting: Configuration[];
 }
 
+/** The slot of an operation with an unknown outcome, which has no bit of its own. */
 const CRASHED = -1;
 /** Memory limit of a search, in units of 4 bytes: 1 GB. */
 export const NUMBERS_MAX = 250_000_000;
+
+/*
+ * A step should take about the same time whatever it does. So work that grows with a size counts as
+ * that size shifted to the right by one of these.
+ */
+const STATE_SIZE_SHIFT = 6;
+const COPY_SIZE_SHIFT = 5;
+const COMPARISON_SHIFT = 3;
+/** The memory that a configuration takes besides its numbers, in units of 4 bytes. */
+const CONFIGURATION_OVERHEAD = 20;
+/** The unlimited search only helps the others, so its states get this part of the memory. */
+const UNLIMITED_MEMORY_SHARE = 1 / 20;
 
 export class Search implements Searcher {
   /** Number of steps so far: configurations created and compared. */
@@ -87,18 +100,20 @@ export class Search implements Searcher {
   readonly #levels: Levels;
   readonly #unlimited: boolean;
   readonly #numbersMax: number;
+  /** The positions in a configuration at which the owed bits and the counts begin. */
   readonly #owed: number;
   readonly #used: number;
   readonly #places: (Place | undefined)[] = [];
+  /** The memory of the stored configurations, and of the states that this search has created. */
   #numbers = 0;
   #stateNumbers = 0;
+  /** The number of configurations that wait to be expanded. */
   #waiting = 0;
-  /**
-   * The deepest level with a waiting configuration, the deepest level ever reached, and the first
-   * one whose memory is kept.
-   */
+  /** The deepest level with a waiting configuration. */
   #top = -1;
+  /** The deepest level that was ever reached. */
   #deepest = -1;
+  /** The first level whose memory is kept. */
   #oldest = 0;
 
   constructor(input: SearchInput, options: SearchOptions = {}) {
@@ -132,15 +147,18 @@ export class Search implements Searcher {
       const before = automaton.weight;
       if (configuration === null) this.answer = "invalid";
       else this.#expand(configuration, this.#top);
+
       // Large states take time. Unlimited operations can make them grow forever, in memory that all
       // searches share.
-      this.steps += (automaton.weight - before) >> 6;
+      this.steps += (automaton.weight - before) >> STATE_SIZE_SHIFT;
       this.#stateNumbers += automaton.weight - before;
-      this.exhausted ||= this.#unlimited && this.#stateNumbers > this.#numbersMax / 20;
+      this.exhausted ||=
+        this.#unlimited && this.#stateNumbers > UNLIMITED_MEMORY_SHARE * this.#numbersMax;
     }
     return this.answer;
   }
 
+  /** Takes the next configuration to expand, from the deepest level that has one. */
   #pop(): Configuration | null {
     while (this.#waiting > 0) {
       const place = this.#places[this.#top];
@@ -149,6 +167,7 @@ export class Search implements Searcher {
         this.#top--;
         continue;
       }
+
       this.#waiting--;
       if (this.#waiting === 0) this.#forgetBelow(this.#top);
       if (place.tried.holds(configuration)) return configuration;
@@ -169,15 +188,16 @@ export class Search implements Searcher {
   #enter(configuration: Configuration, from: number): void {
     let current = configuration;
     for (let i = from; i < this.#levels.count; i++) {
-      this.steps += 1 + (current.length >> 5);
+      this.steps += 1 + (current.length >> COPY_SIZE_SHIFT);
       const level = this.#levels.at(i);
       this.#arrive(current, level);
       if (hasBit(current, level.slot, this.#owed)) {
         this.#admit(current, i);
         return;
       }
+
       if (!level.isRead && hasBit(current, level.slot, AVAILABLE)) {
-        // Optional: it can complete without an effect, or take effect last.
+        // The operation is optional: it can complete without an effect, or take effect last.
         if (this.#canBeSeen(level.cls, level)) {
           this.#admit(current, i);
           current = current.slice();
@@ -188,6 +208,7 @@ export class Search implements Searcher {
     this.answer = "valid";
   }
 
+  /** Adds the operations that were invoked since the previous level. */
   #arrive(configuration: Configuration, level: Level): void {
     if (level.hasNew) {
       for (let word = 0; word < this.#levels.words; word++) {
@@ -197,6 +218,7 @@ export class Search implements Searcher {
       }
       this.#satisfyReads(configuration, level);
     }
+
     for (let place = this.#used; place < configuration.length; place++) {
       // Nobody can observe this class any more, so the number of used operations no longer
       // distinguishes configurations.
@@ -211,7 +233,7 @@ export class Search implements Searcher {
     return seenUntil === undefined || seenUntil[cls]! >= level.end;
   }
 
-  /** Returns whether any open read was satisfied. */
+  /** Places the open reads that match the state. Returns whether there were any. */
   #satisfyReads(configuration: Configuration, level: Level): boolean {
     const state = configuration[STATE]!;
     let any = false;
@@ -225,20 +247,26 @@ export class Search implements Searcher {
     return any;
   }
 
+  /** Lets a configuration wait at level `i`, unless one that dominates it was tried there. */
   #admit(configuration: Configuration, i: number): void {
     let place = this.#places[i];
     if (place === undefined) {
       place = { tried: new Antichain(this.#levels.words), waiting: [] };
       this.#places[i] = place;
     }
+
     const before = place.tried.comparisons;
     const added = place.tried.add(configuration);
-    this.steps += (place.tried.comparisons - before) >> 3;
-    if (i > this.#deepest) [this.#deepest, this.stuckState] = [i, configuration[STATE]!];
+    this.steps += (place.tried.comparisons - before) >> COMPARISON_SHIFT;
+    if (i > this.#deepest) {
+      this.#deepest = i;
+      this.stuckState = configuration[STATE]!;
+    }
     if (!added) return;
+
     place.waiting.push(configuration);
     this.#waiting++;
-    this.#numbers += configuration.length + 20;
+    this.#numbers += configuration.length + CONFIGURATION_OVERHEAD;
     this.exhausted ||=
       this.#numbers + this.#levels.weight + this.#input.automaton.weight > this.#numbersMax;
     this.#top = Math.max(this.#top, i);
@@ -250,8 +278,9 @@ export class Search implements Searcher {
    */
   #expand(configuration: Configuration, i: number): void {
     const level = this.#levels.at(i);
-    this.steps += level.crashed.length >> 5;
+    this.steps += level.crashed.length >> COPY_SIZE_SHIFT;
     this.#tryCrashed(configuration, i, level);
+
     for (const { cls, slots } of level.open) {
       let optional = true;
       for (const slot of slots) {
@@ -273,6 +302,7 @@ export class Search implements Searcher {
       const invoked = level.crashed[place]!;
       if (invoked === 0 || !this.#canBeSeen(cls, level)) continue;
       if (!this.#unlimited && configuration[this.#used + place]! >= invoked) continue;
+
       // An operation that completes is used before one that never does.
       const live = level.open.find((open) => open.cls === cls);
       if (live?.slots.some((slot) => hasBit(configuration, slot, AVAILABLE))) continue;
@@ -280,6 +310,7 @@ export class Search implements Searcher {
     }
   }
 
+  /** Lets the chosen operation take effect, unless one of the reductions rules that out. */
   #try(
     configuration: Configuration,
     i: number,
@@ -288,15 +319,18 @@ export class Search implements Searcher {
     const { automaton } = this.#input;
     const level = this.#levels.at(i);
     const { cls, slot, place } = chosen;
-    const blind = automaton.effects[cls] === "blind";
-    const last = slot === level.slot;
-    if (blind && configuration[UNSEEN] === 1) return;
-    if (blind && !last && !this.#canBeSeen(cls, level)) return;
+    const isBlind = automaton.effects[cls] === "blind";
+    const isCompleting = slot === level.slot;
+    if (isBlind && configuration[UNSEEN] === 1) return;
+    if (isBlind && !isCompleting && !this.#canBeSeen(cls, level)) return;
+
     const state = automaton.next(configuration[STATE]!, cls);
     if (state === NO_STEP) return;
-    if (slot === CRASHED && (state === LOST || (!blind && state === configuration[STATE]))) return;
-    this.steps += 1 + (configuration.length >> 5);
-    if (!last && this.#isHopeless(state, level)) return;
+    const isUseless = state === LOST || (!isBlind && state === configuration[STATE]);
+    if (slot === CRASHED && isUseless) return;
+    this.steps += 1 + (configuration.length >> COPY_SIZE_SHIFT);
+    if (!isCompleting && this.#isHopeless(state, level)) return;
+
     const child = configuration.slice();
     child[STATE] = state;
     if (slot !== CRASHED) {
@@ -305,18 +339,23 @@ export class Search implements Searcher {
     } else if (!this.#unlimited && place !== undefined) {
       child[this.#used + place] = child[this.#used + place]! + 1;
     }
-    if (blind) {
+
+    // The other open blind operations may have come just before this one, so they become optional.
+    if (isBlind) {
       for (let word = 0; word < this.#levels.words; word++) {
         child[this.#owed + word] = child[this.#owed + word]! & ~level.blind[word]!;
       }
     }
-    const seen = this.#satisfyReads(child, level);
+
+    const isSeen = this.#satisfyReads(child, level);
     child[UNSEEN] = 0;
-    if (last || (level.isRead && !hasBit(child, level.slot, this.#owed))) {
+    if (isCompleting || (level.isRead && !hasBit(child, level.slot, this.#owed))) {
       this.#enter(child, i + 1);
       return;
     }
-    if (blind && !seen) {
+
+    // A blind operation that no read has seen is of use only to an update that follows it.
+    if (isBlind && !isSeen) {
       if (!this.#hasUpdate(child, level)) return;
       child[UNSEEN] = 1;
     }

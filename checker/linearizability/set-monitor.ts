@@ -12,21 +12,25 @@ export function checkSetElement(operations: readonly Operation[]): MonitorAnswer
   let remove: Operation | null = null;
   for (const op of operations) {
     if (op.f === "contains") continue;
+
     // An operation that reports no change only proves whether the element was inside. If its
     // outcome is unknown, it may be such an operation.
-    const said = op.type !== "ok" || op.result === false;
-    if (said || (op.f === "add" ? add : remove) !== null) return "declined";
-    if (op.f === "add") add = op;
-    else remove = op;
+    const mayHaveDoneNothing = op.type !== "ok" || op.result === false;
+    const isRepeated = (op.f === "add" ? add : remove) !== null;
+    if (mayHaveDoneNothing || isRepeated) return "declined";
+
     // Unless it returned true, a remove may have found nothing.
     if (op.f === "remove" && op.result !== true) return "declined";
+
+    if (op.f === "add") add = op;
+    else remove = op;
   }
-  return holds({ add, remove, questions: operations.filter(({ f }) => f === "contains") })
-    ? "valid"
-    : "invalid";
+
+  const questions = operations.filter(({ f }) => f === "contains");
+  return isLegal({ add, remove, questions }) ? "valid" : "invalid";
 }
 
-function holds(element: {
+function isLegal(element: {
   add: Operation | null;
   remove: Operation | null;
   questions: readonly Operation[];
@@ -34,12 +38,14 @@ function holds(element: {
   const { add, remove } = element;
   const found = element.questions.filter(({ result }) => result === true);
   if (add === null) return remove === null && found.length === 0;
-  const inside = remove === null ? [add, ...found] : [add, remove, ...found];
+
   if (remove !== null && endOf(remove) < add.invoked) return false;
   const gone = remove === null ? Number.POSITIVE_INFINITY : endOf(remove);
   if (found.some((op) => endOf(op) < add.invoked || op.invoked > gone)) return false;
+
   // The element was certainly inside between the first completion and the last invocation of the
   // operations that observed it.
+  const inside = remove === null ? [add, ...found] : [add, remove, ...found];
   const from = Math.min(...inside.map(endOf));
   const to =
     remove === null ? Number.POSITIVE_INFINITY : Math.max(...inside.map((op) => op.invoked));

@@ -13,10 +13,9 @@ export class Sources {
   readonly #history: RegisterNumbers;
   /** For each value, the positions of the operations that write it, in order of invocation. */
   readonly #setters: number[][] = [];
-  /**
-   * Completions of writes and cas, ascending, and the one that began last among those up to each.
-   */
+  /** The completions of the writes and cas operations, ascending. */
   readonly #ends: number[] = [];
+  /** For each of these completions: the operation that began last, among those completed by then. */
   readonly #latestAt: number[] = [];
   readonly #required = new Map<number, readonly number[]>();
 
@@ -30,11 +29,15 @@ export class Sources {
       (this.#setters[made] ??= []).push(i);
       if (end[i] !== Number.POSITIVE_INFINITY) changes.push(i);
     }
+
     changes.sort((a, b) => end[a]! - end[b]!);
     let latest = Number.NEGATIVE_INFINITY;
     let latestAt = NONE;
     for (const i of changes) {
-      if (start[i]! > latest) [latest, latestAt] = [start[i]!, i];
+      if (start[i]! > latest) {
+        latest = start[i]!;
+        latestAt = i;
+      }
       this.#ends.push(end[i]!);
       this.#latestAt.push(latestAt);
     }
@@ -100,20 +103,26 @@ export class Sources {
     let at = NONE;
     for (let i = 0; i < from.length; i++) {
       if (from[i] === NONE || end[i]! >= earliest || this.initialPossible(i)) continue;
-      if (!this.#hasCandidate(i)) [earliest, at] = [end[i]!, i];
+      if (this.#hasCandidate(i)) continue;
+      earliest = end[i]!;
+      at = i;
     }
     if (at === NONE) return [];
-    const over = this.lastBefore(at);
-    const isLate = over === NONE || this.settersOf(at).every((i) => start[i]! > end[at]!);
-    return isLate && from[at] !== INIT ? [at] : [over, at];
+
+    // If the value was not written in time at all, nothing had to overwrite it.
+    const overwriter = this.lastBefore(at);
+    const isWrittenTooLate =
+      overwriter === NONE || this.settersOf(at).every((i) => start[i]! > end[at]!);
+    return isWrittenTooLate && from[at] !== INIT ? [at] : [overwriter, at];
   }
 
   #hasCandidate(position: number): boolean {
     const { start, end } = this.#history;
     const setters = this.settersOf(position);
-    const over = this.lastBefore(position);
-    const overwrittenBefore = over === NONE ? Number.NEGATIVE_INFINITY : start[over]!;
-    // Searches backwards from the latest invocation. It is almost always the first or second one.
+    const overwriter = this.lastBefore(position);
+    const overwrittenBefore = overwriter === NONE ? Number.NEGATIVE_INFINITY : start[overwriter]!;
+
+    // Search backwards from the latest invocation, because it is almost always the first or second.
     const begun = countWhile(setters.length, (place) => start[setters[place]!]! < end[position]!);
     for (let place = begun - 1; place >= 0; place--) {
       const i = setters[place]!;
@@ -122,8 +131,10 @@ export class Sources {
     return false;
   }
 
+  /** The write of the value that comes closest to being a candidate, if there is any. */
   #nearest(position: number): readonly number[] {
     if (this.#history.from[position] === INIT) return [];
+
     const { start, end } = this.#history;
     let nearest = NONE;
     let reached = Number.NEGATIVE_INFINITY;
@@ -134,7 +145,10 @@ export class Sources {
         if (nearest === NONE) nearest = i;
         break;
       }
-      if (end[i]! > reached) [nearest, reached] = [i, end[i]!];
+      if (end[i]! > reached) {
+        nearest = i;
+        reached = end[i]!;
+      }
     }
     return nearest === NONE ? [] : [nearest];
   }
@@ -147,6 +161,8 @@ export class Sources {
  */
 export function findImpossibleAfterReads(history: RegisterNumbers): readonly number[] {
   const { from, to, start, end, valueCount } = history;
+
+  // Count the writes of each value. The initial value counts as written once.
   const writes = new Int32Array(valueCount).fill(1, INIT, INIT + 1);
   const firstReader = new Int32Array(valueCount).fill(NONE);
   for (let i = 0; i < from.length; i++) {
@@ -155,7 +171,8 @@ export function findImpossibleAfterReads(history: RegisterNumbers): readonly num
       firstReader[from[i]!] = i;
     }
   }
-  /** The operation whose completion shows first that the one at a position had taken effect. */
+
+  // The witness of a write is the operation whose completion shows first that it had taken effect.
   const findWitness = (i: number): number => {
     const reader = writes[to[i]!] === 1 ? firstReader[to[i]!]! : NONE;
     return reader !== NONE && end[reader]! < end[i]! ? reader : i;
@@ -167,13 +184,8 @@ export function findImpossibleAfterReads(history: RegisterNumbers): readonly num
     end: end.map((_, i) => end[findWitness(i)]!),
     valueCount,
   });
+
   const clash = sources.impossible();
-  return [
-    ...new Set(
-      [...clash, ...clash.slice(-1).flatMap((read) => sources.required(read))].flatMap((i) => [
-        i,
-        findWitness(i),
-      ]),
-    ),
-  ];
+  const required = clash.slice(-1).flatMap((read) => sources.required(read));
+  return [...new Set([...clash, ...required].flatMap((i) => [i, findWitness(i)]))];
 }

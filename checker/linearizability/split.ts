@@ -40,6 +40,7 @@ export function choose(history: History, choice: ModelChoice): Chosen {
       because: `no model supports all of these operations: ${fs.join(", ")}; specify a model`,
     };
   }
+
   const wrong = [...columnsOf(history).initial.values()].find((value) => typeof value !== "number");
   if ((name === "counter" || name === "semaphore") && wrong !== undefined) {
     return {
@@ -58,16 +59,20 @@ export function choose(history: History, choice: ModelChoice): Chosen {
     : { kind: "none", name: model.name, because: problem };
 }
 
+/** Why the model cannot check this history, or null if it can. */
 function problemOf(history: History, model: Model<unknown>): string | null {
   const { names, f: fs, values, value, count } = columnsOf(history);
+
+  // For registers it is enough that every cas has two arguments, which the columns show quickly.
   if (isRegisterModel(model) && names.every((f) => declares(model, f))) {
     const cas = names.indexOf("cas");
+    if (cas === -1) return null;
+
     let row = 0;
-    if (cas !== -1) {
-      while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
-    }
-    if (cas === -1 || row === count) return null;
+    while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
+    if (row === count) return null;
   }
+
   const hasScans = builtInName(model) === "kv" && names.includes("scan");
   for (const op of history.operations) {
     if (op.type === "fail" && !answeredFalse(op)) continue;
@@ -105,6 +110,7 @@ export function effective(history: History, model: Model<unknown>): readonly Ope
     const op = isRestored ? copyOperation(stored, { type: "ok" }) : copyOperation(stored);
     if (op.type === "fail") continue;
     if (isRestored && builtInName(model) !== null && !isRefused(op)) continue;
+
     if (emptyAnswers?.has(op.invoked) === true) kept.push({ ...op, result: null });
     else if (op.type === "ok" || model.effect(op) !== "read") kept.push(op);
   }
@@ -128,9 +134,6 @@ export interface Part {
 export function splitIntoParts(model: Model<unknown>, operations: readonly Operation[]): Part[] {
   const partOf = model.partition?.(operations) ?? ((op: Operation): string | null => op.key);
   const parts = new Map<string | null, Operation[]>();
-  for (const op of operations) {
-    const key = partOf(op);
-    addTo(parts, key, op);
-  }
+  for (const op of operations) addTo(parts, partOf(op), op);
   return [...parts].map(([key, part]) => ({ key, operations: part }));
 }

@@ -22,12 +22,15 @@ const LOOKS_MAX = 50_000_000;
 export function checkStack(operations: readonly Operation[]): MonitorAnswer {
   const elements = collectElements(operations, "push", "pop");
   if (elements === "invalid" || elements === "declined") return elements;
+
   const open = computeSpans(elements.all);
   if (isEmptyWhileFull(elements.empties, open)) return "invalid";
+
   let looks = 0;
   for (let span = open.pop(); span !== undefined; span = open.pop()) {
     looks += span.elements.length;
     if (looks > LOOKS_MAX) return "declined";
+
     const { from, to } = span;
     // Removes all possible bottom elements at once: without one of them, the others are the bottom
     // of what remains.

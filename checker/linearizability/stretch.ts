@@ -19,13 +19,16 @@ export function dropBeginning(
   from: number,
 ): readonly Operation[] | null {
   if (builtInName(model) === null) return null;
+
   const replaces = (op: Operation): boolean =>
     model.replacesKey?.(op) ?? model.effect(op) === "blind";
   const isRead = (op: Operation): boolean => model.effect(op) === "read";
+
   const byKey = new Map<string | null, Operation[]>();
   for (const op of operations) {
     if (op.invoked < from && op.type === "ok" && !isRead(op)) addTo(byKey, op.key, op);
   }
+
   const hidden = new Set<Operation>();
   for (const writes of byKey.values()) {
     const conditional = writes.filter((op) => !replaces(op) && answerOf(op.f) !== "none");
@@ -35,6 +38,7 @@ export function dropBeginning(
     for (const op of writes) if (last !== undefined && endOf(op) < last.invoked) hidden.add(op);
   }
   if (hidden.size === 0) return null;
+
   const rest = operations.filter((op) => op.invoked >= from || !(isRead(op) || hidden.has(op)));
   // Most earlier writes of unknown outcome are of no use to the few reads that are left.
   return model.prepare?.(rest).operations ?? rest;

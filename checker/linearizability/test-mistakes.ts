@@ -12,7 +12,7 @@ import { effective, splitIntoParts } from "./split.js";
  * The history has null as the result of a method that returned nothing. A violation counts only if
  * it remains without those results. `isViolated` checks the history with another model.
  *
- * @throws ModelError
+ * @throws ModelError if the violation depends on such a result
  */
 export function requireResults(
   model: Model<unknown>,
@@ -22,6 +22,7 @@ export function requireResults(
   const names = (history.run ?? []).flatMap(({ f, value }) =>
     f === "no-result" && typeof value === "string" ? value : [],
   );
+
   const tried = new Set<string>();
   const accepted = new Set<string>();
   const step: typeof model.step = (state, op) => {
@@ -31,12 +32,15 @@ export function requireResults(
     (after === INCONSISTENT ? tried : accepted).add(op.f);
     return after;
   };
+
   let needed = names;
-  if (builtInName(model) !== null) needed = names.filter(returnsValue);
-  // A model that does not look at the type accepts none of them either way.
-  else if (names.length > 0 && isViolated({ ...model, step })) {
+  if (builtInName(model) !== null) {
+    needed = names.filter(returnsValue);
+  } else if (names.length > 0 && isViolated({ ...model, step })) {
+    // A model that does not look at the type accepts none of them either way.
     needed = [...tried].filter((f) => !accepted.has(f));
   }
+
   if (needed.length === 0) return;
   throw new ModelError(
     `the client returned nothing for ${needed.join(" and ")}, but the model ${model.name} needs a result: return it, or null if there is none`,
@@ -48,10 +52,11 @@ export function requireResults(
  * `result`, for an operation that it never accepts with an argument. A model that uses `value` both
  * as the argument and as the result is not found.
  *
- * @throws ModelError
+ * @throws ModelError if it finds that mistake
  */
 export function requireUseOfResults(model: Model<unknown>, history: History): void {
   if (builtInName(model) !== null) return;
+
   const takeArguments = new Set<string>();
   const suspects: Operation[] = [];
   for (const part of splitIntoParts(model, effective(history, model))) {
@@ -65,6 +70,7 @@ export function requireUseOfResults(model: Model<unknown>, history: History): vo
       if (op.type === "ok" && op.value !== null) takeArguments.add(op.f);
     }
   }
+
   const op = suspects.find(({ f }) => !takeArguments.has(f));
   if (op !== undefined) {
     throw new ModelError(

@@ -11,46 +11,53 @@ import { checkDistinct } from "./distinct.js";
 import { INIT, NONE } from "./register-history.js";
 
 /**
- * For a key that `isText`. Of a violation, returns operations that prove it together with the
- * writes of their results.
+ * Decides a key that `isText`. For a violation, it returns operations that prove it, together with
+ * the writes of their results.
  */
 export function checkText(
   operations: readonly Operation[],
 ): "valid" | "declined" | readonly Operation[] {
   if (operations.some((op) => isPut(op) && textOf(op) === "")) return "declined";
   const findPieces = indexPieces(operations);
+
   // The value that a write produces has the number of its position + 1.
   const positions = new Map(operations.map((op, i) => [op, i]));
   const from = new Int32Array(operations.length).fill(NONE);
   const to = from.map((_, i) => (isGet(operations[i]!) ? NONE : i + 1));
-  /** For each write, the first get that returned it. */
+
+  // Split each text into the writes that it consists of. `readers` has the first get of each write.
   const readers = new Int32Array(operations.length).fill(NONE);
   const known = new Map<string, number>();
   for (const [i, get] of operations.entries()) {
     if (!isGet(get)) continue;
+
     const text = textOf(get);
     let value = known.get(text) ?? INIT;
     if (value === INIT) {
       const pieces = findPieces(text);
       if (text !== "" && !pieces.some(({ end }) => end === text.length)) return [get];
-      if (
-        pieces.some(
-          ({ start, writes }, at) => writes.length > 1 || start !== (pieces[at - 1]?.end ?? 0),
-        )
-      ) {
-        return "declined";
-      }
+      const isAmbiguous = pieces.some(
+        ({ start, writes }, at) => writes.length > 1 || start !== (pieces[at - 1]?.end ?? 0),
+      );
+      if (isAmbiguous) return "declined";
+
       for (const { writes } of pieces) {
         const write = positions.get(writes[0]!)!;
         const before = isPut(writes[0]!) ? NONE : value;
-        if (readers[write] === NONE) [readers[write], from[write]] = [i, before];
-        else if (from[write] !== before) return [operations[readers[write]!]!, get];
+        if (readers[write] === NONE) {
+          readers[write] = i;
+          from[write] = before;
+        } else if (from[write] !== before) {
+          // Two gets disagree about the text to which this write was appended.
+          return [operations[readers[write]!]!, get];
+        }
         value = write + 1;
       }
       known.set(text, value);
     }
     from[i] = value;
   }
+
   const start = Float64Array.from(operations, (op) => op.invoked);
   const end = Float64Array.from(operations, endOf);
   const answer = checkDistinct({ from, to, start, end, valueCount: operations.length + 1 });
