@@ -26,12 +26,14 @@ export function nameContainerOperations(
 ): { readonly put: string; readonly take: string } | null {
   const name = CONTAINERS.find((one) => one === model);
   if (name === undefined) return null;
+
   const updates = Object.entries(MODEL_OPERATIONS[name]).filter(([, { writes }]) => writes);
   const find = (answer: string): string =>
     updates.find(([, signature]) => signature.answer === answer)![0];
   return { put: find("none"), take: find("element") };
 }
 
+/** `insert` returns the state with one more element, at its place in the order of taking. */
 function createContainer(
   name: (typeof CONTAINERS)[number],
   insert: (state: State, value: Json) => State,
@@ -76,6 +78,7 @@ function createContainer(
   };
 }
 
+/** The element that an operation adds or returns, as a list of at most one canonical text. */
 const elementOf = (op: Operation, put: string): readonly string[] => {
   if (op.f === put) return [canonical(op.value)];
   return op.type === "ok" && op.result !== null ? [canonical(op.result)] : [];
@@ -115,9 +118,8 @@ function isLess(a: Json, b: Json): boolean {
 /** Integers beyond 2^53 are read as strings of their digits. */
 function toNumber(value: Json): number | bigint | null {
   if (typeof value === "number") return value;
-  return typeof value === "string" &&
-    /^-?[1-9]\d{15,}$/.test(value) &&
-    !Number.isSafeInteger(Number(value))
-    ? BigInt(value)
-    : null;
+  if (typeof value !== "string") return null;
+
+  const isLargeInteger = /^-?[1-9]\d{15,}$/.test(value) && !Number.isSafeInteger(Number(value));
+  return isLargeInteger ? BigInt(value) : null;
 }

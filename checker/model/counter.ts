@@ -13,10 +13,11 @@ import { parseInteger } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 
+/** The conventions for the number that an update returns, as bits. */
 const ARGUMENT = 1;
 const NEW_COUNT = 2;
 const OLD_COUNT = 4;
-const ANY = 7;
+const ANY = ARGUMENT | NEW_COUNT | OLD_COUNT;
 
 /**
  * The count, and the bits of the conventions that are still possible once an update has returned a
@@ -24,6 +25,7 @@ const ANY = 7;
  */
 export type CounterState = number | readonly [count: number, conventions: number];
 
+/** By how much an update changes the count. */
 const amountOf = (op: Operation): number =>
   (op.f === "decrement" ? -1 : 1) * (op.value === null ? 1 : (parseInteger(op.value) ?? 0));
 
@@ -33,7 +35,10 @@ const numberIn = (result: Json): Json | undefined =>
 const returnsNumber = (op: Operation): boolean =>
   op.type === "ok" && typeof numberIn(op.result) === "number";
 
-/** A read includes every update that had completed, and at most those that had begun. */
+/**
+ * The least and the most that a read may return. It includes every update that had completed, and
+ * at most those that had begun.
+ */
 export function findBounds(read: Operation, operations: readonly Operation[], initial: number) {
   let least = initial;
   let most = initial;
@@ -57,9 +62,11 @@ export const createCounter = (initial: number): Model<CounterState> => ({
     if (op.f === "read") {
       return op.type !== "ok" || (op.result ?? 0) === count ? state : INCONSISTENT;
     }
+
     const after = count + amountOf(op);
-    const result = numberIn(op.result);
     if (!returnsNumber(op)) return possible === ANY ? after : [after, possible];
+
+    const result = numberIn(op.result);
     const fitting =
       (op.result === op.value ? ARGUMENT : 0) |
       (result === after ? NEW_COUNT : 0) |
@@ -68,18 +75,19 @@ export const createCounter = (initial: number): Model<CounterState> => ({
   },
   effect: (op) => (op.f === "read" ? "read" : "update"),
   // Incrementing by 1 and decrementing by -1 are equivalent, so the search need not try both.
-  identity: (op) =>
-    op.f === "read"
-      ? `read ${canonical(op.result)}`
-      : `${amountOf(op)}${returnsNumber(op) ? ` ${canonical([op.value, op.result])}` : ""}`,
+  identity(op) {
+    if (op.f === "read") return `read ${canonical(op.result)}`;
+    const answer = returnsNumber(op) ? ` ${canonical([op.value, op.result])}` : "";
+    return `${amountOf(op)}${answer}`;
+  },
   // If every update repeats its argument, the results say nothing.
-  prepare: (operations) => ({
-    operations: operations.every(
+  prepare(operations) {
+    const areResultsEmpty = operations.every(
       (op) => op.f === "read" || !returnsNumber(op) || op.result === op.value,
-    )
-      ? operations.map((op) => (op.f === "read" ? op : { ...op, result: null }))
-      : operations,
-  }),
+    );
+    if (!areResultsEmpty) return { operations };
+    return { operations: operations.map((op) => (op.f === "read" ? op : { ...op, result: null })) };
+  },
   rulesOut(read, operations) {
     if (read.f !== "read") return false;
     const { least, most } = findBounds(read, operations, initial);

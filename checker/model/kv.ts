@@ -54,10 +54,11 @@ export const isText = (initial: unknown, operations: readonly Operation[]): bool
   operations.every((op) => {
     const value = valueOf(op);
     if (isGet(op)) return value === null || typeof value === "string";
-    return (
-      (isPut(op) && value === null) ||
-      ((isPut(op) || op.f === "append") && typeof value === "string" && value !== "")
-    );
+
+    const isDelete = isPut(op) && value === null;
+    const writesText =
+      (isPut(op) || op.f === "append") && typeof value === "string" && value !== "";
+    return isDelete || writesText;
   });
 
 /** A part of a text, and the writes that can have produced it. */
@@ -68,16 +69,18 @@ interface Piece {
 }
 
 /**
- * For a key that `isText`: returns a function that finds the pieces of all ways to compose a text
- * of a put or delete and then appends, in order. If there is no way, it finds those of its
- * beginning.
+ * Returns a function that splits a text of a key that `isText` into the writes that produced it: a
+ * put or delete, and then appends. It lists the pieces of all ways to do that, in order. If there is
+ * no way, it lists those of the text's beginning.
  */
 export function indexPieces(operations: readonly Operation[]): (text: string) => readonly Piece[] {
   const puts = new Map<string, Operation[]>();
   const appends = new Map<string, Operation[]>();
   for (const op of operations) if (!isGet(op)) addTo(isPut(op) ? puts : appends, textOf(op), op);
   const lengths = [...new Set([...puts.keys(), ...appends.keys()].map(({ length }) => length))];
+
   return (text) => {
+    // Going forwards, find every piece that continues the text from a position that was reached.
     const pieces: Piece[] = [];
     const isReached = new Set([0]);
     const findPieces = (index: typeof puts, start: number): void => {
@@ -94,11 +97,16 @@ export function indexPieces(operations: readonly Operation[]): (text: string) =>
       if (isReached.has(start)) findPieces(appends, start);
     }
     if (!isReached.has(text.length)) return pieces;
+
+    // Going backwards, keep only the pieces from which the end can be reached.
     const leadsToEnd = new Set([text.length]);
-    return pieces
-      .reverse()
-      .filter(({ start, end }) => leadsToEnd.has(end) && leadsToEnd.add(start))
-      .reverse();
+    const kept: Piece[] = [];
+    for (const piece of pieces.toReversed()) {
+      if (!leadsToEnd.has(piece.end)) continue;
+      leadsToEnd.add(piece.start);
+      kept.push(piece);
+    }
+    return kept.reverse();
   };
 }
 
@@ -111,12 +119,14 @@ export function indexSources(
     findPieces(textOf(get)).flatMap(({ writes }) => writes.filter((op) => op.invoked < endOf(get)));
 }
 
+/** Whether the key existed, according to the result of a delete. Null: the result does not say. */
 function reportedExistence({ type, value, result }: Operation): boolean | null {
   if (type !== "ok" || result === value) return null;
   if (result === true || result === 1) return true;
   return result === false || result === 0 ? false : null;
 }
 
+/** Whether the key has this value. A missing key may be given as the empty string. */
 const holds = (state: Json, value: Json): boolean =>
   isSameValue(state, value) || (state === null && value === "");
 
@@ -125,10 +135,14 @@ function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
   if (op.f === "append") {
     return isArray(state) ? [...state, op.value] : toText(state) + toText(op.value);
   }
-  if (op.f === "delete") return reportedExistence(op) === (state === null) ? INCONSISTENT : null;
+  if (op.f === "delete") {
+    const isMissing = state === null;
+    return reportedExistence(op) === isMissing ? INCONSISTENT : null;
+  }
   if (op.f !== "cas") return op.value;
-  const [from, to] = casPair(op)!;
+
   // Stores differ in whether a missing key matches "", so both answers are accepted.
+  const [from, to] = casPair(op)!;
   if (isRefused(op)) return isSameValue(state, from) ? INCONSISTENT : state;
   return holds(state, from) ? to : INCONSISTENT;
 }
@@ -184,8 +198,11 @@ const createVersionedKv = (initial: Json): Model<Versioned> => ({
       const [value, version] = readVersioned(op)!;
       return holds(state.value, value) && version === state.version ? state : INCONSISTENT;
     }
+
+    // A put must be refused exactly if it names another version.
     const put = op.f === "versioned-put" ? casPair(op) : null;
     if (put !== null && (put[0] === state.version) === isRefused(op)) return INCONSISTENT;
+
     const value = put === null ? step(state.value, op) : put[1];
     if (value === INCONSISTENT) return value;
     return effect(op) === "read"
@@ -201,13 +218,10 @@ const createVersionedKv = (initial: Json): Model<Versioned> => ({
 function withNumbersAsText(initial: Json, operations: readonly Operation[]): readonly Operation[] {
   const isPlain = (op: Operation): boolean =>
     (isGet(op) || isPut(op) || op.f === "append") && !isArray(valueOf(op));
-  if (
-    initial !== null ||
-    !operations.some(({ f }) => f === "append") ||
-    !operations.every(isPlain)
-  ) {
-    return operations;
-  }
+  const isExtendedAsText =
+    initial === null && operations.some(({ f }) => f === "append") && operations.every(isPlain);
+  if (!isExtendedAsText) return operations;
+
   return operations.map((op) =>
     typeof valueOf(op) === "number"
       ? copyOperation(op, { [isGet(op) ? "result" : "value"]: textOf(op) })
@@ -219,10 +233,13 @@ function withNumbersAsText(initial: Json, operations: readonly Operation[]): rea
 function withoutUnobserved(initial: Json, operations: readonly Operation[]): readonly Operation[] {
   const unseen = new Set(operations.filter(({ type }) => type === "info"));
   if (unseen.size === 0 || !isText(initial, operations)) return operations;
+
   // One write stands for all completed ones of its text, which need not be listed.
   const completed = operations.filter((op) => op.type === "ok" && !isGet(op)).reverse();
   const examples = new Map(completed.map((op) => [`${isPut(op)} ${textOf(op)}`, op]));
   const findSources = indexSources([...unseen, ...examples.values()]);
+
+  // The latest get of each text can have seen every write that an earlier one can.
   const latestGets = new Map(
     operations
       .filter(isGet)

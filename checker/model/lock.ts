@@ -15,7 +15,8 @@ export const lockModel: Model<boolean> = {
   step(held, op) {
     // A release is also refused if another client holds the lock.
     if (isRefused(op)) return held || op.f === "release" ? held : INCONSISTENT;
-    if (held === (op.f === "acquire")) return INCONSISTENT;
+    const needsFreeLock = op.f === "acquire";
+    if (held === needsFreeLock) return INCONSISTENT;
     return !held;
   },
   effect: (op) => (isRefused(op) ? "read" : "update"),

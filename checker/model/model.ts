@@ -23,7 +23,7 @@ export class ModelError extends Error {
   override readonly name = "ModelError";
 }
 
-/** By name, because a user's file may have loaded another copy of the class. */
+/** Checks the name, because a user's file may have loaded another copy of the class. */
 export const isModelError = (error: unknown): error is Error =>
   error instanceof Error && error.name === "ModelError";
 
@@ -50,13 +50,14 @@ export interface RegisterStep {
 export interface Model<State = Json> {
   readonly name: string;
   readonly init: State;
-  /** The operations that the model supports. null: all. */
+  /** The operations that the model supports. Null: it supports all. */
   readonly operations: Signatures | null;
   /**
    * The state after `op`. For an operation of unknown outcome (`info`): the state if it took
    * effect.
    */
   step(state: State, op: Operation): State | typeof INCONSISTENT;
+  /** How the operation affects any state. */
   effect(op: Operation): OperationEffect;
   /**
    * For an object of several keys: whether an operation is `blind` as far as its own key is
@@ -70,7 +71,7 @@ export interface Model<State = Json> {
   identity?(op: Operation): string;
   /** Whether two states behave alike. Default: they have the same structure (`state.ts`). */
   equal?(a: State, b: State): boolean;
-  /** The same for states that are `equal`. */
+  /** A hash that is the same for states that are `equal`. */
   hash?(state: State): string | number;
   /** The state as explanations show it. Default: as it is. */
   show?(this: void, state: State): Json;
@@ -106,7 +107,7 @@ export interface Model<State = Json> {
    * False if that is not certain.
    */
   rulesOut?(op: Operation, operations: readonly Operation[]): boolean;
-  /** For a built-in object that consists of registers. */
+  /** Only a built-in object that consists of registers has this. */
   readonly registers?: {
     /** The initial value of a key that is missing here is null. */
     readonly initial: ReadonlyMap<string, Json>;
@@ -130,8 +131,8 @@ export function markBuiltIn<State>(model: Model<State>): Model<State> {
 }
 
 /**
- * The name of a model of kvtest. null for a user's model, whatever its name, also if it is a
- * changed copy.
+ * The name of a built-in model. Null for a user's model, whatever its name, and also for a changed
+ * copy of a built-in one.
  */
 export const builtInName = (model: Model<unknown>): string | null =>
   builtIn.has(model) ? model.name : null;

@@ -32,6 +32,7 @@ function findModel(name: ModelName, initial?: Json): Model<unknown> {
   if (name === "kv") return createKv(initial ?? null);
   if (name === "counter") return createCounter(numberOf(initial ?? 0));
   if (name === "semaphore") return createSemaphore(numberOf(initial ?? 0));
+
   return {
     lock: lockModel,
     set: setModel,

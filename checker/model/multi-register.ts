@@ -27,7 +27,9 @@ export const createMultiRegister = (initial: State): Model<State> => ({
       const isPresent = Object.hasOwn(after, key);
       if (write) {
         after = isPresent ? { ...after, [key]: value } : sortKeys({ ...after, [key]: value });
-      } else if (!isSameValue(isPresent ? after[key]! : null, value)) return INCONSISTENT;
+      } else if (!isSameValue(isPresent ? after[key]! : null, value)) {
+        return INCONSISTENT;
+      }
     }
     return after;
   },
@@ -65,12 +67,15 @@ export const createMultiRegister = (initial: State): Model<State> => ({
 export const parseMicroOperations = memoize((op: Operation): readonly RegisterStep[] | null => {
   const list = op.type === "ok" && op.result !== null ? op.result : op.value;
   if (list === null || !isArray(list)) return null;
+
   const micros: RegisterStep[] = [];
   for (const member of list) {
     if (member === null || !isArray(member) || member.length !== 3) return null;
+
     const [f, key, value = null] = member;
     const write = isWriteStep(f);
     if ((!write && !isReadStep(f)) || isPredicateStep(f) || key === undefined) return null;
+
     if (write || op.type === "ok") {
       micros.push({ write, key: typeof key === "string" ? key : canonical(key), value });
     }

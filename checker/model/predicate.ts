@@ -10,11 +10,10 @@ import { canonical } from "../history/canonical.js";
 /** Whether a read selects a row. A key that holds null has no row. */
 export interface Predicate {
   (key: string, value: Json): boolean;
-  /** Of a scan: it selects no key below the first bound or above the second. */
+  /** A scan selects no key below the first bound or above the second. */
   readonly bounds?: readonly [low: Bound, high: Bound];
   /**
-   * Of a scan that shows only a part of its range: the keys that it returned, on which that part
-   * depends.
+   * If a scan shows only a part of its range: the keys that it returned, on which that part depends.
    */
   readonly returned?: readonly string[];
 }
@@ -26,6 +25,7 @@ export interface Predicate {
 type Bound = string | number | null;
 
 /**
+ * Reads the argument of a read that selects rows. These are the forms:
  * - `scan {from, to, limit, descending}`: the keys from `from` up to, but without, `to`. With a
  *   limit, only the lowest of them, or the highest if the scan is descending. Any member may be
  *   missing.
@@ -34,7 +34,7 @@ type Bound = string | number | null;
  * - `rp true`: all rows. `rp ["=", value]`, `["<", n]`, `[">", n]`, `["mod", m, rest]`: those with
  *   such a value.
  *
- * `rows`: what the read returned. null if the argument is none of these.
+ * `rows` are what the read returned. The result is null if the argument has none of these forms.
  */
 export function parsePredicate(
   name: string,
@@ -43,17 +43,17 @@ export function parsePredicate(
 ): Predicate | null {
   const scan = name === "scan" ? parseScan(argument) : null;
   const selects = name === "scan" ? scan && selectRows(scan, rows) : parseCondition(argument);
-  return (
-    selects &&
-    Object.assign((key: string, value: Json) => value !== null && selects(key, value), selects)
-  );
+  if (selects === null) return null;
+
+  const selectsRow = (key: string, value: Json): boolean => value !== null && selects(key, value);
+  return Object.assign(selectsRow, selects);
 }
 
 interface Scan {
   readonly from: Bound;
   readonly to: Bound;
   readonly limit: number | null;
-  /** null: the argument does not say. */
+  /** Whether the highest keys come first. Null: the argument does not say. */
   readonly descending: boolean | null;
 }
 
@@ -61,17 +61,15 @@ function parseScan(argument: Json): Scan | null {
   const isList = isArray(argument) && (argument.length === 2 || argument.length === 3);
   const members = isList ? { from: argument[0], to: argument[1], limit: argument[2] } : argument;
   if (!isObject(members)) return null;
+
   const { from = null, to = null, limit = null, descending = null, ...others } = members;
   if (Object.keys(others).length > 0 || !isBound(from) || !isBound(to)) return null;
+
   // To some stores, an empty text as the second bound is no bound.
   if (to === "") return null;
   if (from !== null && to !== null && typeof from !== typeof to) return null;
-  if (
-    (limit !== null && !isCount(limit)) ||
-    (descending !== null && typeof descending !== "boolean")
-  ) {
-    return null;
-  }
+  if (limit !== null && !isCount(limit)) return null;
+  if (descending !== null && typeof descending !== "boolean") return null;
   return { from, to, limit, descending };
 }
 
@@ -98,8 +96,10 @@ function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
   const byUnits = selectKeys(scan, keys);
   const recode = (bound: Bound): Bound =>
     typeof bound === "string" ? toCodePointOrder(bound) : bound;
+
   // Keys are compared only with these texts, and the orders agree on a text that needs no recoding.
   if ([scan.from, scan.to, ...keys].every((text) => recode(text) === text)) return byUnits;
+
   const recoded = selectKeys(
     { ...scan, from: recode(scan.from), to: recode(scan.to) },
     keys.map(toCodePointOrder),
@@ -108,6 +108,7 @@ function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
     byUnits,
     (key, value) => recoded(toCodePointOrder(key), value),
   ];
+
   const fitting = orders.filter((selects) => rows.every(([key, value]) => selects(key, value)));
   const required = fitting.length === 0 ? orders : fitting;
   return Object.assign(
@@ -144,16 +145,19 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
   const isInside = (key: string): boolean =>
     (low === null || (isReversed ? order(key) > low : order(key) >= low)) &&
     (high === null || order(key) < high);
-  // A limit of 0 means no limit to some stores.
+
+  // A scan that has not reached its limit shows its whole range. A limit of 0 means no limit to some
+  // stores.
   const isFull = limit !== null && (limit === 0 ? keys.length === 0 : keys.length >= limit);
   if (!isFull && !isReversed) return Object.assign(isInside, { bounds });
   if (isFull && keys.length > limit) return Object.assign(() => false, { bounds, returned: keys });
-  const returned = new Set(keys);
+
   // Without bounds, numeric keys may be sorted as texts or by size.
   const orders =
     low === null && high === null && !keys.map(Number).some(Number.isNaN)
       ? [String, Number]
       : [order];
+  // A full scan says nothing about the keys beyond its last row, in any order that it may have used.
   const stops = (isFull && keys.length > 0 ? orders : []).map((one: Order) => {
     const sorted = keys.map(one).sort((a, b) => (a < b ? -1 : 1));
     const mayDescend = isDescending ?? (keys.length > 1 && one(keys[0]!) > one(keys.at(-1)!));
@@ -161,11 +165,14 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
       (mayDescend && !(one(key) > sorted[0]!)) ||
       (isDescending !== true && !(one(key) < sorted.at(-1)!));
   });
+
   // Reversed numbers may be a start and a count, which would explain a single row at the start.
   const mayHaveCount =
     isReversed && typeof from === "number" && limit === null && scan.descending === null;
   const showsRange = keys.some((key) => !mayHaveCount || Number(key) !== from);
+
   // Stores differ in which of two reversed bounds they include, and some return nothing for them.
+  const returned = new Set(keys);
   const selects = (key: string): boolean =>
     returned.has(key)
       ? isInside(key) || (isReversed && bounds.includes(order(key)))
@@ -184,6 +191,7 @@ export function indexRows<Item extends { readonly name: string }>(
     Number,
     rows.filter(({ name }) => !Number.isNaN(Number(name))),
   );
+
   return ({ bounds: [low, high] = [null, null] }) => {
     const isNumeric = typeof (low ?? high) === "number";
     const sorted = isNumeric ? bySize : byText;
@@ -199,10 +207,12 @@ export function indexRows<Item extends { readonly name: string }>(
 function parseCondition(condition: Json): Predicate | null {
   if (condition === true || condition === "true") return () => true;
   if (!isArray(condition)) return null;
+
   const [test, a = null, b] = condition;
   if (test === "=" && condition.length === 2) {
     return (_, value) => canonical(value) === canonical(a);
   }
+
   if (typeof a !== "number" || condition.length !== (test === "mod" ? 3 : 2)) return null;
   if (test === "<") return (_, value) => typeof value === "number" && value < a;
   if (test === ">") return (_, value) => typeof value === "number" && value > a;
@@ -214,12 +224,13 @@ function parseCondition(condition: Json): Predicate | null {
 export type Row = readonly [key: string, value: Json];
 
 /**
- * The rows of an answer: a map from keys to values, or a list of pairs. null if it is something
- * else, even null.
+ * The rows of an answer, which is a map from keys to values or a list of pairs. Returns null for any
+ * other answer, also for null.
  */
 export function parseRows(answer: Json): readonly Row[] | null {
   const pairs = isObject(answer) ? Object.entries(answer) : answer;
   if (!isArray(pairs)) return null;
+
   const rows: Row[] = [];
   for (const pair of pairs) {
     const [key, value] = isArray(pair) && pair.length === 2 ? pair : [];
@@ -229,7 +240,7 @@ export function parseRows(answer: Json): readonly Row[] | null {
   return rows;
 }
 
-/** 1 and "1" are the same key. */
+/** The name of a key. The number 1 and the text "1" are the same key. */
 export const nameKey = (key: Json): string => (typeof key === "string" ? key : JSON.stringify(key));
 
 const SCANS =
@@ -243,24 +254,29 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
   if ((name === "scan" ? scan : parseCondition(argument)) === null) {
     return describe(`: expected ${name === "scan" ? SCANS : CONDITIONS}`);
   }
+
   const rows = parseRows(answer);
   if (rows === null) {
     return describe(
       ` returned ${canonical(answer).slice(0, 60)}, expected values by key ({} if there are none)`,
     );
   }
+
+  // The remaining problems are signs that the store understood the range in another way.
   if (scan !== null && suggestsCount(argument, scan, rows)) {
     return describe(
       " returned rows that suggest a start and a count instead of two bounds: record it as {from, limit} if it has a count, or as {from, to} if not",
     );
   }
   if (scan === null || hasReversedBounds(scan)) return null;
+
   const { from: low, to: high } = scan;
   if (high !== null && rows.some(([key]) => key === nameKey(high))) {
     return describe(
       " returned its upper bound: if ranges include it, record the key after it as the bound; if it is a count, record {from, limit}",
     );
   }
+
   if ((low === null) === (high === null) || rows.length === 0) return null;
   // With only one bound, the argument does not show whether the bounds are reversed.
   const isInside = selectRows({ ...scan, limit: null }, rows);
@@ -296,6 +312,7 @@ export function findImpossibleRows(argument: Json, rows: readonly Row[]): string
   if (limit !== null && limit > 0 && rows.length > limit) {
     return `returned ${rows.length} rows, more than its limit of ${limit}`;
   }
+
   const selects = selectRows(scan, rows);
   const seen = new Set<string>();
   for (const [key, value] of rows) {

@@ -32,6 +32,8 @@ export const valueWritten = (op: Operation): Json =>
 function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
   if (op.f === "write") return op.value;
   if (op.f === "delete") return state === null ? state : INCONSISTENT;
+
+  // A read or a cas needs the register to hold a value, and a refused cas needs it not to.
   const pair = op.f === "cas" ? casPair(op) : null;
   const needed = pair === null ? op.result : pair[0];
   if (isSameValue(state, needed) === isRefused(op)) return INCONSISTENT;

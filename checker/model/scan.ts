@@ -26,7 +26,7 @@ type State = readonly Json[];
 
 export const isScan = ({ f }: Operation): boolean => f === "scan";
 
-/** `Model.problem` has validated both. */
+/** The rows and the range of a scan. `Model.problem` has made sure that they can be parsed. */
 const rowsOf = memoize((scan: Operation): readonly Row[] =>
   scan.type === "ok" ? parseRows(scan.result)! : [],
 );
@@ -49,12 +49,13 @@ function indexKeys(names: Iterable<string>): (scan: Operation) => readonly strin
   };
 }
 
-/** `Model.partition`: null for scans and the keys in their ranges. */
+/** `Model.partition`: scans and all keys in their ranges are one part, and each other key is one. */
 export function partitionByScans(
   operations: readonly Operation[],
 ): (op: Operation) => string | null {
   const scans = operations.filter(isScan);
   if (scans.length === 0) return ({ key }) => key;
+
   const free = new Set(operations.flatMap(({ key }) => key ?? []));
   const listKeys = indexKeys(free);
   for (const scan of scans) {
@@ -68,7 +69,7 @@ const listElements = (op: Operation): readonly string[] =>
 
 /**
  * The operations of each key, in which a scan is a get of each key that it selects or returned.
- * `rows`: as in `createScannedKv`.
+ * `rows` are the keys that have an initial value.
  */
 export function projectToKeys(
   operations: readonly Operation[],
@@ -76,27 +77,26 @@ export function projectToKeys(
 ): ReadonlyMap<string | null, readonly Operation[]> {
   const named = operations.filter((op) => isScan(op) || op.key !== null);
   const listKeys = indexKeys(new Set([...rows, ...named.flatMap(listElements)]));
+
   const byKey = new Map<string | null, Operation[]>();
   for (const op of operations) {
     if (!isScan(op)) {
       addTo(byKey, op.key, op);
       continue;
     }
+
     const returned = new Map(rowsOf(op));
     for (const key of listKeys(op)) {
-      addTo(
-        byKey,
-        key,
-        copyOperation(op, { f: "get", key, value: null, result: returned.get(key) ?? null }),
-      );
+      const result = returned.get(key) ?? null;
+      addTo(byKey, key, copyOperation(op, { f: "get", key, value: null, result }));
     }
   }
   return byKey;
 }
 
 /**
- * `modelOf`: the model of one key, with its initial value. `rows`: keys with an initial value,
- * which no operation may name.
+ * The model of all keys that scans tie together. `modelOf` returns the model of one key, with its
+ * initial value. `rows` are the keys that have an initial value, even if no operation names them.
  */
 export function createScannedKv(
   operations: readonly Operation[],
@@ -108,13 +108,13 @@ export function createScannedKv(
   const listKeys = indexKeys(keys);
   const kv = modelOf("");
   const init = keys.map((key) => modelOf(key).init);
+
   // What a scan with a limit selects depends on all of its rows, also after `restrict` has removed
   // some.
   const originals = new Map(operations.filter(isScan).map((scan) => [scan.invoked, scan]));
-  /**
-   * The values that a scan requires, by the numbers of their keys. null if it returned a row twice,
-   * or one that it does not select.
-   */
+
+  // The values that a scan requires, by the numbers of their keys. Null if it returned a row twice,
+  // or one that it does not select.
   const listRequired = memoize((scan: Operation) => {
     const returned = new Map(rowsOf(scan));
     const required = listKeys(originals.get(scan.invoked)!).map((key) => ({
@@ -125,10 +125,12 @@ export function createScannedKv(
       ? required
       : null;
   });
+
   const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null => {
     if (isScan(op)) return restrictScan(op, kept);
     return kept.has(op.key!) ? op : null;
   };
+
   const listSteps = (op: Operation): readonly RegisterStep[] | null => {
     if (isScan(op)) {
       const required = listRequired(op);
@@ -137,6 +139,7 @@ export function createScannedKv(
         required.map(({ number, value }) => ({ write: false, key: keys[number]!, value }))
       );
     }
+
     const key = op.key!;
     if (kv.effect(op) === "blind") {
       return [{ write: true, key, value: op.f === "delete" ? null : op.value }];
@@ -146,6 +149,37 @@ export function createScannedKv(
     const isExactRead = answerOf(op.f) === "value" && op.result !== "";
     return isExactRead ? [{ write: false, key, value: op.result }] : null;
   };
+
+  // A write of unknown outcome explains nothing if nobody returned its value, and no other update
+  // can have built on it.
+  const dropUnseenWrites = (some: readonly Operation[]): readonly Operation[] => {
+    const uncertain = some.filter((op) => op.type !== "ok" && kv.effect(op) === "blind");
+    if (uncertain.length === 0) return some;
+
+    const isUpdate = (op: Operation): boolean =>
+      !isScan(op) && kv.effect(op) !== "blind" && answerOf(op.f) !== "value";
+    const updated = new Set(some.filter(isUpdate).map(({ key }) => key));
+
+    // A get returns the empty text for a missing key.
+    const nameRow = (key: string | null, value: Json): string =>
+      canonical([key, value === "" ? null : value]);
+    const seen = new Set<string>();
+    for (const op of some) {
+      if (isScan(op)) {
+        for (const { number, value } of listRequired(op) ?? []) {
+          seen.add(nameRow(keys[number]!, value));
+        }
+      } else if (answerOf(op.f) === "value") {
+        seen.add(nameRow(op.key, op.result));
+      }
+    }
+
+    const isSeen = ({ f, key, value }: Operation): boolean =>
+      updated.has(key) || seen.has(nameRow(key, f === "delete" ? null : value));
+    const unseen = new Set(uncertain.filter((op) => !isSeen(op)));
+    return some.filter((op) => !unseen.has(op));
+  };
+
   return markBuiltIn({
     name: "scanned kv",
     init,
@@ -157,6 +191,7 @@ export function createScannedKv(
         );
         return op.type !== "ok" || isAnswer === true ? state : INCONSISTENT;
       }
+
       const number = numbers.get(op.key!)!;
       const after = kv.step(state[number]!, op);
       if (after === INCONSISTENT) return after;
@@ -169,33 +204,7 @@ export function createScannedKv(
       ),
     effect: (op) => (kv.effect(op) === "read" ? "read" : "update"),
     replacesKey: (op) => kv.effect(op) === "blind",
-    // A write of unknown outcome explains nothing if nobody returned its value, and no other update
-    // can have built on it.
-    prepare(some) {
-      const uncertain = some.filter((op) => op.type !== "ok" && kv.effect(op) === "blind");
-      if (uncertain.length === 0) return { operations: some };
-      const isUpdate = (op: Operation): boolean =>
-        !isScan(op) && kv.effect(op) !== "blind" && answerOf(op.f) !== "value";
-      const updated = new Set(some.filter(isUpdate).map(({ key }) => key));
-      // A get returns the empty text for a missing key.
-      const nameRow = (key: string | null, value: Json): string =>
-        canonical([key, value === "" ? null : value]);
-      const seen = new Set<string>();
-      for (const op of some) {
-        if (isScan(op)) {
-          for (const { number, value } of listRequired(op) ?? []) {
-            seen.add(nameRow(keys[number]!, value));
-          }
-        } else if (answerOf(op.f) === "value") seen.add(nameRow(op.key, op.result));
-      }
-      const unseen = new Set(
-        uncertain.filter(
-          (op) =>
-            !updated.has(op.key) && !seen.has(nameRow(op.key, op.f === "delete" ? null : op.value)),
-        ),
-      );
-      return { operations: some.filter((op) => !unseen.has(op)) };
-    },
+    prepare: (some) => ({ operations: dropUnseenWrites(some) }),
     identity: (op) =>
       isScan(op) ? `${op.invoked}` : `${JSON.stringify(op.key)} ${operationIdentity(op)}`,
     // Without its operations, a key would keep its initial value, which scans would have to return.
@@ -223,7 +232,8 @@ export function findScanPattern(operations: readonly Operation[]): string | null
 
   const returned = new Map(rowsOf(scan));
   const changes = operations.filter((op) => isChange(op) && op.invoked < endOf(scan));
-  for (const [key, { f, value }] of new Map(changes.map((op) => [op.key!, op]))) {
+  const lastChanges = new Map(changes.map((op) => [op.key!, op]));
+  for (const [key, { f, value }] of lastChanges) {
     const isDeleted = f === "delete" || value === null;
     if (rangeOf(scan)(key, true) && returned.has(key) === isDeleted) {
       return isDeleted ? "deleted row" : "phantom";

@@ -14,7 +14,7 @@ import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 import { isArray } from "../base/json.js";
 
-/** A counterexample of a set or a list can do without all that concerns one element. */
+/** A counterexample of a set or a list can leave out everything that concerns one element. */
 export const BY_ELEMENT: Pick<Model<unknown>, "elements" | "restrict"> = {
   elements: (op) => (op.f === "read" ? membersOf(op.result) : [op.value]).map(canonical),
   restrict(op, kept) {
@@ -36,6 +36,7 @@ export const setModel: Model<State> = {
     if (op.f === "read") {
       return op.type !== "ok" || sameElements(state, op.result ?? []) ? state : INCONSISTENT;
     }
+
     const element = canonical(op.value);
     const had = state.includes(element);
     const changed = op.f === "add" ? !had : had;
@@ -54,11 +55,11 @@ export const setModel: Model<State> = {
       : `${op.f} ${canonical(op.value)}`,
   ...BY_ELEMENT,
   partition(operations) {
-    const isWhole = operations.some((op) => op.f === "read");
+    // Without a read of the whole set, each element is an object of its own.
+    const isReadWhole = operations.some((op) => op.f === "read");
     return (op) => {
-      const key = op.key === null ? "" : op.key;
-      if (isWhole) return op.key;
-      return op.key === null ? canonical(op.value) : `${key} ${canonical(op.value)}`;
+      if (isReadWhole) return op.key;
+      return op.key === null ? canonical(op.value) : `${op.key} ${canonical(op.value)}`;
     };
   },
   problem(op) {

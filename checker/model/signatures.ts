@@ -5,7 +5,11 @@
 
 /** What an operation takes, what it answers, and whether it can change the object. */
 export interface Signature {
-  /** `value`: what it stores. `pair`: what it expects and what it stores. `range`: of keys. */
+  /**
+   * - `value`: what it stores.
+   * - `pair`: what it expects, and what it stores.
+   * - `range`: a range of keys.
+   */
   readonly argument: "none" | "value" | "pair" | "range" | "other";
   /**
    * - `none`: only that it succeeded.
@@ -32,8 +36,8 @@ const UPDATE: Signature = { argument: "other", answer: "other", writes: true };
 const PRIORITY_QUEUE = { insert: STORE, poll: TAKE, peek: PEEK };
 
 /**
- * By model. If several support the operations of a history equally well, the first one is
- * suggested.
+ * The operations of each model. If several models support the operations of a history equally well,
+ * the first one is suggested.
  */
 export const MODEL_OPERATIONS = {
   register: { read: READ, write: STORE },
@@ -85,7 +89,7 @@ const WORKLOAD_OPERATIONS: Signatures = {
   watch: { argument: "other", answer: "other", writes: false },
 };
 
-/** Where the declarations of one name differ, only what all of them promise is left. */
+/** The signature of each name. Where its declarations differ, only what all promise is left. */
 const COMMON = new Map<string, Signature>();
 for (const signatures of [...Object.values<Signatures>(MODEL_OPERATIONS), WORKLOAD_OPERATIONS]) {
   for (const [f, one] of Object.entries(signatures)) {

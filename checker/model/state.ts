@@ -13,20 +13,17 @@ const DEPTH_MAX = 24;
 export const isPrimitive = (value: unknown): boolean =>
   value === null || (typeof value !== "object" && typeof value !== "function");
 
-/** Whether two states have the same structure. */
+/** Whether two states have the same structure. `path` has the objects that contain `a`. */
 export function isSameState(a: unknown, b: unknown, path: object[] = []): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
-  if (
-    Object.getPrototypeOf(a) !== Object.getPrototypeOf(b) ||
-    mayHideContent(a) ||
-    !canEnter(a, path)
-  ) {
-    return false;
-  }
+  const haveSameClass = Object.getPrototypeOf(a) === Object.getPrototypeOf(b);
+  if (!haveSameClass || mayHideContent(a) || !canEnter(a, path)) return false;
+
   const first = listContent(a);
   const second = listContent(b);
   if (first.length !== second.length) return false;
+
   path.push(a);
   let at = 0;
   while (
@@ -49,8 +46,10 @@ export function hashState(state: unknown, size = { units: 0 }, path: object[] = 
   if (typeof state === "bigint") return hashText(`${state}`);
   if (typeof state !== "object" || state === null) return state === true ? 0x51ed270b : 0x2f0b4c47;
   if (!canEnter(state, path)) return 0;
+
   const content = listContent(state);
   size.units += 8 + (Array.isArray(state) ? 2 : 4) * content.length;
+
   path.push(state);
   let hash = content.length;
   for (let i = 0; i < content.length; i++) hash = mixHash(hash, hashState(content[i], size, path));
@@ -58,11 +57,13 @@ export function hashState(state: unknown, size = { units: 0 }, path: object[] = 
   return hash;
 }
 
+/** Adds a number to a hash, with the multipliers of MurmurHash3. */
 export function mixHash(hash: number, value: number): number {
   const mixed = Math.imul(hash ^ Math.imul(value + 1, 0xcc9e2d51), 0x85ebca6b);
   return mixed ^ (mixed >>> 15);
 }
 
+/** The FNV-1a hash of a text. */
 function hashText(text: string): number {
   let hash = 0x811c9dc5 | 0;
   for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
@@ -78,21 +79,26 @@ function listContent(value: object): ArrayLike<unknown> {
   if (ArrayBuffer.isView(value)) {
     return new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
   }
+
   const content: unknown[] = [];
   if (value instanceof Map) for (const [key, member] of value) content.push(key, member);
   else if (value instanceof Set) for (const member of value) content.push(member);
   else if (value instanceof Date) content.push(value.getTime());
+
+  // The count separates the entries from the properties.
   content.push(content.length);
   for (const name of Reflect.ownKeys(value)) content.push(name, Reflect.get(value, name));
   return content;
 }
 
+/** The prototypes of the objects whose whole content `listContent` can list. */
 const TRANSPARENT: readonly unknown[] = [
   null,
   ...[Object, Array, Map, Set, Date].map(({ prototype }) => prototype),
 ];
 /**
- * Private fields, `this` as an argument (compiled private fields, a WeakMap), and internal slots.
+ * Signs of hidden content in the source of a method: private fields, `this` as an argument (compiled
+ * private fields, a WeakMap), and native code, which may use internal slots.
  */
 const HIDING = /#[\p{L}_$]|[(,]\s*this\s*[,)]|\[native code\]/u;
 const hidingPrototypes = new WeakMap<object, boolean>();
@@ -104,6 +110,7 @@ const hidingPrototypes = new WeakMap<object, boolean>();
 function mayHideContent(value: object): boolean {
   const prototype: object = Object.getPrototypeOf(value);
   if (TRANSPARENT.includes(prototype) || ArrayBuffer.isView(value)) return false;
+
   let hides = hidingPrototypes.get(prototype);
   if (hides === undefined) {
     const members = Object.values(Object.getOwnPropertyDescriptors(prototype)).flatMap(

@@ -74,9 +74,13 @@ export interface NondeterministicModelSpec<State> extends Declarations<State> {
  *     const maximum = defineModel<number>({
  *       name: "maximum",
  *       init: 0,
- *       step: (max, op) => (op.f === "report" ? Math.max(max, Number(op.value)) : op.result === max ? max : INCONSISTENT),
+ *       step(max, op) {
+ *         if (op.f === "report") return Math.max(max, Number(op.value));
+ *         return op.result === max ? max : INCONSISTENT;
+ *       },
  *     });
  *
+ * @param spec the initial state and the step function, and optional promises that speed up the search
  * @throws ModelError if `name`, `init` or `step` is missing
  */
 export function defineModel<State>(spec: ModelSpec<State>): Model<State>;
@@ -91,6 +95,8 @@ export function defineModel(
   }
   if (spec.nondeterministic === true) return defineModel(toPowerSet(spec));
   const { name } = spec;
+
+  // Whatever the user's functions throw becomes a ModelError that says where it happened.
   const failure = (member: string, op: Operation | null, cause: unknown): ModelError => {
     const where = op === null ? "" : ` at ${op.f} (#${op.invoked})`;
     const error = new ModelError(
@@ -108,9 +114,13 @@ export function defineModel(
       throw failure(member, op, error);
     }
   };
+
+  const isReadonly = (op: Operation): boolean =>
+    spec.readonly?.(op) ?? spec.operations?.[op.f]?.writes === false;
   const equal = spec.equal?.bind(spec);
   const hash = spec.hash?.bind(spec);
   const identity = spec.identity?.bind(spec);
+
   return {
     name,
     init: spec.init,
@@ -131,14 +141,7 @@ export function defineModel(
         throw failure("step", op, error);
       }
     },
-    effect: (op) =>
-      attempt(
-        "readonly",
-        op,
-        () => spec.readonly?.(op) ?? spec.operations?.[op.f]?.writes === false,
-      )
-        ? "read"
-        : "update",
+    effect: (op) => (attempt("readonly", op, () => isReadonly(op)) ? "read" : "update"),
     identity: identity && ((op) => `${op.type} ${attempt("identity", op, () => identity(op))}`),
     equal: equal && ((a, b) => attempt("equal", null, () => equal(a, b))),
     hash: equal && hash && ((state) => attempt("hash", null, () => hash(state))),
@@ -159,8 +162,8 @@ const isMeantAsAnswer = (after: unknown, state: unknown, init: unknown, op: Oper
   ![op.value, op.result].flat().some((value) => value === after);
 
 /**
- * `readonly` is not passed on, because a read that rules out some of the possible states changes
- * the list.
+ * The deterministic model whose state is the list of all possible states. `readonly` is not passed
+ * on, because a read that rules out some of the possible states changes the list.
  */
 function toPowerSet<State>(spec: NondeterministicModelSpec<State>): ModelSpec<readonly State[]> {
   const equal = (a: State, b: State): boolean => spec.equal?.(a, b) ?? isSameState(a, b);
@@ -168,11 +171,13 @@ function toPowerSet<State>(spec: NondeterministicModelSpec<State>): ModelSpec<re
     states.filter(
       (state, i) => states.findIndex((other, j) => j === i || equal(other, state)) === i,
     );
+
   if (!Array.isArray(spec.init) || spec.init.length === 0) {
     throw new ModelError(
       `the model ${spec.name} is nondeterministic, so init must be a list of at least one state`,
     );
   }
+
   return {
     name: spec.name,
     operations: spec.operations,

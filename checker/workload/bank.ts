@@ -18,7 +18,7 @@ import { formatCount } from "../base/text.js";
 
 export interface BankOptions {
   readonly accounts: readonly string[];
-  /** Sum of all balances, at any time. */
+  /** The sum of all balances, at any time. */
   readonly total: number;
   /** Whether balances may be negative. */
   readonly negative: boolean;
@@ -46,6 +46,7 @@ export const checkBank = (history: History, options: BankOptions): Verdict<BankD
   const errors = reads.flatMap((op) => findErrors(op, options));
   const details = { reads: reads.length, total: options.total, ...summarizeFindings(errors) };
   const checker = "bank";
+
   if (reads.length === 0) {
     return unknownVerdict(checker, "no read of the accounts succeeded", details);
   }
@@ -56,6 +57,7 @@ export const checkBank = (history: History, options: BankOptions): Verdict<BankD
     const because = `${formatCount(reads.length, "read")} of ${formatCount(options.accounts.length, "account")} found ${options.total} in total`;
     return { status: "valid", checker, because, witness: [], details };
   }
+
   const bad = new Set(errors.flatMap(({ proof }) => proof));
   const worst = errors.reduce((a, b) => (b.deviation > a.deviation ? b : a));
   const kinds = Object.entries(details.counts).map(([kind, count]) => `${kind} ${count} times`);
@@ -79,9 +81,11 @@ const findErrors = (
     proof: [op],
     deviation,
   });
+
   if (op.result === null || typeof op.result !== "object") {
     return [error("not-balances", `${JSON.stringify(op.result)}, expected balances by account`)];
   }
+
   // In a list, accounts are numbered from 0.
   const balances = new Map<string, Json>(Object.entries(op.result));
   const unexpected = [...balances.keys()].filter((account) => !accounts.includes(account));
@@ -91,6 +95,7 @@ const findErrors = (
   const numbers = [...balances.values()].filter((balance) => typeof balance === "number");
   const total = missing.length > 0 ? null : sumBalances(numbers);
   const below = accounts.filter((account) => Number(balances.get(account) ?? 0) < 0);
+
   const errors: BankError[] = [];
   if (unexpected.length > 0) {
     errors.push(error("unexpected-account", `unknown accounts ${unexpected.join(", ")}`));
@@ -117,5 +122,6 @@ export const sumBalances = (balances: readonly number[]): number => {
   const sum = balances.reduce((a, b) => a + b, 0);
   if (balances.every(Number.isInteger)) return sum;
   const digits = Math.ceil(Math.log10(balances.reduce((a, b) => a + Math.abs(b), 0)));
+  // Adding 0 turns -0 into 0.
   return Number(sum.toFixed(Math.min(100, Math.max(0, 13 - digits)))) + 0;
 };

@@ -28,7 +28,7 @@ export const checkCausalReverse = (history: History): Verdict<FindingDetails> =>
 
 /**
  * Compares the seen write that began last with the missed write that completed first. If any pair
- * is reversed, this is.
+ * is reversed, then this one is.
  */
 const reversalOf = (read: GroupRead, writes: ReadonlyMap<string, KeyWrite>): readonly Finding[] => {
   let latest: KeyWrite | null = null;
@@ -38,11 +38,14 @@ const reversalOf = (read: GroupRead, writes: ReadonlyMap<string, KeyWrite>): rea
       if (latest === null || write.op.invoked > latest.op.invoked) latest = write;
       continue;
     }
+
     const missed = writes.get(read.keys[i] ?? "");
     if (missed === undefined || missed.op.type !== "ok") continue;
     if (earliest === null || endOf(missed.op) < endOf(earliest.op)) earliest = missed;
   }
+
   if (latest === null || earliest === null || endOf(earliest.op) > latest.op.invoked) return [];
+
   const because =
     `client ${clientOf(read.op)} saw the write of ${JSON.stringify(latest.key)} (#${latest.op.invoked}) but not that of ` +
     `${JSON.stringify(earliest.key)} (#${earliest.op.invoked}), which had completed before the other began`;

@@ -20,6 +20,7 @@ import {
 import { formatCount } from "../base/text.js";
 import { countBelow } from "../base/lists.js";
 
+/** A read, with the lowest and the highest value that it may return. */
 interface CounterRead {
   readonly invoked: number;
   readonly completed: number;
@@ -53,7 +54,7 @@ export interface CounterDetails {
 export const checkCounter = (history: History): Verdict<CounterDetails> =>
   check(history, "counter");
 
-/** As `checkCounter`, for additions that may be negative. */
+/** Like `checkCounter`, for additions that may be negative. */
 export const checkPnCounter = (history: History): Verdict<CounterDetails> =>
   check(history, "pn-counter");
 
@@ -66,6 +67,7 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
   const ranges = checker === "counter" ? raiseToEarlierReads(bounds) : bounds;
   const errors = ranges.filter(isError);
   const details = detailsOf(adds, reads.length, errors);
+
   for (const op of adds) {
     const problem = problemOf(op.value, checker);
     if (problem !== null) return unsupportedHistory(checker, op, problem, details);
@@ -82,11 +84,13 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
   if (reads.length === 0) {
     return unknownVerdict(checker, "no read of the counter succeeded", details);
   }
+
   const { worst } = details;
   if (worst === null) {
     const because = `${formatCount(reads.length, "read")} of ${formatCount(adds.length, "addition")}, each within its bounds`;
     return { status: "valid", checker, because, witness: [], details };
   }
+
   const earlier = reads.find(({ invoked }) => invoked === worst.after);
   const decrease =
     earlier === undefined
@@ -95,23 +99,21 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
   const client = clientOf(reads.find(({ invoked }) => invoked === worst.invoked)!);
   const hint = Number(worst.value) > worst.high ? `; ${RETRY_HINT}` : "";
   const because = `${errors.length} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${client} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}${hint}`;
-  const witness = errors
-    .slice(0, SAMPLES_MAX)
-    .flatMap(({ invoked, completed }) => [invoked, completed]);
+
   // The additions before the worst read are part of the proof.
-  const about = adds.filter((op) => op.type === "ok" && endOf(op) < worst.invoked);
+  const earlierReads = earlier === undefined ? [] : [earlier];
+  const earlierAdds = adds.filter((op) => op.type === "ok" && endOf(op) < worst.invoked);
+  const witness = new Set([
+    ...errors.slice(0, SAMPLES_MAX).flatMap(({ invoked, completed }) => [invoked, completed]),
+    ...collectWitness(earlierAdds),
+    ...collectWitness(earlierReads),
+  ]);
   return {
     status: "invalid",
     checker,
     because,
-    witness: [
-      ...new Set([
-        ...witness,
-        ...collectWitness(about),
-        ...collectWitness(earlier === undefined ? [] : [earlier]),
-      ]),
-    ].sort((a, b) => a - b),
-    example: [...(earlier === undefined ? [] : [earlier.invoked]), worst.invoked],
+    witness: [...witness].sort((a, b) => a - b),
+    example: [...earlierReads.map(({ invoked }) => invoked), worst.invoked],
     details,
   };
 };
@@ -125,14 +127,15 @@ const problemOf = (value: Json, checker: Name): string | null => {
 
 const isError = (read: CounterRead): boolean => distance(read) > 0;
 
+/** By how much a read lies outside its bounds. */
 const distance = ({ low, value, high }: CounterRead): number => {
   const number = typeof value === "number" ? value : 0;
   return Math.max(low - number, number - high, 0);
 };
 
 /**
- * Uses the sums of the additions completed before a read began and of those invoked before it
- * ended.
+ * The bounds of each read. They follow from the sums of the additions that completed before it
+ * began, and of those that were invoked before it ended.
  */
 const computeExpectedRanges = (
   adds: readonly Operation[],
@@ -144,6 +147,7 @@ const computeExpectedRanges = (
     endOf,
   );
   const begun = prefixSums(counting, ({ invoked }) => invoked);
+
   return reads.map(({ invoked, completed, result }) => {
     const end = completed ?? invoked;
     const before = done(invoked);
@@ -159,8 +163,8 @@ const computeExpectedRanges = (
 };
 
 /**
- * `reads`: in order of invocation. A read that is out of its own bounds says nothing about later
- * ones.
+ * Raises the lower bound of each read to the highest value that an earlier read returned. A read
+ * that is out of its own bounds says nothing about later ones. `reads` are in order of invocation.
  */
 const raiseToEarlierReads = (reads: readonly CounterRead[]): readonly CounterRead[] => {
   const byEnd = reads.filter((read) => !isError(read)).sort((a, b) => a.completed - b.completed);
@@ -170,7 +174,10 @@ const raiseToEarlierReads = (reads: readonly CounterRead[]): readonly CounterRea
   return reads.map((read) => {
     for (; next < byEnd.length && byEnd[next]!.completed < read.invoked; next++) {
       const { value, invoked } = byEnd[next]!;
-      if (typeof value === "number" && value > highest) [highest, after] = [value, invoked];
+      if (typeof value === "number" && value > highest) {
+        highest = value;
+        after = invoked;
+      }
     }
     return highest > read.low ? { ...read, low: highest, after } : read;
   });

@@ -29,8 +29,8 @@ export interface WorkloadChoice
 }
 
 /**
- * Completes a choice from what the file says about its test, and from its operations. null: see
- * `detectWorkload`.
+ * Completes a choice from what the file says about its test, and from its operations. Returns null
+ * for operations on single objects, as `detectWorkload` does.
  */
 export function chooseWorkload(
   { history, test, hasRealTime }: ReadHistory,
@@ -43,11 +43,13 @@ export function chooseWorkload(
   // Without times, only the order within a session is known.
   const consistency = choice.consistency ??
     test.consistency ?? [hasRealTime ? "strict-serializable" : "strong-session-serializable"];
+
+  // A user who names a model wants it to be used, whatever workload the file looks like.
+  const hasModel = model !== undefined && model !== "auto";
   const name =
     choice.name ??
-    (model !== undefined && model !== "auto"
-      ? undefined
-      : (test.workload ?? detectWorkload(history, consistency)?.name));
+    (hasModel ? undefined : (test.workload ?? detectWorkload(history, consistency)?.name));
+
   if (name === undefined || name === "register" || name === "unique-register") return null;
   if (name === "list-append" || name === "rw-register") {
     return { stepsMax, ...choice, name, consistency };
@@ -57,14 +59,18 @@ export function chooseWorkload(
     return { name, linearizable: choice.linearizable ?? choice.name !== undefined };
   }
   if (name !== "bank") return { name, ...(choice.delivery && { delivery: choice.delivery }) };
+
   const found = bankOptionsOf(history);
   const { accounts = found.accounts, total = found.total, negative = found.negative } = choice;
   return { name, accounts, total, negative };
 }
 
 /**
- * Returns null for operations on single objects, which are checked for linearizability with the
- * model from `suggestModel`. `consistency`: the claim about transactions.
+ * Finds the workload from the names and shapes of the operations. Returns null for operations on
+ * single objects, which are checked for linearizability with the model from `suggestModel`.
+ *
+ * @param history paired operations
+ * @param consistency the levels that are claimed if the history has transactions
  */
 export function detectWorkload(
   history: History,
@@ -73,6 +79,7 @@ export function detectWorkload(
   const { names, keys, finalReads } = columnsOf(history);
   const transactions = transactionsOf(history);
   if (names.length === 0) return null;
+
   const has = (name: string): boolean => names.includes(name);
   if ((has("txn") && isMonotonic(history)) || (has("inc") && readsAccounts(history))) {
     return { name: "monotonic" };
@@ -82,6 +89,7 @@ export function detectWorkload(
   if (has("transfer") || (names.every((name) => name === "read") && readsAccounts(history))) {
     return { name: "bank", ...bankOptionsOf(history) };
   }
+
   if (names.every((name) => name === "generate")) return { name: "unique-ids" };
   if (has("drain") && has("enqueue")) return { name: "total-queue" };
   if (has("echo") && names.length === 1) return { name: "echo" };
@@ -90,6 +98,7 @@ export function detectWorkload(
   if (has("acquire") && hasLeases(history, "acquire")) return { name: "lock" };
   if (has("take") && hasLeases(history, "take")) return { name: "jobs" };
   if (has("broadcast")) return { name: "eventual-set" };
+
   if (has("add") && finalReads.size > 0 && keys.length === 0) {
     const model = suggestModel(history);
     if (model === "counter" || model === "set") return { name: `eventual-${model}` };
@@ -97,12 +106,13 @@ export function detectWorkload(
   return null;
 }
 
-/** Transactions that add to counters, which are read as any other value. */
+/** Whether some transactions add to counters. The reader does not take those for transactions. */
 const isMonotonic = (history: History): boolean => {
   const columns = columnsOf(history);
   const txn = columns.names.indexOf("txn");
   const row = columns.f.findIndex((f, at) => f === txn && (columns.transaction?.[at] ?? -1) === -1);
   if (row === -1) return false;
+
   return history.operations.some(
     ({ f, value }) =>
       f === "txn" && isArray(value) && value.some((micro) => isArray(micro) && micro[0] === "add"),

@@ -25,9 +25,11 @@ export const checkEcho = (history: History): Verdict<FindingDetails> => {
       return { kind: "wrong", because, proof: [op] };
     }),
   );
+
   if (answered.length === 0) return unknownVerdict(checker, "no echo got a reply", details);
   const total = formatCount(answered.length, "reply", "replies");
   const [first] = details.errors;
+
   if (first === undefined) {
     return {
       status: "valid",

@@ -70,7 +70,7 @@ export const parseSetReads = (
 export const sampleElements = (elements: readonly Element[]): readonly Json[] =>
   elements.slice(0, SAMPLES_MAX).map(({ value }) => value);
 
-/** `2 elements never added (3, 5)`; empty if there are none. */
+/** Such as `2 elements never added (3, 5)`, as a list of one text. Empty if there are none. */
 export const describeElements = (
   elements: readonly Element[],
   noun: string,

@@ -47,6 +47,7 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
   const sums = possibleSums(adds);
   const impossible = findImpossibleReads(adds, reads);
   const details = createDetails(adds, finalReads, sums, impossible.length);
+
   const unsupported = [
     ...adds.map((op) => [op, op.value] as const),
     ...reads.map((op) => [op, op.result ?? 0] as const),
@@ -55,6 +56,7 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
     const [op, value] = unsupported;
     return unsupportedHistory(checker, op, `${JSON.stringify(value)} is not an integer`, details);
   }
+
   const wrong = finalReads.filter(({ result }) => !sums.has(Number(result)));
   if (wrong.length > 0) {
     const expected =
@@ -64,25 +66,17 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
       .slice(0, 5)
       .map(([node, result]) => `${node} returned ${JSON.stringify(result)}`);
     const because = `after all additions ${found.join(", ")}, expected ${expected}`;
-    return {
-      status: "invalid",
-      checker,
-      because,
-      witness: collectWitness([...wrong, ...adds]),
-      details,
-    };
+    const witness = collectWitness([...wrong, ...adds]);
+    return { status: "invalid", checker, because, witness, details };
   }
+
   const [first] = impossible;
   if (first !== undefined) {
     const because = `${first.node ?? "a node"} returned ${JSON.stringify(first.result)}, more than had been added`;
-    return {
-      status: "invalid",
-      checker,
-      because,
-      witness: collectWitness([...impossible, ...adds]),
-      details,
-    };
+    const witness = collectWitness([...impossible, ...adds]);
+    return { status: "invalid", checker, because, witness, details };
   }
+
   if (finalReads.length === 0) {
     return unknownVerdict(checker, "no read succeeded after the last addition", details);
   }

@@ -14,7 +14,7 @@ import { formatCount } from "../base/text.js";
 import { membersOf } from "../model/set.js";
 
 export interface EventualSetDetails extends SetFullDetails {
-  /** Node -> number of elements that its final read misses. */
+  /** For each node, the number of elements that its final read misses. */
   readonly missing: { readonly [node: string]: number };
 }
 
@@ -33,15 +33,18 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
   const known = collectKnownElements(adds, reads);
   const finalReads = findFinalReads(history, adds, reads);
+
   // An element that some node still has is not lost, whichever node was read last.
   const kept = new Set(finalReads.flatMap((read) => membersOf(read.result).map(canonical)));
   const gone = [...known].filter(([name]) => !kept.has(name)).map(([, value]) => value);
+
   const incomplete = finalReads
     .map((op) => ({ op, missing: findMissing(op, known) }))
     .filter(({ missing }) => missing.length > 0);
   const byNode = new Map(
     incomplete.map(({ op, missing }) => [op.node ?? `client ${clientOf(op)}`, missing]),
   );
+
   const details: EventualSetDetails = {
     ...full.details,
     ...(finalReads.length === 0
@@ -50,8 +53,10 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
     missing: Object.fromEntries([...byNode].map(([node, missing]) => [node, missing.length])),
   };
   if (incomplete.length === 0) return { ...full, checker, details };
+
   const { duplicatedCount, phantomCount } = full.details;
   const other = duplicatedCount + phantomCount > 0 ? `. Also: ${full.because}` : "";
+
   // One missing element per node is proof enough.
   const shown = incomplete.slice(0, NODES_MAX);
   const lost = new Set(shown.map(({ missing }) => canonical(missing[0]!)));
@@ -70,7 +75,7 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
 
 /**
  * The last read of each process, if it was invoked after all additions had completed. If the
- * history marks its final reads, only those count. Expects reads in the order of their invocations.
+ * history marks its final reads, only those count. `all` are the reads in order of invocation.
  */
 export const findFinalReads = (
   history: History,
@@ -83,11 +88,10 @@ export const findFinalReads = (
     (last, { completed, invoked }) => Math.max(last, completed ?? invoked),
     -1,
   );
-  return [
-    ...new Map(
-      reads.filter(({ invoked }) => invoked > lastAdd).map((op) => [op.process, op]),
-    ).values(),
-  ];
+
+  const later = reads.filter(({ invoked }) => invoked > lastAdd);
+  const lastByProcess = new Map(later.map((op) => [op.process, op]));
+  return [...lastByProcess.values()];
 };
 
 /** Elements that were acknowledged or read, by their canonical form. */
@@ -105,6 +109,7 @@ const findMissing = (read: Operation, known: ReadonlyMap<string, Json>): readonl
   return [...known].filter(([name]) => !seen.has(name)).map(([, value]) => value);
 };
 
+/** A reason names so many nodes, and counts the others. */
 const NODES_MAX = 3;
 
 const describeMissing = (byNode: ReadonlyMap<string, readonly Json[]>): string => {

@@ -18,7 +18,7 @@ export const listInvocations = (operations: readonly Operation[]): readonly numb
 
 /** One violation, with the operations that prove it. */
 export interface Finding {
-  /** Follows a number: `3 missed`. */
+  /** A word that can follow a number, as in `3 missed`. */
   readonly kind: string;
   readonly because: string;
   readonly proof: readonly Operation[];
@@ -35,15 +35,15 @@ export const summarizeFindings = (findings: readonly Finding[]): FindingDetails 
   errors: findings.slice(0, SAMPLES_MAX).map(({ kind, because }) => ({ kind, because })),
 });
 
-/** `3 missed, 1 repeated` */
+/** Such as `3 missed, 1 repeated`. */
 export const formatCounts = ({ counts }: FindingDetails): string =>
   Object.entries(counts)
     .map(([kind, count]) => `${formatNumber(count)} ${kind}`)
     .join(", ");
 
 /**
- * The verdict for at least one finding. It explains the one whose proof is complete first, and
- * counts all.
+ * The invalid verdict for one or more findings. It counts all, and explains the one whose proof is
+ * complete first.
  */
 export function reportFindings<Details>(
   checker: string,
@@ -94,8 +94,8 @@ export const unknownVerdict = <Details>(
 });
 
 /**
- * Formats values as JSON and counts those beyond `max`: `3, 5, 9 and 12 more`. `count`: how many
- * there are in all, if `values` are only the first ones.
+ * Formats values as JSON and counts those beyond `max`, as in `3, 5, 9 and 12 more`. If `values` are
+ * only the first ones, `count` says how many there are in all.
  */
 export const formatSample = (
   values: readonly unknown[],
@@ -116,4 +116,5 @@ export const countOutcomes = (operations: readonly Operation[]) => {
   return counts;
 };
 
+/** The event that completed an operation, or its invocation if none did. */
 export const completionOf = ({ completed, invoked }: Operation): number => completed ?? invoked;

@@ -32,20 +32,25 @@ export function checkFinalReads(history: History): Verdict<null> {
   const { finalReads, names, initial } = columnsOf(history);
   const unreadable = history.operations.map(findScanProblem).find((found) => found !== null);
   if (unreadable !== undefined) return unknownVerdict(checker, unreadable, null);
+
   const isSame = (a: Json, b: Json): boolean => describeState(a, names) === describeState(b, names);
   const rows = [...initial.keys()].filter((key) => key !== null);
   const allWrites = history.operations.filter(isWrite);
   const writesWithoutKey = allWrites.filter(({ key }) => key === null);
+
+  // The first reason for an unknown verdict is kept, but a later key may still prove a violation.
   let problem: string | null = null;
   const compared = new Set<number>();
   for (const [key, operations] of projectToKeys(history.operations, rows)) {
     const ofKey = key === null ? "" : ` of key ${key}`;
+
     // An operation without a key may read or write any key.
     const writes = key === null ? allWrites : [...operations.filter(isWrite), ...writesWithoutKey];
     const answered = operations.filter((op) => isRead(op) && op.type === "ok");
     const reads = findFinalReads(history, writes, answered).toSorted(
       (a, b) => a.invoked - b.invoked,
     );
+
     const differences = listDifferences(reads, names);
     const earlier =
       differences.length === 0 ? [] : answered.filter((read) => endOf(read) < reads[0]!.invoked);
@@ -66,6 +71,7 @@ export function checkFinalReads(history: History): Verdict<null> {
       }
       problem ??= `${differ} A write of unknown outcome may have taken effect only then. Wait, and read every node again.`;
     }
+
     const readers = new Set(reads.map(nameReader));
     const unread = operations.find(
       (op) => finalReads.has(op.invoked) && isRead(op) && !readers.has(nameReader(op)),
@@ -78,6 +84,7 @@ export function checkFinalReads(history: History): Verdict<null> {
     }
     for (const { invoked } of reads) compared.add(invoked);
   }
+
   if (compared.size < 2) problem ??= "There are no final reads to compare.";
   if (problem !== null) return unknownVerdict(checker, problem, null);
   return {
@@ -105,15 +112,14 @@ const findScanProblem = (op: Operation): string | null =>
 /**
  * The same text for states that mean the same. The order of the elements of a set does not matter,
  * and a counter that is missing is 0. In a key-value store, a get may return the empty text for a
- * missing key. `names`: of all operations in the history.
+ * missing key. `names` are those of all operations in the history.
  */
 function describeState(state: Json, names: readonly string[]): string {
   if (names.includes("add") || names.includes("broadcast")) {
     return canonical(isArray(state) ? state.map(canonical).sort() : state || []);
   }
-  return canonical(
-    state === "" && (names.includes("get") || names.includes("scan")) ? null : state,
-  );
+  const isKeyValueStore = names.includes("get") || names.includes("scan");
+  return canonical(state === "" && isKeyValueStore ? null : state);
 }
 
 /** A pair of reads for any two states that were returned. */
@@ -149,9 +155,11 @@ function findPendingWrites(
   const returned = earlier.map(({ result }) => result);
   const states = new Set(returned.map(canonical));
   const elements = new Set(Array.from(new Set(returned.filter(isArray).flat()), canonical));
+
   const isProven = (write: Operation): boolean => {
     const value = findWrittenValue(write);
     if (!(replacesValue(write) ? states : elements).has(canonical(value))) return false;
+
     const mayProduceIt = (other: Operation): boolean =>
       replacesValue(write) !== replacesValue(other) || sameJson(findWrittenValue(other), value);
     const wasInitial = [initial, ...(isArray(initial) ? initial : [])].some((one) =>
@@ -159,6 +167,7 @@ function findPendingWrites(
     );
     return !wasInitial && !writes.some((other) => other !== write && mayProduceIt(other));
   };
+
   return writes.filter((write) => write.type === "info" && !isProven(write));
 }
 
@@ -173,29 +182,28 @@ function canExplain(pending: readonly Operation[], [first, second]: Pair, isSame
     op.key === first.key && (replacesValue(op) || changesByValue(op));
   const hasVersion = first.f === "versioned-get" || second.f === "versioned-get";
   if (pending.some((op) => hasVersion || !isUnderstood(op))) return true;
+
+  // Two states may be the same but for the pending changes: lists but for those elements, and sums
+  // but for those amounts.
   const changes = pending.filter(changesByValue).map(({ value }) => value);
   const isUnchanged = (element: Json): boolean =>
     !changes.some((change) => sameJson(change, element));
   const mayBecome = (a: Json, b: Json): boolean => {
     if (changes.length === 0) return isSame(a, b);
+
     const listA = a ?? [];
     const listB = b ?? [];
     if (isArray(listA) && isArray(listB)) {
       return isSame(listA.filter(isUnchanged), listB.filter(isUnchanged));
     }
+
     const sumA = a ?? 0;
     const sumB = b ?? 0;
-    if (
-      typeof sumA === "number" &&
-      typeof sumB === "number" &&
-      changes.every((change) => typeof change === "number")
-    ) {
-      return (
-        Math.abs(sumA - sumB) <= changes.reduce((total, change) => total + Math.abs(change), 0)
-      );
-    }
-    return true;
+    if (typeof sumA !== "number" || typeof sumB !== "number") return true;
+    if (!changes.every((change) => typeof change === "number")) return true;
+    return Math.abs(sumA - sumB) <= changes.reduce((total, change) => total + Math.abs(change), 0);
   };
+
   const replacements = pending.filter(replacesValue).map(findWrittenValue);
   return (
     mayBecome(first.result, second.result) ||

@@ -16,7 +16,7 @@ import {
   unsupportedHistory,
 } from "./evidence.js";
 
-/** `sts`: the timestamp of the transaction that inserted it. */
+/** A row has a value, `val`, and the timestamp of the transaction that inserted it, `sts`. */
 const isTimestampedRow = (row: Json): row is { readonly val: number; readonly sts: Json } =>
   isObject(row) &&
   typeof row["val"] === "number" &&
@@ -39,36 +39,34 @@ export function checkGrowingRows({ operations }: History): Verdict<unknown> {
   if (odd !== undefined) {
     return unsupportedHistory(checker, odd, "expected rows with a val and an sts", null);
   }
+
   const valuesOf = (op: Operation): number[] =>
     rowsOf(op).flatMap((row) => (isTimestampedRow(row) ? row.val : []));
   const reads = done.filter(({ f }) => f === "read");
   const last = reads.at(-1);
   if (last === undefined) return unknownVerdict(checker, "no read of the table succeeded", null);
+
   const findings: Finding[] = [];
   const report = (kind: string, because: string, ...proof: Operation[]) =>
     findings.push({ kind, because, proof });
+
+  // Each value is inserted once, and stays.
   const adds = new Map<number, Operation>();
   const kept = new Set(valuesOf(last));
   for (const op of done.filter(({ f }) => f !== "read")) {
     const value = valuesOf(op)[0]!;
     const other = adds.get(value);
     if (other !== undefined) {
-      report(
-        "repeated",
-        `clients ${clientOf(other)} and ${op.process} both inserted ${value}`,
-        other,
-        op,
-      );
+      const because = `clients ${clientOf(other)} and ${op.process} both inserted ${value}`;
+      report("repeated", because, other, op);
     } else if (!kept.has(value) && endOf(op) < last.invoked) {
-      report(
-        "lost",
-        `client ${clientOf(op)} inserted ${value}, which the last read lacks`,
-        op,
-        last,
-      );
+      const because = `client ${clientOf(op)} inserted ${value}, which the last read lacks`;
+      report("lost", because, op, last);
     }
     adds.set(value, op);
   }
+
+  // Each read has its rows in order, and no more unknown ones than there are unanswered additions.
   const indefinite = operations.filter(({ f, type }) => f === "add" && type === "info");
   for (const read of reads) {
     const rows = rowsOf(read).filter(isTimestampedRow);
@@ -82,15 +80,14 @@ export function checkGrowingRows({ operations }: History): Verdict<unknown> {
       );
       report("out of order", `client ${clientOf(read)} read ${first} before ${second}`, read);
     }
+
     const unknown = rows.filter(({ val }) => !adds.has(val)).map(({ val }) => val);
     if (unknown.length > indefinite.length) {
-      report(
-        "unexpected",
-        `client ${clientOf(read)} read more rows than were inserted: ${formatSample(unknown)}`,
-        read,
-      );
+      const because = `client ${clientOf(read)} read more rows than were inserted: ${formatSample(unknown)}`;
+      report("unexpected", because, read);
     }
   }
+
   if (findings.length > 0) return reportFindings(checker, findings, {});
   if (kept.size < 2) return unknownVerdict(checker, "the last read has fewer than two rows", null);
   const because = `the values of ${formatCount(kept.size, "row")} grow with their timestamps, and none is lost`;

@@ -18,11 +18,11 @@ export const DRAIN_INTERVAL_MS = 100;
 /**
  * Operations:
  *
- * - `enqueue`: value: a job that no other has.
- * - `take`: value `{ owner, leaseMs, redeliveryMs }`, with an owner that no other has. Result: a
- *   job, or null if none is free.
- * - `renew`: value `{ owner, leaseMs, job }`.
- * - `complete`: value `{ owner, job }`.
+ * - `enqueue` has a job as its value. No job is enqueued twice.
+ * - `take` has the value `{ owner, leaseMs, redeliveryMs }`, with an owner of its own. Its result is
+ *   a job, or null if none is free.
+ * - `renew` has the value `{ owner, leaseMs, job }`.
+ * - `complete` has the value `{ owner, job }`.
  *
  * Each job is a lock for `checkLock`: `take` acquires it, and `complete` releases it. For
  * `checkTotalQueue`, a `complete` that may have happened dequeues its job, at least once. An empty
@@ -36,25 +36,18 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
     ["leaseMs", "redeliveryMs"].some((name) => typeof fieldsOf(op)[name] !== "number"),
   );
   if (malformed !== undefined) {
-    return unsupportedHistory(
-      CHECKER,
-      malformed,
-      "expected take { owner, leaseMs, redeliveryMs }",
-      null,
-    );
+    const expected = "expected take { owner, leaseMs, redeliveryMs }";
+    return unsupportedHistory(CHECKER, malformed, expected, null);
   }
+
   const empty = findFinalEmpty(history);
-  const queue = checkTotalQueue(
-    withOperations(
-      history,
-      operations.flatMap((op) => toQueueOperation(op, empty)),
-    ),
-    {},
-    "job",
-  );
+  const asQueue = operations.flatMap((op) => toQueueOperation(op, empty));
+  const queue = checkTotalQueue(withOperations(history, asQueue), {}, "job");
   const taken = takes.filter(({ type, result }) => type === "ok" && result !== null);
   const again = taken.length - new Set(taken.map(({ result }) => canonical(result))).size;
   const details = { ...queue.details, taken: taken.length, takenAgain: again };
+
+  // The gravest violation is reported: two workers, then a lost job, then a lost lease.
   const asLocks = withOperations(history, operations.flatMap(toLockOperation));
   const findings = findSecondHolders(asLocks, "job");
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
@@ -102,6 +95,7 @@ const fieldsOf = ({ value }: Operation): JsonObject => (isObject(value) ? value 
 function toLockOperation(op: Operation): Operation | [] {
   const job = op.f === "take" ? op.result : (fieldsOf(op)["job"] ?? null);
   if (op.f === "enqueue" || job === null) return [];
+
   let f: string;
   if (op.f === "take") f = "acquire";
   else if (op.f === "complete") f = "release";
@@ -114,6 +108,7 @@ function toQueueOperation(op: Operation, empty: Operation | null): Operation | [
   if (op.f === "enqueue") return op;
   if (op.invoked === empty?.invoked) return copyOperation(op, { f: "dequeue" });
   if (op.f !== "complete" || op.type === "fail") return [];
+
   const completed = op.completed ?? op.invoked;
   const completedTime = op.completedTime ?? op.invokedTime;
   return copyOperation(op, {
@@ -133,19 +128,18 @@ function findFinalEmpty({ operations, faults }: History): Operation | null {
     (last, op) => (isEmpty(op) ? last : Math.max(last, op.completed ?? Infinity)),
     faults.at(-1)?.index ?? -1,
   );
+
   let emptyMs = 0;
   let previous: Operation | null = null;
   for (const op of operations.filter(({ invoked }) => invoked > busyUntil)) {
     // The library that returns a job may run inside kvtest, so the time in which that stood still
     // does not count.
-    emptyMs += Math.min(
-      2 * DRAIN_INTERVAL_MS,
-      (op.invokedTime - (previous ?? op).invokedTime) / 1e6,
-    );
+    const pauseMs = (op.invokedTime - (previous ?? op).invokedTime) / 1e6;
+    emptyMs += Math.min(2 * DRAIN_INTERVAL_MS, pauseMs);
     previous = op;
-    if (emptyMs >= Number(fieldsOf(op)["leaseMs"]) + Number(fieldsOf(op)["redeliveryMs"])) {
-      return op;
-    }
+
+    const { leaseMs, redeliveryMs } = fieldsOf(op);
+    if (emptyMs >= Number(leaseMs) + Number(redeliveryMs)) return op;
   }
   return null;
 }

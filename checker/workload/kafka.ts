@@ -45,10 +45,9 @@ export interface KafkaDetails extends FindingDetails {
 /**
  * Operations:
  *
- * - `send`: key, value: the message, unique in its log. Result: its offset.
- * - `poll`: result: key -> `{ from, committed?, messages: [[offset, message], ...]
- *   }`. `from` is the requested offset, `committed` the committed offset if `from` was taken from
- *   it.
+ * - `send` has a key, and as its value a message that is unique in that log. Its result is the offset.
+ * - `poll` returns for each key `{ from, committed?, messages: [[offset, message], ...] }`. `from` is
+ *   the requested offset, and `committed` the committed offset if `from` was taken from it.
  * - `replay`: the same for polls from offset 0 until nothing new is returned.
  *
  * Errors:
@@ -72,11 +71,13 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
   const sends = history.operations.filter(({ f }) => f === "send");
   const polls = history.operations.flatMap(parsePolls);
   const logs = groupByKey(sends, polls);
+
   // What an earlier read-back of a run still found may have been lost since.
   const readBackFrom =
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
   const errors = [...logs].flatMap(([key, log]) => new LogCheck(key, log).run(readBackFrom));
   const details = createDetails(sends, polls, logs, errors);
+
   const unsupported = sends.find(
     ({ type, result }) => type === "ok" && !Number.isSafeInteger(result),
   );
@@ -84,6 +85,7 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
     const why = `the offset ${JSON.stringify(unsupported.result)} is not an integer below 2^53`;
     return unsupportedHistory(checker, unsupported, why, details);
   }
+
   const [first] = errors;
   if (first !== undefined) {
     const because = `${first.because} (${formatCounts(details)})`;
@@ -105,18 +107,14 @@ interface Poll {
 
 const parsePolls = (op: Operation): readonly Poll[] => {
   const { f, type, result } = op;
-  if (
-    type !== "ok" ||
-    (f !== "poll" && f !== "replay") ||
-    result === null ||
-    typeof result !== "object"
-  ) {
-    return [];
-  }
+  const isPoll = type === "ok" && (f === "poll" || f === "replay");
+  if (!isPoll || result === null || typeof result !== "object") return [];
+
   return Object.entries(result).flatMap(([key, part]: [string, Json]) => {
     if (part === null || typeof part !== "object" || isArray(part)) return [];
     const { from, committed, messages } = part;
     if (typeof from !== "number" || messages === undefined || !isArray(messages)) return [];
+
     const pairs = messages.flatMap((pair) => {
       const [offset, message = null]: readonly Json[] = isArray(pair) ? pair : [];
       return typeof offset === "number" ? [[offset, message] as const] : [];
@@ -162,6 +160,7 @@ interface Observation {
 
 const format = (message: Json): string => JSON.stringify(message);
 
+/** Finds the errors of one log. */
 class LogCheck {
   readonly #key: string;
   readonly #log: Log;
@@ -193,6 +192,7 @@ class LogCheck {
     if (!this.#errors.has(because)) this.#errors.set(because, { kind, because, proof });
   }
 
+  /** Every message that was observed must have been sent, and must have an offset of its own. */
   #checkObservations(): void {
     const { sends, polls } = this.#log;
     const sendOf = new Map(sends.map((op) => [canonical(op.value), op]));
@@ -203,6 +203,7 @@ class LogCheck {
         messages.map(([offset, message]) => ({ offset, message, op })),
       ),
     ];
+
     for (const observation of observations) {
       const { offset, message, op } = observation;
       const name = canonical(message);
@@ -210,17 +211,18 @@ class LogCheck {
       if (send === undefined || send.type === "fail" || send.invoked > completionOf(op)) {
         const why =
           send?.type === "fail" ? "although its send had failed" : "which was not sent before";
-        this.#add("phantom", `${op.node ?? "a node"} returned message ${format(message)}, ${why}`, [
-          op,
-        ]);
+        const what = `${op.node ?? "a node"} returned message ${format(message)}, ${why}`;
+        this.#add("phantom", what, [op]);
         continue;
       }
+
       const sameOffset = this.#byOffset.get(offset) ?? observation;
       this.#byOffset.set(offset, sameOffset);
       if (canonical(sameOffset.message) !== name) {
         const what = `offset ${offset} has message ${format(sameOffset.message)} and message ${format(message)}`;
         this.#add("inconsistent-offset", what, [sameOffset.op, op]);
       }
+
       const sameMessage = byMessage.get(name) ?? observation;
       byMessage.set(name, sameMessage);
       if (sameMessage.offset !== offset) {
@@ -251,6 +253,7 @@ class LogCheck {
         this.#add("nonmonotonic-poll", `${node} returned offset ${offset} ${before}`, [op]);
         return;
       }
+
       const skipped = offsets[countBelow(offsets, next)];
       if (skipped !== undefined && skipped < offset) {
         const missed = this.#byOffset.get(skipped)!;
@@ -270,20 +273,20 @@ class LogCheck {
     const byInvocation = polls
       .filter(({ op }) => op.f === "poll")
       .toSorted((a, b) => a.op.invoked - b.op.invoked);
+    const byCompletion = polls.toSorted((a, b) => completionOf(a.op) - completionOf(b.op));
+
+    // `highest` is the highest offset that anybody can have committed by then.
     let next = 0;
     let highest = -1;
-    for (const { op, committed } of polls.toSorted(
-      (a, b) => completionOf(a.op) - completionOf(b.op),
-    )) {
-      for (
-        let poll = byInvocation[next];
-        poll !== undefined && poll.op.invoked < completionOf(op);
-      ) {
-        for (const [offset] of poll.messages) highest = Math.max(highest, offset);
-        poll = byInvocation[++next];
+    for (const { op, committed } of byCompletion) {
+      while (next < byInvocation.length && byInvocation[next]!.op.invoked < completionOf(op)) {
+        for (const [offset] of byInvocation[next]!.messages) highest = Math.max(highest, offset);
+        next++;
       }
+
       const missedOffset = offsets[countBelow(offsets, highest + 1)];
       if (committed === null || missedOffset === undefined || missedOffset >= committed) continue;
+
       const missed = this.#byOffset.get(missedOffset)!;
       const actual =
         highest < 0 ? "nothing had been committed" : `clients had committed at most ${highest}`;
@@ -298,6 +301,7 @@ class LogCheck {
     const replays = polls.filter(({ op }) => op.f === "replay" && op.invoked > lastSend);
     const [replay] = replays;
     if (replay === undefined) return;
+
     const found = new Set(
       replays.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))),
     );

@@ -35,14 +35,14 @@ const IGNORED_RELEASES_MIN = 5;
 /**
  * Operations, whose key is the name of the lock:
  *
- * - `acquire`: value `{ owner, leaseMs, fencing }`, with an owner that no other has. Result: the
+ * - `acquire` has the value `{ owner, leaseMs, fencing }`, with an owner of its own. Its result is the
  *   fencing token, or null if the database has none. It fails with the error `mismatch` if the lock
  *   is held.
- * - `renew`: value `{ owner, leaseMs }`. If it succeeds, the lease counts from its invocation;
+ * - `renew` has the value `{ owner, leaseMs }`. If it succeeds, the lease counts from its invocation;
  *   otherwise the holder ends there.
- * - `check-lock`: value `{ owner }`. It succeeds if the holder has not been notified that its lock
- *   is lost.
- * - `release`: value `{ owner }`.
+ * - `check-lock` has the value `{ owner }`. It succeeds if the holder has not been notified that its
+ *   lock is lost.
+ * - `release` has the value `{ owner }`.
  *
  * A holder has the lock until it invokes `release`, or until the lease may have run out, counted
  * from the invocation of `acquire`. During a clock fault it may run out at any time. The history is
@@ -61,28 +61,22 @@ const IGNORED_RELEASES_MIN = 5;
 export function checkLock(history: History): Verdict<unknown> {
   const acquires = history.operations.filter(({ f }) => f === "acquire");
   for (const op of acquires) {
-    if (
-      !isObject(op.value) ||
-      op.value["owner"] === undefined ||
-      typeof op.value["leaseMs"] !== "number"
-    ) {
+    const { owner, leaseMs } = isObject(op.value) ? op.value : {};
+    if (owner === undefined || typeof leaseMs !== "number") {
       const why = "expected acquire { owner, leaseMs }; --model lock checks locks without leases";
       return unsupportedHistory(CHECKER, op, why, null);
     }
-    if (op.type !== "ok") continue;
-    if (op.result !== null && !Number.isSafeInteger(op.result)) {
-      return unsupportedHistory(
-        CHECKER,
-        op,
-        `the token ${canonical(op.result)} is not an integer below 2^53`,
-        null,
-      );
+    if (op.type === "ok" && op.result !== null && !Number.isSafeInteger(op.result)) {
+      const why = `the token ${canonical(op.result)} is not an integer below 2^53`;
+      return unsupportedHistory(CHECKER, op, why, null);
     }
   }
+
   const locks = listHolders(history);
   const holders = locks.flat().filter(({ acquire }) => acquire.f === "acquire");
   const refusals = acquires.filter(({ type, error }) => type === "fail" && isRefusal(error ?? ""));
   const details = { locks: locks.length, grants: holders.length, refusals: refusals.length };
+
   const findings = locks.flatMap((lock) =>
     findOverlaps(lock)
       .map((pair) => describeOverlap(pair))
@@ -96,6 +90,7 @@ export function checkLock(history: History): Verdict<unknown> {
   ]);
   if (wrongRefusals.length > 0) return reportFindings(CHECKER, wrongRefusals, details);
 
+  // No violation was found. That counts only if the locks were really contended.
   if (holders.length === locks.length) {
     return unknownVerdict(CHECKER, "no lock had a second holder", details);
   }
@@ -103,31 +98,24 @@ export function checkLock(history: History): Verdict<unknown> {
     return unknownVerdict(CHECKER, "no lock was refused because it was held", details);
   }
   if (areReleasesIgnored(locks, refusals)) {
-    return unknownVerdict(
-      CHECKER,
-      "no release freed its lock: each was refused until its lease had run out",
-      details,
-    );
+    const because = "no release freed its lock: each was refused until its lease had run out";
+    return unknownVerdict(CHECKER, because, details);
   }
+
   const isRenewed =
     holders.some(({ isAutomatic }) => isAutomatic) ||
     history.operations.some(({ f }) => f === "renew");
-  if (
-    isRenewed &&
-    !holders.some(
-      ({ acquire, last, leaseMs }) => last.invokedTime - acquire.completedTime! > leaseMs * 1e6,
-    )
-  ) {
+  const outlastsLease = ({ acquire, last, leaseMs }: Holder): boolean =>
+    last.invokedTime - acquire.completedTime! > leaseMs * 1e6;
+  if (isRenewed && !holders.some(outlastsLease)) {
     const ended = history.operations.findLast(
       ({ f, type }) => (f === "renew" || f === "check-lock") && type !== "ok",
     );
     const why = ended === undefined ? "" : ` (the last one ended with "${ended.error}")`;
-    return unknownVerdict(
-      CHECKER,
-      `no holder kept its lock for longer than a lease${why}`,
-      details,
-    );
+    const because = `no holder kept its lock for longer than a lease${why}`;
+    return unknownVerdict(CHECKER, because, details);
   }
+
   const tokens = holders.some(({ token }) => token !== null)
     ? "with increasing fencing tokens"
     : "no fencing tokens checked";
@@ -135,21 +123,24 @@ export function checkLock(history: History): Verdict<unknown> {
   return { status: "valid", checker: CHECKER, because, witness: [], details };
 }
 
-/** Its extent is in event indexes. */
+/** One client's hold on a lock, without a break. Its extent is in event indexes. */
 interface Holder extends Extent {
-  /** The operations with which it began, and by which it was last prolonged. */
+  /** The operation with which the hold began. */
   readonly acquire: Operation;
+  /** The operation that prolonged it last. */
   readonly last: Operation;
   readonly release: Operation | null;
   /** The renewal or release that was refused although the lease was certain. */
   readonly earlyLoss: Operation | null;
   readonly leaseMs: number;
-  /** Until then the lease is certain. */
+  /** The time until which the lease is certain. */
   readonly expiryNs: number;
+  /** Whether a library renews the lease. */
   readonly isAutomatic: boolean;
   readonly token: number | null;
 }
 
+/** The same text for all operations of one owner on one lock. */
 const identify = ({ key, value }: Operation): string =>
   canonical([key, isObject(value) ? (value["owner"] ?? null) : null]);
 
@@ -166,63 +157,74 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
       addTo(byLock, op.key ?? "", op);
     }
   }
+
   const clockFaults = faults.filter(({ f }) => f === "clock");
   const wrongClocks = mergeIntervals(
     faultIntervals(clockFaults, Number.POSITIVE_INFINITY, ({ time }) => time),
   );
-  return [...byLock.values()].map((ops) => {
-    const grants = ops.toSorted((a, b) => a.completed! - b.completed!);
-    const findEnd = ({ grant, untilNs }: Period): number =>
-      untilNs === null || overlapsAny(wrongClocks, grant.invokedTime, untilNs)
-        ? grant.invoked
-        : (grants[countWhile(grants.length, (i) => grants[i]!.completedTime! < untilNs)]
-            ?.completed ?? Infinity);
+
+  const listOfLock = (operationsOfLock: readonly Operation[]): readonly Holder[] => {
+    const grants = operationsOfLock.toSorted((a, b) => a.completed! - b.completed!);
+
+    // A period ends at a time, and an extent at an event: the first grant after that time.
+    const findEnd = ({ grant, untilNs }: Period): number => {
+      if (untilNs === null || overlapsAny(wrongClocks, grant.invokedTime, untilNs)) {
+        return grant.invoked;
+      }
+      const next = grants[countWhile(grants.length, (i) => grants[i]!.completedTime! < untilNs)];
+      return next?.completed ?? Infinity;
+    };
+
+    const listOfOwner = (acquire: Operation): readonly Holder[] => {
+      // The caller has validated the request.
+      const { leaseMs, fencing, renewal } = acquire.value as unknown as Request;
+      const isAutomatic = renewal === "automatic";
+
+      // The owner stops with its release, or with its first request that does not succeed.
+      const later = (byOwner.get(identify(acquire)) ?? []).filter(
+        ({ invoked }) => invoked > acquire.invoked,
+      );
+      const stop = later.find(({ f, type }) => f === "release" || type !== "ok");
+      const kept = later.filter(({ invoked }) => invoked < (stop?.invoked ?? Infinity));
+      const periods = isAutomatic
+        ? [findPeriodBeforeLoss(acquire, kept, leaseMs)]
+        : listLeases(acquire, kept, leaseMs);
+      const token = fencing !== false && typeof acquire.result === "number" ? acquire.result : null;
+
+      return periods.map((period, i): Holder => {
+        const reliesOnLock =
+          fencing === false && !isAutomatic && stop !== undefined && i === periods.length - 1;
+        const isLostEarly =
+          !isAutomatic &&
+          stop?.type === "fail" &&
+          isMismatchError(stop.error) &&
+          stop.completedTime! < period.untilNs! &&
+          !overlapsAny(wrongClocks, period.grant.invokedTime, period.untilNs!);
+        const leaseFromNs = (isAutomatic ? acquire : period.last).invokedTime;
+
+        return {
+          earlyLoss: isLostEarly ? stop : null,
+          acquire: period.grant,
+          last: period.last,
+          release: later.find(({ f }) => f === "release") ?? null,
+          leaseMs,
+          isAutomatic,
+          expiryNs: leaseFromNs + CERTAIN_SHARE * leaseMs * 1e6,
+          token: i === 0 ? token : null,
+          begunBy: completionOf(period.grant),
+          lastsUntil: reliesOnLock
+            ? stop.invoked
+            : Math.min(findEnd(period), stop?.invoked ?? Infinity),
+        };
+      });
+    };
+
     return grants
       .filter(({ f }) => f === "acquire")
-      .flatMap((acquire) => {
-        // Validated by the caller.
-        const { leaseMs, fencing, renewal } = acquire.value as unknown as Request;
-        const later = (byOwner.get(identify(acquire)) ?? []).filter(
-          ({ invoked }) => invoked > acquire.invoked,
-        );
-        const stop = later.find(({ f, type }) => f === "release" || type !== "ok");
-        const kept = later.filter(({ invoked }) => invoked < (stop?.invoked ?? Infinity));
-        const isAutomatic = renewal === "automatic";
-        const periods = isAutomatic
-          ? [findPeriodBeforeLoss(acquire, kept, leaseMs)]
-          : listLeases(acquire, kept, leaseMs);
-        return periods.map((period, i): Holder => {
-          const reliesOnLock =
-            fencing === false && !isAutomatic && stop !== undefined && i === periods.length - 1;
-          const isLostEarly =
-            !isAutomatic &&
-            stop?.type === "fail" &&
-            isMismatchError(stop.error) &&
-            stop.completedTime! < period.untilNs! &&
-            !overlapsAny(wrongClocks, period.grant.invokedTime, period.untilNs!);
-
-          return {
-            earlyLoss: isLostEarly ? stop : null,
-            acquire: period.grant,
-            last: period.last,
-            release: later.find(({ f }) => f === "release") ?? null,
-            leaseMs,
-            isAutomatic,
-            expiryNs:
-              (isAutomatic ? acquire : period.last).invokedTime + CERTAIN_SHARE * leaseMs * 1e6,
-            token:
-              i === 0 && fencing !== false && typeof acquire.result === "number"
-                ? acquire.result
-                : null,
-            begunBy: completionOf(period.grant),
-            lastsUntil: reliesOnLock
-              ? stop.invoked
-              : Math.min(findEnd(period), stop?.invoked ?? Infinity),
-          };
-        });
-      })
+      .flatMap(listOfOwner)
       .sort((a, b) => a.begunBy - b.begunBy);
-  });
+  };
+  return [...byLock.values()].map(listOfLock);
 }
 
 interface Request {
@@ -242,6 +244,7 @@ interface Period {
   readonly untilNs: number | null;
 }
 
+/** The periods of a holder that renews its lease itself. A late renewal begins a new one. */
 function listLeases(
   acquire: Operation,
   later: readonly Operation[],
@@ -256,6 +259,7 @@ function listLeases(
   return periods;
 }
 
+/** The period of a holder whose library renews the lease: until it last found the lock held. */
 function findPeriodBeforeLoss(
   grant: Operation,
   later: readonly Operation[],
@@ -267,8 +271,8 @@ function findPeriodBeforeLoss(
 }
 
 /**
- * For other things that are held under a lease, with the operations of a lock. `noun`: what they
- * are.
+ * Finds overlapping holders of other things that are held under a lease, given as the operations of
+ * a lock. `noun` is what the sentences call such a thing.
  */
 export const findSecondHolders = (history: History, noun: string): readonly Finding[] =>
   listHolders(history).flatMap((lock) =>
@@ -276,8 +280,8 @@ export const findSecondHolders = (history: History, noun: string): readonly Find
   );
 
 /**
- * The same for leases that ended early. Only the first of a job counts, because a late worker may
- * complete it.
+ * Finds leases on such things that ended early. Only the first lease of a job counts, because a
+ * late worker may complete it.
  */
 export const findLostLeases = (history: History, noun: string): readonly Finding[] =>
   listHolders(history).flatMap((lock) => findEarlyLosses(lock.slice(0, 1), noun));
@@ -348,6 +352,7 @@ function areReleasesIgnored(
   const isHandedOver = (lock: readonly Holder[]): boolean =>
     lock.slice(1).some(({ acquire }, i) => acquire.completedTime! < lock[i]!.expiryNs);
   if (locks.some(isHandedOver)) return false;
+
   const isIgnored = ({ release, expiryNs }: Holder): boolean =>
     release?.type === "ok" &&
     refusals.some(
@@ -382,6 +387,7 @@ function describeOverlap([first, second]: readonly [Holder, Holder], noun = "loc
 function explainHolding(first: Holder, second: Holder): string {
   const msUntil = (from: number, to: number): number => Math.max(0, Math.round((to - from) / 1e6));
   const grantedNs = second.acquire.completedTime!;
+
   if (first.isAutomatic) {
     const tookMs = msUntil(second.acquire.invokedTime, grantedNs);
     const late =
@@ -392,6 +398,7 @@ function explainHolding(first: Holder, second: Holder): string {
       ? `${msUntil(grantedNs, first.last.invokedTime)} ms later its library had not yet reported the lock as lost${late}`
       : `its library had not reported the lock as lost${late}`;
   }
+
   const sinceMs = msUntil(first.last.invokedTime, grantedNs);
   if (sinceMs > CERTAIN_SHARE * first.leaseMs) {
     return `it had asked for a lease of ${first.leaseMs} ms ${sinceMs} ms before, and without fencing nothing stops a holder whose lease has run out`;
@@ -407,6 +414,8 @@ function explainHolding(first: Holder, second: Holder): string {
  */
 function findWrongTokens(holders: readonly Holder[]): readonly Finding[] {
   const sorted = holders.filter(({ token }) => token !== null).sort((a, b) => a.token! - b.token!);
+
+  // `longest` is the holder that lasts longest among those with smaller tokens.
   let longest = sorted[0];
   return sorted.slice(1).flatMap((holder, i): readonly Finding[] => {
     const previous = sorted[i]!;
@@ -415,6 +424,7 @@ function findWrongTokens(holders: readonly Holder[]): readonly Finding[] {
       const because = `${nameClient(previous)} and ${nameClient(holder)} both got the fencing token ${holder.token} for ${nameLock(holder)}`;
       return [{ kind: "repeated tokens", because, proof: [previous.acquire, holder.acquire] }];
     }
+
     // If the other cannot come first either, they overlap, which is reported as that.
     if (longest!.lastsUntil <= holder.begunBy || holder.lastsUntil > longest!.begunBy) return [];
     const because = `${nameClient(longest!)} got the fencing token ${longest!.token} for ${nameLock(holder)}, although ${nameClient(holder)} had held it before with the greater token ${holder.token}`;

@@ -30,6 +30,7 @@ export const checkLongFork = (history: History): Verdict<FindingDetails> =>
     confirm: (reads) => `${reads} of partly written groups agree on one order of the writes`,
   });
 
+/** The number of writes that a read has seen. */
 const sizeOf = ({ seen }: GroupRead): number =>
   seen.reduce((count, write) => count + (write === null ? 0 : 1), 0);
 
@@ -47,6 +48,7 @@ const forkOf = (a: GroupRead, b: GroupRead): Finding | null => {
   const onlyA = a.seen.find((write, i) => write !== null && b.seen[i] === null);
   const onlyB = b.seen.find((write, i) => write !== null && a.seen[i] === null);
   if (onlyA === undefined || onlyA === null || onlyB === undefined || onlyB === null) return null;
+
   const keyA = JSON.stringify(onlyA.key);
   const keyB = JSON.stringify(onlyB.key);
   const because = `client ${clientOf(a.op)} saw the write of ${keyA} but not that of ${keyB} (#${a.op.invoked}), client ${clientOf(b.op)} the reverse (#${b.op.invoked})`;

@@ -23,11 +23,11 @@ export interface MonotonicOptions {
 export interface MonotonicDetails {
   readonly keys: number;
   readonly observations: number;
-  /** Observations of at least two keys. */
+  /** The number of observations that have at least two keys. */
   readonly wide: number;
   /**
-   * A cycle of observations, each of which must precede the next, and the last the first. With the
-   * reason of each step.
+   * A cycle of observations, each of which must precede the next, and the last the first. Each has
+   * the reason why it must.
    */
   readonly cycle: readonly { readonly completed: number; readonly because: string }[];
 }
@@ -56,13 +56,10 @@ export const checkMonotonic = (
   const checker = "monotonic";
   const read = parseObservations(history);
   if (!read.ok) {
-    return unsupportedHistory(checker, read.op, read.why, {
-      keys: 0,
-      observations: 0,
-      wide: 0,
-      cycle: [],
-    });
+    const empty = { keys: 0, observations: 0, wide: 0, cycle: [] };
+    return unsupportedHistory(checker, read.op, read.why, empty);
   }
+
   const { observations } = read;
   const details: MonotonicDetails = {
     keys: new Set(observations.flatMap(({ seen }) => [...seen.keys()])).size,
@@ -73,11 +70,13 @@ export const checkMonotonic = (
   if (observations.length < 2) {
     return unknownVerdict(checker, "fewer than two transactions read anything", details);
   }
+
   if (read.torn !== null) {
     const { op, key } = read.torn;
     const because = `client ${clientOf(op)} read two values of ${key} in one transaction without changing it (#${op.invoked})`;
     return { status: "invalid", checker, because, witness: collectWitness([op]), details };
   }
+
   const cycle = findCycle(observations, realTime);
   if (cycle.length > 0) {
     const shown = cycle.map((each, i) => ({
@@ -93,6 +92,7 @@ export const checkMonotonic = (
       details: { ...details, cycle: shown },
     };
   }
+
   const because = `${formatCount(observations.length, "observation")} of ${formatCount(details.keys, "key")} fit into one order in which no key decreases${realTime ? ", also in real time" : ""}`;
   return { status: "valid", checker, because, witness: [], details };
 };
@@ -101,6 +101,7 @@ type Read =
   | {
       readonly ok: true;
       readonly observations: readonly Observation[];
+      /** The first transaction that read two values of a key without changing it. */
       readonly torn: { readonly op: Operation; readonly key: string } | null;
     }
   | { readonly ok: false; readonly op: Operation; readonly why: string };
@@ -108,46 +109,40 @@ type Read =
 const parseObservations = (history: History): Read => {
   const observations: Observation[] = [];
   let torn: { readonly op: Operation; readonly key: string } | null = null;
+
   for (const op of history.operations) {
+    const refuse = (why: string): Read => ({ ok: false, op, why });
+
     const isOfJepsen = (op.f === "inc" || op.f === "read") && isObject(op.result);
     const requested = isOfJepsen ? [] : parseMicroOps(op.value);
     if (requested === null && op.type === "ok" && op.f === "read") {
-      return {
-        ok: false,
-        op,
-        why: `read ${JSON.stringify(op.result).slice(0, 60)}, expected numbers by key`,
-      };
+      return refuse(`read ${JSON.stringify(op.result).slice(0, 60)}, expected numbers by key`);
     }
     if (requested === null) continue;
+
     const wrong = requested.find((mop) => !isGrowing(mop));
     if (wrong !== undefined) {
-      return {
-        ok: false,
-        op,
-        why: `${JSON.stringify(wrong)}: expected reads, and additions of positive amounts`,
-      };
+      return refuse(`${JSON.stringify(wrong)}: expected reads, and additions of positive amounts`);
     }
     if (op.type !== "ok") continue;
+
     const done = isOfJepsen
       ? Object.entries(op.result).map(([key, value]): MicroOp => ["r", key, value])
       : parseMicroOps(op.result);
     if (done === null) {
-      return {
-        ok: false,
-        op,
-        why: `returned ${JSON.stringify(op.result)}, expected micro-operations`,
-      };
+      return refuse(`returned ${JSON.stringify(op.result)}, expected micro-operations`);
     }
+
     const seen = new Map<string, number>();
     const added = new Set<string>();
     for (const [f, name, value] of done) {
       const key = canonical(name);
       if (f === "add") added.add(key);
       if (f !== "r") continue;
+
       const level = parseLevel(value);
-      if (level === null) {
-        return { ok: false, op, why: `read ${JSON.stringify(value)} of ${key}, expected a number` };
-      }
+      if (level === null)
+        return refuse(`read ${JSON.stringify(value)} of ${key}, expected a number`);
       if (seen.has(key) && seen.get(key) !== level && !added.has(key)) torn ??= { op, key };
       seen.set(key, level);
     }
@@ -184,6 +179,7 @@ const findCycle = (
     }
   }
   for (const list of byKey.values()) nodes = addLevels(edges, nodes, list);
+
   const column = (read: (op: Operation) => number): Int32Array =>
     Int32Array.from(observations, ({ op }) => read(op));
   const times = {
@@ -198,18 +194,23 @@ const findCycle = (
     { begin: (node) => node, end: (node) => node, link: nodes },
     edges,
   );
+
   const graph = edges.forwards(nodes + observations.length);
   return topological(graph) === null
     ? shortCycle(graph).flatMap((node) => observations[node] ?? [])
     : [];
 };
 
-/** Without subtraction, because -Infinity - -Infinity is NaN. */
+/** Compares without subtraction, because -Infinity - -Infinity is NaN. */
 const ascending = (a: number, b: number): number => {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 };
 
+/**
+ * Adds a node for each value of one key, numbered from `first` on, and the edges that order the
+ * observations by these values. Returns the new number of nodes.
+ */
 const addLevels = (
   edges: EdgeList,
   first: number,

@@ -39,6 +39,7 @@ export const parseQueueHistory = (history: History): QueueHistory => {
   const take = (op: Operation, value: Json): void => {
     removals.push({ op, completed: completionOf(op), element: idOf(value) });
   };
+
   for (const op of history.operations) {
     const completed = completionOf(op);
     if (op.f === "dequeue" && op.type === "info") silent.push(op);
@@ -46,16 +47,19 @@ export const parseQueueHistory = (history: History): QueueHistory => {
       problem ??= { op, why: "drain with unknown outcome: the removed elements are not known" };
     }
     if (op.type !== "ok") continue;
+
     if (op.f === "dequeue" && (op.result === null || emptyAnswers.has(op.invoked))) {
       empties.push({ op, completed });
-    } else if (op.f === "dequeue") take(op, op.result);
-    else if (op.f === "drain" && isArray(op.result)) {
+    } else if (op.f === "dequeue") {
+      take(op, op.result);
+    } else if (op.f === "drain" && isArray(op.result)) {
       for (const value of op.result) take(op, value);
       empties.push({ op, completed });
     } else if (op.f === "drain") {
       problem ??= { op, why: `drained ${JSON.stringify(op.result)}, expected a list` };
     }
   }
+
   const enqueues = countOutcomes(history.operations.filter(({ f }) => f === "enqueue"));
   return { elements: all, removals, empties, silent, problem, enqueues };
 };

@@ -17,6 +17,7 @@ export function checkFifoQueue(history: History): Verdict<LinearizabilityDetails
   if (verdict.status === "invalid") {
     return { ...verdict, because: `not a FIFO queue: ${verdict.because}` };
   }
+
   const { emptyAnswers } = columnsOf(history);
   const hasDequeued = history.operations.some(
     ({ f, type, result, invoked }) =>

@@ -38,11 +38,9 @@ type SetLatencies = readonly [number, number, number, number, number];
 
 interface StaleElement {
   readonly element: Json;
-  /**
-   * Event index from which on the element was known, and the invocation of the last read that
-   * missed it.
-   */
+  /** The event from which on the element was known. */
   readonly known: number;
+  /** The invocation of the last read that missed it. */
   readonly missedBy: number;
   readonly latencyMs: number;
 }
@@ -93,24 +91,20 @@ export const checkSetFull = (
   const elements = collectElements(history, "add", "broadcast");
   const read = parseSetReads(history, elements.idOf);
   if (!read.ok) {
-    const details = detailsOf([], 0);
-    return unsupportedHistory(
-      checker,
-      read.op,
-      `read ${JSON.stringify(read.op.result)}, expected a list`,
-      details,
-    );
+    const why = `read ${JSON.stringify(read.op.result)}, expected a list`;
+    return unsupportedHistory(checker, read.op, why, detailsOf([], 0));
   }
-  const lives = buildTimelines(elements.all, read.reads);
-  const details = detailsOf(lives, read.reads.length);
+
+  const timelines = buildTimelines(elements.all, read.reads);
+  const details = detailsOf(timelines, read.reads.length);
   if (read.reads.length === 0) {
     return unknownVerdict(checker, "no read of the set succeeded", details);
   }
-  const bad = lives.filter(({ fate, phantom, twice }) => {
-    return (
-      fate === "lost" || phantom !== null || twice !== null || (linearizable && fate === "stale")
-    );
-  });
+
+  const bad = timelines.filter(
+    ({ fate, phantom, twice }) =>
+      fate === "lost" || phantom !== null || twice !== null || (linearizable && fate === "stale"),
+  );
   if (bad.length > 0) {
     const first = withFirstAbsence(bad[0]!, read.reads);
     return {
@@ -122,6 +116,7 @@ export const checkSetFull = (
       details,
     };
   }
+
   if (details.stableCount === 0) {
     return unknownVerdict(checker, "no added element was in the last reads", details);
   }
@@ -141,20 +136,23 @@ function withFirstAbsence(timeline: ElementTimeline, reads: readonly SetRead[]):
   return { ...timeline, lastAbsent: reads.find(({ op }) => op.invoked > since)! };
 }
 
+/** The completion that first proves that an element is in the set. */
 interface KnownSince {
   readonly event: number;
   readonly time: number;
   readonly op: Operation;
 }
 
+/** What the reads show about one element. */
 interface ElementTimeline {
   readonly element: Element;
   readonly fate: "stable" | "stale" | "lost" | "never-read" | "phantom";
   readonly known: KnownSince | null;
   readonly lastPresent: SetRead | null;
   readonly lastAbsent: SetRead | null;
-  /** The first read that saw the element too early, and the first that contains it too often. */
+  /** The first read that saw the element before anybody had begun to add it. */
   readonly phantom: SetRead | null;
+  /** The first read that contains it more often than it was added. */
   readonly twice: SetRead | null;
 }
 
@@ -171,14 +169,15 @@ const buildTimelines = (
       lastPresent.set(id, read);
       const first = firstSeen.get(id);
       if (first === undefined || read.completed < first.completed) firstSeen.set(id, read);
+
       const element = elements[id];
       if (element === undefined) continue;
-      // Nearly always 1.
       const possible = countAttemptsBefore(element, read.completed);
       if (possible === 0) phantom.set(id, phantom.get(id) ?? read);
       else if (times > possible) twice.set(id, twice.get(id) ?? read);
     }
   }
+
   const lastAbsent = findLastAbsences(elements, reads);
   return elements.map((element, id) => {
     const seen = firstSeen.get(id) ?? null;
@@ -258,21 +257,24 @@ const describeStaleElement = ({ element, known, lastAbsent }: ElementTimeline): 
   latencyMs: Math.max(0, ((lastAbsent?.op.invokedTime ?? 0) - (known?.time ?? 0)) / 1e6),
 });
 
+/** The details list so many of the elements that were stale for the longest time. */
 const WORST_MAX = 8;
 
-const detailsOf = (lives: readonly ElementTimeline[], reads: number): SetFullDetails => {
-  const of = (...fates: readonly ElementTimeline["fate"][]): readonly ElementTimeline[] =>
-    lives.filter(({ fate }) => fates.includes(fate));
+const detailsOf = (timelines: readonly ElementTimeline[], reads: number): SetFullDetails => {
+  const withFate = (...fates: readonly ElementTimeline["fate"][]): readonly ElementTimeline[] =>
+    timelines.filter(({ fate }) => fates.includes(fate));
   const list = (some: readonly ElementTimeline[]): readonly Json[] =>
     some.slice(0, SAMPLES_MAX).map(({ element }) => element.value);
-  const stable = of("stable", "stale");
-  const lost = of("lost");
-  const stale = of("stale");
-  const neverRead = of("never-read");
-  const duplicated = lives.filter(({ twice }) => twice !== null);
-  const phantoms = lives.filter(({ phantom }) => phantom !== null);
+
+  const stable = withFate("stable", "stale");
+  const lost = withFate("lost");
+  const stale = withFate("stale");
+  const neverRead = withFate("never-read");
+  const duplicated = timelines.filter(({ twice }) => twice !== null);
+  const phantoms = timelines.filter(({ phantom }) => phantom !== null);
+
   return {
-    attemptCount: lives.filter(({ element }) => element.attempts.length > 0).length,
+    attemptCount: timelines.filter(({ element }) => element.attempts.length > 0).length,
     reads,
     stableCount: stable.length,
     lostCount: lost.length,
@@ -292,7 +294,7 @@ const detailsOf = (lives: readonly ElementTimeline[], reads: number): SetFullDet
     // Stable elements: from known to the last read that missed them. Lost elements: from known to
     // the last read that saw them.
     stableLatenciesMs: latencies(
-      stable.map((life) => (life.fate === "stale" ? describeStaleElement(life).latencyMs : 0)),
+      stable.map((one) => (one.fate === "stale" ? describeStaleElement(one).latencyMs : 0)),
     ),
     lostLatenciesMs: latencies(
       lost.map(
@@ -370,6 +372,10 @@ const describeElement = ({
   if (twice !== null) {
     return `Client ${clientOf(twice.op)} read ${value} more often than it was added (#${twice.op.invoked}); ${RETRY_HINT}`;
   }
+
+  const { op: missing } = lastAbsent!;
+  const { op: earlier } = known!;
+  const verb = earlier.f === "read" ? "read" : "added";
   const later = fate === "lost" ? ", nor did any later read" : "";
-  return `Client ${clientOf(lastAbsent!.op)} did not read ${value} (#${lastAbsent?.op.invoked}) after client ${clientOf(known!.op)} had ${known!.op.f === "read" ? "read" : "added"} it (#${known?.op.invoked})${later}`;
+  return `Client ${clientOf(missing)} did not read ${value} (#${missing.invoked}) after client ${clientOf(earlier)} had ${verb} it (#${earlier.invoked})${later}`;
 };

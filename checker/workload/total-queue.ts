@@ -53,7 +53,7 @@ export interface TotalQueueDetails {
  *   count as lost only if there are more of them.
  *
  * Sound for any linearizable bag. Without an operation that finds the queue empty nothing can be
- * lost, only *remaining*. Values may repeat. `noun`: what a violation calls an element.
+ * lost, only *remaining*. Values may repeat. `noun` is what the sentences call an element.
  */
 export const checkTotalQueue = (
   history: History,
@@ -64,12 +64,14 @@ export const checkTotalQueue = (
   const queue = parseQueueHistory(history);
   const found = classifyElements(queue);
   const details = detailsOf(queue, found);
+
   if (queue.problem !== null) {
     return unsupportedHistory(checker, queue.problem.op, queue.problem.why, details);
   }
   if (queue.removals.length === 0 && found.lost.length === 0) {
     return unknownVerdict(checker, "no element was dequeued", details);
   }
+
   const { lost, unexpected, duplicated } = found;
   const hasForbiddenCopies = delivery !== "at-least-once" && duplicated.length > 0;
   const bad = [
@@ -79,12 +81,14 @@ export const checkTotalQueue = (
       ? []
       : describeElements(duplicated, noun, "dequeued more often than enqueued")),
   ];
+
   if (bad.length === 0) {
     const again =
       duplicated.length === 0 ? "" : `, ${duplicated.length} more than once (allowed: ${delivery})`;
     const because = `${formatCount(details.dequeued, "element")} dequeued of ${details.acknowledged} acknowledged${again}; ${details.remaining} may still be in the queue`;
     return { status: "valid", checker, because, witness: [], details };
   }
+
   return {
     status: "invalid",
     checker,
@@ -106,8 +110,9 @@ interface Found {
 const classifyElements = ({ elements, removals, empties, silent }: QueueHistory): Found => {
   const byElement: Removal[][] = elements.map(() => []);
   for (const removal of removals) byElement[removal.element]?.push(removal);
+
+  // Whatever was enqueued before the last look at an empty queue must have been taken by then.
   const lastEmpty = empties.reduce((last, { op }) => Math.max(last, op.invoked), -1);
-  const takenBy = silent.filter(({ invoked }) => invoked < lastCompletion(empties)).length;
   const missing: Element[] = [];
   let remaining = 0;
   for (const [id, element] of elements.entries()) {
@@ -117,7 +122,10 @@ const classifyElements = ({ elements, removals, empties, silent }: QueueHistory)
     const acknowledged = element.attempts.filter(({ type }) => type === "ok").length;
     remaining += Math.max(0, acknowledged - Math.max(taken, inBefore));
   }
-  const explained = missing.length <= takenBy;
+
+  // Each dequeue of unknown outcome may have taken one of the missing elements.
+  const takenUnseen = silent.filter(({ invoked }) => invoked < lastCompletion(empties)).length;
+  const explained = missing.length <= takenUnseen;
   return {
     lost: explained ? [] : missing,
     unaccounted: explained ? missing.length : 0,

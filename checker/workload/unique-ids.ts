@@ -25,15 +25,18 @@ export const checkUniqueIds = (history: History): Verdict<FindingDetails> => {
   const ids = new Interner();
   const holders: Operation[][] = [];
   for (const op of acknowledged) (holders[ids.intern(op.result)] ??= []).push(op);
+
   const duplicated = holders.filter((ops) => ops.length > 1).map(describeDuplicate);
   const details = summarizeFindings(duplicated);
   const checker = "unique-ids";
   if (acknowledged.length === 0) return unknownVerdict(checker, "no id was generated", details);
+
   const [first] = duplicated;
   if (first === undefined) {
     const because = `${formatCount(acknowledged.length, "id")} generated, all distinct`;
     return { status: "valid", checker, because, witness: [], details };
   }
+
   const sample = formatSample(duplicated.map(({ proof }) => proof[0]!.result));
   const because = `${formatCount(duplicated.length, "duplicated id")}: ${sample}. ${first.because}`;
   const witness = collectWitness(duplicated.flatMap(({ proof }) => proof));

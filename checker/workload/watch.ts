@@ -29,10 +29,10 @@ const RECEIVED_SHARE_MIN = 0.5;
 /**
  * Operations:
  *
- * - `write`: key and value, a pair that no other write has.
- * - `watch`: value `{ subscriber }`. Result: `{ stream, changes: [[key, value], ...] }`, what the
- *   subscriber has received since its last successful `watch`. `stream` is "new" if it has just
- *   subscribed, at first or after a compaction; "resumed" if it has connected again to continue
+ * - `write` has a key and a value, a pair that no other write has.
+ * - `watch` has the value `{ subscriber }`. Its result is `{ stream, changes: [[key, value], ...] }`:
+ *   what the subscriber has received since its last successful `watch`. `stream` is "new" if it has
+ *   just subscribed, at first or after a compaction; "resumed" if it has connected again to continue
  *   where it was; otherwise "open". A subscriber has one `watch` at a time.
  *
  * The history is invalid exactly if there is no order of the writes that respects real time, of
@@ -48,6 +48,8 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
     if (writes.has(name)) return unsupportedHistory(CHECKER, op, `${name} is written twice`, null);
     writes.set(name, { op, name, doneBy: endOf(op), doneIn: op });
   }
+
+  // Follow each subscriber through its polls, and check each change as it arrives.
   const findings: Finding[] = [];
   const subscriptions: Subscription[] = [];
   const subscribers = new Map<
@@ -58,28 +60,20 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
   for (const op of operations.filter(({ f }) => f === "watch")) {
     const poll = parsePoll(op);
     if (poll === null) {
-      return unsupportedHistory(
-        CHECKER,
-        op,
-        "expected watch { subscriber } -> { stream, changes }",
-        null,
-      );
+      const why = "expected watch { subscriber } -> { stream, changes }";
+      return unsupportedHistory(CHECKER, op, why, null);
     }
     const before = subscribers.get(poll.subscriber);
     if (before !== undefined && endOf(before.last) > op.invoked && poll.stream !== "new") {
-      return unsupportedHistory(
-        CHECKER,
-        op,
-        `the previous watch of ${poll.subscriber} has not ended`,
-        null,
-      );
+      const why = `the previous watch of ${poll.subscriber} has not ended`;
+      return unsupportedHistory(CHECKER, op, why, null);
     }
+
     let subscription = before?.subscription;
     if (op.type === "ok") {
       if (subscription === undefined || poll.stream === "new") {
-        subscriptions.push(
-          (subscription = { subscriber: poll.subscriber, start: op, received: new Map() }),
-        );
+        subscription = { subscriber: poll.subscriber, start: op, received: new Map() };
+        subscriptions.push(subscription);
       }
       if (poll.stream === "resumed") resumed++;
       for (const name of poll.changes) {
@@ -88,66 +82,67 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
     }
     subscribers.set(poll.subscriber, { last: op, subscription });
   }
+
+  // Then look for changes that were skipped, and only without any finding for a wrong order.
   const acknowledged = [...writes.values()].filter(({ op }) => op.type === "ok");
   const invocations = acknowledged.map(({ op }) => op.invoked);
   const findOwed = ({ start }: Subscription) =>
     acknowledged.slice(countAtMost(invocations, completionOf(start)));
   const all = findings.concat(subscriptions.flatMap((one) => findMissed(one, findOwed(one))));
   const found = all.length > 0 ? all : findDisorder(subscriptions, acknowledged);
+
   const renewed =
     subscriptions.length - new Set(subscriptions.map(({ subscriber }) => subscriber)).size;
   const details = { subscribers: subscribers.size, writes: acknowledged.length, resumed, renewed };
   if (found.length > 0) return reportFindings(CHECKER, found, details);
-  if (subscribers.size === 0) return unknownVerdict(CHECKER, "nobody subscribed", details);
+
+  // No violation was found. That counts only if the streams really delivered.
+  const undecided = (why: string): Verdict<unknown> => unknownVerdict(CHECKER, why, details);
+  if (subscribers.size === 0) return undecided("nobody subscribed");
   for (const [subscriber, { last, subscription }] of subscribers) {
     const who = `${nameAt(subscriber, last)}${last.error === null ? "" : ` (${last.error})`}`;
     if (subscription === undefined || subscription.received.size === 0) {
-      return unknownVerdict(CHECKER, `${who} received no change since it subscribed`, details);
+      return undecided(`${who} received no change since it subscribed`);
     }
+
     const owed = findOwed(subscription).filter((write) => !subscription.received.has(write));
     if (owed.length === 0) continue;
-    const because = `${who} did not catch up: it lacks ${formatCount(owed.length, "acknowledged write")}, from ${owed[0]!.name} on`;
-    return unknownVerdict(CHECKER, because, details);
+    const lack = `${formatCount(owed.length, "acknowledged write")}, from ${owed[0]!.name} on`;
+    return undecided(`${who} did not catch up: it lacks ${lack}`);
   }
+
   const received = subscriptions.reduce((sum, one) => sum + one.received.size, 0);
   const share = Math.min(1, received / (subscribers.size * acknowledged.length));
-  const gaps = renewed === 0 ? "" : `, apart from ${formatCount(renewed, "gap")} due to compaction`;
   if (share < RECEIVED_SHARE_MIN) {
     const why =
       renewed === 0 ? "they subscribed late" : `compaction left ${formatCount(renewed, "gap")}`;
-    return unknownVerdict(
-      CHECKER,
+    return undecided(
       `the subscribers received only ${formatPercent(share)} of the changes: ${why}`,
-      details,
     );
   }
   if (renewed > 0 && resumed === 0) {
-    return unknownVerdict(
-      CHECKER,
-      "no stream was resumed: the history was compacted every time",
-      details,
-    );
+    return undecided("no stream was resumed: the history was compacted every time");
   }
+
+  const gaps = renewed === 0 ? "" : `, apart from ${formatCount(renewed, "gap")} due to compaction`;
   const because = `${formatCount(subscribers.size, "subscriber")} received each change once and in order (${formatCount(acknowledged.length, "write")}, ${formatCount(resumed, "reconnect")})${gaps}`;
   return { status: "valid", checker: CHECKER, because, witness: [], details };
 }
 
 interface Write {
   readonly op: Operation;
-  /** `k1 = 5` */
+  /** Such as `k1 = 5`. */
   readonly name: string;
-  /**
-   * Other writes that are invoked after this event come later. `doneIn`: the operation that shows
-   * it.
-   */
+  /** The writes that are invoked after this event come later than this one. */
   doneBy: number;
+  /** The operation that shows that. */
   doneIn: Operation;
 }
 
 interface Subscription {
   readonly subscriber: string;
   readonly start: Operation;
-  /** In the order of their arrival, each with the `watch` that returned it. */
+  /** The changes in the order of their arrival, each with the `watch` that returned it. */
   readonly received: Map<Write, Operation>;
 }
 
@@ -169,6 +164,7 @@ function parsePoll({ type, value, result }: Operation) {
   };
 }
 
+/** Adds a change to a subscription. Returns a finding if it was never written, or came before. */
 function receive(
   subscription: Subscription,
   poll: Operation,
@@ -177,37 +173,36 @@ function receive(
 ): readonly Finding[] {
   const { subscriber, start, received } = subscription;
   const who = nameAt(subscriber, poll);
+
   if (write === undefined || write.op.invoked > completionOf(poll)) {
-    return [
-      {
-        kind: "phantom",
-        because: `${who} received ${name}, which nobody had written`,
-        proof: [poll],
-      },
-    ];
+    const because = `${who} received ${name}, which nobody had written`;
+    return [{ kind: "phantom", because, proof: [poll] }];
   }
   if (write.op.type === "fail") {
     const because = `${who} received ${name}, although client ${clientOf(write.op)}'s write of it had failed`;
     return [{ kind: "phantom", because, proof: [write.op, poll] }];
   }
+
   const first = received.get(write);
   if (first !== undefined) {
     const from = first.node === poll.node ? "" : `, first from ${first.node}`;
     const because = `${who} received ${name} twice${from}, although client ${clientOf(write.op)} wrote it once`;
     return [{ kind: "repeated", because, proof: [write.op, first, poll] }];
   }
+
   // Nothing that is written after a subscription has begun may precede its first change.
   const doneIn = received.size === 0 ? start : poll;
   if (completionOf(doneIn) < write.doneBy) {
-    Object.assign(write, { doneBy: completionOf(doneIn), doneIn });
+    write.doneBy = completionOf(doneIn);
+    write.doneIn = doneIn;
   }
   received.set(write, poll);
   return [];
 }
 
 /**
- * `owed`: the acknowledged writes since the subscription began. One is missed if a later one has
- * arrived without it.
+ * `owed` are the acknowledged writes since the subscription began. One of them is missed if a later
+ * one has arrived without it.
  */
 function findMissed(
   { subscriber, start, received }: Subscription,
@@ -241,6 +236,7 @@ function findDisorder(
   subscriptions: readonly Subscription[],
   acknowledged: readonly Write[],
 ): readonly Finding[] {
+  // A write has one successor and one predecessor, whichever subscriber received them.
   const outgoing = new Map<Write, Link>();
   const incoming = new Map<Write, Link>();
   const forks: Finding[] = [];
@@ -251,8 +247,9 @@ function findDisorder(
       if (from !== null) {
         const link: Link = { from, to, who: nameAt(subscriber, poll), poll };
         const other: Link = outgoing.get(from) ?? incoming.get(to) ?? link;
-        if (other.from !== from || other.to !== to) forks.push(describeFork(other, link));
-        else if (other === link) {
+        if (other.from !== from || other.to !== to) {
+          forks.push(describeFork(other, link));
+        } else if (other === link) {
           outgoing.set(from, link);
           incoming.set(to, link);
         }
@@ -264,6 +261,7 @@ function findDisorder(
     );
   }
   if (inversions.length + forks.length > 0) return inversions.concat(forks);
+
   const writes = new Set([
     ...acknowledged,
     ...subscriptions.flatMap(({ received }) => [...received.keys()]),
@@ -276,12 +274,15 @@ function findDisorder(
     }
     return [chain];
   });
+
+  // A write that is in no chain has no beginning before it, so it is on a cycle.
   const chained = new Set(chains.flat());
   const circular = [...outgoing.values()].filter(({ from }) => !chained.has(from));
   if (circular.length > 0) {
     const because = `the orders in which the subscribers received ${circular[0]!.from.name} and other changes form a cycle`;
     return [{ kind: "out of order", because, proof: circular.map(({ poll }) => poll) }];
   }
+
   return [
     ...chains.flatMap((chain) =>
       findInversion(chain, (write) => ["the subscribers", incoming.get(write)!.poll]),
@@ -321,6 +322,7 @@ function findInversion(
   return [];
 }
 
+/** A chain as a period: from the first write that is done to the last one that begins. */
 function measureChain(chain: readonly Write[]) {
   const first = chain.reduce((a, b) => (b.doneBy < a.doneBy ? b : a));
   const last = chain.reduce((a, b) => (b.op.invoked > a.op.invoked ? b : a));

@@ -34,12 +34,14 @@ const forEachKey =
   <Options>(check: (history: History, options: Options) => Verdict<unknown>) =>
   (history: History, options: Options): Verdict<unknown> => {
     if (columnsOf(history).keys.length < 2) return check(history, options);
+
     const parts = new Map<string | null, Operation[]>();
     for (const op of history.operations) addTo(parts, op.key, op);
     const verdicts = [...parts].map(([key, part]) => ({
       key,
       ...check(withOperations(history, part), options),
     }));
+
     const status = worstValidity(verdicts);
     const worst = verdicts.filter((one) => one.status === status);
     const { key, lostWrites: _, ...first } = worst[0]!;
@@ -112,7 +114,7 @@ export const WORKLOAD_CHECKERS: readonly WorkloadChecker[] = [
 ];
 
 /**
- * These take the end of a history for the final state of the database. What they find in an
+ * These checkers take the end of a history for the final state of the database. What they find in an
  * unfinished run may not hold at its end.
  */
 export const CHECKERS_OF_FINAL_STATE: readonly WorkloadChecker[] = [
@@ -149,7 +151,10 @@ export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChe
 };
 
 /**
- * Runs the checker of a workload, such as `{ name: "set" }`.
+ * Runs the checker of a workload.
+ *
+ * @param history paired operations
+ * @param workload its name and the options of its checker, such as `{ name: "set" }`
  * @throws RangeError for registers: use `checkLinearizable`
  */
 export const checkWorkload = (history: History, workload: CheckableWorkload): Verdict<unknown> => {
@@ -164,6 +169,7 @@ export const checkWorkload = (history: History, workload: CheckableWorkload): Ve
       source: history,
     });
   }
+
   // The checker of this name takes the options of this workload.
   const check = CHECKERS[name] as (
     history: History,

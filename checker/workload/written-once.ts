@@ -26,12 +26,14 @@ import {
   unsupportedHistory,
 } from "./evidence.js";
 
+/** The one write of a key. */
 export interface KeyWrite {
   readonly op: Operation;
   readonly key: Json;
   readonly value: Json;
 }
 
+/** A transaction that read several keys. */
 export interface GroupRead {
   readonly op: Operation;
   /** The sorted canonical keys as one string; equal for reads of the same keys. */
@@ -44,7 +46,7 @@ export interface GroupRead {
 interface WriteOnceHistory {
   /** By canonical key, including failed writes. */
   readonly writes: ReadonlyMap<string, KeyWrite>;
-  /** ok reads without phantom values. */
+  /** The successful reads, without those that returned a phantom value. */
   readonly reads: readonly GroupRead[];
   readonly phantoms: readonly Finding[];
   /** Why the history cannot be checked; null if it can. */
@@ -60,11 +62,13 @@ function toTransactions(operations: readonly Operation[]): readonly Operation[] 
     key === null ? id : `${key}/${canonical(id)}`;
   const ids = new Map<string | null, Json[]>();
   for (const { f, key, value } of operations) if (f === "write") addTo(ids, key, value);
+
   return operations.map((op) => {
     if (op.f === "write") {
       return copyOperation(op, { value: [["w", nameOf(op.key, op.value), true]] });
     }
     if (op.f !== "read") return op;
+
     const listed = op.result ?? [];
     const read = (value: Json) => (id: Json) => ["r", nameOf(op.key, id), value];
     const all = (ids.get(op.key) ?? []).map(read(null));
@@ -90,9 +94,11 @@ const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
     phantoms: [],
     problem: { op, why },
   });
+
   for (const op of hasSteps ? operations : toTransactions(operations)) {
     const mops = parseMicroOps(op.value);
     if (mops === null) continue;
+
     const kinds = new Set(mops.map(([f]) => f));
     if (kinds.size === 1 && kinds.has("r")) {
       readers.push(op);
@@ -101,6 +107,7 @@ const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
     if (kinds.size > 1 || !kinds.has("w")) {
       return reject(op, `${JSON.stringify(op.value)}: expected writes only or reads only`);
     }
+
     for (const [, key, value] of mops) {
       const name = canonical(key);
       if (writes.has(name)) {
@@ -112,6 +119,7 @@ const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
       writes.set(name, { op, key, value });
     }
   }
+
   const reads: GroupRead[] = [];
   const phantoms: Finding[] = [];
   for (const op of readers) {
@@ -141,11 +149,13 @@ const readOf = (
       seen.set(name, seen.get(name) ?? null);
       continue;
     }
+
     const real =
       write !== null && write.op.type !== "fail" && canonical(write.value) === canonical(value);
     if (real && write.op.invoked < endOf(op)) seen.set(name, write);
     else phantoms.push(describePhantomRead(op, { key, value, write }));
   }
+
   const keys = [...seen.keys()].sort();
   return {
     read: { op, group: keys.join("\n"), keys, seen: keys.map((key) => seen.get(key) ?? null) },
@@ -165,7 +175,9 @@ export function judgeWriteOnce(
   const { reads, phantoms, problem } = once;
   const found = find(once);
   const details = summarizeFindings([...found, ...phantoms]);
+
   if (problem !== null) return unsupportedHistory(checker, problem.op, problem.why, details);
+
   const parts = [
     ...found.slice(0, 1).map(({ because }) => `${describe(found.length)}: ${because}`),
     ...phantoms.slice(0, 1).map(({ because }) => because),
@@ -175,22 +187,17 @@ export function judgeWriteOnce(
   if (parts.length > 0) {
     return { status: "invalid", checker, because: parts.join("; "), witness, example, details };
   }
+
   const partial = reads.filter(
     ({ seen }) => seen.includes(null) && seen.some((write) => write !== null),
   ).length;
-  return partial === 0
-    ? unknownVerdict(
-        checker,
-        `none of ${formatCount(reads.length, "read")} saw only a part of its keys`,
-        details,
-      )
-    : {
-        status: "valid",
-        checker,
-        because: confirm(formatCount(partial, "read")),
-        witness,
-        details,
-      };
+  if (partial === 0) {
+    const because = `none of ${formatCount(reads.length, "read")} saw only a part of its keys`;
+    return unknownVerdict(checker, because, details);
+  }
+
+  const because = confirm(formatCount(partial, "read"));
+  return { status: "valid", checker, because, witness, details };
 }
 
 interface WriteOnceChecker {
@@ -201,7 +208,7 @@ interface WriteOnceChecker {
   readonly confirm: (reads: string) => string;
 }
 
-/** `write`: of that key, if there is one. */
+/** `write` is the write of that key, if there is one. */
 const describePhantomRead = (
   op: Operation,
   { key, value, write }: Omit<KeyWrite, "op"> & { write: KeyWrite | null },
@@ -216,7 +223,7 @@ const describePhantomRead = (
 
 export type MicroOp = readonly [f: string, key: Json, value: Json];
 
-/** null if the value is not a list of micro-operations. */
+/** Returns null if the value is not a list of micro-operations. */
 export const parseMicroOps = (value: Json): readonly MicroOp[] | null => {
   if (value === null || !isArray(value) || value.length === 0) return null;
   const mops: MicroOp[] = [];
