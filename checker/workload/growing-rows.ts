@@ -57,7 +57,7 @@ export function checkGrowingRows({ operations }: History): Verdict<unknown> {
     const value = valuesOf(op)[0]!;
     const other = adds.get(value);
     if (other !== undefined) {
-      const because = `clients ${clientOf(other)} and ${op.process} both inserted ${value}`;
+      const because = `clients ${clientOf(other)} and ${clientOf(op)} both inserted ${value}`;
       report("repeated", because, other, op);
     } else if (!kept.has(value) && endOf(op) < last.invoked) {
       const because = `client ${clientOf(op)} inserted ${value}, which the last read lacks`;
