@@ -463,7 +463,9 @@ const describeContradiction = (
   return { type: anomaly.type, txns, explain: () => anomaly };
 };
 
-/** The order of commits that proves the strongest level. It is replayed as a check of the search. */
+/**
+ * The order of commits that proves the strongest level. It is replayed as a check of the search.
+ */
 const certificateOf = (
   history: TxnHistory,
   committed: Committed,

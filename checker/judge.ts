@@ -393,8 +393,8 @@ const undecided = (checker: string, because: string): Verdict<null> => ({
 
 /**
  * After a fault that destroyed data which the database does not promise to keep, violations no
- * longer count. Returns the names of the checkers that are `excused`, and as `excuse` a verdict that
- * says so and keeps the run from passing.
+ * longer count. Returns the names of the checkers that are `excused`, and as `excuse` a verdict
+ * that says so and keeps the run from passing.
  */
 function excuseDestruction(
   history: History,
@@ -529,8 +529,8 @@ function listTrialEnds(history: History, checker: string): readonly number[] {
 
 /**
  * The first violation that the beginning of a run proves, whatever follows; null if a quick check
- * finds none. `isSettled` says that the history ends with a read-back of replicas at rest. Otherwise
- * the checkers that rely on final reads are left out.
+ * finds none. `isSettled` says that the history ends with a read-back of replicas at rest.
+ * Otherwise the checkers that rely on final reads are left out.
  */
 export function findEarlyViolation(
   history: History,

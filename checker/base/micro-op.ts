@@ -44,7 +44,9 @@ type MicroOpResult =
 
 type Op<F extends MicroOp[0]> = Extract<MicroOp, readonly [F, ...Json[]]>;
 
-/** Runs one micro-operation. `seen` is the value of its key, or for a scan the rows in its range. */
+/**
+ * Runs one micro-operation. `seen` is the value of its key, or for a scan the rows in its range.
+ */
 export function runMicroOp(op: MicroOp, seen: Json): MicroOpResult {
   switch (op[0]) {
     case "r":

@@ -3,7 +3,9 @@
  * and their names.
  */
 
-/** The kinds of edges: write-write, write-read, read-write, the order of a process, and real time. */
+/**
+ * The kinds of edges: write-write, write-read, read-write, the order of a process, and real time.
+ */
 export const WW = 1;
 export const WR = 2;
 export const RW = 4;

@@ -56,8 +56,8 @@ const sorted = (nodes: number, from: Int32Array, to: Int32Array, count: number):
 };
 
 /**
- * Returns the nodes in topological order (Kahn's algorithm), or null if there is a cycle. `more` has
- * further edges of the first nodes; those that lead to -1 are ignored.
+ * Returns the nodes in topological order (Kahn's algorithm), or null if there is a cycle. `more`
+ * has further edges of the first nodes; those that lead to -1 are ignored.
  */
 export const topological = (graph: Digraph, more: Digraph = NO_EDGES): Int32Array | null => {
   // A node joins the sequence once it waits for no predecessor any more.

@@ -44,8 +44,8 @@ export class IncrementalOrder {
   #moved: number[] = [];
 
   /**
-   * `backwards` is the same graph with reversed edges. `position` must be a topological order of the
-   * graph, and is changed in place.
+   * `backwards` is the same graph with reversed edges. `position` must be a topological order of
+   * the graph, and is changed in place.
    */
   constructor(graph: Digraph, backwards: Digraph, position: Int32Array) {
     this.#out = graph;
@@ -107,8 +107,8 @@ export class IncrementalOrder {
   }
 
   /**
-   * Visits the successors of a node with the labels of the edges. Of the added edges, it follows only
-   * the first `added`.
+   * Visits the successors of a node with the labels of the edges. Of the added edges, it follows
+   * only the first `added`.
    */
   successors(
     node: number,

@@ -106,7 +106,9 @@ export class RegisterAutomaton implements Automaton {
 const CACHED_MAX = 2 ** 14;
 /** `verify` repeats so many of the cached steps, which is cheap beside a search. */
 const REPEATED_MAX = 2 ** 10;
-/** A new state is compared with this many others of the same hash, so that a poor hash stays cheap. */
+/**
+ * A new state is compared with this many others of the same hash, so that a poor hash stays cheap.
+ */
 const COMPARED_MAX = 8;
 
 /** The automaton of any model. It numbers the states as the search reaches them. */

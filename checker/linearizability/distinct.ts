@@ -29,7 +29,9 @@ export type DistinctAnswer =
    */
   | { readonly kind: "invalid"; readonly positions: readonly number[] };
 
-/** The bounds of a cluster or chain, and the operations that define them (NONE: the initial state). */
+/**
+ * The bounds of a cluster or chain, and the operations that define them (NONE: the initial state).
+ */
 interface Zone {
   /** The earliest completion, f, and the operation that has it. */
   begunBy: number;

@@ -4,7 +4,9 @@ import { Interner } from "../history/canonical.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { countWhile } from "../base/lists.js";
 
-/** When an element was added and removed, in event indexes. A removal that never came is infinite. */
+/**
+ * When an element was added and removed, in event indexes. A removal that never came is infinite.
+ */
 export interface Element {
   readonly putStart: number;
   readonly putEnd: number;
@@ -114,7 +116,9 @@ export interface Ranked {
   readonly high: number;
 }
 
-/** Whether every two intervals that follow each other in time keep the rule of `low`. O(n log n). */
+/**
+ * Whether every two intervals that follow each other in time keep the rule of `low`. O(n log n).
+ */
 export function isInOrder(intervals: readonly Ranked[]): boolean {
   const byEnd = intervals.toSorted((a, b) => a.end - b.end);
   let least = Number.NEGATIVE_INFINITY;

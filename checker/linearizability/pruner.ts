@@ -18,7 +18,8 @@ import { addTo, countBelow } from "../base/lists.js";
  */
 export interface Pruner {
   /**
-   * The operation at `position` completes next, at the event `moment`, and has not taken effect yet.
+   * The operation at `position` completes next, at the event `moment`, and has not taken effect
+   * yet.
    */
   allows(state: unknown, position: number, moment: number): boolean;
 }

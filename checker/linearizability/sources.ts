@@ -15,7 +15,9 @@ export class Sources {
   readonly #setters: number[][] = [];
   /** The completions of the writes and cas operations, ascending. */
   readonly #ends: number[] = [];
-  /** For each of these completions: the operation that began last, among those completed by then. */
+  /**
+   * For each of these completions: the operation that began last, among those completed by then.
+   */
   readonly #latestAt: number[] = [];
   readonly #required = new Map<number, readonly number[]>();
 

@@ -70,8 +70,8 @@ interface Piece {
 
 /**
  * Returns a function that splits a text of a key that `isText` into the writes that produced it: a
- * put or delete, and then appends. It lists the pieces of all ways to do that, in order. If there is
- * no way, it lists those of the text's beginning.
+ * put or delete, and then appends. It lists the pieces of all ways to do that, in order. If there
+ * is no way, it lists those of the text's beginning.
  */
 export function indexPieces(operations: readonly Operation[]): (text: string) => readonly Piece[] {
   const puts = new Map<string, Operation[]>();

@@ -13,7 +13,8 @@ export interface Predicate {
   /** A scan selects no key below the first bound or above the second. */
   readonly bounds?: readonly [low: Bound, high: Bound];
   /**
-   * If a scan shows only a part of its range: the keys that it returned, on which that part depends.
+   * If a scan shows only a part of its range: the keys that it returned, on which that part
+   * depends.
    */
   readonly returned?: readonly string[];
 }
@@ -146,8 +147,8 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
     (low === null || (isReversed ? order(key) > low : order(key) >= low)) &&
     (high === null || order(key) < high);
 
-  // A scan that has not reached its limit shows its whole range. A limit of 0 means no limit to some
-  // stores.
+  // A scan that has not reached its limit shows its whole range. A limit of 0 means no limit to
+  // some stores.
   const isFull = limit !== null && (limit === 0 ? keys.length === 0 : keys.length >= limit);
   if (!isFull && !isReversed) return Object.assign(isInside, { bounds });
   if (isFull && keys.length > limit) return Object.assign(() => false, { bounds, returned: keys });
@@ -157,7 +158,8 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
     low === null && high === null && !keys.map(Number).some(Number.isNaN)
       ? [String, Number]
       : [order];
-  // A full scan says nothing about the keys beyond its last row, in any order that it may have used.
+  // A full scan says nothing about the keys beyond its last row, in any order that it may have
+  // used.
   const stops = (isFull && keys.length > 0 ? orders : []).map((one: Order) => {
     const sorted = keys.map(one).sort((a, b) => (a < b ? -1 : 1));
     const mayDescend = isDescending ?? (keys.length > 1 && one(keys[0]!) > one(keys.at(-1)!));
@@ -224,8 +226,8 @@ function parseCondition(condition: Json): Predicate | null {
 export type Row = readonly [key: string, value: Json];
 
 /**
- * The rows of an answer, which is a map from keys to values or a list of pairs. Returns null for any
- * other answer, also for null.
+ * The rows of an answer, which is a map from keys to values or a list of pairs. Returns null for
+ * any other answer, also for null.
  */
 export function parseRows(answer: Json): readonly Row[] | null {
   const pairs = isObject(answer) ? Object.entries(answer) : answer;

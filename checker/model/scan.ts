@@ -49,7 +49,9 @@ function indexKeys(names: Iterable<string>): (scan: Operation) => readonly strin
   };
 }
 
-/** `Model.partition`: scans and all keys in their ranges are one part, and each other key is one. */
+/**
+ * `Model.partition`: scans and all keys in their ranges are one part, and each other key is one.
+ */
 export function partitionByScans(
   operations: readonly Operation[],
 ): (op: Operation) => string | null {

@@ -97,8 +97,8 @@ const TRANSPARENT: readonly unknown[] = [
   ...[Object, Array, Map, Set, Date].map(({ prototype }) => prototype),
 ];
 /**
- * Signs of hidden content in the source of a method: private fields, `this` as an argument (compiled
- * private fields, a WeakMap), and native code, which may use internal slots.
+ * Signs of hidden content in the source of a method: private fields, `this` as an argument
+ * (compiled private fields, a WeakMap), and native code, which may use internal slots.
  */
 const HIDING = /#[\p{L}_$]|[(,]\s*this\s*[,)]|\[native code\]/u;
 const hidingPrototypes = new WeakMap<object, boolean>();

@@ -80,7 +80,8 @@ export interface NondeterministicModelSpec<State> extends Declarations<State> {
  *       },
  *     });
  *
- * @param spec the initial state and the step function, and optional promises that speed up the search
+ * @param spec the initial state and the step function, and optional promises that speed up the
+ * search
  * @throws ModelError if `name`, `init` or `step` is missing
  */
 export function defineModel<State>(spec: ModelSpec<State>): Model<State>;

@@ -1,4 +1,7 @@
-/** The names by which sentences and pages refer to faults. An id such as f1 means nothing to a reader. */
+/**
+ * The names by which sentences and pages refer to faults. An id such as f1 means nothing to a
+ * reader.
+ */
 
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";

@@ -23,8 +23,8 @@ export interface Leadership {
  * show who led.
  *
  * The database's own reports are up to half a second late. Without reports, a period lasts from the
- * first write that a node accepted to the last one before it failed one. Such periods overlap if two
- * nodes led.
+ * first write that a node accepted to the last one before it failed one. Such periods overlap if
+ * two nodes led.
  */
 export const listLeaderships = memoize((history: History): readonly Leadership[] => {
   const reports = (history.run ?? []).filter(({ f }) => f === "leader");

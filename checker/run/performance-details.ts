@@ -69,7 +69,9 @@ export interface PlaceFigures extends Service {
   readonly latency: Latency | null;
 }
 
-/** The figures of a trial while its faults lasted, if it has any. An outage counts until it ends. */
+/**
+ * The figures of a trial while its faults lasted, if it has any. An outage counts until it ends.
+ */
 export interface TrialFigures extends Service {
   readonly name: string;
   /** Whether service stayed away for as long as a fault lasted. */
@@ -107,7 +109,9 @@ export interface FaultImpact {
   readonly outageMs: number;
   /** From the end of the fault until every client was served again. Null: some never was. */
   readonly recoveryMs: number | null;
-  /** Another fault began before the recovery. `recoveryMs` is then only the time until that fault. */
+  /**
+   * Another fault began before the recovery. `recoveryMs` is then only the time until that fault.
+   */
   readonly isCut?: true;
 }
 
@@ -119,8 +123,8 @@ export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
 }
 
 /**
- * A service that stayed away after a fault: from the end of the fault until the last of the requests
- * that all failed. `node` is null if any node would have done.
+ * A service that stayed away after a fault: from the end of the fault until the last of the
+ * requests that all failed. `node` is null if any node would have done.
  */
 export interface SlowService extends TimeRange {
   readonly node: string | null;

@@ -106,7 +106,9 @@ export function describeUnsent({ read, write }: PerformanceDetails): string {
   return `${formatCount(count, "operation")} found no free client, because all were waiting for replies. That is not counted as an outage.`;
 }
 
-/** A delay that lasts a smaller share of the time cannot reach p99, the highest percentile shown. */
+/**
+ * A delay that lasts a smaller share of the time cannot reach p99, the highest percentile shown.
+ */
 const LATE_SHARE_MIN = 0.01;
 
 /** A warning that the figures say more about the machine than they should. Empty: they do not. */

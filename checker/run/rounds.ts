@@ -33,7 +33,9 @@ interface Disturbance {
   readonly index: number;
   /** In ns since the start of the run. */
   readonly time: number;
-  /** Like `time`, without the writes after the last trial, which only show that the database works. */
+  /**
+   * Like `time`, without the writes after the last trial, which only show that the database works.
+   */
   readonly mainTime: number;
   /** Faults that never ended. */
   readonly openFaults: readonly FaultEvent[];

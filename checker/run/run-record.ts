@@ -36,8 +36,8 @@ export type RunEventValues = {
   readonly unsent: readonly UnsentEntry[];
   readonly trial: TrialStart;
   /**
-   * A trial has waited for the cluster to go on without a node. `ms` is the time from the fault until
-   * it did, or null if it did not within the trial.
+   * A trial has waited for the cluster to go on without a node. `ms` is the time from the fault
+   * until it did, or null if it did not within the trial.
    */
   readonly failover: { readonly ms: number | null };
   /** What the trial that measures the failover has found. */
@@ -165,8 +165,8 @@ export type RunPlan = {
    */
   readonly optional: readonly string[];
   /**
-   * For a workload of the user: which operations are reads and which are writes. Absent: that follows
-   * from their names.
+   * For a workload of the user: which operations are reads and which are writes. Absent: that
+   * follows from their names.
    */
   readonly operations?: { readonly [f: string]: Json };
   /** Whether the reads after each trial are all that the checker of the workload needs. */
@@ -215,7 +215,9 @@ export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "fau
   readonly hasFailedOver: boolean;
   /** The event with which the trial began. */
   readonly from: number;
-  /** When its faults had been reverted. This and the later ones are infinite if the history stops. */
+  /**
+   * When its faults had been reverted. This and the later ones are infinite if the history stops.
+   */
   readonly reverted: number;
   /** When its clients had stopped. */
   readonly stopped: number;

@@ -35,13 +35,14 @@ export function listKinds({
 }
 
 /**
- * These kinds change a key only if it has a value. A store that can no longer write may still answer
- * them with a refusal.
+ * These kinds change a key only if it has a value. A store that can no longer write may still
+ * answer them with a refusal.
  */
 export const isConditional = (kind: string): boolean => kind === "cas" || kind === "delete";
 
 /**
- * All kinds of service that an operation shows if it succeeds. `writes` says whether it changes data.
+ * All kinds of service that an operation shows if it succeeds. `writes` says whether it changes
+ * data.
  */
 export function listServiceKinds(
   op: Pick<Operation, "f" | "key" | "value">,

@@ -387,7 +387,9 @@ export const listSituationLines = (reached: Reached | null): readonly string[] =
     ...situations.map(({ count, name }) => `${formatNumber(count).padStart(4)}  ${name}`),
   ]);
 
-/** Like `listSituationLines`, but the situations that cannot happen get one line for each reason. */
+/**
+ * Like `listSituationLines`, but the situations that cannot happen get one line for each reason.
+ */
 export function summarizeSituations(reached: Reached | null): readonly string[] {
   if (reached === null) return [];
 

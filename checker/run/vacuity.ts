@@ -127,8 +127,8 @@ export function effectsOf(f: string, value: Json, declared?: Declared): Effects 
 }
 
 /**
- * An answer that is optional does not count as showing something. An operation that nothing declares
- * counts as both a read and a write.
+ * An answer that is optional does not count as showing something. An operation that nothing
+ * declares counts as both a read and a write.
  */
 const effectsOfSignature = (signature: Signature | null): Effects =>
   signature === null
@@ -463,7 +463,8 @@ interface FaultFacts {
   /** How the nemesis measured the effect; null if not recorded. */
   readonly evidence: string | null;
   /**
-   * Whether the nodes went around the fault. Its effect was then not tested, whatever other faults did.
+   * Whether the nodes went around the fault. Its effect was then not tested, whatever other faults
+   * did.
    */
   readonly bypassed?: boolean;
   /** Number of operations that overlap the fault. */

@@ -69,8 +69,8 @@ export interface PhantomValue {
 }
 
 /**
- * Finds values in dumps that no write invoked before the end of the dump can explain. Each is listed
- * once for each key and node.
+ * Finds values in dumps that no write invoked before the end of the dump can explain. Each is
+ * listed once for each key and node.
  */
 export const findPhantomValues = (
   dumps: readonly Dump[],

@@ -31,8 +31,8 @@ export function findDisappearedWrites({
     lastWritten.set(written[i]!, Math.max(lastWritten.get(written[i]!) ?? -1, endOf(op)));
   }
 
-  // Going backwards, find for each read the oldest value that it or a later read returned. The age of
-  // a value is its entry in `lastWritten`.
+  // Going backwards, find for each read the oldest value that it or a later read returned. The age
+  // of a value is its entry in `lastWritten`.
   const lastRead = new Map<number, number>();
   const oldestSince = new Float64Array(reads.length + 1).fill(Number.POSITIVE_INFINITY);
   for (let i = reads.length - 1; i >= 0; i--) {

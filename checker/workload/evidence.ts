@@ -94,8 +94,8 @@ export const unknownVerdict = <Details>(
 });
 
 /**
- * Formats values as JSON and counts those beyond `max`, as in `3, 5, 9 and 12 more`. If `values` are
- * only the first ones, `count` says how many there are in all.
+ * Formats values as JSON and counts those beyond `max`, as in `3, 5, 9 and 12 more`. If `values`
+ * are only the first ones, `count` says how many there are in all.
  */
 export const formatSample = (
   values: readonly unknown[],

@@ -19,8 +19,8 @@ export const DRAIN_INTERVAL_MS = 100;
  * Operations:
  *
  * - `enqueue` has a job as its value. No job is enqueued twice.
- * - `take` has the value `{ owner, leaseMs, redeliveryMs }`, with an owner of its own. Its result is
- *   a job, or null if none is free.
+ * - `take` has the value `{ owner, leaseMs, redeliveryMs }`, with an owner of its own. Its result
+ *   is a job, or null if none is free.
  * - `renew` has the value `{ owner, leaseMs, job }`.
  * - `complete` has the value `{ owner, job }`.
  *

@@ -45,9 +45,10 @@ export interface KafkaDetails extends FindingDetails {
 /**
  * Operations:
  *
- * - `send` has a key, and as its value a message that is unique in that log. Its result is the offset.
- * - `poll` returns for each key `{ from, committed?, messages: [[offset, message], ...] }`. `from` is
- *   the requested offset, and `committed` the committed offset if `from` was taken from it.
+ * - `send` has a key, and as its value a message that is unique in that log. Its result is the
+ *   offset.
+ * - `poll` returns for each key `{ from, committed?, messages: [[offset, message], ...] }`. `from`
+ *   is the requested offset, and `committed` the committed offset if `from` was taken from it.
  * - `replay`: the same for polls from offset 0 until nothing new is returned.
  *
  * Errors:

@@ -35,13 +35,13 @@ const IGNORED_RELEASES_MIN = 5;
 /**
  * Operations, whose key is the name of the lock:
  *
- * - `acquire` has the value `{ owner, leaseMs, fencing }`, with an owner of its own. Its result is the
- *   fencing token, or null if the database has none. It fails with the error `mismatch` if the lock
- *   is held.
+ * - `acquire` has the value `{ owner, leaseMs, fencing }`, with an owner of its own. Its result is
+ *   the fencing token, or null if the database has none. It fails with the error `mismatch` if the
+ *   lock is held.
  * - `renew` has the value `{ owner, leaseMs }`. If it succeeds, the lease counts from its invocation;
  *   otherwise the holder ends there.
- * - `check-lock` has the value `{ owner }`. It succeeds if the holder has not been notified that its
- *   lock is lost.
+ * - `check-lock` has the value `{ owner }`. It succeeds if the holder has not been notified that
+ *   its lock is lost.
  * - `release` has the value `{ owner }`.
  *
  * A holder has the lock until it invokes `release`, or until the lease may have run out, counted

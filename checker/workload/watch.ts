@@ -30,10 +30,10 @@ const RECEIVED_SHARE_MIN = 0.5;
  * Operations:
  *
  * - `write` has a key and a value, a pair that no other write has.
- * - `watch` has the value `{ subscriber }`. Its result is `{ stream, changes: [[key, value], ...] }`:
- *   what the subscriber has received since its last successful `watch`. `stream` is "new" if it has
- *   just subscribed, at first or after a compaction; "resumed" if it has connected again to continue
- *   where it was; otherwise "open". A subscriber has one `watch` at a time.
+ * - `watch` has the value `{ subscriber }`. Its result is `{ stream, changes: [[key, value], ...]
+ *   }`: what the subscriber has received since its last successful `watch`. `stream` is "new" if it
+ *   has just subscribed, at first or after a compaction; "resumed" if it has connected again to
+ *   continue where it was; otherwise "open". A subscriber has one `watch` at a time.
  *
  * The history is invalid exactly if there is no order of the writes that respects real time, of
  * which every subscription received an unbroken part that omits nothing written after it began. It

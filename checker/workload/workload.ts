@@ -114,8 +114,8 @@ export const WORKLOAD_CHECKERS: readonly WorkloadChecker[] = [
 ];
 
 /**
- * These checkers take the end of a history for the final state of the database. What they find in an
- * unfinished run may not hold at its end.
+ * These checkers take the end of a history for the final state of the database. What they find in
+ * an unfinished run may not hold at its end.
  */
 export const CHECKERS_OF_FINAL_STATE: readonly WorkloadChecker[] = [
   "set",
