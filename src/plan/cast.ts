@@ -36,8 +36,8 @@ export interface Script extends Omit<Trial, "steps"> {
 /** One fault, which is held for a while or until an event. */
 export interface Hold extends Pick<TimedFault, "fault" | "after">, Omit<Step, "faults"> {
   /**
-   * It joins the step of the hold before, so long after the beginning of that. Absent: it has a
-   * step of its own.
+   * If present, this hold joins the step of the one before, so long after the beginning of that.
+   * Otherwise it has a step of its own.
    */
   readonly joinsAfterMs?: number;
 }
@@ -48,7 +48,9 @@ export interface Subject {
   readonly name: string;
 }
 
+/** The nodes that trials are aimed at, and the times that suit the cluster. */
 export interface Cast {
+  /** Whether trials name roles, such as "leader", instead of nodes. */
   readonly hasRoles: boolean;
   /**
    * The names of all nodes, or all roles. The first role is the leader, and the last a follower.
@@ -61,7 +63,7 @@ export interface Cast {
   readonly subjects: readonly Subject[];
   /** The nodes that may be the leader. Without roles, that is each of them. */
   readonly leaders: readonly Subject[];
-  /** Undefined: it is neither stated nor measured yet. */
+  /** Whether the cluster goes on without its leader. Undefined: not stated or measured yet. */
   readonly failover: Failover | undefined;
   /** How long a fault lasts so that the timeouts of the cluster expire. */
   readonly holdMs: number;
@@ -88,7 +90,7 @@ const HOLD_LEASES = 3;
 /** Several elections in a row may end in a tie. */
 const LIMIT_HOLDS = 6;
 
-/** `roomMs`: the longest time for a fault in a run that has a time limit. */
+/** `roomMs` is the longest time for a fault, if the run has a time limit. */
 export function createCast(
   { test, database }: PlanInput,
   measured: Measured,
@@ -96,9 +98,10 @@ export function createCast(
 ): Cast {
   const { campaign, support } = database;
   const failover = measured.failover ?? findStatedFailover(database);
+  const guessedMs = failover ? 0 : FAILOVER_MS;
   const usualMs = Math.max(
     HOLD_MIN_MS,
-    HOLD_FAILOVERS * (failover?.ms ?? campaign.failoverMs ?? (failover ? 0 : FAILOVER_MS)),
+    HOLD_FAILOVERS * (failover?.ms ?? campaign.failoverMs ?? guessedMs),
     2 * (support.delayMs ?? 0),
     HOLD_LEASES * (test.nemesis.leaseMs ?? 0),
   );
@@ -131,9 +134,11 @@ export const hasElections = ({ hasRoles, failover }: Cast): boolean =>
 export const listOthers = ({ nodes }: Cast, node: string): readonly string[] =>
   nodes.filter((one) => one !== node);
 
+/** The links from each of some nodes to each of some others. */
 export const listLinks = (froms: readonly string[], tos: readonly string[]) =>
   froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => ({ from, to })));
 
+/** A partition. The grudge lists for each node those from which it hears nothing. */
 export const cut = (grudge: Grudge): Fault => ({ f: "partition", shape: "by-hand", grudge });
 
 export const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
@@ -164,7 +169,10 @@ export const delayPastTimeouts = ({ holdMs }: Cast, from: string, to: string): F
  */
 export const IMPATIENT_MS = 50;
 
-/** The first fault begins after `leadMs`. A step ends with the last of its faults. */
+/**
+ * Turns holds into steps. The first fault begins after `leadMs`, and a step ends with the last of
+ * its faults.
+ */
 export function toSteps(holds: readonly Hold[], leadMs: number): readonly Step[] {
   const steps: Step[] = [];
   for (const { fault, after, forMs, joinsAfterMs, ...ofStep } of holds) {

@@ -32,10 +32,14 @@ export const CHURN = "churn";
 
 /** A way to take a node away. */
 interface Outage {
-  /** `other` is a second node. Of two faults, the first outlasts the second by a moment. */
+  /**
+   * The faults that take `node` away. Some need a second node, `other`. Of two faults, the first
+   * outlasts the second by a moment.
+   */
   readonly faults: (cast: Cast, node: string, other: string) => readonly Fault[];
   /** A leader may stay in office, so there is no failover to wait for. */
   readonly isPartial?: true;
+  /** The situations that this outage brings about. */
   readonly aims?: readonly SituationId[];
 }
 
@@ -83,13 +87,15 @@ const LATENCY_SHARE = 0.1;
 const WRITES = { withElections: [3, 3, 10, 30], without: [3, 10, 30, 100] };
 /** For how long two outages overlap, or a second node is away. */
 const MOMENTS_MS = [1, 1, 50, 200, 500];
-/** Enough for some clients to reach a node. */
+/** Enough time for some clients to reach a node. */
 const ASKING_MS = 200;
+/** The share of the episodes in which the clients give up at once and try again. */
 const IMPATIENT_SHARE = 0.25;
 
 /**
- * The episodes from number `first` on, as one trial. `writes`: how many the first absent node
- * misses; default: a few. Null: the test has no fault that takes a node away.
+ * Draws `count` episodes from number `first` on, as one trial. `writes` is the number of writes
+ * that the first absent node misses; by default it is a few. Returns null if the test has no fault
+ * that takes a node away.
  */
 export function drawChurn(
   input: PlanInput,
@@ -129,7 +135,9 @@ function isAllowed({ test: { nemesis }, database }: PlanInput, cast: Cast, fault
   );
 }
 
+/** One outage and its sequel. */
 class Episode {
+  /** The situations that the episode brings about. `draw` fills it. */
   readonly aims: SituationId[] = [];
   readonly #input: PlanInput;
   readonly #cast: Cast;
@@ -153,6 +161,7 @@ class Episode {
       string,
       string?,
     ];
+
     const outage = this.#deal(outages, "outage");
     const whole = outages.filter(({ isPartial }) => !isPartial);
     const drawOther = (label: string): Outage => pickOne(whole, this.#pick(label));
@@ -210,7 +219,7 @@ class Episode {
     }
   }
 
-  /** When the outage of this node ends. */
+  /** Says when the outage of this node ends. */
   #await({ isPartial }: Outage, node: string, writes?: number): Omit<Hold, "fault"> {
     const { holdMs, limitMs, failover, leaders } = this.#cast;
     const mayStopWrites = failover?.ms === null && leaders.some((one) => one.node === node);
@@ -222,8 +231,8 @@ class Episode {
   }
 
   /**
-   * Adds what all steps of the episode have in common: the latency, and the patience of the
-   * clients.
+   * Turns the steps into holds, and adds what all steps of the episode have in common: the latency,
+   * and the timeout of the clients.
    */
   #listHolds({ isPartial }: Outage): readonly Hold[] {
     const cast = this.#cast;
@@ -239,6 +248,7 @@ class Episode {
       slow.length === 0
         ? this.#steps
         : [{ faults: [], forMs: cast.holdMs, until: 1 }, ...this.#steps];
+
     // In a partial outage, requests time out although they take effect. Impatient clients send more
     // of those.
     const isImpatient = isPartial || this.#pick("impatient") < IMPATIENT_SHARE;

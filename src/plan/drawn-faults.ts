@@ -27,7 +27,9 @@ export function hasSettings({ test: { nemesis, nodes } }: PlanInput, kind: strin
   return Object.keys(nemesis.params ?? {}).some((param) => findKinds(param).includes(kind));
 }
 
-/** `params`: what the faults are drawn from, unless the test says otherwise. */
+/**
+ * The options for `drawFaults`. `params` are the ranges to draw from, unless the test has others.
+ */
 export function describeDraws(
   { test, database }: PlanInput,
   params: FaultParams = {},
@@ -75,21 +77,19 @@ export function findDrawnNeeds(
  */
 const AFTER_WRITE_SHARE = 0.5;
 
+/** Whether this fault is to come directly after an acknowledged write. */
 export const followsWrite = (seed: number, turn: number, kind: string): boolean =>
   stopsNodes(kind) && createDraw(seed, turn, kind)("after") < AFTER_WRITE_SHARE;
 
-/** `turn`: how many faults of this kind the run has drawn before. */
+/** Draws one fault. `turn` is the number of faults of this kind that the run has drawn before. */
 export function drawHold(
   input: PlanInput,
   kind: string,
   { forMs, turn }: { forMs: number; turn: number },
 ): Hold {
   const [fault] = drawFaults([kind], { ...describeDraws(input), forMs, turn });
-  return {
-    fault: fault!,
-    forMs,
-    ...(followsWrite(input.test.seed, turn, kind) && { after: "write" }),
-  };
+  const after = followsWrite(input.test.seed, turn, kind) ? "write" : undefined;
+  return { fault: fault!, forMs, after };
 }
 
 /** More kinds at once would let nothing succeed. */
@@ -105,20 +105,21 @@ export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
   const { faults: kinds } = nemesis;
   const overlap = kinds.length <= OVERLAPPING_MAX && kinds.filter(stopsNodes).length <= 1;
   const groups = overlap ? [kinds] : kinds.map((kind) => [kind]);
+
   const turns = Math.max(1, Math.round(timeLimitMs / intervalMs));
   const stepMs = Math.floor(timeLimitMs / turns / groups.length);
   const forMs = Math.ceil(0.45 * stepMs);
+
   const drawStep = (group: readonly string[], turn: number): Step => ({
     faults: drawFaults(group, { ...describeDraws(input), forMs, turn }).map((fault, i) => {
       const kind = group[i]!;
+
       // Nodes are stopped last, so that the other faults have had an effect by then.
       const [earliest, latest] = stopsNodes(kind) ? [0.35, 0.5] : [0.05, 0.3];
-      const atMs = Math.floor(
-        stepMs * interpolate(earliest, latest, createDraw(seed, turn, kind)("begin")),
-      );
+      const share = interpolate(earliest, latest, createDraw(seed, turn, kind)("begin"));
       return limitWriteWait({
         id: "",
-        atMs,
+        atMs: Math.floor(stepMs * share),
         forMs,
         fault,
         ...(followsWrite(seed, turn, kind) && { after: "write" }),
@@ -129,6 +130,8 @@ export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
   const steps = Array.from({ length: turns }, (_, turn) =>
     groups.map((group) => drawStep(group, turn)),
   ).flat();
+
+  // The last step also takes the time that rounding has left over.
   const last = { ...steps.pop()!, forMs: timeLimitMs - steps.length * stepMs };
   return createNumbering()({ name: "faults at intervals", steps: [...steps, last] });
 }

@@ -43,12 +43,14 @@ const TURNS_MAX = 2;
 /** The share of the other trials that have no fault. Races between clients need none. */
 const CALM_SHARE = 0.15;
 
-/**
- * The share of churn in which a node misses many writes. Some databases keep less than this length
- * of log for it.
- */
+/** The share of the trials of churn in which a node misses many writes. */
 const FAR_BEHIND_SHARE = 0.15;
+/** Some databases keep fewer entries than this in their logs for a node that is behind. */
 const LOG_LENGTH = 300;
+/** The share of the kills that hit all nodes. */
+const STOP_ALL_SHARE = 0.4;
+/** The share of the trials with faults whose clients do not wait between operations. */
+const FULL_SPEED_SHARE = 0.25;
 
 export const createRandomPlan = (input: RandomInput): Plan => ({
   known: [],
@@ -71,6 +73,7 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
       cast = createCast(input, { ...measured, failover: result.failover });
       elapsedMs = result.elapsedMs;
     }
+
     // A simulation is short, and its timeouts are known.
     if (simulated === true) {
       cast = {
@@ -80,11 +83,13 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
       };
     }
 
+    // `turns` has a kind once for each trial that had it, and `effective` those that took effect.
     const effective = new Set<string>();
     const turns: string[] = [];
     const countTurns = (kind: string): number => turns.filter((one) => one === kind).length;
     let churnMs = 0;
     let episodes = 0;
+
     for (let turn = 0; ; turn++) {
       const pick = createDraw(seed, turn, "random trial");
       const useful = nemesis.faults.filter(
@@ -98,6 +103,7 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
       const isOver = elapsedMs >= timeLimitMs;
       if (isOver && missing.length === 0) return [];
 
+      // Churn is due while it has had less than half of the time.
       const isChurnDue = !isOver && 2 * churnMs <= elapsedMs && (turn > 0 || pick("churn") < 0.5);
       const ofUseful = {
         ...input,
@@ -110,19 +116,20 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
       const churn = isChurnDue
         ? drawChurn(ofUseful, cast, { first: episodes, count: EPISODES, writes })
         : null;
-      const kinds = isOver
-        ? missing.slice(0, 1)
-        : drawKinds(
-            shuffle(useful, pick, "kinds").toSorted((a, b) => countTurns(a) - countTurns(b)),
-            pick,
-          );
+
+      // Otherwise the kinds that have had the fewest turns come next.
+      const byTurns = shuffle(useful, pick, "kinds").toSorted(
+        (a, b) => countTurns(a) - countTurns(b),
+      );
+      const kinds = isOver ? missing.slice(0, 1) : drawKinds(byTurns, pick);
       const isRepeated = kinds.some((kind) => !effective.has(kind) && countTurns(kind) > 0);
       const result = yield toTrial(
         churn ?? drawScript(input, cast, { kinds, turn, isLong: isOver || isRepeated }),
       );
 
-      if (churn === null) turns.push(...kinds);
-      else {
+      if (churn === null) {
+        turns.push(...kinds);
+      } else {
         churnMs += result.elapsedMs - elapsedMs;
         episodes += EPISODES;
       }
@@ -133,8 +140,8 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
 });
 
 /**
- * None, the first kind, or the first with one that stops no nodes. That one begins earlier, and
- * widens the moment for a crash.
+ * The kinds of one trial: none, the first kind, or the first together with one that stops no nodes.
+ * The second kind then begins earlier, and widens the moment for a crash.
  */
 function drawKinds([first, ...others]: readonly string[], pick: LabelledDraw): readonly string[] {
   if (first === undefined || pick("calm") < CALM_SHARE) return [];
@@ -144,8 +151,8 @@ function drawKinds([first, ...others]: readonly string[], pick: LabelledDraw): r
 }
 
 /**
- * One fault of each kind. Each begins while the one before lasts. `isLong`: it must have the time
- * to take effect.
+ * Draws one fault of each kind. Each begins while the one before lasts. With `isLong`, they last
+ * long enough to take effect.
  */
 function drawScript(
   input: RandomInput,
@@ -160,11 +167,12 @@ function drawScript(
   const { lease = workload.isBuiltIn ? null : timeLimitMs / 12 } = workload.options;
   const unitMs = cast.holdMs;
   const shortestMs = isLong || kinds.length !== 1 ? unitMs / 2 : unitMs / 100;
+  const fitsLease = typeof lease === "number" && pick("lease") < 0.5;
+  // Otherwise each order of magnitude is as likely, up to three times the usual length.
   const forMs = Math.ceil(
-    typeof lease === "number" && pick("lease") < 0.5
+    fitsLease
       ? lease * interpolate(3, 5, pick("length"))
-      : // Each order of magnitude is as likely.
-        shortestMs * ((3 * unitMs) / shortestMs) ** pick("length"),
+      : shortestMs * ((3 * unitMs) / shortestMs) ** pick("length"),
   );
 
   // Delays and downtimes matter in relation to the timeouts of the database. Clocks have their own
@@ -177,27 +185,27 @@ function drawScript(
       : [];
   });
   const draws = describeDraws(input, { ...Object.fromEntries(scaled), "flap.rate": [0.2, 0.2] });
-  const stopsAll = cast.againstKillingAll === undefined && pick("all") < 0.4;
+  const stopsAll = cast.againstKillingAll === undefined && pick("all") < STOP_ALL_SHARE;
 
   const clients = Array.from({ length: concurrency }, (_, client) => client);
   const waitingClients = clients.filter(
     (client) => pick(`waiting/${client}`) < pick("waiting") - 0.25,
   );
+  const isAfterWrite = (kind: string): boolean =>
+    followsWrite(seed, turn, kind) || (stopsAll && stopsNodes(kind));
   const steps = drawFaults(kinds, { ...draws, forMs, turn, stopsAll }).map(
     (fault, i): Hold => ({
       fault,
       forMs,
       waitingClients,
-      after:
-        followsWrite(seed, turn, kinds[i]!) || (stopsAll && stopsNodes(kinds[i]!))
-          ? "write"
-          : undefined,
+      after: isAfterWrite(kinds[i]!) ? "write" : undefined,
       joinsAfterMs: i === 0 ? undefined : forMs * interpolate(0.1, 0.7, pick("offset")),
     }),
   );
 
   // A simulation has no speed of its own, and would only take longer.
-  const isFullSpeed = simulated !== true && (kinds.length === 0 || pick("speed") < 0.25);
+  const isFullSpeed =
+    simulated !== true && (kinds.length === 0 || pick("speed") < FULL_SPEED_SHARE);
   return {
     name,
     family: name,

@@ -29,9 +29,9 @@ import {
 } from "./cast.js";
 import { CHURN } from "./churn.js";
 
-/** Down for no longer than a supervisor takes to restart a node. */
+/** A node that is restarted is down for no longer than a supervisor would take. */
 const RESTART_MS = 500;
-/** Enough to show that a new leader has taken over. */
+/** So many writes are enough to show that a new leader has taken over. */
 const FEW_WRITES = 5;
 /** An election may be long, and a run in which hardly any request has succeeded proves nothing. */
 const WRITES_BEFORE_ELECTION = 50;
@@ -187,7 +187,7 @@ export function measureFailover(
 /** The name of the trial that leaves only a minority of the nodes running. */
 export const MAJORITY_LOST = "majority lost";
 
-/** By kind of fault, the most telling first. */
+/** The scripts of each kind of fault, the most informative first. */
 export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script[] } = {
   partition(cast) {
     const { nodes, subjects, leaders, holdMs: forMs, limitMs } = cast;
@@ -383,6 +383,7 @@ const slowDisks = (
   forMs,
 });
 
+/** How much longer each call of a slow disk takes. */
 const SLOW_DISK_MS = { write: 100, fsync: 100 };
 
 /**
@@ -391,17 +392,10 @@ const SLOW_DISK_MS = { write: 100, fsync: 100 };
  */
 export function listSlowDiskCrashes(cast: Cast): readonly Script[] {
   const { nodes, holdMs, againstKillingAll: obstacle } = cast;
-  const all = {
-    ...single(
-      "all nodes killed with slow disks",
-      slowDisks(nodes, "write", SLOW_DISK_MS.write, 2 * holdMs),
-      {
-        ...kill(nodes, 1.8 * holdMs),
-        joinsAfterMs: holdMs / 5,
-      },
-    ),
-    obstacle,
-  };
+  const slowWrites = slowDisks(nodes, "write", SLOW_DISK_MS.write, 2 * holdMs);
+  const crash = { ...kill(nodes, 1.8 * holdMs), joinsAfterMs: holdMs / 5 };
+  const all = { ...single("all nodes killed with slow disks", slowWrites, crash), obstacle };
+
   const crashAgain = (who: readonly string[]): readonly Hold[] => [
     {
       fault: { f: "crash-loop", who, upMs: LONG_MS / 2, downMs: 1, atSlowCalls: true },
@@ -414,13 +408,14 @@ export function listSlowDiskCrashes(cast: Cast): readonly Script[] {
     (name) => `${name} crashes while it catches up`,
     (node) => ({ fault: cutOff(cast, node) }),
   ).map((one) => ({ ...one, steps: [...one.steps, ...crashAgain([one.subject!])] }));
+
   // Whether a crash hits the right moment is still a matter of chance, so they are repeated.
   return [1, 2, 3].flatMap(() => [{ ...all, ...busy(cast) }, ...catchingUp]);
 }
 
 const [HOLDER, ASKER] = AIMED_CLIENTS;
 
-/** For workloads with leases. They come before the scripts of the nodes. */
+/** The scripts that hit clients, for workloads with leases. They come before those of the nodes. */
 export const CLIENT_SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script[] } = {
   partition(cast) {
     const { nodes, leaders, holdMs: forMs } = cast;

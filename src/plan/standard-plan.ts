@@ -45,11 +45,11 @@ import { createNumbering } from "./written-plan.js";
  * held.
  */
 const MARGIN = 1 / 3;
-/** Rare defects need many operations. */
+/** The same margin in a run that has no time limit. */
+const MARGIN_MS = 500;
+/** The writes and the time of the trial without faults. Rare defects need many operations. */
 const CALM_WRITES = 500;
 const CALM_MS = 3500;
-/** The same as `MARGIN`, in a run that has no time limit. */
-const MARGIN_MS = 500;
 /** Enough for most stores to take two snapshots. */
 const MANY_WRITES = 2500;
 /**
@@ -57,25 +57,24 @@ const MANY_WRITES = 2500;
  * elections, there are fewer orders of events to try.
  */
 const CHURN_TRIALS = { withElections: 4, without: 2 };
+/** The episodes in each trial of churn. */
 const EPISODES = 6;
 
-/** Adds to `problems` what is wrong with `--trials`. */
+/** Creates the plan, and adds to `problems` whatever is wrong with `--trials`. */
 export function createStandardPlan({ test, database }: PlanInput, problems: string[]): Plan {
   const { selectedFrom: kinds = test.nemesis.faults, trials: names } = test.nemesis;
   const input = { test: { ...test, nemesis: { ...test.nemesis, faults: kinds } }, database };
   const arrange = (measured: Measured) => arrangeTrials(input, assumeLeader(input, measured));
-  const known = arrangeTrials(input, assumeLeader(input, { leader: null }), problems).trials.map(
-    createNumbering(),
-  );
+
+  // Before the baseline, the plan is known only as it would be without a measured leader.
+  const unmeasured = arrangeTrials(input, assumeLeader(input, { leader: null }), problems);
+  const known = unmeasured.trials.map(createNumbering());
+
+  // The baseline decides which faults are drawn, unless there are only scripts.
+  const hasDrawnFaults = names === undefined || known.some(({ name }) => name === CHURN);
   return {
     known,
-    // The baseline decides which faults are drawn, unless there are only scripts.
-    needs: findNeeds(
-      known,
-      names === undefined || known.some(({ name }) => name === CHURN)
-        ? findDrawnNeeds(input, kinds)
-        : undefined,
-    ),
+    needs: findNeeds(known, hasDrawnFaults ? findDrawnNeeds(input, kinds) : undefined),
     arrange,
     *trials(baseline) {
       const number = createNumbering();
@@ -83,6 +82,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
       for (let i = 0; i < trials.length; i++) {
         const result = yield number(trials[i]!);
         untested = [...untested, ...describeShortfall(trials[i]!, result)];
+
         // The new plan begins with the same trials, and lacks the measurement.
         if (result.failover !== undefined) {
           ({ trials, untested } = arrange({ ...baseline, failover: result.failover }));
@@ -108,13 +108,10 @@ function describeShortfall(
   const wanted = load === "fill" ? warmUpWrites : steps[0]!.until;
   const missing = (load === "fill" ? result : result.steps[0])?.missingWrites ?? 0;
   if (load === undefined || typeof wanted !== "number" || missing === 0) return [];
+
   const counts = `${formatNumber(wanted - missing)} of ${formatNumber(wanted)}`;
-  return [
-    {
-      what: name,
-      why: `it ran with only ${counts} writes, because no more were acknowledged in time`,
-    },
-  ];
+  const why = `it ran with only ${counts} writes, because no more were acknowledged in time`;
+  return [{ what: name, why }];
 }
 
 /** The part of a standard plan that one of several clusters runs. */
@@ -165,8 +162,10 @@ const wantsSlowDisks = ({
   faults.includes("disk") &&
   params?.["disk.failures"]?.some((one) => one === "slow") !== false;
 
+/** Chooses the trials for what has been measured, puts them in order, and gives each its time. */
 function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] = []) {
   const { nemesis, seed, timeLimitMs } = input.test;
+
   // A time limit must have room for one trial of each kind.
   const roomMs =
     nemesis.trials === undefined
@@ -174,42 +173,38 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
       : undefined;
   const cast = createCast(input, measured, roomMs);
   const { holdMs } = cast;
+
   // A lease must also be renewed, or run out, while no fault excuses its loss.
   const marginMs =
     roomMs === undefined ? Math.max(MARGIN_MS, nemesis.leaseMs ?? 0) : MARGIN * holdMs;
-  const lengthOf = ({ steps }: Script): number =>
-    Math.floor(
-      marginMs +
-        (steps.length === 0 ? CALM_MS : toSteps(steps, 0).reduce((ms, { forMs }) => ms + forMs, 0)),
-    );
+  const lengthOf = ({ steps }: Script): number => {
+    const faultsMs = toSteps(steps, 0).reduce((ms, { forMs }) => ms + forMs, 0);
+    return Math.floor(marginMs + (steps.length === 0 ? CALM_MS : faultsMs));
+  };
 
-  const otherCast = createCast(input, { leader: cast.hasRoles ? null : "leader" });
-  const chosen =
-    nemesis.trials === undefined
-      ? fitInto(input, listScripts(input, cast), { holdMs, lengthOf })
-      : addMeasurement(
-          input,
-          cast,
-          select(
-            nemesis.trials,
-            [listWholePlan(input, cast), listWholePlan(input, otherCast)],
-            problems,
-          ),
-        );
-  const ordered = order(
-    chosen.filter(({ obstacle }) => obstacle === undefined),
-    seed,
-  );
+  let chosen: readonly Script[];
+  if (nemesis.trials === undefined) {
+    chosen = fitInto(input, listScripts(input, cast), { holdMs, lengthOf });
+  } else {
+    const otherCast = createCast(input, { leader: cast.hasRoles ? null : "leader" });
+    const plans = { plan: listWholePlan(input, cast), other: listWholePlan(input, otherCast) };
+    chosen = addMeasurement(input, cast, select(nemesis.trials, plans, problems));
+  }
+
+  const possible = chosen.filter(({ obstacle }) => obstacle === undefined);
+  const ordered = order(possible, seed);
   const spareMs = timeLimitMs - ordered.reduce((ms, one) => ms + lengthOf(one), 0);
   const trials = ordered.map((script, i) => {
-    const leadMs = Math.floor(
-      marginMs * interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin")),
-    );
+    // About half of the margin comes before the faults.
+    const leadShare = interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin"));
     const getsSpareTime = nemesis.trials === undefined && i === ordered.length - 1;
-    const trial = toTrial(script, leadMs, lengthOf(script) + (getsSpareTime ? spareMs : 0));
+    const lengthMs = lengthOf(script) + (getsSpareTime ? spareMs : 0);
+    const trial = toTrial(script, Math.floor(marginMs * leadShare), lengthMs);
+
     // A trial that has a fixed time waits for no situation.
     return roomMs === undefined ? trial : { ...trial, aims: undefined };
   });
+
   const reasons = new Map(
     chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])),
   );
@@ -262,37 +257,37 @@ function toTrial(script: Script, leadMs: number, lengthMs: number): Trial {
 
 /**
  * The scripts of all kinds of the test. The kinds take turns, so that a short run has the most
- * telling of each.
+ * informative ones of each.
  */
 function listScripts(input: PlanInput, cast: Cast): readonly Script[] {
   const { test, database } = input;
   const { faults: supported } = database.support;
   const { hasRoles, holdMs } = cast;
+
+  const findUnsupported = ({ steps }: Script): string | undefined =>
+    steps.flatMap((hold) => explainUnsupported(supported, hold) ?? [])[0];
+
   const listKind = (kind: string): readonly Script[] => {
     if (!isPlanned(input, kind)) return [drawScript(input, kind, holdMs, 0)];
+
     const hitsClients =
       test.nemesis.leaseMs !== undefined && supported.clientKinds?.some((one) => one === kind);
     // A single node has no links to others.
     const hitsNodes = !hitsClients || test.nodes.length > 1 || kind === "pause";
-    const ofNodes = SCRIPTS[kind]!(cast);
+    const ofClients = hitsClients ? CLIENT_SCRIPTS[kind]!(cast) : [];
+    const ofNodes = hitsNodes ? SCRIPTS[kind]!(cast) : [];
     const ofDisks = kind === "kill" && wantsSlowDisks(input) ? listSlowDiskCrashes(cast) : [];
-    return [
-      ...(hitsClients ? CLIENT_SCRIPTS[kind]!(cast) : []),
-      ...(hitsNodes ? ofNodes : []),
-      ...ofDisks,
-    ]
+
+    return [...ofClients, ...ofNodes, ...ofDisks]
       .filter(({ steps }) => steps.every(({ fault }) => isWanted(input, fault.f)))
       .map((one, i) => ({
         ...one,
         ...(hasRoles && { hasRoles }),
         // The first one stays, so that a kind that is not supported at all is refused.
-        obstacle:
-          one.obstacle ??
-          (i === 0
-            ? undefined
-            : one.steps.flatMap((hold) => explainUnsupported(supported, hold) ?? [])[0]),
+        obstacle: one.obstacle ?? (i === 0 ? undefined : findUnsupported(one)),
       }));
   };
+
   return test.nemesis.faults
     .flatMap((kind) => listKind(kind).map((script, turn) => ({ script, turn })))
     .toSorted((a, b) => a.turn - b.turn)
@@ -305,6 +300,7 @@ const drawScript = (input: PlanInput, kind: string, forMs: number, turn: number)
   steps: [drawHold(input, kind, { forMs, turn })],
 });
 
+/** Every script that this cluster can have, as `--trials all` runs them. */
 function listWholePlan(input: PlanInput, cast: Cast): readonly Script[] {
   const calm: Script = {
     family: NO_FAULT,
@@ -336,8 +332,8 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Script[] {
 const NO_TIME = "no time; add --trials all";
 
 /**
- * Those that fit into the time limit, the most telling first. Time that is left gets drawn faults
- * of each kind in turn.
+ * Marks the scripts that do not fit into the time limit. Earlier ones have priority. Time that is
+ * left gets drawn faults of each kind in turn.
  */
 function fitInto(
   input: PlanInput,
@@ -354,16 +350,14 @@ function fitInto(
   const chosen = scripts.map((one) =>
     one.obstacle !== undefined || fits(one) ? one : { ...one, obstacle: NO_TIME },
   );
+
   for (let i = 0; ; i++) {
-    const drawn = drawScript(
-      input,
-      kinds[i % kinds.length]!,
-      holdMs,
-      1 + Math.floor(i / kinds.length),
-    );
+    const turn = 1 + Math.floor(i / kinds.length);
+    const drawn = drawScript(input, kinds[i % kinds.length]!, holdMs, turn);
     if (!fits(drawn)) break;
     chosen.push(drawn);
   }
+
   // A script that is repeated counts as tested if it ran once.
   const hasRun = (name: string): boolean =>
     chosen.some((one) => one.name === name && one.obstacle !== NO_TIME);
@@ -371,13 +365,15 @@ function fitInto(
 }
 
 /**
- * Applies `--trials`. `plan`: the scripts of this cluster. `other`: those that it would have
- * with a leader if it has none, or without one if it has one. Their names are accepted too, because
- * only the baseline shows which is the case.
+ * Applies `--trials`: the scripts that it does not name get an obstacle.
+ *
+ * `plan` has the scripts of this cluster. `other` has those that it would have with a leader if it
+ * has none, or without one if it has one. Their names are accepted too, because only the baseline
+ * shows which is the case.
  */
 function select(
   names: readonly string[],
-  [plan = [], other = []]: readonly (readonly Script[])[],
+  { plan, other }: { readonly plan: readonly Script[]; readonly other: readonly Script[] },
   problems: string[],
 ): readonly Script[] {
   const match = (text: string, among: readonly Script[]): readonly Script[] => {
@@ -400,32 +396,34 @@ function select(
     }
     return own.length > 0 ? own : borrowed;
   };
+
   const excluding = names.filter((text) => text.startsWith("not "));
   const unwanted = excluding.flatMap((text) => find(text.slice("not ".length)));
   const including =
     excluding.length === names.length ? ["all"] : names.filter((text) => !excluding.includes(text));
   const wanted = including.flatMap(find);
-  const chosen = [...plan, ...new Set(wanted.filter((one) => !plan.includes(one)))].map((one) =>
-    wanted.includes(one) && !unwanted.includes(one)
-      ? // A trial that is asked for by name runs in any case.
-        { ...one, repeatedIn: including.includes("all") ? one.repeatedIn : undefined }
-      : {
-          ...one,
-          name: including.includes("all") ? one.name : "the other trials",
-          obstacle: "the test runs only some trials",
-        },
-  );
+
+  const wantsAll = including.includes("all");
+  const added = new Set(wanted.filter((one) => !plan.includes(one)));
+  const chosen = [...plan, ...added].map((one): Script => {
+    // A trial that is asked for by name runs even if another one repeats its outages.
+    if (wanted.includes(one) && !unwanted.includes(one)) {
+      return { ...one, repeatedIn: wantsAll ? one.repeatedIn : undefined };
+    }
+    const name = wantsAll ? one.name : "the other trials";
+    return { ...one, name, obstacle: "the test runs only some trials" };
+  });
+
   if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined)) {
-    problems.push(
-      `--trials ${names.join()} leaves no trial${wanted[0]?.obstacle ? ` (${wanted[0].obstacle})` : ""}`,
-    );
+    const why = wanted[0]?.obstacle ? ` (${wanted[0].obstacle})` : "";
+    problems.push(`--trials ${names.join()} leaves no trial${why}`);
   }
   return chosen;
 }
 
 /**
- * The seed shuffles them, except that the trial without faults is the first, and the one that
- * leaves many keys to read the last. The measurement of the failover, and the trial that every
+ * The seed shuffles the scripts, except that the trial without faults is the first, and the one
+ * that leaves many keys to read the last. The measurement of the failover, and the trial that every
  * cluster runs, come next to these.
  */
 function order(scripts: readonly Script[], seed: number): readonly Script[] {

@@ -50,7 +50,7 @@ export function limitTime(trials: readonly Trial[], timeLimitMs: number): readon
 export const renameIfCalm = (trial: Trial): Trial =>
   listFaults([trial]).length > 0 ? trial : { ...trial, name: NO_FAULT };
 
-/** Returns a function that gives the faults of one trial after the other the ids f1, f2, ... */
+/** Returns a function that numbers the faults f1, f2 and so on, across all trials that it gets. */
 export function createNumbering(): (trial: Trial) => Trial {
   let count = 0;
   return (trial) => changeFaults(trial, (fault) => ({ ...fault, id: `f${++count}` }));
