@@ -28,6 +28,7 @@ export const ABSENT_ROWS: Doubt = {
         if (LEVELS.some(({ name, rule }) => rule === "serializable" && broken.includes(name))) {
           return [];
         }
+
         const accused = history.operations.filter(({ invoked }) => events.has(invoked));
         return accused.flatMap(listDeletes).filter((step) => !absent.includes(step));
       },
@@ -43,7 +44,7 @@ function listDeletes({ invoked, value, result }: Operation): readonly string[] {
   );
 }
 
-/** `event`: the first event of the transaction. */
+/** Identifies a step of a transaction. `event` is the first event of that transaction. */
 const nameStep = (event: number, step: number): string => `${event} ${step}`;
 
 /**

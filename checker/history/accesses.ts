@@ -25,11 +25,9 @@ export interface KeyAccesses {
   readonly rows: Int32Array;
   readonly from: Int32Array;
   readonly to: Int32Array;
-  /**
-   * Index of the invocation, and of the last event at which the operation can take effect
-   * (`endOf`).
-   */
+  /** Index of the invocation. */
   readonly start: Float64Array;
+  /** Index of the last event at which the operation can take effect (see `endOf`). */
   readonly end: Float64Array;
   /** Codes of the values, by number. */
   readonly codes: Int32Array;
@@ -41,7 +39,7 @@ export interface KeyAccesses {
 
 const rememberAccesses = memoize((columns: OperationColumns) => accessesIn(columns));
 
-/** The keys in the order of their first operations. */
+/** Groups the accesses by key. The keys are in the order of their first operations. */
 export function accessesByKey(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
   return initial === undefined ? rememberAccesses(columns) : accessesIn(columns, initial);
 }
@@ -68,6 +66,7 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
   );
   const { order, starts, isAccess, failed, foreign } = classifyRows(columns, kinds);
   const sorted = sortByKey(columns, kinds, isAccess, starts.slice());
+
   const total = starts.at(-1)!;
   const all = {
     rows: new Int32Array(total),
@@ -76,6 +75,7 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
     start: new Float64Array(total),
     end: new Float64Array(total),
   };
+
   const ids = new ValueIds();
   const unpack = (first: number, last: number): void => {
     const { rows, from, to, start, end } = all;
@@ -87,6 +87,7 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
       end[at] = sorted[i + 4] === NEVER ? Number.POSITIVE_INFINITY : sorted[i + 4]!;
     }
   };
+
   return order.map((place) => {
     const name = keys[place + NO_KEY] ?? null;
     const first = starts[place]!;
@@ -108,8 +109,8 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
 }
 
 /**
- * For each key (operations without a key first), finds where its accesses start, and its other
- * rows.
+ * Counts the accesses of each key, and lists its failed and foreign rows. The results are indexed
+ * by the place of a key: 0 for operations without a key, then the keys by number.
  */
 function classifyRows(
   { count, f, type, key, keys, value, result, values }: OperationColumns,
@@ -121,6 +122,7 @@ function classifyRows(
   const failed = new Map<number, number[]>();
   const foreign = new Map<number, number[]>();
   const isAccess = new Uint8Array(count);
+
   for (let row = 0; row < count; row++) {
     const kind = kinds[f[row]!];
     const place = key[row]! - NO_KEY;
@@ -128,7 +130,9 @@ function classifyRows(
       isKnown[place] = 1;
       order.push(place);
     }
-    const outcome = kind === CAS && result[row] === FALSE && type[row] === OK ? FAIL : type[row];
+
+    const isRefusedCas = kind === CAS && result[row] === FALSE && type[row] === OK;
+    const outcome = isRefusedCas ? FAIL : type[row];
     if (outcome === FAIL) {
       if (kind === WRITE || kind === CAS) addTo(failed, place, row);
     } else if (kind === FOREIGN || (kind === CAS && values.lengthOf(value[row]!) !== 2)) {
@@ -138,11 +142,15 @@ function classifyRows(
       starts[place + 1]!++;
     }
   }
+
   accumulate(starts);
   return { order, starts, isAccess, failed, foreign };
 }
 
-/** Into one array: writing to one place per access instead of five takes half the time. */
+/**
+ * Sorts the accesses by key into one array: writing to one place per access instead of five takes
+ * half the time. `next` holds the next free position of each key, and is advanced.
+ */
 function sortByKey(
   columns: OperationColumns,
   kinds: Uint8Array,
@@ -155,13 +163,16 @@ function sortByKey(
     if (isAccess[row] === 0) continue;
     const at = WIDTH * next[key[row]! - NO_KEY]!++;
     const kind = kinds[f[row]!];
+
     sorted[at] = row;
     if (kind === READ) sorted[at + 1] = result[row]!;
     else if (kind === CAS) sorted[at + 1] = values.member(value[row]!, 0);
     else sorted[at + 1] = ABSENT;
+
     if (kind === WRITE) sorted[at + 2] = value[row]!;
     else if (kind === CAS) sorted[at + 2] = values.member(value[row]!, 1);
     else sorted[at + 2] = ABSENT;
+
     sorted[at + 3] = invoked[row]!;
     sorted[at + 4] = type[row] === INFO ? NEVER : completed[row]!;
   }

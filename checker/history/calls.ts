@@ -31,8 +31,9 @@ const LAST = 0x7fffffff;
 export class CallTable {
   /**
    * If several clients had calls that touch at the same time, the order of only one of them can be
-   * kept. Then this has the events of each operation, invocation and completion in turn, in an
-   * order that keeps all. It orders too much.
+   * kept. In that case, this holds the event numbers of a stricter order, which keeps the order of
+   * all clients but also orders calls of different clients. Each operation has two entries: its
+   * invocation and its completion.
    */
   strictOrder: Int32Array | null = null;
   readonly #input: CallSinks;
@@ -48,42 +49,36 @@ export class CallTable {
   take(record: HistoryRecord): void {
     const { start, end, line, process, type, f, key, value, result, node, error, unused } = record;
     const { problems } = this.#input;
+
     if (!Number.isFinite(start)) {
       problems.add(line, "the time of the call is missing, or neither a number nor a date");
     } else if (end === Number.NEGATIVE_INFINITY) {
       problems.add(line, "the time of the return is neither a number nor a date");
-    } else if (end < start) problems.add(line, "the operation ends before it begins");
-    if (type === INVOKE) problems.add(line, 'the type is "invoke" (expected ok, fail or info)');
-    for (const code of [
-      process,
-      type,
-      f,
-      key,
-      value,
-      result,
-      node,
-      error,
-      line,
-      unused,
-      Number(record.isGuess),
-    ]) {
-      this.#rows.push(code);
+    } else if (end < start) {
+      problems.add(line, "the operation ends before it begins");
     }
+    if (type === INVOKE) problems.add(line, 'the type is "invoke" (expected ok, fail or info)');
+
+    const isGuess = Number(record.isGuess);
+    const row = [process, type, f, key, value, result, node, error, line, unused, isGuess];
+    for (const code of row) this.#rows.push(code);
     this.#start.push(start);
     this.#end.push(Number.isNaN(end) ? Number.POSITIVE_INFINITY : end);
   }
 
-  /** Passes the events on. Returns what was assumed. */
+  /** Passes the events on to the builder. Returns notes on what was assumed. */
   finish(): string[] {
     const { operations, micro } = this.#input;
     const count = this.#start.length;
     const start = this.#start;
     const end = this.#end;
+
     const order = Array.from({ length: count }, (_, call) => call).sort(
       (a, b) => start[a]! - start[b]! || end[a]! - end[b]! || a - b,
     );
     const { kept, all } = this.#findTouching(order);
     const { clients, notes } = this.#clients(order, kept);
+
     const record = new HistoryRecord();
     const rows = new Int32Array(count);
     this.#eachEvent(order, kept, (call, isReturn) => {
@@ -96,14 +91,14 @@ export class CallTable {
       micro.describe(record);
       operations.take(record);
     });
+
     if (all.size > kept.size) {
-      const events = (this.strictOrder = new Int32Array(2 * count));
+      const events = new Int32Array(2 * count);
       let event = 0;
-      this.#eachEvent(
-        order,
-        all,
-        (call, isReturn) => (events[2 * rows[call]! + Number(isReturn)] = event++),
-      );
+      this.#eachEvent(order, all, (call, isReturn) => {
+        events[2 * rows[call]! + Number(isReturn)] = event++;
+      });
+      this.strictOrder = events;
     }
     return notes;
   }
@@ -119,12 +114,15 @@ export class CallTable {
   ): void {
     const start = this.#start;
     const end = this.#end;
+
+    // Ranks order the events that have the same time.
     const startRank = new Int32Array(order.length);
     const endRank = new Int32Array(order.length).fill(LAST);
     for (const [call, before] of previous) {
       endRank[before] = start[before] === end[before] ? startRank[before]! + 1 : 1;
       startRank[call] = endRank[before] + 1;
     }
+
     const begins =
       previous.size === 0
         ? order
@@ -132,11 +130,13 @@ export class CallTable {
     const returns = order
       .filter((call) => Number.isFinite(end[call]))
       .sort((a, b) => end[a]! - end[b]! || endRank[a]! - endRank[b]!);
+
     let ended = 0;
     for (const next of begins) {
       for (; ended < returns.length; ended++) {
         const call = returns[ended]!;
-        if ((end[call]! - start[next]! || endRank[call]! - startRank[next]!) > 0) break;
+        const returnsLater = (end[call]! - start[next]! || endRank[call]! - startRank[next]!) > 0;
+        if (returnsLater) break;
         visit(call, true);
       }
       visit(next, false);
@@ -162,9 +162,9 @@ export class CallTable {
   }
 
   /**
-   * Calls that began just as the previous one of their client ended, with that one. Empty if any
-   * client had several open calls. `kept`: of one client for each time, because ordering those of
-   * two would also order calls of different clients.
+   * Maps each call that began just as the previous one of its client ended to that previous call.
+   * The maps are empty if any client had several open calls. `kept` has the calls of only one
+   * client for each time, because ordering those of two would also order different clients.
    */
   #findTouching(order: readonly number[]): {
     readonly [which in "all" | "kept"]: ReadonlyMap<number, number>;
@@ -176,22 +176,22 @@ export class CallTable {
     const latest = new Map<number, number>();
     let time = Number.NaN;
     let client = ABSENT;
+
     for (const call of order) {
       const process = this.#rows.buffer[call * WIDTH]!;
       const before = latest.get(process);
       latest.set(process, call);
-      if (
-        process === ABSENT ||
-        process === NULL ||
-        before === undefined ||
-        !Number.isFinite(end[before])
-      ) {
-        continue;
-      }
+      const isUnnamed = process === ABSENT || process === NULL;
+      if (isUnnamed || before === undefined || !Number.isFinite(end[before])) continue;
+
       if (end[before]! > start[call]!) return { all: new Map(), kept: new Map() };
       if (end[before] !== start[call]) continue;
+
       all.set(call, before);
-      if (start[call] !== time) [time, client] = [start[call]!, process];
+      if (start[call] !== time) {
+        time = start[call]!;
+        client = process;
+      }
       if (process === client) kept.set(call, before);
     }
     return { all, kept };
@@ -208,6 +208,7 @@ export class CallTable {
     const busy = new Map<number, number[]>();
     let overlapping = 0;
     let unnamed = 0;
+
     for (const call of order) {
       const process = this.#rows.buffer[call * WIDTH]!;
       if (process === ABSENT || process === NULL) {
@@ -215,17 +216,18 @@ export class CallTable {
         clients[call] = call;
         continue;
       }
+
       const calls = busy.get(process) ?? [];
       busy.set(process, calls);
       const free = calls.findIndex(
         (other) => this.#end[other]! < this.#start[call]! || previous.get(call) === other,
       );
-      const double = free === -1 ? calls.length : free;
-      calls[double] = call;
-      clients[call] =
-        double === 0 ? process : values.code(`${values.text(process)} (${double + 1})`);
-      if (double > 0) overlapping++;
+      const copy = free === -1 ? calls.length : free;
+      calls[copy] = call;
+      clients[call] = copy === 0 ? process : values.code(`${values.text(process)} (${copy + 1})`);
+      if (copy > 0) overlapping++;
     }
+
     const notes: string[] = [];
     if (unnamed > 0) {
       notes.push(`${unnamed} operations name no client; each counts as a separate client`);

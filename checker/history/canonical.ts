@@ -9,6 +9,7 @@ import { isArray } from "../base/json.js";
 export function canonical(value: Json): string {
   if (value === null || typeof value !== "object") return JSON.stringify(value);
   if (isArray(value)) return `[${value.map(canonical).join(",")}]`;
+
   const members: string[] = [];
   for (const name of Object.keys(value).sort()) {
     const member = value[name];
@@ -30,6 +31,7 @@ export class Interner {
   intern(value: Json): number {
     const known = this.find(value);
     if (known !== -1) return known;
+
     const id = this.values.length;
     this.values.push(value);
     if (value === null || typeof value !== "object") this.#scalars.set(value, id);

@@ -9,23 +9,26 @@ import { INFO, OK, type OperationTable, rowsByCompletion } from "./operation-col
 import { ABSENT } from "./record-constants.js";
 import { ADD, NULL } from "./values.js";
 
-/** Takes the answer of an operation that stores its argument, and has none, as that argument. */
+/** If an operation stores its argument but was invoked without one, its answer becomes that. */
 export function takeChosenValue(table: OperationTable, row: number, answer: number): void {
-  // Words such as ok and true have the codes up to ADD.
-  if (table.value[row] !== NULL || (answer < 0 && answer >= ADD) || answer === ABSENT) return;
+  // Words such as ok and true have the codes from -1 down to ADD.
+  const isWord = answer < 0 && answer >= ADD;
+  if (table.value[row] !== NULL || isWord || answer === ABSENT) return;
   if (signatureOf(table.names.names[table.f[row]!]!)?.argument !== "value") return;
+
   table.value[row] = answer;
   table.choosing.add(table.f[row]!);
 }
 
 /**
- * Such an operation without an answer may have stored any value. The earliest one gets the first
- * value that was read and that nobody else stored, and so on: it can take effect at any later time,
- * so no other assignment explains more. Returns how many got a value.
+ * An operation that chooses its value and has no answer may have stored any value. The earliest one
+ * gets the first value that was read and that nobody else stored, and so on: it can take effect at
+ * any later time, so no other assignment explains more. Returns how many operations got a value.
  */
 export function assignUnknownValues(table: OperationTable): number {
   const { count, f, key, type, value, result, values, choosing, completed } = table;
   if (choosing.size === 0) return 0;
+
   const { names } = table.names;
   const waiting = new Map<number, number[]>();
   const stored = new Set<string>();
@@ -38,20 +41,20 @@ export function assignUnknownValues(table: OperationTable): number {
       stored.add(`${key[row]} ${code}`);
     }
   }
+
   let assigned = 0;
   for (const row of rowsByCompletion(completed.subarray(0, count))) {
     const rows = waiting.get(key[row]!) ?? [];
     const answer = result[row]!;
     if (rows.length === 0 || type[row] !== OK || !returnsValue(names[f[row]!]!)) continue;
     if (table.emptyAnswers.has(table.invoked[row]!)) continue;
-    const isList = values.lengthOf(answer) !== -1;
+    if (stored.has(`${key[row]} ${answer}`)) continue;
+
     // A count is no value that somebody stored.
-    if (
-      stored.has(`${key[row]} ${answer}`) ||
-      (!isList && answerOf(names[f[rows[0]!]!]!) !== "none")
-    ) {
-      continue;
-    }
+    const isList = values.lengthOf(answer) !== -1;
+    const mayBeCount = !isList && answerOf(names[f[rows[0]!]!]!) !== "none";
+    if (mayBeCount) continue;
+
     for (const code of isList ? values.itemsOf(answer) : [answer]) {
       if (code === NULL || rows.length === 0 || stored.has(`${key[row]} ${code}`)) continue;
       stored.add(`${key[row]} ${code}`);

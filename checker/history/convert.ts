@@ -27,19 +27,21 @@ export type OutputFormat = keyof typeof OUTPUT_FORMATS;
  */
 export function lossesOf(history: History, format: OutputFormat): readonly string[] {
   if (format !== "calls" && format !== "csv") return [];
+
   const { count, invoked, completed, siblings, finalReads } = columnsOf(history);
   const faults = history.faults.filter(({ phase }) => phase === "begin").length;
   const timeless = invoked.reduce((sum, event, row) => sum + (event === completed[row] ? 1 : 0), 0);
-  return [
-    ...(faults === 0 ? [] : [formatCount(faults, "fault")]),
-    ...(siblings.size === 0
-      ? []
-      : [`the siblings that ${formatCount(siblings.size, "read")} returned`]),
-    ...(finalReads.size === 0
-      ? []
-      : [`the marks of ${formatCount(finalReads.size, "final read")}`]),
-    ...(timeless === 0 ? [] : [`the unknown start times of ${timeless} of ${count} operations`]),
-  ];
+
+  const losses: string[] = [];
+  if (faults > 0) losses.push(formatCount(faults, "fault"));
+  if (siblings.size > 0) {
+    losses.push(`the siblings that ${formatCount(siblings.size, "read")} returned`);
+  }
+  if (finalReads.size > 0) {
+    losses.push(`the marks of ${formatCount(finalReads.size, "final read")}`);
+  }
+  if (timeless > 0) losses.push(`the unknown start times of ${timeless} of ${count} operations`);
+  return losses;
 }
 
 const PIECE_CHARACTERS = 1 << 16;
@@ -57,19 +59,20 @@ export function* writeHistory(history: History, format: OutputFormat): Generator
 }
 
 function* linesOf(history: History, format: OutputFormat): Generator<string, void> {
-  if (format === "calls") for (const call of callsOf(history)) yield JSON.stringify(call);
-  else if (format === "csv") {
+  if (format === "calls") {
+    for (const call of callsOf(history)) yield JSON.stringify(call);
+  } else if (format === "csv") {
     yield CALL_COLUMNS.join(",");
     for (const call of callsOf(history)) {
       yield CALL_COLUMNS.map((column) => cellOf(call[column])).join(",");
     }
   } else if (format === "json") {
-    let before = "[";
+    let isEmpty = true;
     for (const event of eventsOf(history)) {
-      yield before === "[" ? `[${lineOf(event)}` : `,${lineOf(event)}`;
-      before = ",";
+      yield `${isEmpty ? "[" : ","}${lineOf(event)}`;
+      isEmpty = false;
     }
-    yield before === "[" ? "[]" : "]";
+    yield isEmpty ? "[]" : "]";
   } else {
     for (const event of eventsOf(history)) {
       yield format === "edn" ? ednLineOf(event) : lineOf(event);
@@ -83,11 +86,13 @@ function* eventsOf(history: History): Generator<HistoryEvent, void> {
   for (const fault of [...history.faults, ...(history.run ?? [])]) {
     addTo(faults, fault.index, fault);
   }
+
   const columns = columnsOf(history);
   let index = 0;
   for (const [event, moment] of momentsOf(history).entries()) {
     for (const fault of faults.get(event) ?? []) yield { ...fault, index: index++ };
     if (moment === 0) continue;
+
     const op = columns.operation(rowOf(moment));
     const { process, f, key, node } = op;
     const common = { index: index++, process, f, key, ...(node === null ? {} : { node }) };
@@ -143,12 +148,13 @@ const CALL_COLUMNS = [
 type Call = { readonly [column in (typeof CALL_COLUMNS)[number]]: Json };
 
 /**
- * In the order of invocations. Times are adjusted by nanoseconds if they do not reflect the order
- * of events.
+ * Yields the calls in the order of their invocations. Times are adjusted by nanoseconds if they do
+ * not reflect the order of events.
  */
 function* callsOf(history: History): Generator<Call, void> {
   const columns = columnsOf(history);
   const { count, completed, invokedTime, completedTime } = columns;
+
   const start = new Float64Array(count);
   const end = new Float64Array(count);
   let latest = Number.NEGATIVE_INFINITY;
@@ -156,8 +162,11 @@ function* callsOf(history: History): Generator<Call, void> {
     if (moment === 0) continue;
     const row = rowOf(moment);
     const time = isInvocation(moment) ? invokedTime[row]! : completedTime[row]!;
-    (isInvocation(moment) ? start : end)[row] = latest = Math.max(time, latest + 1);
+    latest = Math.max(time, latest + 1);
+    if (isInvocation(moment)) start[row] = latest;
+    else end[row] = latest;
   }
+
   // In a field of its own, the echo of an increment could be taken for the count.
   const hasEchoes = withCounts(history) !== history;
   for (let row = 0; row < count; row++) {
@@ -179,9 +188,10 @@ function* callsOf(history: History): Generator<Call, void> {
   }
 }
 
-/** Strings that would be read as another type are written as JSON. */
+/** Formats a cell of CSV. Strings that would be read as another type are written as JSON. */
 function cellOf(value: Json): string {
   if (value === null) return "";
+
   const isPlain =
     typeof value === "string" &&
     /^[A-Za-z_](?:[\w .:/-]*[\w.:/-])?$/.test(value) &&
@@ -190,6 +200,7 @@ function cellOf(value: Json): string {
   return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
+/** Words that the reader of CSV would not take for strings. */
 const WORDS: ReadonlySet<string> = new Set([
   "nil",
   "null",
@@ -202,17 +213,22 @@ const WORDS: ReadonlySet<string> = new Set([
 
 function ednLineOf(event: HistoryEvent): string {
   const { index, time, process, type, f, value, ...rest } = event;
+  const ednProcess = isOpEvent(event) ? process : ":nemesis";
+  const ednValue =
+    f === "txn" && isArray(value) ? `[${value.map(microOperation).join(" ")}]` : ednOf(value);
   const members = [
-    `:index ${index}, :time ${time}, :process ${isOpEvent(event) ? process : ":nemesis"}, :type :${type}, :f ${keyword(f)}`,
-    `:value ${f === "txn" && isArray(value) ? `[${value.map(microOperation).join(" ")}]` : ednOf(value)}`,
+    `:index ${index}, :time ${time}, :process ${ednProcess}, :type :${type}, :f ${keyword(f)}`,
+    `:value ${ednValue}`,
   ];
-  for (const [name, member] of "isUninterpreted" in rest ? [] : Object.entries(rest)) {
+
+  const others = "isUninterpreted" in rest ? [] : Object.entries(rest);
+  for (const [name, member] of others) {
     if (member !== null) members.push(`:${name === "final" ? "final?" : name} ${ednOf(member)}`);
   }
   return `{${members.join(", ")}}`;
 }
 
-/** `[:append "x" 1]` */
+/** Formats a step of a transaction, such as `[:append "x" 1]`. */
 function microOperation(value: Json): string {
   if (!isArray(value) || typeof value[0] !== "string") return ednOf(value);
   return `[${[keyword(value[0]), ...value.slice(1).map(ednOf)].join(" ")}]`;
@@ -229,9 +245,10 @@ function ednOf(value: Json): string {
   if (value === null) return "nil";
   if (typeof value !== "object") return canonical(value);
   if (isArray(value)) return `[${value.map(ednOf).join(" ")}]`;
-  const members = Object.entries(value).map(
-    ([name, member]) =>
-      `${/^(?:0|[1-9]\d{0,14})$/.test(name) ? name : keyword(name)} ${ednOf(member)}`,
-  );
+
+  const members = Object.entries(value).map(([name, member]) => {
+    const isInteger = /^(?:0|[1-9]\d{0,14})$/.test(name);
+    return `${isInteger ? name : keyword(name)} ${ednOf(member)}`;
+  });
   return `{${members.join(", ")}}`;
 }

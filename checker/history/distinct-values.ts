@@ -20,14 +20,17 @@ export function findRepeatedValues(columns: OperationColumns): readonly Problem[
     const where = key === null ? "" : ` to key ${JSON.stringify(key)}`;
     for (const [i, id] of to.entries()) {
       if (id === NONE || id === from[i]) continue;
+
       const line = columns.lines[columns.invoked[rows[i]!]!]!;
-      if (reasons.has(id)) {
-        const what = `${canonical(columns.values.value(codes[id]!))} is written${where}`;
-        problems.push({
-          line,
-          message: `${what} although ${reasons.get(id)}: every value must be written once`,
-        });
-      } else reasons.set(id, `line ${line} wrote it before`);
+      if (!reasons.has(id)) {
+        reasons.set(id, `line ${line} wrote it before`);
+        continue;
+      }
+      const what = `${canonical(columns.values.value(codes[id]!))} is written${where}`;
+      problems.push({
+        line,
+        message: `${what} although ${reasons.get(id)}: every value must be written once`,
+      });
     }
   }
   return problems.sort((a, b) => a.line - b.line);

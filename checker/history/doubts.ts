@@ -1,6 +1,6 @@
 /**
- * What a file leaves open. A verdict counts only if it does not depend on any of it
- * (`../check-history.ts`).
+ * A doubt is something that a history file leaves open. A verdict counts only if it does not depend
+ * on any doubt (see `../check-history.ts`).
  *
  * A doubt is tested with the most lenient or the strictest reading that is plausible. A violation
  * stands if the lenient reading has one too, and a valid verdict if the strict reading is valid
@@ -54,15 +54,20 @@ export interface Doubt {
    * Whether the file is refused if the verdict depends on this. Otherwise the verdict is unknown.
    */
   readonly refuses: boolean;
-  /** null: there is no such reading of this history. `judge` helps to choose among several. */
+  /**
+   * The most lenient reading, or null if this history has none. `judge` helps to choose among
+   * several.
+   */
   lenient?(
     history: History,
     judge: (reading: History) => readonly Verdict<unknown>[],
   ): Reading | null;
+  /** The strictest reading, or null if this history has none. */
   strict?(history: History): Reading | null;
   /**
-   * For what has no other reading: the sentence, if a verdict with these events as its proof may
-   * depend on it. `model`: the built-in model that gave the verdict, if one did.
+   * Tests a doubt that has no other reading. Returns a sentence that names the doubt if a verdict
+   * with the events of `witness` as its proof may depend on it. `model` is the built-in model that
+   * gave the verdict, if one did.
    */
   affects?(witness: readonly number[], model: ModelName | null): string | null;
 }
@@ -78,10 +83,12 @@ export function doubtUnusedFields(
 ): readonly Doubt[] {
   const names = mapper.unused();
   if (unused.length === 0) return [];
+
   const { count, invoked, completed, f, names: operations } = columnsOf(history);
   const affects = (witness: readonly number[]): string | null => {
     // Jepsen's checkers ignore other members.
     if (mapper.isJepsen && witness.length === 0) return null;
+
     const events = new Set(witness);
     const arguments_ = new Set<number>();
     const answers = new Set<number>();
@@ -92,8 +99,10 @@ export function doubtUnusedFields(
       if (events.size > 0 && operations[f[row]!] === "scan") arguments_.add(0);
       if (completed[row] !== NEVER) answers.add(unused[completed[row]!] ?? 0);
     }
+
     const isPartOfCall = witness.length === 0 && names.some((name) => name.includes("."));
     if (arguments_.size <= 1 && answers.size <= 1 && !isPartOfCall) return null;
+
     const ignore = names.map((name) => `ignore=${name}`).join(",");
     const key =
       mapper.nameOf("key") === undefined
@@ -102,18 +111,21 @@ export function doubtUnusedFields(
     const asKey = key === undefined ? "" : `--map key=${key} if it names the object, `;
     return `the verdict may depend on ${names.join(", ")}, which kvtest did not use: add ${asKey}--map ${ignore} if it does not matter, or say what it means with --map FIELD=NAME or a function (--map FILE)`;
   };
+
   return [{ refuses: true, affects }];
 }
 
 /**
- * `rows`: operations with an error or a status that may stand for a failure, an unknown outcome or
- * a negative answer.
+ * `rows` are operations with an error or a status that may stand for a failure, an unknown outcome
+ * or a negative answer.
  */
 export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): readonly Doubt[] {
   if (rows.length === 0) return [];
+
   const rules = (outcome: string): string =>
     `--map '${[...guesses].map((guess) => `${guess}=${outcome}`).join(",")}'`;
   const because = `the verdict depends on what a failure means: add ${rules("info")} if the operation may have happened, =fail if it did not, or =no if the key was missing or the condition was false`;
+
   const guessed = new Set(rows);
   const answer = ({ f }: Operation, row: number): Partial<Operation> => {
     const kind = guessed.has(row) ? answerOf(f) : "none";
@@ -125,6 +137,7 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
       result: returnsValue(f) ? emptyValue : false,
     };
   };
+
   return [
     {
       refuses: true,
@@ -188,6 +201,7 @@ export const doubtUnusedAnswers = ({ mapping }: Mapper, history: History): Doubt
   refuses: true,
   affects(witness, model) {
     if (model === null) return null;
+
     const { count, names, f, key, type, value, result, values, invoked, lines } =
       columnsOf(history);
     const signatures: Signatures = MODEL_OPERATIONS[model];
@@ -196,39 +210,31 @@ export const doubtUnusedAnswers = ({ mapping }: Mapper, history: History): Doubt
     const accused = new Set(
       events.size === 0 ? [] : key.filter((_, row) => events.has(invoked[row]!)),
     );
+
     for (let row = 0; row < count; row++) {
       const answer = answers[f[row]!];
       const code = result[row]!;
-      if (
+      const isHarmless = code === value[row] || code === NULL || code === TRUE;
+      if (isHarmless || type[row] !== OK) continue;
+      const isUsedByModel =
         answer === "value" ||
-        code === value[row] ||
-        code === NULL ||
-        code === TRUE ||
-        type[row] !== OK
-      ) {
-        continue;
-      }
-      if (answer === "element" || answer === "other" || (answer !== "none" && code === FALSE)) {
-        continue;
-      }
+        answer === "element" ||
+        answer === "other" ||
+        (answer !== "none" && code === FALSE);
+      if (isUsedByModel) continue;
+
       const name = names[f[row]!]!;
       const text = values.text(code);
-      if (
-        (name === "delete" && (code === 0 || code === 1)) ||
-        text === "" ||
-        proposeOutcome(text) === "ok"
-      ) {
-        continue;
-      }
+      const isDeleteCount = name === "delete" && (code === 0 || code === 1);
+      if (isDeleteCount || text === "" || proposeOutcome(text) === "ok") continue;
       if (mapping.returns === "argument" && values.itemsOf(value[row]!)[1] === code) continue;
       if (events.size > 0 && !accused.has(key[row]!)) continue;
-      if (
-        mapping.outcomes.some(
-          (rule) => rule.of === name && rule.kind === "ok" && selects(rule.text, text),
-        )
-      ) {
-        continue;
-      }
+
+      const isMappedToOk = mapping.outcomes.some(
+        (rule) => rule.of === name && rule.kind === "ok" && selects(rule.text, text),
+      );
+      if (isMappedToOk) continue;
+
       return `the ${name} of line ${lines[invoked[row]!]} answered ${text.slice(0, 60)}, which the model ${model} does not use: add --model FILE with a model that does, or --map '${name}:*=ok' if these answers do not matter`;
     }
     return null;
@@ -245,6 +251,7 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
     const kinds = names.map(answerOf);
     const written = new Set(value.filter((_, row) => kinds[f[row]!] !== "value"));
     for (const code of written) for (const member of values.itemsOf(code)) written.add(member);
+
     // Clients fill in 0 for an argument that they do not have.
     const hasOtherValue = (row: number): boolean =>
       mapper.nameOf("result") !== undefined &&
@@ -252,14 +259,9 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
       value[row] !== 0 &&
       written.has(value[row]!);
     const rows = Array.from({ length: count }, (_, row) => row).filter((row) => {
-      if (
-        type[row] !== OK ||
-        kinds[f[row]!] !== "value" ||
-        result[row] === NULL ||
-        written.has(result[row]!)
-      ) {
-        return false;
-      }
+      const isRead = type[row] === OK && kinds[f[row]!] === "value";
+      if (!isRead || result[row] === NULL || written.has(result[row]!)) return false;
+
       const text = values.text(result[row]!);
       const isOdd =
         proposeOutcome(text) !== null ||
@@ -267,8 +269,10 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
         hasOtherValue(row);
       return isOdd && !hasRule(mapper, names[f[row]!]!, text);
     });
+
     const [first] = rows;
     if (first === undefined) return null;
+
     const name = names[f[first]!];
     const text = values.text(result[first]!);
     const rule = `${name}:${patternOf(text)}`;
@@ -284,20 +288,17 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
 }
 
 /** Updates of a counter that all return their argument may instead have returned the count. */
-export const doubtEchoes = (mapper: Mapper, hasEchoes: boolean): readonly Doubt[] =>
-  mapper.isJepsen || !hasEchoes || mapper.mapping.returns !== undefined
-    ? []
-    : [
-        {
-          refuses: true,
-          strict(history) {
-            const counted = withCounts(history);
-            const because =
-              "every update of the counter returned its argument: add --map returns=state if updates return the count, or --map returns=argument if not";
-            return counted === history ? null : { history: counted, because };
-          },
-        },
-      ];
+export function doubtEchoes(mapper: Mapper, hasEchoes: boolean): readonly Doubt[] {
+  if (mapper.isJepsen || !hasEchoes || mapper.mapping.returns !== undefined) return [];
+
+  const because =
+    "every update of the counter returned its argument: add --map returns=state if updates return the count, or --map returns=argument if not";
+  const strict = (history: History): Reading | null => {
+    const counted = withCounts(history);
+    return counted === history ? null : { history: counted, because };
+  };
+  return [{ refuses: true, strict }];
+}
 
 /** Marks the results of a counter's updates as counts, if they could be taken for the arguments. */
 export function withCounts(history: History): History {
@@ -307,6 +308,7 @@ export function withCounts(history: History): History {
     : names.includes("increment") || names.includes("decrement");
   const isAnswer = ({ f, type, result }: Operation): boolean =>
     f !== "read" && type === "ok" && typeof result === "number";
+
   const answers = isCounter ? history.operations.filter(isAnswer) : [];
   if (answers.length === 0 || answers.some(({ value, result }) => value !== result)) return history;
   return withChanges(history, (op) => (isAnswer(op) ? { result: { count: op.result } } : {}));
@@ -316,16 +318,15 @@ export function withCounts(history: History): History {
  * The history if updates return the state. A cas that found another value than it expected is a
  * read of that value.
  */
-export const withReturnedStates = (history: History): History =>
-  !columnsOf(history).names.includes("cas")
-    ? withCounts(history)
-    : withChanges(history, ({ f, type, value, result }) => {
-        if (f !== "cas" || type !== "ok" || !isArray(value)) return {};
-        const isDone = [value, value[0] ?? null].some(
-          (one) => canonical(one) === canonical(result),
-        );
-        return isDone ? { result: value } : { f: "read", value: null };
-      });
+export function withReturnedStates(history: History): History {
+  if (!columnsOf(history).names.includes("cas")) return withCounts(history);
+
+  return withChanges(history, ({ f, type, value, result }) => {
+    if (f !== "cas" || type !== "ok" || !isArray(value)) return {};
+    const isDone = [value, value[0] ?? null].some((one) => canonical(one) === canonical(result));
+    return isDone ? { result: value } : { f: "read", value: null };
+  });
+}
 
 /**
  * A log with one field for versions may have the revision that the store returned there, and not
@@ -335,15 +336,11 @@ export const withReturnedStates = (history: History): History =>
 export const doubtVersions = (mapper: Mapper): Doubt => ({
   refuses: true,
   lenient(history) {
-    const [ofPuts, ofGets] = (["version", "result-version"] as const).map((field) =>
-      mapper.nameOf(field),
-    );
-    if (
-      (ofPuts === undefined) === (ofGets === undefined) ||
-      mapper.mapping.returns === "argument"
-    ) {
-      return null;
-    }
+    const ofPuts = mapper.nameOf("version");
+    const ofGets = mapper.nameOf("result-version");
+    const hasOneField = (ofPuts === undefined) !== (ofGets === undefined);
+    if (!hasOneField || mapper.mapping.returns === "argument") return null;
+
     const puts = history.operations.filter(({ f }) => f === "versioned-put");
     // What is known at the invocation, or leads to a refusal, is a condition.
     const isAnswer = ({ value, result }: Operation): boolean =>
@@ -351,6 +348,7 @@ export const doubtVersions = (mapper: Mapper): Doubt => ({
     if (puts.some(({ result }) => result === false)) return null;
     if (ofPuts !== undefined && !mapper.hasCalls && !puts.some(isAnswer)) return null;
     if (!mayBeRevisions(history)) return null;
+
     const name = ofPuts ?? ofGets;
     const plain = withChanges(history, ({ f, value, result }) => {
       if (f === "versioned-put") {
@@ -377,11 +375,10 @@ function mayBeRevisions({ operations }: History): boolean {
   const deleted = new Set(operations.filter(({ f }) => f === "delete").map(({ key }) => key));
   for (const put of operations) {
     if (put.f !== "versioned-put" || put.type !== "ok" || deleted.has(put.key)) continue;
-    addTo(byKey, put.key, {
-      put,
-      version: Number((casPair({ value: put.result }) ?? casPair(put))?.[0]),
-    });
+    const pair = casPair({ value: put.result }) ?? casPair(put);
+    addTo(byKey, put.key, { put, version: Number(pair?.[0]) });
   }
+
   return [...byKey.values()].every((puts) => {
     let latestStart = -1;
     return puts
@@ -401,12 +398,14 @@ export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   const { count, names, f, type, value, result, values } = table;
   const isTaking = names.names.map((name) => answerOf(name) === "element");
   if (!isTaking.includes(true)) return;
+
   const added = new Set(value.subarray(0, count).filter((_, row) => isTaking[f[row]!] === false));
   for (let row = 0; row < count; row++) {
     const code = result[row]!;
     if (type[row] !== OK || isTaking[f[row]!] === false || code >= NULL || added.has(code)) {
       continue;
     }
+
     const name = names.names[f[row]!]!;
     const text = values.text(code);
     if (!isEmptyWord(text) || hasRule(mapper, name, text)) continue;
@@ -415,7 +414,7 @@ export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   }
 }
 
-/** `events`: see `CallTable.strictOrder`. */
+/** Doubts the order of calls with equal times. `events` is `CallTable.strictOrder`. */
 export function doubtTies(events: Int32Array): Doubt {
   const reorder = ({ completed }: Operation, row: number): Partial<Operation> => ({
     invoked: events[2 * row]!,
@@ -439,6 +438,7 @@ export const NAMED_LOCKS: Doubt = {
     if (keys.length > 0 || !names.every((name) => name === "acquire" || name === "release")) {
       return null;
     }
+
     if (value.includes(NULL) || value.every((code, row) => code === process[row])) return null;
     return {
       history: withChanges(history, (_, row) => ({ key: values.text(value[row]!) })),
@@ -450,15 +450,18 @@ export const NAMED_LOCKS: Doubt = {
 
 /**
  * Some clients write numbers and read their texts. If two notations of a number were written, they
- * are different values. `isExact`: the format says that they differ, as Jepsen's does.
+ * are different values. `isExact` says that the format distinguishes them, as Jepsen's does.
  */
 export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
   refuses: false,
   lenient(history) {
     const { values } = columnsOf(history);
+
+    // Most histories have no text of a number among their values.
     let code = -values.count;
     while (code < 0 && !(values.isScalar(code) && isNumberText(values.value(code)))) code++;
     if (code === 0) return null;
+
     const written = new Set<Json>();
     const returned = new Set<Json>();
     for (const { f, value, result } of history.operations) {
@@ -466,11 +469,13 @@ export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
       if (!returnsValue(f)) mapScalars(value, (scalar) => written.add(scalar).size);
       mapScalars(result, (scalar) => returned.add(scalar).size);
     }
+
     const numbers = new Set([...written].map(toNumber));
     const odd = [...returned].find(
       (scalar) => !written.has(scalar) && numbers.has(toNumber(scalar)),
     );
     if (odd === undefined || numbers.size < written.size) return null;
+
     const twin = [...written].find((scalar) => toNumber(scalar) === toNumber(odd));
     return {
       history: withNumbers(history),

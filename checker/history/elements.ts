@@ -7,7 +7,7 @@
 
 import { Ints, widened } from "./growable.js";
 
-/** 0, -1, 1, -2, ... become 0, 1, 2, 3, ... */
+/** Maps the codes 0, -1, 1, -2, ... to the places 0, 1, 2, 3, ... */
 const placeOf = (code: number): number => ((code << 1) ^ (code >> 31)) >>> 0;
 
 /** Maps codes of values to numbers: in an array for small codes, in a map for others. */
@@ -15,7 +15,7 @@ export class CodeNumbers {
   #near = new Int32Array(64).fill(-1);
   readonly #far = new Map<number, number>();
 
-  /** -1 if the code has no number. */
+  /** Returns the number of the code, or -1 if it has none. */
   get(code: number): number {
     const place = placeOf(code);
     if (place < this.#near.length) return this.#near[place]!;
@@ -32,7 +32,7 @@ export class CodeNumbers {
     this.#near[place] = number;
   }
 
-  /** Codes that were too large for the array may fit now. */
+  /** Enlarges the array, and moves the codes that now fit from the map into it. */
   #widen(place: number): void {
     const near = new Int32Array(Math.max(2 * this.#near.length, place + 1)).fill(-1);
     this.#near = widened(this.#near, near);
@@ -60,18 +60,24 @@ export class Keys {
   }
 }
 
+/** Numbers the elements of all keys, in the order in which they occur. */
 export class Elements {
+  /** The key of each element. */
   readonly keys = new Ints();
+  /** The code of each element. */
   readonly codes = new Ints();
   /**
-   * Elements by code. Those of key k are at #dense[#start[k]] .. #dense[#start[k] + #length[k] -
-   * 1], plus one; 0 if there is none.
+   * Elements by code. Key k has `#length[k]` entries, beginning at `#start[k]`. An entry is the
+   * number of the element plus one, or 0 if there is none.
    */
   #dense = new Int32Array(1024);
   readonly #start = new Ints();
   readonly #length = new Ints();
+  /** The end of the used part of `#dense`. */
   #end = 0;
+  /** The hash table for the other codes. A slot holds an element, or -1. */
   #slots = new Int32Array(64).fill(-1);
+  /** The number of full slots. */
   #used = 0;
 
   intern(key: number, code: number): number {
@@ -79,12 +85,15 @@ export class Elements {
       this.#start.push(0);
       this.#length.push(0);
     }
+
     const length = this.#length.buffer[key]!;
     if (code < 0 || code > length * 2 + 64) return this.#sparse(key, code);
     if (code >= length) this.#widen(key, code);
+
     const place = this.#start.buffer[key]! + code;
     const known = this.#dense[place]!;
     if (known > 0) return known - 1;
+
     // The array may have grown over a code that was in the hash table before.
     const element = this.#used > 0 ? this.#sparse(key, code) : this.#add(key, code);
     this.#dense[place] = element + 1;
@@ -99,6 +108,7 @@ export class Elements {
     if (this.#end + wider > this.#dense.length) {
       this.#dense = widened(this.#dense, new Int32Array(2 * (this.#end + wider)));
     }
+
     this.#dense.copyWithin(this.#end, start, start + length);
     this.#start.buffer[key] = this.#end;
     this.#length.buffer[key] = wider;
@@ -116,6 +126,7 @@ export class Elements {
     const slot = this.#slotOf(key, code);
     const known = this.#slots[slot]!;
     if (known >= 0) return known;
+
     this.#used++;
     const element = this.#add(key, code);
     this.#slots[slot] = element;
@@ -150,6 +161,7 @@ export class ValueIds {
   /** The position of each value in the table. */
   #places = new Int32Array(64);
   #count = 0;
+  /** The hash table. A slot holds the number of a value plus one, or 0 if it is free. */
   #slots = new Int32Array(256);
 
   /** Removes all values except the initial one. */
@@ -173,6 +185,7 @@ export class ValueIds {
       if (id === -1) break;
       if (this.#codes[id] === code) return id;
     }
+
     const id = this.#count++;
     if (id === this.#codes.length) {
       this.#codes = widened(this.#codes, new Int32Array(2 * id));

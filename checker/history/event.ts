@@ -36,7 +36,7 @@ export interface OpEvent {
   readonly value: Json;
   /** The node that received the request, if known. */
   readonly node?: string;
-  /** On completions: the node at which the client repeated the request, because `node` said so. */
+  /** On completions: the node to which `node` redirected the client. */
   readonly redirectedTo?: string;
   /** On fail and info: the name of the error and a message. */
   readonly error?: string;

@@ -40,7 +40,7 @@ export class Bytes {
   append(bytes: Uint8Array, start: number, end: number): void {
     const length = this.length + end - start;
     if (length > this.buffer.length) this.reserve(Math.max(2 * this.buffer.length, length));
-    // Most are short, so a loop is faster than creating a view.
+    // Most ranges are short, so a loop is faster than creating a view.
     for (let at = start; at < end; at++) this.buffer[this.length++] = bytes[at]!;
   }
 

@@ -54,17 +54,19 @@ const RETIRED = -2;
 const UNNUMBERED = 2 ** 30;
 const PROCESS_MAX = 2 ** 30 - 1;
 const EVENTS_MAX = 2 ** 31 - 3;
+/** The numbers of the names of operations must fit into a byte. */
+const NAMES_MAX = 255;
 
 /** Unusual properties of the input that were accepted. */
 export interface Irregularities {
-  /**
-   * Number of events that are missing according to the indexes, and the line after the first gap.
-   */
+  /** Number of events that are missing according to the indexes. */
   readonly missing: number;
+  /** The line after the first gap in the indexes. */
   readonly missingAt: number;
   readonly firstIndex: number;
-  /** How often time went backwards, and by how many nanoseconds at most. */
+  /** How often time went backwards. */
   readonly backwards: number;
+  /** The largest step backwards, in nanoseconds. */
   readonly backwardsNs: number;
   /** Client names, and the numbers that were assigned to them. */
   readonly named: ReadonlyMap<string, number>;
@@ -89,22 +91,28 @@ export class HistoryBuilder {
   readonly guessed: number[] = [];
   /** The skipped `info` events that may stand for writes. */
   readonly uninvokedWrites: UninvokedWrite[] = [];
+  /** Whether an update had its argument in the field for results. */
+  hasEchoes = false;
+
   readonly #mapper: Mapper;
   readonly #values: Values;
   readonly #micro: MicroOperations;
   readonly #transactions: TransactionBuilder;
   readonly #isComplete: boolean;
-  /** Small numbers for processes, and the state of each. */
+  /** Assigns a slot to each process. The following columns are indexed by slots. */
   readonly #processes = new Keys();
+  /** The number that the process has in the history. */
   readonly #numbers = new Ints();
+  /** The row of the open operation of the process, or `IDLE` or `RETIRED`. */
   readonly #doing = new Ints();
-  /** For each process, the codes of f and key in its latest invocation. */
+  /** The code of f in the latest invocation of the process. */
   readonly #invokedF: number[] = [];
+  /** The code of the key in the latest invocation of the process. */
   readonly #invokedKey: number[] = [];
+
+  /** The names of the clients with temporary numbers; null for those without a name. */
   readonly #unnumbered: (string | null)[] = [];
   readonly #names = new CodeNumbers();
-  /** Whether an update had its argument in the field for results. */
-  hasEchoes = false;
   /** What the results of operations mean, by the numbers of their names. */
   readonly #meanings: {
     readonly isStoring: boolean;
@@ -118,6 +126,7 @@ export class HistoryBuilder {
   readonly #dumps = new Pairing();
   readonly #dumpCode: number;
   readonly #skipped = new Map<string, number>();
+
   #events = 0;
   /** null until the first event of a client. */
   #hasProcess: boolean | null = null;
@@ -135,7 +144,7 @@ export class HistoryBuilder {
   /** Number of transactions without an invocation. */
   #completions = 0;
 
-  /** `isComplete`: the file contains all events, so a missing index is a lost line. */
+  /** `isComplete` says that the file contains all events, so a missing index is a lost line. */
   constructor(
     values: Values,
     transactions: TransactionBuilder,
@@ -162,15 +171,19 @@ export class HistoryBuilder {
     const event = this.#events++;
     this.table.lines.push(record.line);
     if (event >= EVENTS_MAX) throw new RangeError(`more than ${EVENTS_MAX} events`);
-    if (
+
+    const isInOrder =
       this.#hasIndex &&
       this.#hasTime &&
       record.index === this.#nextIndex &&
-      record.time >= this.#time
-    ) {
+      record.time >= this.#time;
+    if (isInOrder) {
       this.#nextIndex++;
       this.#time = record.time;
-    } else this.#checkOrder(record, event);
+    } else {
+      this.#checkOrder(record, event);
+    }
+
     const { process, type } = record;
     if (process === NEMESIS) {
       this.#nemesis.push(this.#nemesisEvent(record, event));
@@ -178,44 +191,41 @@ export class HistoryBuilder {
     }
     if (record.unused !== 0) this.#keepUnused(record, event);
     if (type !== INVOKE && type !== OK_WORD && type !== FAIL_WORD && type !== INFO_WORD) {
-      if (record.isRefused) this.isBroken = true;
-      else {
-        this.#wrong(
-          record,
-          type === ABSENT
-            ? '"type" is missing (expected invoke, ok, fail or info)'
-            : `"type" is ${this.#shown(type)} (expected invoke, ok, fail or info)`,
-        );
-      }
+      this.#refuseType(record);
       return;
     }
     if (record.f === this.#dumpCode) {
       this.#takeDump(record, event);
       return;
     }
-    if (
-      type !== INVOKE &&
-      !this.#hasInvocations &&
-      (record.isTransaction || this.#isFirstInit(record))
-    ) {
+
+    const lacksInvocation = type !== INVOKE && !this.#hasInvocations;
+    if (lacksInvocation && (record.isTransaction || this.#isFirstInit(record))) {
       this.#onlyCompleted(record, event);
       return;
     }
+
     const slot = this.#slot(record);
     if (slot === -1) return;
+    const mayBeRemark = type === INFO_WORD && !record.isGuess && !this.#isComplete;
     if (type === INVOKE) this.#invoke(record, event, slot);
-    else if (
-      type === INFO_WORD &&
-      !record.isGuess &&
-      !this.#isComplete &&
-      !this.#isInvoked(record, slot)
-    ) {
-      this.#skipInfo(record, slot);
-    } else this.#complete(record, event, slot);
+    else if (mayBeRemark && !this.#isInvoked(record, slot)) this.#skipInfo(record, slot);
+    else this.#complete(record, event, slot);
+  }
+
+  #refuseType(record: HistoryRecord): void {
+    // The problem of a refused record has already been reported.
+    if (record.isRefused) {
+      this.isBroken = true;
+      return;
+    }
+    const shown = record.type === ABSENT ? "missing" : this.#shown(record.type);
+    this.#wrong(record, `"type" is ${shown} (expected invoke, ok, fail or info)`);
   }
 
   /**
-   * Clients also log remarks as `info`, such as a reconnection, even while they wait for an answer.
+   * Whether an `info` event completes the open operation of its process. Clients also log remarks
+   * as `info`, such as a reconnection, even while they wait for an answer.
    */
   #isInvoked({ f, isTransaction }: HistoryRecord, slot: number): boolean {
     if (this.#doing.buffer[slot]! < 0) return false;
@@ -225,6 +235,7 @@ export class HistoryBuilder {
 
   #skipInfo({ f, key, value, isTransaction, line }: HistoryRecord, slot: number): void {
     this.skip("info without an invocation");
+
     const name = f === ABSENT ? "" : operationNamed(this.#values.text(f));
     const isRepeated = this.#doing.buffer[slot] === RETIRED && f === this.#invokedF[slot];
     if ((isTransaction || signatureOf(name)?.writes === true) && !isRepeated) {
@@ -241,6 +252,7 @@ export class HistoryBuilder {
     const valueOf = (code: number): Json => (code === ABSENT ? null : this.#values.value(code));
     const textOf = (code: number) =>
       code === ABSENT || code === NULL ? undefined : this.#values.text(code);
+
     const problem = this.#dumps.add({
       index,
       time: this.#time,
@@ -267,7 +279,7 @@ export class HistoryBuilder {
     this.unused.push(unused);
   }
 
-  /** An invalid record keeps its index, so that one mistake is reported once. */
+  /** Reports an invalid record. It keeps its index, so that one mistake is reported once. */
   lose(line: number, message: string): void {
     this.problems.add(line, message);
     this.isBroken = true;
@@ -280,7 +292,7 @@ export class HistoryBuilder {
     this.#skipped.set(what, (this.#skipped.get(what) ?? 0) + 1);
   }
 
-  /** Everything of the history but its operations. */
+  /** Returns all parts of the history except its operations. */
   rest(): Omit<History, "operations"> {
     const run = runEventsOf(this.#nemesis);
     const { dumps } = this.#dumps.history();
@@ -296,6 +308,7 @@ export class HistoryBuilder {
   finish(): Irregularities {
     const { process, count } = this.table;
     const named = new Map<string, number>();
+
     if (this.#unnumbered.length > 0) {
       let largest = -1;
       for (let i = 0; i < count; i++) {
@@ -307,6 +320,7 @@ export class HistoryBuilder {
         if (name !== null) named.set(name, largest + 1 + i);
       }
     }
+
     if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
     if (this.#transactions.count > 0) this.#checkOthers();
     return {
@@ -333,9 +347,11 @@ export class HistoryBuilder {
       this.#missing % 2 === 0 &&
       !this.#doing.view().some((doing) => doing >= 0);
     if ((isWhole || this.#completions > 0) && !this.#isComplete) return;
+
+    const events = this.#missing === 1 ? "event" : "events";
     this.problems.add(
       this.#missingAt,
-      `"index" skips ${this.#missing} ${this.#missing === 1 ? "event" : "events"}: lines are missing`,
+      `"index" skips ${this.#missing} ${events}: lines are missing`,
     );
   }
 
@@ -348,25 +364,27 @@ export class HistoryBuilder {
     const hasInit =
       this.#transactions.workload !== "list-append" &&
       findInitialRows(this.table.columns()) !== null;
+
     for (let row = hasInit ? 1 : 0; row < count; row++) {
       if (row < transaction.length && transaction.buffer[row] !== -1) continue;
       const name = names.names[f[row]!]!;
+
       // Operations on keys may contradict the transactions, and any other may add rows. An empty
       // list may be a transaction.
-      if (
-        (Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates) &&
-        type[row] !== FAIL &&
-        this.#values.lengthOf(value[row]!) !== 0
-      ) {
+      const mayInterfere =
+        Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates;
+      const line = lines.buffer[invoked[row]!]!;
+      if (mayInterfere && type[row] !== FAIL && this.#values.lengthOf(value[row]!) !== 0) {
         this.problems.add(
-          lines.buffer[invoked[row]!]!,
+          line,
           `${name} is no transaction, but others are: check them in separate files`,
         );
-      } else if (name !== "txn") this.skip(`${name} is no transaction`);
-      else if (!this.#micro.isOfCounters(value[row]!)) {
+      } else if (name !== "txn") {
+        this.skip(`${name} is no transaction`);
+      } else if (!this.#micro.isOfCounters(value[row]!)) {
         const shown = this.#shown(value[row]!);
         this.problems.add(
-          lines.buffer[invoked[row]!]!,
+          line,
           `${shown} is no transaction (expected a list of [r, w or append, key, value])`,
         );
       }
@@ -388,31 +406,40 @@ export class HistoryBuilder {
     return text.length <= 60 ? text : `${text.slice(0, 57)}...`;
   }
 
+  /** Checks the index and the time of an event. The first event decides whether all have them. */
   #checkOrder(record: HistoryRecord, event: number): void {
     const { index, time } = record;
     if (event === 0) {
       this.#hasIndex = index !== ABSENT && index !== NULL;
       this.#hasTime = !Number.isNaN(time);
-      this.#firstIndex = this.#nextIndex = index >= 0 ? index : 0;
+      this.#firstIndex = index >= 0 ? index : 0;
+      this.#nextIndex = this.#firstIndex;
       this.#time = this.#hasTime ? time : 0;
       if (this.#isComplete && this.#firstIndex !== 0) {
         this.#inconsistent(record, `"index" is ${index} (expected 0): lines are missing`);
       }
     }
+
     if (!this.#hasIndex) {
       if (index !== ABSENT && index !== NULL) {
         this.#wrong(record, '"index" is there, although the lines before have none');
       }
-    } else if (index === this.#nextIndex) this.#nextIndex++;
-    else this.#otherIndex(record);
+    } else if (index === this.#nextIndex) {
+      this.#nextIndex++;
+    } else {
+      this.#otherIndex(record);
+    }
+
     if (!this.#hasTime) {
       if (!Number.isNaN(time)) {
         this.#wrong(record, '"time" is there, although the lines before have none');
       }
       return;
     }
-    if (time >= this.#time) this.#time = time;
-    else if (Number.isNaN(time)) {
+
+    if (time >= this.#time) {
+      this.#time = time;
+    } else if (Number.isNaN(time)) {
       this.#wrong(record, '"time" is missing or not a number, although the lines before have one');
     } else {
       const by = this.#time - time;
@@ -442,6 +469,7 @@ export class HistoryBuilder {
       this.#nextIndex++;
       return;
     }
+
     if (index < this.#nextIndex) {
       this.#inconsistent(
         record,
@@ -450,12 +478,13 @@ export class HistoryBuilder {
       this.isBroken = true;
       return;
     }
+
     if (this.#missing === 0) this.#missingAt = record.line;
     this.#missing += index - this.#nextIndex;
     this.#nextIndex = index + 1;
   }
 
-  /** The number of the record's process; -1 if it has none. */
+  /** The slot of the record's process, or -1 if it has none. */
   #slot(record: HistoryRecord): number {
     const { process } = record;
     const isNamed = process !== ABSENT && process !== NULL;
@@ -470,10 +499,12 @@ export class HistoryBuilder {
       );
       return -1;
     }
+
     if (!this.#hasProcess) {
       this.#wrong(record, '"process" is there, although the lines before have none');
       return -1;
     }
+
     const slot = this.#processes.intern(process);
     return slot < this.#doing.length ? slot : this.#addProcess(record, slot);
   }
@@ -482,27 +513,22 @@ export class HistoryBuilder {
     const { process } = record;
     const value = this.#values.value(process);
     const isNumber = process >= 0 || (typeof value === "string" && /^\d{1,9}$/.test(value));
-    if (
-      !isNumber &&
-      typeof value !== "string" &&
-      !(typeof value === "number" && Number.isInteger(value))
-    ) {
+    const isValid = isNumber || typeof value === "string" || Number.isInteger(value);
+    if (!isValid) {
       this.#wrong(
         record,
         `"process" is ${this.#shown(process)} (expected the number or name of a client, or "nemesis")`,
       );
       return -1;
     }
-    this.#numbers.push(
-      isNumber && Number(value) <= PROCESS_MAX
-        ? Number(value)
-        : this.#newNumber(this.#values.text(process)),
-    );
+
+    const keepsNumber = isNumber && Number(value) <= PROCESS_MAX;
+    this.#numbers.push(keepsNumber ? Number(value) : this.#newNumber(this.#values.text(process)));
     this.#doing.push(IDLE);
     return slot;
   }
 
-  /** For events without clients: the first idle client. */
+  /** Finds the first idle client, in a file whose events name no clients. */
   #idleSlot(): number {
     const idle = this.#doing.view().indexOf(IDLE);
     if (idle !== -1) return idle;
@@ -513,22 +539,26 @@ export class HistoryBuilder {
   }
 
   /**
-   * For events without clients: the client with the open operation that this completion belongs to.
+   * Finds the client with the open operation that this completion belongs to, in a file whose
+   * events name no clients.
    */
   #matchingSlot(record: HistoryRecord): number {
     const { f, value, lines, invoked } = this.table;
     const name = this.#nameOf(record);
     const argument = record.value;
+
     const open = Array.from(this.#doing.view().entries()).filter(
       ([, row]) => row >= 0 && f[row] === name,
     );
     const same = open.filter(([, row]) => value[row] === argument);
     const found = open.length === 1 || same.length === 0 ? open : same;
     if (found.length === 1) return found[0]![0];
+
+    const openLines = found.map(([, row]) => lines.buffer[invoked[row]!]).join(", ");
     const message =
       found.length === 0
         ? "completes an operation that was not invoked"
-        : `completes one of ${found.length} operations, invoked on lines ${found.map(([, row]) => lines.buffer[invoked[row]!]).join(", ")}`;
+        : `completes one of ${found.length} operations, invoked on lines ${openLines}`;
     this.#wrong(record, `"process" is missing, and the event ${message}`);
     return -1;
   }
@@ -539,7 +569,7 @@ export class HistoryBuilder {
   }
 
   /**
-   * A transaction or an init without an invocation. It may have begun at any time since the
+   * Adds a transaction or an init without an invocation. It may have begun at any time since the
    * previous one of its client.
    */
   #onlyCompleted(record: HistoryRecord, event: number): void {
@@ -551,11 +581,13 @@ export class HistoryBuilder {
     if (record.type === OK_WORD) this.table.type[row] = OK;
     else if (record.type === FAIL_WORD) this.table.type[row] = FAIL;
     else this.table.type[row] = INFO;
+
     if (record.isTransaction) {
       this.#addTransaction(record, row);
       this.#completions++;
     } else if (record.value !== ABSENT) {
-      this.table.value[row] = this.table.result[row] = record.value;
+      this.table.value[row] = record.value;
+      this.table.result[row] = record.value;
     }
   }
 
@@ -573,21 +605,20 @@ export class HistoryBuilder {
       this.#numbers.buffer[slot] = this.#newNumber(null);
       this.#resumed++;
     }
+
     const f = this.#nameOf(record);
     if (f === -1) return;
     const key = this.#keyOf(record);
     const process = this.#numbers.buffer[slot]!;
     const value = record.value === ABSENT ? NULL : record.value;
-    if (
-      record.value === ABSENT &&
-      !record.isTransaction &&
-      (record.f === WRITE || record.f === CAS)
-    ) {
+    const needsValue = !record.isTransaction && (record.f === WRITE || record.f === CAS);
+    if (record.value === ABSENT && needsValue) {
       this.#wrong(
         record,
         `"value" is missing (expected the value that this ${this.#values.text(record.f)} writes)`,
       );
     }
+
     const row = this.table.add(process, f, key, value, event, this.#time);
     this.#doing.buffer[slot] = row;
     this.#invokedF[slot] = record.f;
@@ -608,10 +639,12 @@ export class HistoryBuilder {
       );
       return;
     }
+
     this.#doing.buffer[slot] = type === INFO_WORD ? RETIRED : IDLE;
     const isTransaction = table.transaction.length > row && table.transaction.buffer[row] !== -1;
     const isRepeated = record.f === this.#invokedF[slot] && record.key === this.#invokedKey[slot];
     if (!isTransaction && !isRepeated && !this.#matches(record, row)) return;
+
     if (type === OK_WORD) table.type[row] = OK;
     else if (type === FAIL_WORD) table.type[row] = FAIL;
     else table.type[row] = INFO;
@@ -619,9 +652,11 @@ export class HistoryBuilder {
     table.completedTime[row] = this.#time;
     if (record.isGuess) this.guessed.push(row);
     if (!this.#hasIndex && record.time < table.invokedTime[row]!) this.#outOfOrder(record);
+
     const result = record.result === ABSENT ? record.value : record.result;
     table.result[row] = result === ABSENT ? NULL : result;
     if (type === OK_WORD) this.#interpretResult(record, row, result);
+
     if (record.node !== ABSENT) this.#setNode(row, record.node);
     if (record.redirectedTo !== ABSENT && record.redirectedTo !== NULL) {
       table.redirects.set(row, this.#values.text(record.redirectedTo));
@@ -634,8 +669,10 @@ export class HistoryBuilder {
       }
       table.siblings.set(row, record.siblings);
     }
-    if (isTransaction) this.#completeTransaction(record, row);
-    else if (record.isTransaction) {
+
+    if (isTransaction) {
+      this.#completeTransaction(record, row);
+    } else if (record.isTransaction) {
       this.#inconsistent(record, "completes with a transaction what was invoked as something else");
     }
   }
@@ -647,8 +684,9 @@ export class HistoryBuilder {
     const argument = table.value[row];
     if (record.result === argument && !isRead) this.hasEchoes = true;
     if (isStoring) takeChosenValue(table, row, record.value);
-    // It changed nothing. The result stays, because the linearizability check holds the database to
-    // it.
+
+    // A refused operation changed nothing. Its result stays, because the linearizability check
+    // holds the database to it.
     if (result === FALSE && argument !== FALSE && isRefusable) table.type[row] = FAIL;
     if (result === ABSENT && isRead) {
       this.#wrong(record, '"value" is missing: what did this read return? (null for nothing)');
@@ -662,15 +700,18 @@ export class HistoryBuilder {
     const key = record.key === ABSENT ? table.key[row]! : this.#keyOf(record);
     if (f === table.f[row] && key === table.key[row]) return true;
     if (f !== -1) {
+      const completed = this.#describe(f, key);
+      const invoked = this.#describe(table.f[row]!, table.key[row]!);
+      const place = this.#placeOf(table.invoked[row]!);
       this.#inconsistent(
         record,
-        `process ${this.#shown(record.process)} completes ${this.#describe(f, key)} but had invoked ${this.#describe(table.f[row]!, table.key[row]!)} on ${this.#placeOf(table.invoked[row]!)}`,
+        `process ${this.#shown(record.process)} completes ${completed} but had invoked ${invoked} on ${place}`,
       );
     }
     return false;
   }
 
-  /** `write of "x"` */
+  /** Names an operation for a message, such as `write of "x"`. */
   #describe(f: number, key: number): string {
     const { names, keys } = this.table;
     return `${names.names[f]}${key === NO_KEY ? "" : ` of ${JSON.stringify(keys.names[key])}`}`;
@@ -682,19 +723,19 @@ export class HistoryBuilder {
   }
 
   #completeTransaction(record: HistoryRecord, row: number): void {
-    if (record.isTransaction) {
-      if (this.#micro.problem !== null) this.#wrong(record, this.#micro.problem);
-      // After an error, clients report the steps that they got to. Then the request says what may
-      // have happened.
-      const isAnswer = this.#transactions.complete(
-        this.table.transaction.buffer[row]!,
-        record.line,
-      );
-      if (!isAnswer && record.type === OK_WORD) {
-        this.#inconsistent(record, describeOtherSteps(this.#placeOf(this.table.invoked[row]!)));
+    if (!record.isTransaction) {
+      if (record.type === OK_WORD) {
+        this.#wrong(record, '"value" is missing: what did this transaction read?');
       }
-    } else if (record.type === OK_WORD) {
-      this.#wrong(record, '"value" is missing: what did this transaction read?');
+      return;
+    }
+    if (this.#micro.problem !== null) this.#wrong(record, this.#micro.problem);
+
+    // After an error, clients report the steps that they got to. Then the request says what may
+    // have happened.
+    const isAnswer = this.#transactions.complete(this.table.transaction.buffer[row]!, record.line);
+    if (!isAnswer && record.type === OK_WORD) {
+      this.#inconsistent(record, describeOtherSteps(this.#placeOf(this.table.invoked[row]!)));
     }
   }
 
@@ -707,7 +748,7 @@ export class HistoryBuilder {
   #addName(record: HistoryRecord, code: number): number {
     const value = code === ABSENT ? null : this.#values.value(code);
     const name = typeof value === "string" ? operationNamed(value) : value;
-    if (typeof name !== "string" || name === "" || this.table.names.names.length === 255) {
+    if (typeof name !== "string" || name === "" || this.table.names.names.length === NAMES_MAX) {
       const kind = name === null ? "missing" : this.#shown(code);
       const rule = name === null ? "f=NAME" : `f:${kind}=read`;
       this.#wrong(
@@ -716,6 +757,7 @@ export class HistoryBuilder {
       );
       return -1;
     }
+
     const number = this.table.names.number(name);
     this.#names.set(code, number);
     this.#meanings[number] = {
@@ -758,15 +800,12 @@ export class HistoryBuilder {
   }
 
   #nemesisEvent(record: HistoryRecord, event: number): NemesisEvent {
-    const { phase: when } = record;
-    if (
-      when !== ABSENT &&
-      !["begin", "end", "run"].some((name) => name === this.#values.value(when))
-    ) {
-      this.#wrong(record, `"phase" is ${this.#shown(when)} (expected begin, end or run)`);
-    }
     const value = (code: number): Json => (code === ABSENT ? null : this.#values.value(code));
     const { f, phase, fault } = record;
+    if (phase !== ABSENT && !["begin", "end", "run"].some((name) => name === value(phase))) {
+      this.#wrong(record, `"phase" is ${this.#shown(phase)} (expected begin, end or run)`);
+    }
+
     return {
       index: event,
       time: this.#time,

@@ -20,9 +20,13 @@ import {
 import { INFO_WORD, INVOKE } from "./values.js";
 
 /**
- * What a record can say. `unknown`: true if the outcome is unknown. `expected`: what a cas compares
- * with. `version`: the one that a put replaces. `result-version`: the one that a get returned.
- * `final`: true for reads after all faults have ended.
+ * The fields that a record can have. The less obvious ones:
+ *
+ * - `final` is true for reads after all faults have ended.
+ * - `unknown` is true if the outcome is unknown.
+ * - `expected` is the value that a cas compares with.
+ * - `version` is the version that a put replaces.
+ * - `result-version` is the version that a get returned.
  */
 export const FIELDS = [
   "index",
@@ -77,19 +81,20 @@ export class HistoryRecord {
   redirectedTo = ABSENT;
   /** A hash of the members that no rule mentions; 0 if there are none. */
   unused = 0;
-  /** Whether the type rests on a guess, or could not be determined, which was reported. */
+  /** Whether the type rests on a guess. */
   isGuess = false;
+  /** Whether the type could not be determined, which has been reported. */
   isRefused = false;
   /**
-   * Relative to the file's first time if times are dates. NaN if missing, -Infinity if it is no
-   * time.
+   * Dates are relative to the first time in the file. A missing time is NaN, and an unreadable one
+   * is -Infinity. The same holds for `start` and `end`.
    */
   time = Number.NaN;
   start = Number.NaN;
   end = Number.NaN;
   isTransaction = false;
 
-  /** `field`: the number of a field that is a code. Ignores others. */
+  /** Sets the field with this number. Ignores fields that do not hold a code. */
   set(field: number, code: number): void {
     switch (field) {
       case INDEX:
@@ -134,8 +139,9 @@ export class HistoryRecord {
   }
 
   #setRare(field: Field | undefined, code: number): void {
-    if (field === "result-version") this.resultVersion = code;
-    else if (
+    if (field === "result-version") {
+      this.resultVersion = code;
+    } else if (
       field === "final" ||
       field === "unknown" ||
       field === "expected" ||

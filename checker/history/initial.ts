@@ -44,7 +44,7 @@ export type Initial =
   | { readonly kind: "by key"; readonly values: { readonly [key: string]: Json } }
   | { readonly kind: "observed" };
 
-/** "observed", or a value as JSON. Anything else is a string. */
+/** Parses "observed", or a value as JSON. Any other text stands for itself, as a string. */
 export function parseInitial(text: string): Initial {
   if (text === "observed") return { kind: "observed" };
   try {
@@ -57,8 +57,8 @@ export function parseInitial(text: string): Initial {
 
 /**
  * The rows of a first operation `init`, as in Elle's predicate tests: it has the values by key, and
- * succeeded before any other operation began. All other keys are missing at first. null if there is
- * no such operation.
+ * succeeded before any other operation began. All other keys are missing at first. Returns null if
+ * there is no such operation.
  */
 export function findInitialRows(columns: OperationColumns): JsonObject | null {
   const { count, names, f, key, type, value, result, values, invoked, completed } = columns;
@@ -68,7 +68,13 @@ export function findInitialRows(columns: OperationColumns): JsonObject | null {
   return isObject(rows) ? rows : null;
 }
 
-/** The same history with other initial values. */
+/**
+ * Returns the same history with other initial values of its registers. The given history does not
+ * change.
+ *
+ * @param initial One value for all keys, values by key, or `observed`. `observed` has no effect if
+ *   the history already has initial values.
+ */
 export function withInitial(history: History, initial: Initial): History {
   const columns = columnsOf(history);
   // Values that the history already has need not be guessed.
@@ -86,7 +92,10 @@ export function withInitial(history: History, initial: Initial): History {
   return historyOf({ ...columns, initial: values, transactions }, history);
 }
 
-/** Also those with the steps `read` and `write`, which only the multi-register accepts. */
+/**
+ * The transactions of a history, including those with the steps `read` and `write`, which only the
+ * multi-register accepts.
+ */
 function findTransactions(history: History): TxnHistory | null {
   if (!columnsOf(history).names.includes("txn")) return null;
   return transactionsOf(history) ?? fromRegisterSteps(history.operations, parseMicroOperations);
@@ -95,7 +104,7 @@ function findTransactions(history: History): TxnHistory | null {
 const nameKeys = (history: TxnHistory): string[] =>
   Array.from({ length: history.keys }, (_, key) => nameKey(history.keyName(key)));
 
-/** By key. Keys without an initial value are left out. */
+/** The initial values by key. Keys without one are left out. */
 function initialValues(
   initial: Initial,
   keys: readonly string[],
@@ -112,9 +121,11 @@ export function readingNothing(history: TxnHistory, initial: Initial): TxnHistor
   const isWritten = findWritten(history);
   const names = nameKeys(history);
   const values = initialValues(initial, names, () => findEvident(listFirstValues(history)));
+
   // A read by predicate must also return the rows that no transaction names.
   const named = new Set(names);
   for (const name of values.keys()) if (name !== null && !named.has(name)) names.push(name);
+
   const isInitial = Array.from(elementKey, (key, element) => {
     const value = values.get(names[key]!);
     return value !== undefined && canonical(value) === canonical(history.elementValue(element));
@@ -127,6 +138,7 @@ export function readingNothing(history: TxnHistory, initial: Initial): TxnHistor
   const ambiguous = new Set([...deleted, ...findKeys((element) => isInitial[element]!)]);
   const isNothing = (element: number): boolean =>
     isInitial[element] === true && !ambiguous.has(elementKey[element]!);
+
   // Where a key has an initial value and is never deleted, a read that found nothing returned what
   // nobody wrote.
   const missing: number[] = [];
@@ -134,14 +146,20 @@ export function readingNothing(history: TxnHistory, initial: Initial): TxnHistor
     if (target !== NOTHING) return isNothing(target) ? NOTHING : target;
     const mayBeMissing =
       (values.get(names[key]!) ?? null) === null || deleted.has(key) || history.predicates.has(key);
-    return mayBeMissing ? NOTHING : elements + missing.push(key) - 1;
+    if (mayBeMissing) return NOTHING;
+
+    missing.push(key);
+    return elements + missing.length - 1;
   };
+
   const targets = mopTarget.slice();
   for (const [txn, start] of history.mopStart.entries()) {
-    for (let mop = start; txnType[txn] === OK && mop < start + history.mopCount[txn]!; mop++) {
+    if (txnType[txn] !== OK) continue;
+    for (let mop = start; mop < start + history.mopCount[txn]!; mop++) {
       if (mopKind[mop] === READ) targets[mop] = translateRead(mopTarget[mop]!, mopKey[mop]!);
     }
   }
+
   return {
     ...history,
     elements: elements + missing.length,
@@ -174,9 +192,9 @@ interface FirstValue {
   /** Whether it was read before any write of it began. */
   readonly isUnexplained: boolean;
   /**
-   * A test that writes each value once does so to tell where a read came from, so it hardly writes
-   * an initial value. Zeros are the exception, and so is data from before the test, which other
-   * keys reveal.
+   * Whether the value is unlikely to be initial. A test that writes each value once does so to
+   * identify where a read came from, so it hardly writes an initial value. Zeros are the exception,
+   * and so is data from before the test, which other keys reveal.
    */
   readonly isRemote: boolean;
 }
@@ -261,8 +279,8 @@ function findEvident(candidates: readonly FirstValue[]): ReadonlyMap<string, Jso
 }
 
 /**
- * Searches for initial values that explain a violation of transactions. `isObserved`: the user has
- * already accepted the evident ones.
+ * Searches for initial values that explain a violation of transactions. `isObserved` says that the
+ * user has already accepted the evident ones.
  */
 function searchInitial(
   history: History,
@@ -307,11 +325,10 @@ function searchInitial(
       judge: prove,
       listSuspects(proof, assumed) {
         const chosen = toValues(assumed);
-        return candidates.flatMap((one, i) =>
-          isAllowed(one) && !chosen.has(one.key) && one.events.some((event) => proof.has(event))
-            ? i
-            : [],
-        );
+        return candidates.flatMap((one, i) => {
+          const isFree = isAllowed(one) && !chosen.has(one.key);
+          return isFree && one.events.some((event) => proof.has(event)) ? i : [];
+        });
       },
     });
     if (found === null || found.assumed.length === 0) return null;
@@ -331,7 +348,10 @@ function searchInitial(
   return { history: observed, because: askForInitial([...evident], "observed") };
 }
 
-/** Names the first key with a value. `ifMixed`: the option for keys that begin differently. */
+/**
+ * Asks the user about initial values, and names the first key that has one. `ifMixed` is the value
+ * of `--initial` to propose if the keys begin differently.
+ */
 function askForInitial(
   values: readonly (readonly [string | null, Json])[],
   ifMixed: string,
@@ -340,6 +360,7 @@ function askForInitial(
   const text = canonical(first);
   const shellWord = /^[\w.-]+$/.test(text) ? text : `'${text.replaceAll("'", "\\u0027")}'`;
   const option = values.every(([, value]) => canonical(value) === text) ? shellWord : ifMixed;
+
   const what = key === null ? "the object" : `key ${key}`;
   const hasMore = values.some(([other, value]) => other !== key && value !== null);
   const more = hasMore ? ", and other keys may have had values too" : "";
@@ -352,6 +373,18 @@ interface Observation {
   readonly value: Json;
   /** Whether it began before any write of the key had ended, even one that failed. */
   readonly isEarly: boolean;
+}
+
+/** The first operations on a key. */
+interface KeyStart {
+  /** The operations other than reads that began before the last of `reads` ended. */
+  readonly rows: number[];
+  /** The successful reads and cas that began before any operation had succeeded. */
+  readonly reads: number[];
+  /** The event at which the first operation succeeded. */
+  first: number;
+  /** The event at which the last of `reads` ended. */
+  last: number;
 }
 
 /**
@@ -367,22 +400,15 @@ function findObservations(history: History): readonly Observation[] {
     names[f[row]!] === "cas" && values.lengthOf(value[row]!) === 2;
   const seenBy = (row: number): number =>
     isCas(row) ? values.member(value[row]!, 0) : result[row]!;
-  /**
-   * By key: the operations that began before the last of these reads ended, and when the first
-   * operation succeeded.
-   */
-  const starts = new Map<
-    number,
-    { readonly rows: number[]; readonly reads: number[]; first: number; last: number }
-  >();
+
+  const starts = new Map<number, KeyStart>();
   for (let row = 0; row < count; row++) {
     let start = starts.get(key[row]!);
     if (start === undefined) {
-      starts.set(
-        key[row]!,
-        (start = { rows: [], reads: [], first: Number.POSITIVE_INFINITY, last: -1 }),
-      );
+      start = { rows: [], reads: [], first: Number.POSITIVE_INFINITY, last: -1 };
+      starts.set(key[row]!, start);
     }
+
     if (invoked[row]! > start.first && invoked[row]! > start.last) continue;
     if (isRead[f[row]!] === false) start.rows.push(row);
     if (type[row] !== OK || invoked[row]! > start.first) continue;
@@ -391,6 +417,7 @@ function findObservations(history: History): readonly Observation[] {
     start.reads.push(row);
     start.last = Math.max(start.last, completed[row]!);
   }
+
   return [...starts].flatMap(([number, { rows, reads }]): Observation[] => {
     const before = (read: number): number[] =>
       rows.filter((row) => row !== read && type[row] !== FAIL && invoked[row]! < completed[read]!);
@@ -401,11 +428,13 @@ function findObservations(history: History): readonly Observation[] {
       isCas(row) ||
       names[f[row]!] === "delete" ||
       (answerOf(names[f[row]!]!) === "none" && names[f[row]!] !== "append");
+
     const possible = reads.filter((read) => before(read).every(replaces));
     const read =
       possible.find((one) => before(one).every((row) => writtenBy(row) !== seenBy(one))) ??
       possible.find((one) => seenBy(one) !== NULL);
     if (read === undefined) return [];
+
     const isEarly = rows.every(
       (row) => completed[row] === NEVER || completed[row]! > invoked[read]!,
     );
@@ -437,22 +466,20 @@ function listEarlyAnswers({ operations }: History): readonly number[] {
       replaced.set(op.key, Math.min(findReplacement(op.key), endOf(op)));
     }
   }
+
   // An operation that was refused counts as failed, but has an answer too.
-  return operations.flatMap((op, row) =>
-    answerOf(op.f) !== "none" &&
-    (op.type === "ok" || op.result === false) &&
-    op.invoked < findReplacement(op.key)
-      ? row
-      : [],
-  );
+  return operations.flatMap((op, row) => {
+    const hasAnswer = answerOf(op.f) !== "none" && (op.type === "ok" || op.result === false);
+    return hasAnswer && op.invoked < findReplacement(op.key) ? row : [];
+  });
 }
 
 /** What stores return for a key that exists and was never written. */
 const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}"]);
 
 /**
- * The keys of a history from elsewhere may have had values before it began. `proof`: the events of
- * the violation.
+ * The keys of a history from elsewhere may have had values before it began. `proof` lists the
+ * events of the violation.
  *
  * That excuses too much if the value is one that was written to another key, or if it is first read
  * after a write that failed or timed out. There it counts only if it is a zero, if values repeat,
@@ -473,22 +500,22 @@ export const doubtInitial = (proof: readonly number[], isObserved: boolean): Dou
     for (let row = 0; row < count; row++) {
       if (events.has(invoked[row]!)) accused.add(keys[key[row]!] ?? null);
     }
+
     const first = shown.find((one) => accused.has(one.key));
     if (first === undefined) return null;
+
     // Keys with an initial value have slower checks, which a violation that needs no early answer
     // can do without.
     const early = listEarlyAnswers(history);
     if (early.every((row) => !events.has(invoked[row]!))) {
       const verdicts = judge(withUnknownOutcome(history, early));
-      if (
-        verdicts.some(
-          ({ checker, witness }) =>
-            checker === "linearizable" && witness.some((event) => events.has(event)),
-        )
-      ) {
-        return null;
-      }
+      const remains = verdicts.some(
+        ({ checker, witness }) =>
+          checker === "linearizable" && witness.some((event) => events.has(event)),
+      );
+      if (remains) return null;
     }
+
     const text = canonical(first.value);
     const isCommon = observations.every(({ value }) => canonical(value) === text);
     const writers = history.operations.filter(
@@ -497,6 +524,7 @@ export const doubtInitial = (proof: readonly number[], isObserved: boolean): Dou
     const isOfOtherKey = writers.length > 0 && writers.every((writer) => writer.key !== first.key);
     const wasEarly = shown.some(({ value, isEarly }) => isEarly && canonical(value) === text);
     const isSuspect = !wasEarly || (isOfOtherKey && !(isCommon && shown.length > 1));
+
     return {
       history: withInitial(history, { kind: "observed" }),
       because: askForInitial(

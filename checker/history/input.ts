@@ -26,7 +26,7 @@ export interface Input {
 
 /** Reads one format. The input arrives in pieces of any size. */
 export interface FormatReader {
-  /** Reads everything that is complete. `isLast`: no more input follows. */
+  /** Reads everything that is complete. `isLast` says that no more input follows. */
   read(isLast: boolean): void;
   /** Messages for the user about how the file was read. */
   readonly notes: readonly string[];

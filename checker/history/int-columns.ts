@@ -50,7 +50,7 @@ export function pickRows(
   return into;
 }
 
-/** -1 if the column is empty. */
+/** The largest value, or -1 if the column is empty. */
 export function findLargest(column: Int32Array): number {
   let largest = -1;
   for (let row = 0; row < column.length; row++) largest = Math.max(largest, column[row]!);

@@ -55,17 +55,20 @@ const CHECKERS: readonly (readonly [workload: StatedWorkload, member: RegExp])[]
 ];
 
 /**
- * `log`: the lines of jepsen.log before the first operation. `results`: results.edn. `name`: of the
- * test, which is that of its folder in the store. Any of them may be empty.
+ * Finds the settings of a test. `log` is the text of jepsen.log before the first operation, and
+ * `results` that of results.edn. `name` is the name of the test, which is that of its folder in the
+ * store. Any of them may be empty.
  */
 export function parseJepsenTest({ log = "", results = "", name = "" }): JepsenTest {
   const command = /^lein run test .*--bin .*$/m.exec(log)?.[0];
   const option = (flag: string): string | undefined =>
     new RegExp(` (?:${flag})[ =](\\S+)`).exec(command ?? "")?.[1];
+
   const isMaelstrom = command !== undefined || /:msgs-per-op\s/.test(results);
   const workload = isMaelstrom
     ? MAELSTROM_WORKLOADS.find(([one]) => one === (option("-w|--workload") ?? name))?.[1]
     : CHECKERS.find(([, member]) => member.test(results))?.[0];
+
   const models =
     /^[ {]:(?:consistency-models\s+[[(]([^\])]+)|expected-consistency-model\s+(:[\w-]+))/m.exec(
       log,
@@ -73,6 +76,7 @@ export function parseJepsenTest({ log = "", results = "", name = "" }): JepsenTe
   const consistency =
     (models?.[1] ?? models?.[2] ?? option("--consistency-models"))?.match(/[\w-]+/g) ?? undefined;
   const availability = Number(option("--availability")?.replace("total", "1"));
+
   return {
     ...(workload === undefined ? {} : { workload }),
     ...(consistency === undefined ? {} : { consistency }),
@@ -114,21 +118,23 @@ function unwrapLogs(table: OperationTable): void {
     const micro = values.lengthOf(code) === 1 ? values.itemsOf(values.member(code, 0)) : [];
     return micro.length > 0 && values.value(micro[0]!) === name ? [...micro] : [];
   };
+
   const polls = new Map<
     number,
     readonly (readonly [key: string, messages: number, offsets: readonly number[]])[]
   >();
   const polled = new Map<string, number[]>();
+
+  // Unwrap the sends, and collect the offsets that the polls returned.
   for (let row = 0; row < count; row++) {
     const [, log, message] = microOperation(value[row]!, "send");
     if (log !== undefined && message !== undefined) {
       const [, , sent = message] = microOperation(result[row]!, "send");
-      [key[row], value[row], result[row]] = [
-        keys.number(values.text(log)),
-        message,
-        values.itemsOf(sent)[0] ?? result[row]!,
-      ];
+      key[row] = keys.number(values.text(log));
+      value[row] = message;
+      result[row] = values.itemsOf(sent)[0] ?? result[row]!;
     }
+
     const [, byKey] = type[row] === OK ? microOperation(result[row]!, "poll") : [];
     if (byKey === undefined) continue;
     const parts = (values.entriesOf(byKey) ?? []).map(([name, messages]) => {
@@ -141,6 +147,8 @@ function unwrapLogs(table: OperationTable): void {
     polls.set(row, parts);
   }
   for (const offsets of polled.values()) offsets.sort((a, b) => a - b);
+
+  // Infer the offset at which each poll began.
   const positions = new Map<number, Map<string, number>>();
   for (let row = 0; row < count; row++) {
     const parts = polls.get(row);
@@ -148,14 +156,15 @@ function unwrapLogs(table: OperationTable): void {
       if (names.names[f[row]!] !== "send") positions.delete(process[row]!);
       continue;
     }
+
     const position = positions.get(process[row]!) ?? new Map<string, number>();
     positions.set(process[row]!, position);
     const logs = parts.flatMap(([log, messages, offsets]): [string, Json][] => {
       const [first] = offsets;
       if (first === undefined) return [];
       const all = polled.get(log)!;
-      const from =
-        position.get(log) ?? (all[countBelow(all, first) - 1] ?? Math.min(first, 0) - 1) + 1;
+      const previousPolled = all[countBelow(all, first) - 1] ?? Math.min(first, 0) - 1;
+      const from = position.get(log) ?? previousPolled + 1;
       position.set(log, offsets.at(-1)! + 1);
       return [[log, { from, messages: values.value(messages) }]];
     });

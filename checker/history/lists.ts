@@ -17,13 +17,13 @@ import { Ints } from "./growable.js";
 const BRANCHES_TRIED_MAX = 8;
 
 export class Lists {
+  /** The elements of each branch. */
   readonly elements: number[][] = [];
+  /** The key of each branch. */
   readonly key: number[] = [];
-  /**
-   * For each key, its first branch, and for each branch, the next one of its key; -1 if there is
-   * none.
-   */
+  /** For each key, its first branch, or -1. */
   readonly #first = new Ints();
+  /** For each branch, the next one of its key, or -1. */
   readonly #next = new Ints();
   readonly #elements: Elements;
 
@@ -41,9 +41,11 @@ export class Lists {
       last = list;
       list = this.#next.buffer[list]!;
     }
+
     const added = this.elements.length;
     this.elements.push([]);
     this.key.push(key);
+
     // The first branch stays the first, because most reads agree with it. The others begin with the
     // latest.
     this.#next.push(last < 0 ? -1 : this.#next.buffer[this.#first.buffer[key]!]!);

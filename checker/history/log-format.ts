@@ -14,7 +14,7 @@ import { Incomplete, Malformed } from "./scanner.js";
 import { decodeUtf8 } from "./utf8.js";
 import { INVOKE, NEMESIS, TRUE } from "./values.js";
 
-/** What precedes the f of an operation: its process and type. */
+/** Matches the process and the type of an operation, which precede its f. */
 export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s+:\S/;
 
 /** A message of jepsen.log. */
@@ -59,6 +59,7 @@ export class LogFormat implements FormatReader {
       operations.lose(scanner.line, "is not UTF-8");
       return;
     }
+
     if (text.trim() === "") return;
     const found = LOGGED.exec(text);
     const process = found?.[1];
@@ -67,6 +68,7 @@ export class LogFormat implements FormatReader {
       else this.#other(scanner.line, text);
       return;
     }
+
     const at = text.indexOf(process, found.index);
     if (this.#isLog === null) {
       this.test = parseJepsenTest({ log: this.#first.map((first) => first.text).join("\n") });
@@ -76,20 +78,21 @@ export class LogFormat implements FormatReader {
     this.#operation(text.slice(at));
   }
 
-  /** A line without an operation. */
+  /** Counts a line without an operation, or reports it if it looks like a damaged operation. */
   #other(line: number, text: string): void {
     if (this.#isLog === true && text.includes("Waiting for recovery")) this.#isFinal = true;
     const isDamaged =
       this.#isLog === true
         ? /\bjepsen\.util\b.*:(?:read|write|cas|txn|invoke|ok|fail|info)\b/.test(text)
         : !this.#hasError || /^(?:\d+|:nemesis)\s+:|:(?:invoke|ok|fail|info)\s+:/.test(text);
-    if (!isDamaged) this.#others++;
-    else {
-      this.#input.operations.lose(
-        line,
-        `expected process, type, f and value, such as 0 :invoke :write 1: ${cut(text)}`,
-      );
+    if (!isDamaged) {
+      this.#others++;
+      return;
     }
+    this.#input.operations.lose(
+      line,
+      `expected process, type, f and value, such as 0 :invoke :write 1: ${cut(text)}`,
+    );
   }
 
   #operation(text: string): void {
@@ -97,6 +100,7 @@ export class LogFormat implements FormatReader {
     const { record } = records;
     record.clear();
     record.line = scanner.line;
+
     try {
       scanner.within(text, () => {
         scanner.next();
@@ -114,16 +118,16 @@ export class LogFormat implements FormatReader {
         if (rest !== "") record.error = scanner.values.code(rest);
       });
     } catch (error) {
-      if (
-        !(error instanceof Malformed || error instanceof Incomplete || error instanceof SyntaxError)
-      ) {
-        throw error;
-      }
+      const isBadInput =
+        error instanceof Malformed || error instanceof Incomplete || error instanceof SyntaxError;
+      if (!isBadInput) throw error;
+
       // A nemesis may return any object of the JVM.
       if (record.process !== NEMESIS) {
         return operations.lose(scanner.line, `${error.message}: ${cut(text)}`);
       }
     }
+
     this.#hasError = record.error !== ABSENT;
     if (this.#isFinal) record.final = TRUE;
     records.translate();

@@ -39,19 +39,26 @@ export interface Column {
   readonly field: number;
   /** Distinguishes the unused columns in `HistoryRecord.unused`. */
   readonly salt: number;
-  /**
-   * Of a nested column: which names are proposed for its members, and their columns by the codes of
-   * their names.
-   */
+  /** For a nested column, the table of names that are proposed for its members. */
   readonly place: Place | null;
+  /** For a nested column, the columns of its members by the codes of their names. */
   readonly members: Map<number, Column>;
 }
 
-/** What a value says, and the rule that says so. `outcome` null: no rule does. */
+/** What a value says about an operation, and the rule that says so. */
 interface Meaning {
+  /** null if no rule applies to the value. */
   readonly outcome: Outcome | null;
+  /** The left side of the rule, such as `error:ErrNoKey`. */
   readonly selector: string;
+  /** Whether the user gave the rule. Otherwise kvtest proposed it. */
   readonly isGiven: boolean;
+}
+
+/** A name in the first record, with the column in which it is nested. */
+interface FirstName {
+  readonly name: string;
+  readonly parent: Column | null;
 }
 
 interface OperationName {
@@ -61,9 +68,13 @@ interface OperationName {
   readonly answer: Signature["answer"];
 }
 
-const [F, KEY, TYPE, START, VERSION, RESULT_VERSION] = (
-  ["f", "key", "type", "start", "version", "result-version"] as const
-).map((field) => FIELDS.indexOf(field));
+const F = FIELDS.indexOf("f");
+const KEY = FIELDS.indexOf("key");
+const TYPE = FIELDS.indexOf("type");
+const START = FIELDS.indexOf("start");
+const VERSION = FIELDS.indexOf("version");
+const RESULT_VERSION = FIELDS.indexOf("result-version");
+
 const TYPES = { invoke: INVOKE, ok: OK_WORD, fail: FAIL_WORD, info: INFO_WORD };
 /** The only names that mean something in an operation of Jepsen. */
 const OF_JEPSEN =
@@ -72,7 +83,10 @@ const OF_JEPSEN =
  * The key-value service of MIT's course 6.5840, in which a put names the version that it replaces.
  */
 const VERSIONED = ["Input.Version", "Output.Version", "Output.Err"];
+/** The most rules, guesses or unused names that a message lists. */
 const RULES_SHOWN = 24;
+/** Names for which no field is proposed come after all others. */
+const LAST_RANK = 99;
 const IF_FOUND = "--map returns=state if it is the value that the cas found";
 
 export class Mapper {
@@ -90,10 +104,13 @@ export class Mapper {
   /** The unused names that held true or false. */
   readonly flags = new Set<string>();
   readonly mapping: Mapping;
+  /** Whether results are data, whatever the operation is called. */
+  readonly keepResults: boolean;
+
   readonly #values: Values;
   readonly #problems: Problems;
+  /** The code of the empty text. */
   readonly #empty: number;
-  readonly keepResults: boolean;
   readonly #columns = new Map<string, Column>();
   /** The first name of each field. */
   readonly #taken = new Map<number, string>();
@@ -108,7 +125,6 @@ export class Mapper {
   /** Whether the first call without an error had a type. */
   #hasType: boolean | null = null;
 
-  /** `keepResults`: results are data whatever the operation is called. */
   constructor(mapping: Mapping, values: Values, problems: Problems, keepResults: boolean) {
     this.mapping = mapping;
     this.#values = values;
@@ -128,9 +144,8 @@ export class Mapper {
     return this.#taken.get(FIELDS.indexOf(field));
   }
 
-  /** Proposes the fields from the first record: the codes of its values by name. */
+  /** Proposes the fields from the first record, which is given as the codes of values by name. */
   begin(first: ReadonlyMap<string, number>, isEdn: boolean): void {
-    const values = this.#values;
     const { fields } = this.mapping;
     this.isJepsen =
       isEdn &&
@@ -142,46 +157,54 @@ export class Mapper {
       this.#add(path, field === "ignore" ? IGNORED : FIELDS.indexOf(field));
     }
     if (this.isJepsen) return;
+
+    const topNames = [...first.keys()].map((name): FirstName => ({ name, parent: null }));
+    const names = [...topNames, ...this.#locateOperation(first)];
+    const paths = names.map(({ name, parent }) => pathOf(name, parent));
+    if (VERSIONED.every((path) => paths.includes(path) && !fields.has(path))) {
+      this.#add(VERSIONED[0]!, VERSION);
+      this.#add(VERSIONED[1]!, RESULT_VERSION);
+    }
+
+    // If several names fit a field, the one with the lowest rank gets it.
+    const rank = ({ name, parent }: FirstName): number =>
+      proposeField(name, parent?.place ?? "top")?.rank ?? LAST_RANK;
+    for (const { name, parent } of names.sort((a, b) => rank(a) - rank(b))) {
+      this.column(name, parent);
+    }
+    this.hasCalls = this.#taken.has(START);
+  }
+
+  /**
+   * If no member of the first record names the operation, the operation may be nested in the input
+   * and the output, or be called "type". Adds the columns for that, and returns the nested names.
+   */
+  #locateOperation(first: ReadonlyMap<string, number>): readonly FirstName[] {
+    const values = this.#values;
+    const { fields } = this.mapping;
     const named = (field: string): string | undefined =>
       [...first.keys()].find(
         (name) => !fields.has(name) && proposeField(name, "top")?.field === field,
       );
-    const names = [...first.keys()].map((name) => ({ name, parent: null as Column | null }));
-    const input = named("value");
-    const output = named("result");
-    const type = first.get("type");
     const hasNoName =
       named("f") === undefined &&
-      [...fields].every(([path, outcome]) => outcome !== "f" || path.includes("."));
-    if (hasNoName && input !== undefined && values.entriesOf(first.get(input)!) !== null) {
-      for (const [path, place] of [
-        [input, "input"],
-        [output ?? "Output", "output"],
-      ] as const) {
-        const parent = this.#add(path, NESTED, place);
-        for (const [name] of values.entriesOf(first.get(path) ?? NULL) ?? []) {
-          names.push({ name: values.text(name), parent });
-        }
-      }
-    } else if (
-      hasNoName &&
-      !this.#taken.has(F!) &&
-      type !== undefined &&
-      signatureOf(operationNamed(values.text(type))) !== null
-    ) {
-      this.#add("type", F!);
+      [...fields].every(([path, field]) => field !== "f" || path.includes("."));
+    if (!hasNoName) return [];
+
+    const nest = (path: string, place: Place): FirstName[] => {
+      const parent = this.#add(path, NESTED, place);
+      const members = values.entriesOf(first.get(path) ?? NULL) ?? [];
+      return members.map(([name]) => ({ name: values.text(name), parent }));
+    };
+    const input = named("value");
+    if (input !== undefined && values.entriesOf(first.get(input)!) !== null) {
+      return [...nest(input, "input"), ...nest(named("result") ?? "Output", "output")];
     }
-    const paths = names.map(({ name, parent }) => pathOf(name, parent));
-    if (VERSIONED.every((path) => paths.includes(path) && !fields.has(path))) {
-      this.#add(VERSIONED[0]!, VERSION!);
-      this.#add(VERSIONED[1]!, RESULT_VERSION!);
-    }
-    const rank = ({ name, parent }: (typeof names)[number]): number =>
-      proposeField(name, parent?.place ?? "top")?.rank ?? 99;
-    for (const { name, parent } of names.sort((a, b) => rank(a) - rank(b))) {
-      this.column(name, parent);
-    }
-    this.hasCalls = this.#taken.has(START!);
+
+    const type = first.get("type");
+    if (this.#taken.has(F) || type === undefined) return [];
+    if (signatureOf(operationNamed(values.text(type))) !== null) this.#add("type", F);
+    return [];
   }
 
   /** The column of a name. A field is proposed for one name only. */
@@ -192,15 +215,15 @@ export class Mapper {
     if ([...this.mapping.fields.keys()].some((other) => other.startsWith(`${path}.`))) {
       return this.#add(path, NESTED);
     }
+
     const place = parent === null ? "top" : parent.place;
     const proposed =
       place === null || (this.isJepsen && !OF_JEPSEN.test(path)) ? null : proposeField(name, place);
     const field = proposed === null ? -1 : FIELDS.indexOf(proposed.field);
     if (field !== -1 && !this.#taken.has(field)) return this.#add(path, field);
-    return this.#add(
-      path,
-      isBookkeeping(name) || (path === "id" && this.#taken.has(KEY!)) ? IGNORED : UNUSED,
-    );
+
+    const isIgnored = isBookkeeping(name) || (path === "id" && this.#taken.has(KEY));
+    return this.#add(path, isIgnored ? IGNORED : UNUSED);
   }
 
   #add(path: string, field: number, place: Place | null = null): Column {
@@ -213,38 +236,47 @@ export class Mapper {
     };
     this.#columns.set(path, column);
     if (!this.#taken.has(field)) this.#taken.set(field, path);
-    if ((field === TYPE || field === F) && path !== FIELDS[field]) {
-      this.isPlain = this.#hasOwnNames = false;
+
+    const isRenamed = (field === TYPE || field === F) && path !== FIELDS[field];
+    if (isRenamed || FIELDS[field] === "unknown") {
+      this.isPlain = false;
+      this.#hasOwnNames = false;
     }
-    if (FIELDS[field] === "unknown") this.isPlain = this.#hasOwnNames = false;
     if (/^(?:expected|version|result-version)$/.test(FIELDS[field] ?? "")) this.isPlain = false;
     return column;
   }
 
   /** Stores the value of a column in the record. */
   assign(record: HistoryRecord, column: Column, code: number): void {
-    const values = this.#values;
     if (column.field === NESTED) {
-      const entries = values.entriesOf(code);
-      if (column.place === "output") record.result = entries === null ? code : NULL;
-      else if (column.place === "input") record.value = NULL;
-      for (const [name, member] of entries ??
-        (column.place === null ? values.itemsOf(code).entries() : [])) {
-        if (!column.members.has(name)) {
-          column.members.set(name, this.column(values.text(name), column));
-        }
-        this.assign(record, column.members.get(name)!, member);
-      }
+      this.#assignMembers(record, column, code);
     } else if (isTime(column.field)) {
       this.#problems.add(
         record.line,
         `${column.path}: times cannot be nested; move them with a function (--map FILE)`,
       );
-    } else if (column.field !== UNUSED) record.set(column.field, code);
-    else if (code !== NULL) {
+    } else if (column.field !== UNUSED) {
+      record.set(column.field, code);
+    } else if (code !== NULL) {
       if (code === TRUE || code === FALSE) this.flags.add(column.path);
       record.unused =
         (record.unused + Math.imul(code ^ (code >>> 15) ^ 0x5bd1e995, column.salt)) | 0;
+    }
+  }
+
+  #assignMembers(record: HistoryRecord, column: Column, code: number): void {
+    const values = this.#values;
+    const entries = values.entriesOf(code);
+    if (column.place === "output") record.result = entries === null ? code : NULL;
+    else if (column.place === "input") record.value = NULL;
+
+    // The members of a list are named by their positions.
+    const members = entries ?? (column.place === null ? values.itemsOf(code).entries() : []);
+    for (const [name, member] of members) {
+      if (!column.members.has(name)) {
+        column.members.set(name, this.column(values.text(name), column));
+      }
+      this.assign(record, column.members.get(name)!, member);
     }
   }
 
@@ -253,14 +285,18 @@ export class Mapper {
     if (record.process === NEMESIS) return;
     const operation = this.#operations.get(record.f) ?? this.#addOperation(record.f);
     record.f = operation.code;
+
     // Porcupine's gets have an empty text as their argument.
     if (operation.answer === "value" && record.result !== ABSENT && record.value === this.#empty) {
       record.value = NULL;
     }
+
     const argument = record.value;
     if (!this.#hasOwnNames || !isType(record.type) || this.mapping.outcomes.length > 0) {
       this.#decide(record, operation);
     }
+
+    // Conditions and versions that have fields of their own become part of a pair.
     const { name } = operation;
     if (name === "cas" && record.expected !== ABSENT) {
       record.value = this.#pair(record.expected, argument);
@@ -269,7 +305,7 @@ export class Mapper {
     } else if (
       name === "versioned-get" &&
       record.type === OK_WORD &&
-      this.#taken.has(RESULT_VERSION!)
+      this.#taken.has(RESULT_VERSION)
     ) {
       record.result = this.#pair(
         record.result === ABSENT ? argument : record.result,
@@ -294,16 +330,18 @@ export class Mapper {
   #addOperation(code: number): OperationName {
     const value = code === ABSENT ? null : this.#values.value(code);
     const text = code === ABSENT ? "" : this.#values.text(code);
-    const isOfPorcupine = this.#taken.get(F!)?.includes(".") === true && this.#taken.has(KEY!);
+    const isOfPorcupine = this.#taken.get(F)?.includes(".") === true && this.#taken.has(KEY);
     const renamed =
       this.mapping.operations.get(text) ??
       (typeof value === "number" && isOfPorcupine ? NUMBERED_OPERATIONS[value] : undefined);
     if (renamed !== undefined) this.#rules.add(`f:${patternOf(text)}=${renamed}`);
+
     let name = renamed ?? operationNamed(text);
-    if (answerOf(name) === "none" && name !== "append" && this.#taken.has(VERSION!)) {
+    if (answerOf(name) === "none" && name !== "append" && this.#taken.has(VERSION)) {
       name = "versioned-put";
     }
-    if (answerOf(name) === "value" && this.#taken.has(RESULT_VERSION!)) name = "versioned-get";
+    if (answerOf(name) === "value" && this.#taken.has(RESULT_VERSION)) name = "versioned-get";
+
     const isNamed = renamed !== undefined || typeof value === "string";
     const operation = {
       code: isNamed ? this.#values.code(name) : code,
@@ -320,65 +358,89 @@ export class Mapper {
    */
   #decide(record: HistoryRecord, { name, answer }: OperationName): void {
     const { type, error, result, unknown } = record;
-    const isPending = this.hasCalls && Number.isNaN(record.end);
     // An event without a type is rejected later.
     if (type === ABSENT && !this.hasCalls) return;
+
     const byType = type === ABSENT ? null : this.#meaning("type", type);
     const byError = error === ABSENT || error === NULL ? null : this.#meaning("error", error);
-    const isAnswered = answer !== "none" && answer !== "other";
     let outcome = byType === null ? "ok" : byType.outcome;
-    let guess: Meaning | null = null;
-    if (outcome === "invoke") record.type = INVOKE;
-    if (outcome === "invoke") return;
-    if (
-      isPending ||
-      (unknown !== ABSENT && unknown !== NULL && unknown !== FALSE && unknown !== 0)
-    ) {
-      outcome = "info";
-    } else if (
-      byError !== null &&
-      byError.outcome !== "ok" &&
-      (byError.isGiven || !this.#hasOwnNames || !isType(type))
-    ) {
-      if (byError.outcome !== null) outcome = byError.outcome;
-      else if (outcome === "ok" && byType !== null) return this.#refuse(record, byError);
-      // An error does not say that nothing happened.
-      else if (outcome !== "fail") [outcome, guess] = ["info", isAnswered ? byError : null];
-    } else if ((this.#hasType ??= this.#taken.has(TYPE!)) !== (byType !== null)) {
-      return this.#problems.add(
-        record.line,
-        `"${this.#taken.get(TYPE!)}" is in some lines and missing in others`,
-      );
-    } else if (byType?.outcome === null) {
-      const isError = /error/i.test(byType.selector);
-      if (type !== FALSE && !isError) return this.#refuse(record, byType);
-      // In the output of a cas, false is the answer. Elsewhere it may stand for any failure.
-      if (!isError && answer === "condition" && this.#taken.get(TYPE!)!.includes(".")) {
-        outcome = "no";
-      } else [outcome, guess] = [isError ? "info" : "fail", isError && !isAnswered ? null : byType];
+    if (outcome === "invoke") {
+      record.type = INVOKE;
+      return;
     }
+
+    // The flag for unknown outcomes overrides the error, and the error overrides the type.
+    const isPending = this.hasCalls && Number.isNaN(record.end);
+    const isFlagged = unknown !== ABSENT && unknown !== NULL && unknown !== FALSE && unknown !== 0;
+    const hasOwnType = this.#hasOwnNames && isType(type);
+    const isAnswered = answer !== "none" && answer !== "other";
+    let guess: Meaning | null = null;
+    if (isPending || isFlagged) {
+      outcome = "info";
+    } else if (byError !== null && byError.outcome !== "ok" && (byError.isGiven || !hasOwnType)) {
+      if (byError.outcome !== null) {
+        outcome = byError.outcome;
+      } else if (outcome === "ok" && byType !== null) {
+        return this.#refuse(record, byError);
+      } else if (outcome !== "fail") {
+        // An error does not say that nothing happened.
+        outcome = "info";
+        if (isAnswered) guess = byError;
+      }
+    } else {
+      this.#hasType ??= this.#taken.has(TYPE);
+      if (this.#hasType !== (byType !== null)) {
+        return this.#problems.add(
+          record.line,
+          `"${this.#taken.get(TYPE)}" is in some lines and missing in others`,
+        );
+      }
+
+      if (byType?.outcome === null) {
+        if (/error/i.test(byType.selector)) {
+          outcome = "info";
+          if (isAnswered) guess = byType;
+        } else if (type !== FALSE) {
+          return this.#refuse(record, byType);
+        } else if (answer === "condition" && this.#taken.get(TYPE)!.includes(".")) {
+          // In the output of a cas, false is the answer. Elsewhere it may stand for any failure.
+          outcome = "no";
+        } else {
+          outcome = "fail";
+          guess = byType;
+        }
+      }
+    }
+
+    // The result of an operation that seems to have succeeded may say otherwise.
     if (outcome === "ok" && result !== ABSENT && result !== NULL) {
       const isData = this.keepResults || (name === "cas" && this.mapping.returns === "state");
       if (name === "cas" && !isData && this.#mayBeFound(record)) return this.#refuseCas(record);
+
       const isOutcome =
         (answer === "none" || answer === "condition") && !isData && result !== record.value;
       const byResult =
         isOutcome || this.#hasRules(name) ? this.#meaning(name, result, isOutcome) : null;
       if (isOutcome && byResult!.outcome === null) return this.#refuse(record, byResult!);
+
       outcome = byResult?.outcome ?? outcome;
       if (outcome === "no" && answer === "none" && !byResult!.isGiven) guess = byResult;
       if (outcome === "ok" && isOutcome) record.result = ABSENT;
     }
+
     if (outcome === "no" && isAnswered) {
-      [record.result, record.error] = [returnsValue(name) ? NULL : FALSE, ABSENT];
-    }
-    // Otherwise false would count as a refusal.
-    else if (outcome !== "ok" && record.result === FALSE && !(this.#hasOwnNames && isType(type))) {
+      record.result = returnsValue(name) ? NULL : FALSE;
+      record.error = ABSENT;
+    } else if (outcome !== "ok" && record.result === FALSE && !hasOwnType) {
+      // A result of false would count as a refusal.
       record.result = ABSENT;
     }
     const refusalType = isAnswered ? OK_WORD : FAIL_WORD;
     record.type = outcome === "no" ? refusalType : TYPES[outcome ?? "info"];
-    if (guess === null) return;
+    if (guess !== null) this.#noteGuess(record, guess, outcome);
+  }
+
+  #noteGuess(record: HistoryRecord, guess: Meaning, outcome: Outcome | null): void {
     record.isGuess = true;
     if (this.guesses.size < RULES_SHOWN) this.guesses.add(guess.selector);
     if (guess.outcome === null && this.#rules.size < RULES_SHOWN) {
@@ -388,7 +450,7 @@ export class Mapper {
 
   /**
    * Whether a cas would have the opposite outcome if its result were the value that it found, and
-   * no rule says.
+   * no rule says what the result means.
    */
   #mayBeFound({ result, value, expected }: HistoryRecord): boolean {
     const isPair = expected === ABSENT && value !== ABSENT && this.#values.lengthOf(value) === 2;
@@ -397,11 +459,10 @@ export class Mapper {
       result === value
         ? this.mapping.returns === undefined && from !== ABSENT && result !== from
         : (result === 0 && from === 0) || (result === 1 && from !== 1);
-    const text = isOpposite ? this.#values.text(result) : "";
-    return (
-      isOpposite &&
-      !this.mapping.outcomes.some((rule) => rule.of === "cas" && selects(rule.text, text))
-    );
+    if (!isOpposite) return false;
+
+    const text = this.#values.text(result);
+    return !this.mapping.outcomes.some((rule) => rule.of === "cas" && selects(rule.text, text));
   }
 
   #hasRules(of: string): boolean {
@@ -419,17 +480,16 @@ export class Mapper {
 
   #refuse(record: HistoryRecord, { selector }: Meaning): void {
     const [of, text] = selector.split(/:(.*)/);
-    const what =
-      of === "type" || of === "error"
-        ? `"${this.#taken.get(FIELDS.indexOf(of))}"`
-        : `the result of ${of}`;
+    const isOfField = of === "type" || of === "error";
+    const what = isOfField ? `"${this.#taken.get(FIELDS.indexOf(of))}"` : `the result of ${of}`;
+
     const outcomes =
       this.hasCalls || of !== "type" ? "ok, fail, info or no" : "invoke, ok, fail or info";
-    const advice = `--map '${selector}=OUTCOME' says which it means${of === "cas" ? `, or ${IF_FOUND}` : ""}`;
-    const asData =
-      of === "type" || of === "error"
-        ? ""
-        : "; a model of your own gets it with --model FILE or keepResults";
+    const ifCas = of === "cas" ? `, or ${IF_FOUND}` : "";
+    const advice = `--map '${selector}=OUTCOME' says which it means${ifCas}`;
+    const asData = isOfField
+      ? ""
+      : "; a model of your own gets it with --model FILE or keepResults";
     this.#reject(record, `${what} is ${text} (expected ${outcomes}; ${advice}${asData})`);
   }
 
@@ -439,11 +499,12 @@ export class Mapper {
     record.isRefused = true;
   }
 
-  /** `of`: type, error, or the operation that returned the value. */
+  /** Finds what a value means. `of` is "type", "error", or the operation that returned it. */
   #meaning(of: string, code: number, mayPropose = true): Meaning {
     const meanings = this.#meanings.get(of) ?? new Map<number, Meaning>();
     const known = meanings.get(code);
     if (known !== undefined) return known;
+
     const text = this.#values.text(code);
     const rule = this.mapping.outcomes.find((each) => each.of === of && selects(each.text, text));
     const outcome = rule?.kind ?? (mayPropose ? propose(of, code, text) : null);
@@ -452,11 +513,13 @@ export class Mapper {
       selector: `${of}:${rule?.text ?? patternOf(text)}`,
       isGiven: rule !== undefined,
     };
+
     const isObvious = rule === undefined && (text === outcome || text === "");
     if (outcome !== null && !isObvious && this.#rules.size < RULES_SHOWN) {
       this.#rules.add(`${meaning.selector}=${outcome}`);
     }
-    this.#meanings.set(of, meanings.set(code, meaning));
+    meanings.set(code, meaning);
+    this.#meanings.set(of, meanings);
     return meaning;
   }
 
@@ -468,8 +531,8 @@ export class Mapper {
   }
 
   /**
-   * The rules that were used, except for fields under their own names; and the names that were not
-   * used.
+   * Notes for the user: the rules that were used, except for fields under their own names, and the
+   * names that were not used.
    */
   describe(): readonly string[] {
     const fields = [...this.#columns.values()]
@@ -482,19 +545,18 @@ export class Mapper {
       )
       .sort((a, b) => a.field - b.field)
       .map(({ path, field }) => `${FIELDS[field] ?? "ignore"}=${path}`);
+
     const { values, ties, returns } = this.mapping;
-    const rules = [
-      ...fields,
-      ...this.#rules,
-      ...(values ? [`values=${values}`] : []),
-      ...(ties ? [`ties=${ties}`] : []),
-      ...(returns ? [`returns=${returns}`] : []),
-    ];
+    const rules = [...fields, ...this.#rules];
+    if (values) rules.push(`values=${values}`);
+    if (ties) rules.push(`ties=${ties}`);
+    if (returns) rules.push(`returns=${returns}`);
+
+    const notes: string[] = [];
     const unused = this.unused();
-    return [
-      ...(rules.length === 0 ? [] : [`read with --map '${rules.join(",")}'`]),
-      ...(unused.length === 0 ? [] : [`not used: ${unused.slice(0, RULES_SHOWN).join(", ")}`]),
-    ];
+    if (rules.length > 0) notes.push(`read with --map '${rules.join(",")}'`);
+    if (unused.length > 0) notes.push(`not used: ${unused.slice(0, RULES_SHOWN).join(", ")}`);
+    return notes;
   }
 
   addRule(rule: string): void {
@@ -511,11 +573,13 @@ function propose(of: string, code: number, text: string): Outcome | null {
     if (code === TRUE) return "ok";
     return code === NULL ? "info" : word;
   }
+
   if (word === "invoke") return null;
   if (of === "error") {
     if (code === FALSE || code === 0 || /^(?:|<?nil>?|none)$/i.test(text)) return "ok";
     return word === "fail" ? null : word;
   }
+
   // Where there is no condition, a number may as well be a version, a position or a count.
   const isFlag = answerOf(of) === "condition";
   if (code === TRUE || (code === 1 && isFlag) || text === "") return "ok";

@@ -10,13 +10,13 @@ import type { Json } from "./event.js";
 import { type Field, FIELDS } from "./history-record.js";
 
 /**
- * What a status, an error or a result says about an operation. `no`: it completed with a negative
- * answer. A read found nothing, a cas or acquire was refused, and a write did not happen.
+ * What a status, an error or a result says about an operation. `no` means that it completed with a
+ * negative answer: a read found nothing, a cas or acquire was refused, or a write did not happen.
  */
 const OUTCOMES = ["invoke", "ok", "fail", "info", "no"] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
-/** Converts a record of a log to an event or a whole operation. null: the record is neither. */
+/** Converts a record of a log to an event or a whole operation. Returns null if it is neither. */
 export type RecordFunction = (record: {
   readonly [name: string]: Json;
 }) => object | null | undefined;
@@ -26,11 +26,9 @@ export interface Mapping {
   readonly fields: ReadonlyMap<string, Field | "ignore">;
   /** Names of operations, by their names in the log. */
   readonly operations: ReadonlyMap<string, string>;
-  /**
-   * `of`: type, error, or the operation whose results are meant. The first rule that matches
-   * counts.
-   */
+  /** Rules that say what values mean. The first one that matches counts. */
   readonly outcomes: readonly {
+    /** "type", "error", or the operation whose results are meant. */
     readonly of: string;
     readonly text: string;
     readonly kind: Outcome;
@@ -49,12 +47,13 @@ export interface Mapping {
 const FORMS =
   "FIELD=NAME, ignore=NAME, f:NAME=OPERATION, type:TEXT=OUTCOME, error:TEXT=OUTCOME or OPERATION:RESULT=OUTCOME";
 
-/** Adds what is wrong with the text to `problems`. */
+/** Parses the rules of `--map`. Adds what is wrong with the text to `problems`. */
 export function parseMapping(text: string, problems: string[]): Mapping {
   const fields = new Map<string, Field | "ignore">();
   const operations = new Map<string, string>();
   const outcomes: Mapping["outcomes"][number][] = [];
   let settings: Pick<Mapping, "values" | "ties" | "returns"> = {};
+
   for (const rule of text === "" ? [] : text.split(",")) {
     const [, name = "", selected, kind = ""] =
       /^\s*([^:=]+?)\s*(?::(.*))?=\s*([^=]+?)\s*$/.exec(rule) ?? [];
@@ -63,8 +62,10 @@ export function parseMapping(text: string, problems: string[]): Mapping {
     const field =
       name === "client" ? "process" : [...FIELDS, "ignore" as const].find((one) => one === name);
     const outcome = OUTCOMES.find((one) => one === kind);
-    if (name === "") expect(FORMS);
-    else if (selected !== undefined) {
+
+    if (name === "") {
+      expect(FORMS);
+    } else if (selected !== undefined) {
       if (name === "f") operations.set(selected, kind);
       else if (outcome === undefined) expect(`one of the outcomes ${OUTCOMES.join(", ")}`);
       else outcomes.push({ of: name, text: selected, kind: outcome });
@@ -77,9 +78,13 @@ export function parseMapping(text: string, problems: string[]): Mapping {
     } else if (name === "returns") {
       if (kind === "argument" || kind === "state") settings = { ...settings, returns: kind };
       else expect("returns=argument or returns=state");
-    } else if (field === undefined) expect(`one of the fields client, ${FIELDS.join(", ")}`);
-    else fields.set(kind, field);
+    } else if (field === undefined) {
+      expect(`one of the fields client, ${FIELDS.join(", ")}`);
+    } else {
+      fields.set(kind, field);
+    }
   }
+
   return { fields, operations, outcomes, ...settings };
 }
 
@@ -88,6 +93,7 @@ export function selects(pattern: string, text: string): boolean {
   const [first = "", ...parts] = pattern.split("*");
   const last = parts.pop();
   if (last === undefined) return text === first;
+
   let at = text.startsWith(first) ? first.length : Number.POSITIVE_INFINITY;
   for (const part of parts) {
     at = text.includes(part, at) ? text.indexOf(part, at) + part.length : Number.POSITIVE_INFINITY;

@@ -36,7 +36,7 @@ const SHORT_INTEGER = 9;
 
 export class MicroOperations {
   readonly #builder: TransactionBuilder;
-  /** For values that were read before. */
+  /** A scanner for values that were read before. */
   readonly #scanner: Scanner;
   /** Elements of the current list. */
   readonly #items = new Ints(256);
@@ -62,6 +62,7 @@ export class MicroOperations {
     if (!isOpening(scanner.bytes[at]!)) return false;
     const second = scanner.bytes[at + 1]!;
     if (second >= ZERO && second <= NINE) return false;
+
     scanner.at++;
     let name = 0;
     if (isOpening(scanner.next())) {
@@ -74,19 +75,21 @@ export class MicroOperations {
   }
 
   /**
-   * `type`: the code of the event's type. Results count only if the transaction may have happened.
-   * Returns false for other micro-operations, such as `add` for counters; then the value must be
-   * read in the normal way.
+   * Reads a transaction. `type` is the code of the event's type: results count only if the
+   * transaction may have happened. Returns false for other micro-operations, such as `add` for
+   * counters; then the value must be read in the normal way.
    */
   read(scanner: Scanner, type: number): boolean {
     const builder = this.#builder;
     builder.begin();
     this.problem = null;
+
     const close = closing(scanner.bytes[scanner.at]!);
     scanner.at++;
     scanner.next();
-    do if (!this.#microOperation(scanner, type)) return false;
-    while (scanner.hasMore(close));
+    do {
+      if (!this.#microOperation(scanner, type)) return false;
+    } while (scanner.hasMore(close));
     return true;
   }
 
@@ -148,14 +151,18 @@ export class MicroOperations {
     const close = closing(scanner.bytes[scanner.at]!);
     scanner.at++;
     scanner.next();
+
     const name = scanner.code();
     if (name === ADD) return false;
     if (!scanner.hasMore(close)) scanner.fail("a micro-operation has no key");
     const subject = scanner.code();
     const hasValue = scanner.hasMore(close);
+
     if (name === R || name === W || name === APPEND) {
       this.#access(scanner, name, builder.key(subject), hasValue, hasResults(type));
-    } else this.#otherStep(name, subject, hasValue ? scanner.code() : NULL, type);
+    } else {
+      this.#otherStep(name, subject, hasValue ? scanner.code() : NULL, type);
+    }
     if (hasValue && scanner.hasMore(close)) {
       scanner.fail("a micro-operation has more than three members");
     }
@@ -170,23 +177,22 @@ export class MicroOperations {
     withReads: boolean,
   ): void {
     const builder = this.#builder;
-    if (name === R) {
-      if (!hasValue) builder.readNothing(key);
-      else if (withReads) this.#readValue(scanner, key);
-      else {
-        scanner.code();
-        builder.readNothing(key);
-      }
-    } else {
+    if (name !== R) {
       if (!hasValue) scanner.fail("a write has no value");
       this.#expect(name === W ? "rw-register" : "list-append");
       builder.write(key, scanner.code());
+    } else if (hasValue && withReads) {
+      this.#readValue(scanner, key);
+    } else {
+      // A value that is no result is skipped.
+      if (hasValue) scanner.code();
+      builder.readNothing(key);
     }
   }
 
   /**
-   * An insert is a write, and a delete is a write of null. `subject`: the key, or the argument of a
-   * predicate.
+   * Reads a step other than r, w and append. An insert is a write, and a delete is a write of null.
+   * `subject` is the key, or the argument of a predicate.
    */
   #otherStep(code: number, subject: number, value: number, type: number): void {
     const builder = this.#builder;
@@ -196,6 +202,7 @@ export class MicroOperations {
       this.problem ??= `unknown micro-operation ${JSON.stringify(name)} (expected ${ISOLATION_STEPS.join(", ")})`;
       return;
     }
+
     this.#expect("rw-register");
     if (!isPredicateStep(name)) {
       this.hasDeletes ||= name === "delete";
@@ -205,12 +212,14 @@ export class MicroOperations {
       builder.write(builder.key(subject), value);
       return;
     }
+
     const isAnswered = type === OK_WORD || (hasResults(type) && value !== NULL);
     const argument = values.value(subject);
     const answer = isAnswered ? values.value(value) : [];
     const problem = findPredicateProblem(name, argument, answer);
     this.problem ??= problem;
     if (problem !== null) return;
+
     const rows = parseRows(answer)!;
     builder.readRows([code, subject], parsePredicate(name, argument, rows)!, rows);
   }
@@ -224,9 +233,11 @@ export class MicroOperations {
       builder.readList(key, this.#items.buffer, this.#items.length);
       return;
     }
+
     const code = scanner.code();
-    if (code === NULL) builder.readNothing(key);
-    else {
+    if (code === NULL) {
+      builder.readNothing(key);
+    } else {
       this.#expect("rw-register");
       builder.readRegister(key, code);
     }
@@ -254,6 +265,7 @@ export class MicroOperations {
       scanner.at++;
       return;
     }
+
     do {
       let { at } = scanner;
       for (;;) {
@@ -263,9 +275,10 @@ export class MicroOperations {
         for (; digit >= 0 && digit <= 9; digit = bytes[++at]! - ZERO) {
           code = (code * 10 + digit) | 0;
         }
+
+        // Anything other than a short integer, even white space, is left to the scanner.
         const digits = at - start;
         const isLast = digit === close - ZERO;
-        // Something else than a short integer, or white space.
         if (
           (digit !== COMMA - ZERO && !isLast) ||
           digits === 0 ||
@@ -275,6 +288,7 @@ export class MicroOperations {
           scanner.at = start;
           break;
         }
+
         items.push(code);
         if (isLast) {
           scanner.at = at + 1;
@@ -282,6 +296,7 @@ export class MicroOperations {
         }
         at++;
       }
+
       scanner.next();
       items.push(scanner.code());
     } while (scanner.hasMore(close));

@@ -15,8 +15,9 @@ export interface NemesisEvent {
   readonly time: number;
   readonly f: string;
   readonly value: Json;
-  /** Only in kvtest's own histories. */
+  /** Only kvtest's own histories have a phase. */
   readonly phase: Json;
+  /** Only kvtest's own histories have the id of a fault. */
   readonly fault: Json;
 }
 
@@ -60,6 +61,8 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
       add(event, { f, phase, fault, value: event.value });
       continue;
     }
+
+    // Jepsen's second event of an operation has its result.
     const next = events[i + 1];
     const done = next?.f === f && next.phase === null ? next : event;
     if (done !== event) i++;

@@ -16,15 +16,15 @@ import { NULL, Values } from "./values.js";
 /** Codes in `type`. */
 export { OK, FAIL, INFO, TYPE_NAMES as TYPES } from "./transaction-columns.js";
 
-/** In `completed`: the operation did not complete. */
+/** The value of `completed` for an operation that did not complete. */
 export const NEVER = -1;
-/** In `key`: the operation has no key. */
+/** The value of `key` for an operation without a key. */
 export const NO_KEY = -1;
-/** In `node`: unknown. */
+/** The value of `node` if the node is unknown. */
 const NO_NODE = -1;
 
 export interface OperationColumns {
-  /** Number of operations, and length of all columns. In order of invocation. */
+  /** Number of operations, and length of all columns. Rows are in the order of invocation. */
   readonly count: number;
   readonly values: Values;
   readonly process: Int32Array;
@@ -37,13 +37,15 @@ export interface OperationColumns {
   /** Index into `keys`. */
   readonly key: Int32Array;
   readonly keys: readonly string[];
-  /** Codes of the argument and of the result. */
+  /** Code of the argument. */
   readonly value: Int32Array;
+  /** Code of the result. */
   readonly result: Int32Array;
-  /** Indexes of the events. */
+  /** Index of the invocation. */
   readonly invoked: Int32Array;
+  /** Index of the completion, or `NEVER`. */
   readonly completed: Int32Array;
-  /** Nanoseconds; NaN if unknown. */
+  /** Times are in nanoseconds, and NaN if they are unknown. */
   readonly invokedTime: Float64Array;
   readonly completedTime: Float64Array;
   /** Index into `nodes`. Empty if no operation has a node. */
@@ -53,6 +55,7 @@ export interface OperationColumns {
   readonly redirects: ReadonlyMap<number, string>;
   /** Errors by row. */
   readonly errors: ReadonlyMap<number, string>;
+  /** Codes of the lists of siblings, by row. */
   readonly siblings: ReadonlyMap<number, number>;
   /** Initial values of registers by key; null for other keys. */
   readonly initial: ReadonlyMap<string | null, Json>;
@@ -80,7 +83,10 @@ const known = new WeakMap<History, OperationColumns>();
 /** The columns of a history. Creates them if the history consists of objects. */
 export function columnsOf(history: History): OperationColumns {
   let columns = known.get(history);
-  if (columns === undefined) known.set(history, (columns = columnsFrom(history.operations)));
+  if (columns === undefined) {
+    columns = columnsFrom(history.operations);
+    known.set(history, columns);
+  }
   return columns;
 }
 
@@ -92,9 +98,8 @@ export function historyOf(
   let operations: readonly Operation[] | null = null;
   const history: History = {
     get operations() {
-      return (operations ??= Array.from({ length: columns.count }, (_, row) =>
-        columns.operation(row),
-      ));
+      operations ??= Array.from({ length: columns.count }, (_, row) => columns.operation(row));
+      return operations;
     },
     faults,
     ...(dumps === undefined ? {} : { dumps }),
@@ -117,10 +122,8 @@ export function withChanges(
     const changes = change(operation, row);
     return changes === null ? [] : copyOperation(operation, changes);
   });
-  return withOperations(
-    history,
-    operations.sort((a, b) => a.invoked - b.invoked),
-  );
+  operations.sort((a, b) => a.invoked - b.invoked);
+  return withOperations(history, operations);
 }
 
 /** The same history with other operations, which are in the order of their invocations. */
@@ -143,6 +146,7 @@ export function withUnknownOutcome(history: History, rows: readonly number[]): H
     type[row] = txn.INFO;
     if (txnType !== undefined) txnType[transaction?.[row] ?? -1] = txn.INFO;
   }
+
   const changedColumns: OperationColumns = {
     ...columns,
     type,
@@ -278,6 +282,7 @@ export function columnsFrom(operations: readonly Operation[]): OperationColumns 
       op.invoked,
       op.invokedTime,
     );
+
     builder.type[row] = txn.TYPE_NAMES.indexOf(op.type);
     builder.result[row] = values.code(op.result);
     builder.completed[row] = op.completed ?? NEVER;
@@ -287,6 +292,7 @@ export function columnsFrom(operations: readonly Operation[]): OperationColumns 
     if (op.error !== null) builder.errors.set(row, op.error);
     if (op.siblings !== null) builder.siblings.set(row, values.code(op.siblings));
   }
+
   return {
     ...builder.columns(),
     client: Int32Array.from(operations, clientOf),
@@ -294,7 +300,7 @@ export function columnsFrom(operations: readonly Operation[]): OperationColumns 
   };
 }
 
-/** Columns that are still growing. Public, because a method call per value would be slow. */
+/** Columns that are still growing. They are public, because a call per value would be slow. */
 export class OperationTable {
   readonly values: Values;
   readonly names = new Names();
@@ -378,7 +384,7 @@ export class OperationTable {
     this.transaction.buffer[row] = transaction;
   }
 
-  /** `clients`: see `countClients`. */
+  /** The rows so far. `clients` is the number of client threads, see `countClients`. */
   columns(
     transactions: txn.TxnHistory | null = null,
     clients: number | null = null,

@@ -32,7 +32,7 @@ export interface Operation {
   /** Nanoseconds since the start of the run. */
   readonly invokedTime: number;
   readonly completedTime: number | null;
-  /** The node that the client asked. What a node serves is measured by it. */
+  /** The node that the client asked. The operation counts towards what this node serves. */
   readonly node: string | null;
   /** The node at which the client repeated the request. See `findAnsweringNode`. */
   readonly redirectedTo?: string;
@@ -121,7 +121,7 @@ export const clientOf = (op: Pick<Operation, "process" | "client">): number =>
 export const findAnsweringNode = (op: Pick<Operation, "node" | "redirectedTo">): string | null =>
   op.redirectedTo ?? op.node;
 
-/** `n2`, or `n2 (redirected from n1)`. */
+/** Names the node that answered, such as `n2` or `n2 (redirected from n1)`. */
 export const describeAnsweringNode = (
   op: Pick<Operation, "node" | "redirectedTo">,
 ): string | null =>
@@ -154,7 +154,7 @@ export const eventsOf = (operations: readonly Operation[]): number[] => {
 
 /** The operation that began with this event. */
 export function findOperation({ operations }: History, event: number | null): Operation | null {
-  const op =
-    operations[countWhile(operations.length, (i) => operations[i]!.invoked < (event ?? -1))];
+  const earlier = countWhile(operations.length, (i) => operations[i]!.invoked < (event ?? -1));
+  const op = operations[earlier];
   return op?.invoked === event ? op : null;
 }

@@ -37,9 +37,11 @@ export class Pairing {
       return `its index must be above ${this.#events - 1}, that of the event before it`;
     }
     this.#events = event.index + 1;
+
     if (isOpEvent(event)) {
       return event.type === "invoke" ? this.#invoke(event) : this.#complete(event);
     }
+
     if (event.phase === "run") this.#run.push(event);
     else this.#faults.push(event);
     this.#clients ??= countClients(this.#run);
@@ -66,6 +68,7 @@ export class Pairing {
     if (standing !== undefined && standing !== "idle") {
       return `process ${event.process} invokes ${event.f} while its ${standing.f} of event ${standing.invoked} is still open`;
     }
+
     const operation: Writable<Operation> = {
       process: event.process,
       ...(this.#clients !== null && { client: event.process % this.#clients }),
@@ -82,7 +85,8 @@ export class Pairing {
       error: null,
       siblings: null,
     };
-    (isDump(event) ? this.#dumps : this.#operations).push(operation);
+    const list = isDump(event) ? this.#dumps : this.#operations;
+    list.push(operation);
     this.#processes.set(event.process, operation);
     return null;
   }
@@ -96,6 +100,7 @@ export class Pairing {
     if (open.f !== event.f || open.key !== key) {
       return `process ${event.process} completes ${nameOf(event.f, key)} but had invoked ${nameOf(open.f, open.key)} at event ${open.invoked}`;
     }
+
     // `add` handles invocations separately, so only the three completion types remain.
     open.type = event.type === "invoke" ? "info" : event.type;
     open.result = event.value ?? null;
@@ -132,9 +137,11 @@ const nameOf = (f: string, key: Json): string =>
   key === null ? f : `${f} of ${JSON.stringify(key)}`;
 
 /**
- * Builds a history from events in memory, for example of a run or a test. Throws on the first
- * invalid event, because that is a bug of the caller. Each event needs a time and an index, which
- * ascends. A missing key or value is null.
+ * Builds a history from events in memory, for example of a run or a test.
+ *
+ * @param events Each needs a time in nanoseconds and an index, which ascends. A missing key or
+ *   value is null.
+ * @throws Error on the first invalid event, because that is a bug of the caller
  */
 export function pairEvents(events: Iterable<HistoryEvent>): History {
   const pairing = new Pairing();

@@ -9,7 +9,9 @@ export interface Problem {
 const PROBLEMS_MAX = 100;
 
 export class Problems {
+  /** The first problems, at most `PROBLEMS_MAX`. */
   readonly list: Problem[] = [];
+  /** The number of all problems, including those that are not listed. */
   count = 0;
 
   add(line: number, message: string): void {

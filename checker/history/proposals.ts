@@ -95,6 +95,6 @@ export const proposeOutcome = (text: string): Outcome | null =>
 export const isEmptyWord = (text: string): boolean =>
   /^:?(?:|empty|exhausted|none|nothing|nil|null|false|-1)$/i.test(text);
 
-/** `Put`, `PUT` and `:put` are put. */
+/** Normalizes the name of an operation: `Put`, `PUT` and `:put` all become `put`. */
 export const operationNamed = (name: string): string =>
   /^:?[A-Z]*[a-z]*$/.test(name) ? name.toLowerCase().replace(":", "") : name;

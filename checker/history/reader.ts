@@ -94,7 +94,7 @@ export interface ReadHistory {
   readonly ok: true;
   readonly format: Format;
   readonly history: History;
-  /** null if there are none. */
+  /** The transactions of the history, or null if it has none. */
   readonly transactions: TxnHistory | null;
   /** Whether the order of events is the real-time order. */
   readonly hasRealTime: boolean;
@@ -115,7 +115,7 @@ export type ReadResult =
       readonly ok: false;
       /** null if no format was detected. */
       readonly format: Format | null;
-      /** The first hundred of `problemCount`. */
+      /** The first hundred problems. `problemCount` counts all of them. */
       readonly problems: readonly Problem[];
       readonly problemCount: number;
       /** The mapping that was used. */
@@ -131,8 +131,14 @@ const HEAD_LINES = 100;
  */
 const AROUND_EVENTS =
   /^\s*\{\s*(?:"[^"]*"\s*:\s*(?:"[^"]*"|[\d.]+|true|false|null)\s*,\s*)*[":](?:history|events)"?\s*:?\s*(?=\[)/;
+/** The most bytes in which the format is looked for. */
+const HEAD_BYTES_MAX = 1 << 16;
 /** Number of events from which the size of all events is estimated. */
 const EVENTS_SHOWN = 1000;
+/** Memory is reserved for a little more than the estimate. */
+const RESERVE_FACTOR = 1.05;
+/** The most names of clients that a note lists. */
+const NAMES_SHOWN = 5;
 const NEWLINE = 0x0a;
 
 /**
@@ -143,7 +149,9 @@ export class HistoryReader {
   readonly #input: Input;
   #format: Format | null = null;
   #reader: FormatReader | null = null;
+  /** Why the format could not be detected. */
   #refused: string | null = null;
+  /** Whether memory for the whole file has been reserved, if its size is known. */
   #hasRoom = false;
   #readBytes = 0;
   /** Pieces of an incomplete line. */
@@ -157,6 +165,7 @@ export class HistoryReader {
     const transactions = new TransactionBuilder(values, options.workload ?? null);
     const micro = new MicroOperations(transactions);
     const scanner = new Scanner(values);
+
     const wrong: string[] = [];
     const mapper = new Mapper(
       parseMapping(options.map ?? "", wrong),
@@ -165,6 +174,7 @@ export class HistoryReader {
       options.keepResults === true,
     );
     for (const message of wrong) problems.add(0, message);
+
     const operations = new HistoryBuilder(values, transactions, micro, problems, {
       mapper,
       isComplete: options.isComplete ?? false,
@@ -182,11 +192,13 @@ export class HistoryReader {
     };
   }
 
+  /** Reads the next piece of the input, which may end anywhere. */
   push(chunk: string | Uint8Array): void {
     if (this.#refused !== null) return;
     const bytes = typeof chunk === "string" ? encodeUtf8(chunk) : chunk;
     const { scanner } = this.#input;
     const unread = scanner.end - scanner.at;
+
     // A partial last line waits for its end: V8 discards optimized code whenever a piece ends at a
     // new place in a record.
     const whole = bytes.lastIndexOf(NEWLINE) + 1 || bytes.length;
@@ -197,11 +209,15 @@ export class HistoryReader {
       this.#waitingBytes += bytes.length;
       return;
     }
+
     this.#append([...this.#waiting.splice(0), bytes.subarray(0, whole)]);
     this.#waiting.push(new Uint8Array(bytes.subarray(whole)));
     this.#waitingBytes = bytes.length - whole;
     this.#read(false);
-    if (!this.#hasRoom) this.#reserve((this.#readBytes += scanner.at));
+    if (!this.#hasRoom) {
+      this.#readBytes += scanner.at;
+      this.#reserve(this.#readBytes);
+    }
   }
 
   /**
@@ -214,16 +230,18 @@ export class HistoryReader {
     this.#hasRoom = true;
     const { bytes } = this.#options;
     if (bytes === undefined) return;
-    const times = 1.05 * (bytes / read);
+    const times = RESERVE_FACTOR * (bytes / read);
     operations.table.reserve(times);
     transactions.reserve(times);
   }
 
+  /** Ends the input. Returns the history, or the problems of the input. */
   end(): ReadResult {
     if (this.#refused === null) {
       this.#append(this.#waiting.splice(0));
       this.#read(true);
     }
+
     const { problems, operations, transactions, mapper, calls } = this.#input;
     const format = this.#format;
     if (format === null || this.#reader === null) {
@@ -234,11 +252,13 @@ export class HistoryReader {
         problemCount: 1,
       };
     }
+
     const truncated = this.#reader.isCut;
     const tolerated = truncated && this.#options.allowTruncatedTail === true ? 1 : 0;
     const assumed = mapper.hasCalls && problems.count === tolerated ? calls.finish() : [];
     const irregularities = operations.finish();
     const { table } = operations;
+
     const refusal = (): ReadResult => ({
       ok: false,
       format,
@@ -247,6 +267,7 @@ export class HistoryReader {
       notes: mapper.describe(),
     });
     if (problems.count > tolerated) return refusal();
+
     const rest = operations.rest();
     const clients = countClients(rest.run);
     const found =
@@ -260,8 +281,9 @@ export class HistoryReader {
         `${formatCount(assigned, "operation")} without a value or an answer may have stored what nobody else did`,
       );
     }
+
     const literal = historyOf(table.columns(found, clients), rest);
-    const { values, ties, returns } = mapper.mapping;
+    const { values, returns } = mapper.mapping;
     const numbered = values === "numbers" ? withNumbers(literal) : literal;
     const history = returns === "state" ? withReturnedStates(numbered) : numbered;
     if (this.#options.distinctValues === true) {
@@ -270,6 +292,7 @@ export class HistoryReader {
       }
     }
     if (problems.count > tolerated) return refusal();
+
     // kvtest's own records leave nothing open.
     const isRun = (history.run?.length ?? 0) > 0;
     return {
@@ -280,30 +303,35 @@ export class HistoryReader {
       hasRealTime: irregularities.completions === 0,
       truncated,
       notes: [...mapper.describe(), ...this.#reader.notes, ...assumed, ...notesOn(irregularities)],
-      doubts: isRun
-        ? []
-        : [
-            ...doubtOutcomes(mapper, operations.guessed),
-            ...(this.#options.keepResults === true
-              ? []
-              : [
-                  ...doubtResults(mapper),
-                  ...doubtEchoes(mapper, operations.hasEchoes),
-                  doubtVersions(mapper),
-                ]),
-            ...(values === undefined && this.#options.keepResults !== true
-              ? [doubtTextsOfNumbers(mapper.isJepsen || format === "log")]
-              : []),
-            ...(calls.strictOrder === null || ties !== undefined
-              ? []
-              : [doubtTies(calls.strictOrder)]),
-            ...(this.#input.micro.hasDeletes ? [ABSENT_ROWS] : []),
-            doubtUninvokedWrites(operations.uninvokedWrites),
-            doubtUnusedAnswers(mapper, history),
-            ...doubtUnusedFields(mapper, history, operations.unused.view()),
-          ],
+      doubts: isRun ? [] : this.#listDoubts(history, format),
       test: this.#reader instanceof LogFormat ? this.#reader.test : { startsEmpty: isRun },
     };
+  }
+
+  #listDoubts(history: History, format: Format): readonly Doubt[] {
+    const { mapper, operations, calls, micro } = this.#input;
+    const { values, ties } = mapper.mapping;
+    const doubts = [...doubtOutcomes(mapper, operations.guessed)];
+
+    if (this.#options.keepResults !== true) {
+      doubts.push(
+        ...doubtResults(mapper),
+        ...doubtEchoes(mapper, operations.hasEchoes),
+        doubtVersions(mapper),
+      );
+      if (values === undefined) {
+        doubts.push(doubtTextsOfNumbers(mapper.isJepsen || format === "log"));
+      }
+    }
+    if (calls.strictOrder !== null && ties === undefined) doubts.push(doubtTies(calls.strictOrder));
+    if (micro.hasDeletes) doubts.push(ABSENT_ROWS);
+
+    doubts.push(
+      doubtUninvokedWrites(operations.uninvokedWrites),
+      doubtUnusedAnswers(mapper, history),
+      ...doubtUnusedFields(mapper, history, operations.unused.view()),
+    );
+    return doubts;
   }
 
   /** Appends pieces to the unread bytes. */
@@ -315,7 +343,10 @@ export class HistoryReader {
     if (size + PADDING > bytes.length) {
       bytes = new Uint8Array(Math.max(size + PADDING, 2 * rest));
       bytes.set(scanner.bytes.subarray(scanner.at, scanner.end));
-    } else bytes.copyWithin(0, scanner.at, scanner.end);
+    } else {
+      bytes.copyWithin(0, scanner.at, scanner.end);
+    }
+
     let at = rest;
     for (const chunk of chunks) {
       bytes.set(chunk, at);
@@ -334,15 +365,17 @@ export class HistoryReader {
     const { scanner } = this.#input;
     const { bytes, end } = scanner;
     if (!isLast && end < HEAD_BYTES) return;
-    if (bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf) scanner.at = 3;
-    const text = decodeLatin1(bytes.subarray(scanner.at, Math.min(end, scanner.at + (1 << 16))));
+
+    const hasByteOrderMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
+    if (hasByteOrderMark) scanner.at = 3;
+    const headEnd = Math.min(end, scanner.at + HEAD_BYTES_MAX);
+    const text = decodeLatin1(bytes.subarray(scanner.at, headEnd));
     const outside = AROUND_EVENTS.exec(text)?.[0] ?? "";
     scanner.at += outside.length;
     scanner.line += outside.split("\n").length - 1;
-    const found = recognise(
-      text.slice(outside.length),
-      (this.#options.map ?? "") !== "" || this.#input.convert !== null,
-    );
+
+    const hasMapping = (this.#options.map ?? "") !== "" || this.#input.convert !== null;
+    const found = recognise(text.slice(outside.length), hasMapping);
     if (typeof found !== "string" || !(found in FORMATS)) {
       this.#refused = found;
       return;
@@ -364,6 +397,9 @@ export class HistoryReader {
 /**
  * Reads a history that is already in memory.
  *
+ * @param content The text or the bytes of a file in any of the supported formats, uncompressed.
+ * @returns The history, or the problems of the input with their lines. Invalid input never throws.
+ *
  * @example
  * const read = readHistory(readFileSync("history.edn"));
  * if (read.ok) checkLinearizable(read.history);
@@ -376,10 +412,11 @@ export function readHistory(content: string | Uint8Array, options: ReadOptions =
 
 /** Detects the format of a file that begins with `head`, or returns why that is impossible. */
 function recognise(head: string, hasMapping: boolean): string {
-  if (head.startsWith("\u001F\u008B") || head.startsWith("(\u00B5/\u00FD")) {
-    return "is compressed: unpack it first";
-  }
+  const isGzip = head.startsWith("\u001F\u008B");
+  const isZstandard = head.startsWith("(\u00B5/\u00FD");
+  if (isGzip || isZstandard) return "is compressed: unpack it first";
   if (/^(?:\u00FF\u00FE|\u00FE\u00FF)/.test(head)) return "is UTF-16 (expected UTF-8)";
+
   const lines = head
     .split("\n")
     .slice(0, HEAD_LINES)
@@ -390,6 +427,7 @@ function recognise(head: string, hasMapping: boolean): string {
     if (LOGGED.test(line) || MESSAGE.test(line)) return "log";
     if (isHeader(line, hasMapping)) return "table";
   }
+
   const text = lines
     .filter((line) => !/^\s*;/.test(line))
     .join(" ")
@@ -418,11 +456,12 @@ function notesOn(found: Irregularities): string[] {
       `time goes back ${formatCount(found.backwards, "time")}, by up to ${by}; the order of the lines is used`,
     );
   }
+
   if (found.named.size > 0) {
     const names = [...found.named]
-      .slice(0, 5)
+      .slice(0, NAMES_SHOWN)
       .map(([name, number]) => `${JSON.stringify(name)} is client ${number}`);
-    notes.push(`${names.join(", ")}${found.named.size > 5 ? ", ..." : ""}`);
+    notes.push(`${names.join(", ")}${found.named.size > NAMES_SHOWN ? ", ..." : ""}`);
   }
   if (found.unnamed) {
     notes.push("no event names a client; completions were matched with open operations");
@@ -435,6 +474,7 @@ function notesOn(found: Irregularities): string[] {
   if (found.completions > 0) {
     notes.push("no transaction has an invocation, so only the order within each client is known");
   }
+
   for (const [what, number] of found.skipped) {
     notes.push(`${formatCount(number, "operation")} left out: ${what}`);
   }

@@ -22,12 +22,12 @@ export const FAULT = 11;
 export const TIME = 18;
 export const START = 19;
 export const END = 20;
-/**
- * For names that a rule ignores, that no rule mentions, and whose members have columns of their
- * own.
- */
+
+/** The field of a name that a rule ignores. */
 export const IGNORED = 21;
+/** The field of a name that no rule mentions. */
 export const UNUSED = 22;
+/** The field of a name whose members have columns of their own. */
 export const NESTED = 23;
 
 /**
@@ -41,6 +41,8 @@ export const COMMA = 0x2c ^ ZERO;
 export const NULL_WORD = 0x6c6c756e ^ ZEROS;
 export const LETTER_N = 0x6e;
 export const CLOSE = 0x7d ^ ZERO;
-/** Integers with at most this many digits fit into a code, and times into a number. */
+
+/** Integers with at most this many digits fit into a code. */
 export const CODE_DIGITS = 9;
+/** Times with at most this many digits are exact as numbers. */
 export const TIME_DIGITS = 15;

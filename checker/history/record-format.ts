@@ -20,6 +20,8 @@ import { decodeUtf8 } from "./utf8.js";
 const OPEN_ROUND = 0x28;
 const CLOSE_ROUND = 0x29;
 const NEWLINE = 10;
+const SPACE = 0x20;
+const TAB = 0x09;
 
 export class RecordFormat implements FormatReader {
   readonly notes: string[] = [];
@@ -35,7 +37,7 @@ export class RecordFormat implements FormatReader {
   /** Whether the rest of an invalid record is being skipped. */
   #isPassing = false;
 
-  /** `isMember`: the list of events is a member of an object. Its other members are ignored. */
+  /** `isMember` says that the list of events is a member of an object, whose others are ignored. */
   constructor(
     input: Input,
     { isEdn, isMember }: { readonly isEdn: boolean; readonly isMember: boolean },
@@ -59,12 +61,14 @@ export class RecordFormat implements FormatReader {
           if (isLast) this.#cut("the file ends before this event does");
           break;
         }
+
         // Other errors are bugs of kvtest and must not look like invalid input.
         if (!(error instanceof Malformed) && !(error instanceof SyntaxError)) throw error;
         operations.lose(this.#line, error.message + this.#excerpt());
         this.#isPassing = true;
       }
     }
+
     if (!isLast) return;
     if (this.#close !== 0 && !this.#isClosed && !this.isCut && !operations.isBroken) {
       this.#cut(
@@ -81,9 +85,11 @@ export class RecordFormat implements FormatReader {
       this.#start = scanner.at;
       this.#line = scanner.line;
       if (!isThere) return;
+
       record.line = scanner.line;
-      if (convert === null) records.read();
-      else if (!records.readConverted(scanner.values.value(scanner.code()), convert)) {
+      if (convert === null) {
+        records.read();
+      } else if (!records.readConverted(scanner.values.value(scanner.code()), convert)) {
         operations.skip("the function of --map returned nothing");
         continue;
       }
@@ -103,25 +109,24 @@ export class RecordFormat implements FormatReader {
         if (this.#isClosed) this.#unexpected("something follows the end of the list of events");
         return true;
       }
-      if (byte === COMMA && this.#close !== 0) scanner.at++;
-      else if (byte === this.#close && !this.#isClosed) {
+
+      const mayOpenList = this.#close === 0 && this.#input.operations.events === 0;
+      if (byte === this.#close && !this.#isClosed) {
         this.#isClosed = true;
-        scanner.at++;
-      } else if (
-        (byte === OPEN_LIST || byte === OPEN_ROUND) &&
-        this.#close === 0 &&
-        this.#input.operations.events === 0
-      ) {
+      } else if ((byte === OPEN_LIST || byte === OPEN_ROUND) && mayOpenList) {
         this.#close = byte === OPEN_LIST ? CLOSE_LIST : CLOSE_ROUND;
-        scanner.at++;
-      } else this.#unexpected("expected an event");
+      } else if (byte !== COMMA || this.#close === 0) {
+        this.#unexpected("expected an event");
+      }
+      scanner.at++;
     }
   }
 
   /** Skips the members after the list of events. */
   #endObject(): void {
     const { scanner } = this.#input;
-    [this.#start, this.#line] = [scanner.at, scanner.line];
+    this.#start = scanner.at;
+    this.#line = scanner.line;
     while (scanner.hasMore(CLOSE_MAP)) {
       scanner.name();
       scanner.code();
@@ -162,8 +167,9 @@ export class RecordFormat implements FormatReader {
       }
       scanner.line++;
       scanner.at = newline + 1;
+
       let at = newline + 1;
-      while (bytes[at] === 0x20 || bytes[at] === 0x09) at++;
+      while (bytes[at] === SPACE || bytes[at] === TAB) at++;
       if (bytes[at] === OPEN_MAP || bytes[at] === HASH || bytes[at] === OPEN_LIST || at >= end) {
         this.#isPassing = false;
         return true;

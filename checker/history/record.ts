@@ -52,14 +52,16 @@ const TEXT_MAX = 16;
 class Member {
   readonly column: Column | null;
   readonly field: number;
+  /** The member that came after this one last time. */
   following: Member = this;
-  /**
-   * The length of the text before the value, and its first and last bytes: eight each, or four each
-   * if it is shorter than nine. As floating-point numbers, which are compared faster than the bytes
-   * one by one. NaN matches nothing.
-   */
+  /** The length of the text before the value. */
   length = TEXT_MIN;
+  /**
+   * The first eight bytes of that text, or four if it is shorter than nine. They are kept as a
+   * number, which is compared faster than the bytes one by one. NaN matches nothing.
+   */
   head = Number.NaN;
+  /** The last bytes of that text, in the same form. */
   tail = Number.NaN;
 
   constructor(column: Column | null) {
@@ -77,11 +79,11 @@ export class RecordReader {
   readonly #micro: MicroOperations;
   readonly #mapper: Mapper;
   #hasBegun = false;
-  /** Subtracted from all times. */
+  /** This is subtracted from all times. null until the first time is read. */
   origin: Origin | null = null;
   /** Precedes the first member of a record. */
   readonly #beginning = new Member(null);
-  /** By the codes of their names. */
+  /** The members by the codes of their names. */
   readonly #known = new Map<number, Member>();
   /** Position of a transaction that can be read only when the type is known. */
   #later = -1;
@@ -101,6 +103,7 @@ export class RecordReader {
     const { record } = this;
     record.clear();
     this.#later = -1;
+
     if (scanner.isEdn && scanner.bytes[scanner.at] === HASH) {
       scanner.at++;
       scanner.passTag();
@@ -108,6 +111,7 @@ export class RecordReader {
     if (scanner.bytes[scanner.at] !== OPEN_MAP) {
       scanner.fail("expected an event: an object with process, type, f and value");
     }
+
     if (!this.#hasBegun) this.#begin();
     this.#members();
     if (this.#later !== -1) {
@@ -138,19 +142,20 @@ export class RecordReader {
     const { isEdn } = scanner;
     let text: string;
     try {
-      // Records are maps. A copy, because values are shared.
-      text = JSON.stringify(
-        convert(JSON.parse(JSON.stringify(value)) as Parameters<RecordFunction>[0]) ?? null,
-      );
+      // Records are maps. The function gets a copy, because values are shared.
+      const copy = JSON.parse(JSON.stringify(value)) as Parameters<RecordFunction>[0];
+      text = JSON.stringify(convert(copy) ?? null);
     } catch (error) {
       throw new Malformed(`the function of --map failed: ${errorMessage(error)}`);
     }
+
     if (text === "null") return false;
     if (!text.startsWith("{")) {
       throw new Malformed(
         `the function of --map returned ${text.slice(0, 40)} (expected an object or null)`,
       );
     }
+
     scanner.isEdn = false;
     try {
       scanner.within(text, () => this.read());
@@ -169,7 +174,10 @@ export class RecordReader {
       new Map(members.map(([name, code]) => [values.text(name), code])),
       scanner.isEdn,
     );
-    [scanner.at, scanner.line, this.#hasBegun] = [at, line, true];
+
+    scanner.at = at;
+    scanner.line = line;
+    this.#hasBegun = true;
   }
 
   /**
@@ -184,6 +192,7 @@ export class RecordReader {
     let { at } = scanner;
     let member = this.#beginning;
     for (;;) {
+      // The name: usually the same text follows as in the record before.
       const next = member.following;
       const { length } = next;
       const isSame =
@@ -202,6 +211,8 @@ export class RecordReader {
         member = other;
         at = scanner.at;
       }
+
+      // The value. `end` becomes the byte after it, or stays -1 if it needs the slow way.
       const { field } = member;
       const start = at;
       let word = view.getInt32(at, true) ^ ZEROS;
@@ -210,20 +221,18 @@ export class RecordReader {
       if (first <= 9) {
         let number = 0;
         // Four digits at once, as long as no byte is more than 9.
-        for (
-          ;
-          (((word + 0x76767676) | word) & 0x80808080) === 0;
-          word = view.getInt32(at, true) ^ ZEROS
-        ) {
+        while ((((word + 0x76767676) | word) & 0x80808080) === 0) {
           const pairs = Math.imul(word, 10) + (word >>> 8);
           number = number * 1e4 + ((pairs & 0xff) * 100 + ((pairs >>> 16) & 0xff));
           at += 4;
+          word = view.getInt32(at, true) ^ ZEROS;
         }
         for (end = word & 0xff; end <= 9; end = word & 0xff) {
           number = number * 10 + end;
           word >>>= 8;
           at++;
         }
+
         const digits = at - start;
         if (first === 0 && digits > 1) end = -1;
         else if (field < TIME && digits <= CODE_DIGITS) record.set(field, number | 0);
@@ -242,6 +251,7 @@ export class RecordReader {
         at += 4;
         end = bytes[at]! ^ ZERO;
       }
+
       if (end === COMMA) continue;
       if (end !== CLOSE) {
         at = this.#otherValue(start, member);
@@ -262,12 +272,16 @@ export class RecordReader {
     if (previous === this.#beginning) {
       scanner.at++;
       if (scanner.next() === CLOSE_MAP) scanner.fail("an event has no members");
-    } else if (!scanner.hasMore(CLOSE_MAP)) return null;
+    } else if (!scanner.hasMore(CLOSE_MAP)) {
+      return null;
+    }
+
     const name = scanner.name();
     const member = this.#known.get(name) ?? this.#addMember(name);
     const length = scanner.at - at;
     // Text with a line break is not remembered, because the scanner counts the lines.
     if (length < TEXT_MIN || length > TEXT_MAX || scanner.line !== line) return member;
+
     previous.following = member;
     member.length = length;
     member.head = length > 8 ? view.getFloat64(at, true) : view.getInt32(at, true);
@@ -276,7 +290,7 @@ export class RecordReader {
     return member;
   }
 
-  /** If there are too many names, the others are forgotten. */
+  /** Remembers a new name. If there are too many names, the others are forgotten. */
   #addMember(name: number): Member {
     if (this.#known.size === MEMBERS_MAX) {
       this.#known.clear();
@@ -314,9 +328,8 @@ export class RecordReader {
     if (isNumber && text.length <= TIME_DIGITS && this.origin === NO_ORIGIN) {
       this.#setTime(field, Number(text));
     } else {
-      this.#scanner.within(`${isNumber ? text : JSON.stringify(text)} `, () =>
-        this.#readTime(field),
-      );
+      const token = isNumber ? text : JSON.stringify(text);
+      this.#scanner.within(`${token} `, () => this.#readTime(field));
     }
   }
 
@@ -333,19 +346,20 @@ export class RecordReader {
       const digits = digitsOf(scanner.values.text(scanner.string()));
       return digits === null ? Number.NaN : scanner.within(`${digits} `, () => this.#time());
     }
-    if (this.origin === null) {
-      const { at } = scanner;
-      const first = scanner.number(NO_ORIGIN);
-      if (!(first >= DATE_MIN)) {
-        if (!Number.isNaN(first)) this.origin = NO_ORIGIN;
-        return first;
-      }
-      scanner.at = at;
-      const text = scanner.values.text(scanner.code());
-      this.origin = { high: Number(text.slice(0, -9)), low: Number(text.slice(-9)) };
-      return 0;
+    if (this.origin !== null) return scanner.number(this.origin);
+
+    // The first time decides: if it is a date, all times are relative to it.
+    const { at } = scanner;
+    const first = scanner.number(NO_ORIGIN);
+    if (Number.isNaN(first)) return first;
+    if (first < DATE_MIN) {
+      this.origin = NO_ORIGIN;
+      return first;
     }
-    return scanner.number(this.origin);
+    scanner.at = at;
+    const text = scanner.values.text(scanner.code());
+    this.origin = { high: Number(text.slice(0, -9)), low: Number(text.slice(-9)) };
+    return 0;
   }
 
   /** Reads the value of the operation at the scanner's position, or a transaction. */
@@ -356,8 +370,9 @@ export class RecordReader {
       record.value = scanner.code();
       return;
     }
-    if (record.type !== ABSENT) this.#transaction();
-    else {
+    if (record.type !== ABSENT) {
+      this.#transaction();
+    } else {
       this.#later = scanner.at;
       scanner.skip();
     }
@@ -369,12 +384,17 @@ export class RecordReader {
     this.record.isTransaction =
       isType(this.record.type) && this.#micro.read(scanner, this.record.type);
     if (this.record.isTransaction) return;
-    [scanner.at, scanner.line] = [at, line];
+
+    scanner.at = at;
+    scanner.line = line;
     this.record.value = scanner.code();
   }
 }
 
-/** A time in a string: a number, or a date as nanoseconds since 1970. null if it is neither. */
+/**
+ * The digits of a time in a string, which is a number or a date. A date becomes nanoseconds since
+ * 1970. Returns null for any other text.
+ */
 function digitsOf(text: string): string | null {
   if (/^\d+(?:\.\d+)?$/.test(text)) return text;
   const [, seconds, fraction = "", zone = "Z"] =

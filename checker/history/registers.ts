@@ -17,15 +17,13 @@ export { INITIAL_ID };
 interface Spans {
   /** Indexes into `history.operations`. */
   readonly rows: Int32Array;
-  /**
-   * Index of the invocation, and of the last event at which the operation can take effect
-   * (`endOf`).
-   */
+  /** Index of the invocation. */
   readonly start: Float64Array;
+  /** Index of the last event at which the operation can take effect (see `endOf`). */
   readonly end: Float64Array;
 }
 
-/** Objects for operations and values are created on demand. */
+/** The reads and writes of one key. Objects for operations and values are created on demand. */
 export interface Register {
   readonly key: string | null;
   /** ok and info writes in order of invocation. `written[i]` is the value of `writes[i]`. */
@@ -89,6 +87,7 @@ class ColumnRegister implements Register {
     this.#columns = columns;
     this.isForeign = isForeign;
     this.key = accesses.key;
+
     const writes = positionsOf(to, (i) => to[i] !== NONE);
     // A cas with an unknown outcome has no result.
     const reads = positionsOf(from, (i) => from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY);
@@ -96,6 +95,7 @@ class ColumnRegister implements Register {
     this.written = writes.map((i) => to[i]!);
     this.readSpans = spansAt(accesses, reads);
     this.returned = reads.map((i) => from[i]!);
+
     const { siblings, codes } = siblingsOf(columns, this.readSpans.rows, accesses.codes);
     this.siblings = siblings;
     this.#codes = codes;
@@ -106,15 +106,18 @@ class ColumnRegister implements Register {
   }
 
   get writes(): readonly Operation[] {
-    return (this.#writes ??= Array.from(this.writeSpans.rows, (row) => this.operation(row)));
+    this.#writes ??= Array.from(this.writeSpans.rows, (row) => this.operation(row));
+    return this.#writes;
   }
 
   get reads(): readonly Operation[] {
-    return (this.#reads ??= Array.from(this.readSpans.rows, (row) => this.operation(row)));
+    this.#reads ??= Array.from(this.readSpans.rows, (row) => this.operation(row));
+    return this.#reads;
   }
 
   get values(): readonly Json[] {
-    return (this.#values ??= Array.from(this.#codes, (code) => this.#columns.values.value(code)));
+    this.#values ??= Array.from(this.#codes, (code) => this.#columns.values.value(code));
+    return this.#values;
   }
 
   operation(row: number): Operation {
@@ -155,12 +158,14 @@ function siblingsOf(
 ): { readonly siblings: ReadonlyMap<number, readonly number[]>; readonly codes: Int32Array } {
   const found = new Map<number, readonly number[]>();
   if (siblings.size === 0) return { siblings: found, codes };
+
   const numbers = new Map(Array.from(codes, (code, number) => [code, number]));
   const numberOf = (code: number): number => {
     const number = numbers.get(code) ?? numbers.size;
     numbers.set(code, number);
     return number;
   };
+
   for (const [i, row] of rows.entries()) {
     const list = siblings.get(row);
     const count = list === undefined ? 0 : values.lengthOf(list);

@@ -1,6 +1,6 @@
 /**
- * The bytes that the scanner looks for. Without imports, so that the bundler replaces them by their
- * values.
+ * The bytes that the scanner looks for. This file has no imports, so that the bundler replaces the
+ * constants by their values.
  */
 
 export const QUOTE = 0x22;
@@ -30,4 +30,5 @@ export const SHORT_INTEGER = 9;
 /** The bytes of `nil` and `null`. */
 export const NIL_TEXT = 0x6c696e;
 export const NULL_TEXT = 0x6c6c756e;
+/** The scanner's cache of short strings has 2 ** SHORT_BITS entries. */
 export const SHORT_BITS = 14;

@@ -55,7 +55,7 @@ const INCOMPLETE = new Incomplete("the text ends before the value does");
 
 /**
  * Number of zeros after the text. Every loop ends at the first one, and known text can be compared
- * without the end.
+ * without a check for the end of the input.
  */
 export const PADDING = 24;
 
@@ -95,6 +95,7 @@ export class Scanner {
     if (spare.view.byteLength !== encoded.buffer.length) {
       spare.view = new DataView(encoded.buffer.buffer);
     }
+
     this.open(encoded.buffer, length, spare.view);
     try {
       return read();
@@ -107,8 +108,8 @@ export class Scanner {
   }
 
   /**
-   * Starts reading `bytes[0..end-1]`, which must be followed by `PADDING` zeros. `view`: of the
-   * same bytes.
+   * Starts reading `bytes[0..end-1]`, which must be followed by `PADDING` zeros. `view` must show
+   * the same bytes.
    */
   open(
     bytes: Uint8Array,
@@ -131,7 +132,7 @@ export class Scanner {
   /** Skips white space and comments. Returns the next byte, 0 at the end. */
   next(): number {
     const byte = this.bytes[this.at]!;
-    // Short, so that it is inlined.
+    // This method is kept short, so that it is inlined.
     return byte > 0x20 && !this.isEdn ? byte : this.#skipSpace();
   }
 
@@ -141,16 +142,21 @@ export class Scanner {
       const byte = bytes[this.at]!;
       if (byte > 0x20) {
         if (!this.isEdn) return byte;
-        if (byte === SEMICOLON) this.#comment();
-        else if (byte === HASH && bytes[this.at + 1] === UNDERSCORE) {
+        if (byte === SEMICOLON) {
+          this.#comment();
+        } else if (byte === HASH && bytes[this.at + 1] === UNDERSCORE) {
+          // `#_` discards the next form.
           this.at += 2;
           this.next();
           this.code();
-        } else if (byte === COMMA) this.at++;
-        else return byte;
-      } else if (this.at >= this.end) return 0;
-      else if (byte === 0) throw new Malformed("unexpected byte 0");
-      else {
+        } else if (byte === COMMA) {
+          this.at++;
+        } else {
+          return byte;
+        }
+      } else {
+        if (this.at >= this.end) return 0;
+        if (byte === 0) throw new Malformed("unexpected byte 0");
         if (byte === NEWLINE) this.line++;
         this.at++;
       }
@@ -180,18 +186,16 @@ export class Scanner {
         value = (value * 10 + (byte - ZERO)) | 0;
         byte = bytes[++at]!;
       }
+
       const digits = at - start;
-      if (
-        digits <= SHORT_INTEGER &&
-        (first !== ZERO || digits === 1) &&
-        isDelimiter(byte) &&
-        at < this.end
-      ) {
+      const isShortInteger = digits <= SHORT_INTEGER && (first !== ZERO || digits === 1);
+      if (isShortInteger && isDelimiter(byte) && at < this.end) {
         this.at = at;
         return value;
       }
       return this.#number();
     }
+
     if (first === QUOTE) return this.string();
     return this.#other(first);
   }
@@ -207,11 +211,13 @@ export class Scanner {
     }
     if (first === OPEN_LIST) return this.#list(CLOSE_LIST);
     if (first === OPEN_MAP) return this.#map();
+
     const second = this.bytes[this.at + 1]!;
     if (first === MINUS && (!this.isEdn || (second >= ZERO && second <= NINE))) {
       return this.#number();
     }
     if (first === PLUS && this.isEdn && second >= ZERO && second <= NINE) return this.#number();
+
     if (!this.isEdn) {
       const word = this.#token();
       if (word === "true") return TRUE;
@@ -221,6 +227,7 @@ export class Scanner {
         word === "" ? `unexpected ${String.fromCharCode(first)}` : `${word} is not a JSON value`,
       );
     }
+
     if (first === OPEN_ROUND) return this.#list(CLOSE_ROUND);
     if (first === HASH) return this.#dispatch();
     if (first === BACKSLASH) return this.#character();
@@ -241,12 +248,16 @@ export class Scanner {
       value = value * 10 + (byte - ZERO);
       byte = bytes[++at]!;
     }
+
     if (at === start || !isDelimiter(byte) || at === this.end) {
       const other = this.values.value(this.code());
       return typeof other === "number" ? other - origin.high * HIGH - origin.low : Number.NaN;
     }
+
     this.at = at;
     if (at - start <= EXACT_DIGITS) return value - origin.high * HIGH - origin.low;
+
+    // A longer number is not exact in a double, so its two parts are subtracted separately.
     let high = 0;
     let low = 0;
     for (let i = start; i < at - HIGH_DIGITS; i++) high = high * 10 + (bytes[i]! - ZERO);
@@ -261,8 +272,9 @@ export class Scanner {
     for (let byte = this.next(); ; byte = this.next()) {
       if (byte === 0) this.fail("the value ends before it is complete");
       if (byte === QUOTE) {
-        do this.at += bytes[this.at] === BACKSLASH ? 2 : 1;
-        while (this.at < this.end && bytes[this.at] !== QUOTE);
+        do {
+          this.at += bytes[this.at] === BACKSLASH ? 2 : 1;
+        } while (this.at < this.end && bytes[this.at] !== QUOTE);
         this.at++;
       } else if (byte === OPEN_LIST || byte === OPEN_MAP || byte === OPEN_ROUND) {
         depth++;
@@ -270,8 +282,11 @@ export class Scanner {
       } else if (byte === CLOSE_LIST || byte === CLOSE_MAP || byte === CLOSE_ROUND) {
         depth--;
         this.at++;
-      } else if (byte === COMMA || isDelimiter(byte)) this.at++;
-      else this.#token();
+      } else if (byte === COMMA || isDelimiter(byte)) {
+        this.at++;
+      } else {
+        this.#token();
+      }
       if (depth <= 0) return;
     }
   }
@@ -299,10 +314,12 @@ export class Scanner {
       this.at++;
       return false;
     }
+
     if (this.isEdn) {
       if (byte === 0) this.fail("the form ends before it is complete");
       return true;
     }
+
     if (byte !== COMMA) this.fail(`expected , or ${String.fromCharCode(close)}`);
     this.at++;
     byte = this.next();
@@ -322,10 +339,12 @@ export class Scanner {
   #members(close: number): void {
     if (++this.#depth > DEPTH_MAX) throw new Malformed(`nests deeper than ${DEPTH_MAX}`);
     this.at++;
-    if (this.next() === close) this.at++;
-    else {
-      do this.#codes.push(this.code());
-      while (this.hasMore(close));
+    if (this.next() === close) {
+      this.at++;
+    } else {
+      do {
+        this.#codes.push(this.code());
+      } while (this.hasMore(close));
     }
     this.#depth--;
   }
@@ -335,8 +354,9 @@ export class Scanner {
     const members: [string, number][] = [];
     const names = new Set<string>();
     this.at++;
-    if (this.next() === CLOSE_MAP) this.at++;
-    else {
+    if (this.next() === CLOSE_MAP) {
+      this.at++;
+    } else {
       do {
         const name = this.values.text(this.name());
         if (names.has(name)) this.fail(`${name} is there twice`);
@@ -361,6 +381,8 @@ export class Scanner {
   /** Reads a string. Most are short and were read before, so they are found by their bytes. */
   string(): number {
     const { view, at, line } = this;
+
+    // Take the bytes up to the closing quote, if it is among the next eight.
     let first = view.getInt32(at + 1, true);
     let second = 0;
     let end = at + 5;
@@ -371,8 +393,11 @@ export class Scanner {
       quote = firstQuote(second);
       if (quote === 0) return this.#longString();
       second &= (quote << 1) - 1;
-    } else first &= (quote << 1) - 1;
+    } else {
+      first &= (quote << 1) - 1;
+    }
     end -= Math.clz32(quote) >> 3;
+
     const slot =
       3 * (Math.imul(first ^ Math.imul(second, 0x85ebca6b), 0x9e3779b1) >>> (32 - SHORT_BITS));
     const short = this.#short;
@@ -380,8 +405,9 @@ export class Scanner {
       this.at = end;
       return short[slot + 2]!;
     }
+
     const code = this.#longString();
-    // Otherwise the string has an escaped quote, or a line break that must be counted.
+    // A string with an escaped quote, or with a line break that must be counted, is not cached.
     if (this.at === end && this.line === line) {
       short[slot] = first;
       short[slot + 1] = second;
@@ -400,10 +426,12 @@ export class Scanner {
       hash = Math.imul(hash ^ byte, 0x01000193);
       byte = bytes[++at]!;
     }
+
     if (byte === QUOTE) {
       this.at = at + 1;
       return this.values.ofHashedText(bytes, start, at + 1, hash);
     }
+
     while (at < this.end && bytes[at] !== QUOTE) {
       if (!this.isEdn && bytes[at]! < 0x20) {
         this.at = at;
@@ -412,8 +440,11 @@ export class Scanner {
       if (bytes[at] === NEWLINE) this.line++;
       at += bytes[at] === BACKSLASH ? 2 : 1;
     }
-    if (at >= this.end) this.at = this.end;
-    if (at >= this.end) this.fail("a string does not end");
+    if (at >= this.end) {
+      this.at = this.end;
+      this.fail("a string does not end");
+    }
+
     const text = decodeUtf8(bytes, start, at + 1);
     this.at = at + 1;
     return this.values.code(parseString(text, this.isEdn));
@@ -449,18 +480,22 @@ export class Scanner {
       hash = Math.imul(hash ^ byte, 0x01000193);
       isPlain &= IS_PLAIN[byte]!;
     }
+
     if (at === start) {
       const found = bytes[at] === 0 ? "end" : String.fromCharCode(bytes[at]!);
       this.fail(prefix === "" ? `unexpected ${found}` : "a keyword has no name");
     }
+
     // Within a form, the last token is followed by a bracket, so the token is complete only if
     // something follows.
     this.at = at;
     if (isPlain === 0 || start === 0) return this.values.code(decodeUtf8(bytes, start, at));
+
     // Strings are stored with their quotes. Borrowing the neighbouring bytes for them saves a copy.
     const before = bytes[start - 1]!;
     const after = bytes[at]!;
-    bytes[start - 1] = bytes[at] = QUOTE;
+    bytes[start - 1] = QUOTE;
+    bytes[at] = QUOTE;
     const code = this.values.ofHashedText(bytes, start - 1, at + 1, hash);
     bytes[start - 1] = before;
     bytes[at] = after;
@@ -496,13 +531,12 @@ export class Scanner {
     // The character itself may be a delimiter: `\(`.
     this.at += 2;
     const name = String.fromCharCode(this.bytes[this.at - 1]!) + this.#token();
-    const value =
-      name.length === 1
-        ? name
-        : (CHARACTERS[name] ??
-          (/^u[0-9a-fA-F]{4}$/.test(name)
-            ? String.fromCharCode(Number.parseInt(name.slice(1), 16))
-            : null));
+    if (name.length === 1) return this.values.code(name);
+
+    const isUnicode = /^u[0-9a-fA-F]{4}$/.test(name);
+    const value = isUnicode
+      ? String.fromCharCode(Number.parseInt(name.slice(1), 16))
+      : (CHARACTERS[name] ?? null);
     if (value === null) return this.fail(`\\${name} is not a character`);
     return this.values.code(value);
   }
@@ -514,7 +548,7 @@ export class Scanner {
       if (this.at < this.end) this.at -= token.length;
       return this.fail(value);
     }
-    return this.values.code(value.kind);
+    return this.values.code(value.parsed);
   }
 
   #token(): string {
@@ -538,6 +572,8 @@ const HIGH = 1e9;
 const HIGH_DIGITS = 9;
 /** Numbers with at most this many digits are exact in a double. */
 const EXACT_DIGITS = 15;
+/** The most digits that `toPrecision` accepts. */
+const PRECISION_MAX = 100;
 
 /** The highest bit of the first quote in four bytes; 0 if there is none. */
 const firstQuote = (bytes: number): number => {
@@ -580,20 +616,21 @@ const RATIO = /^[+-]?\d+\/\d+$/;
  * The value of a numeric token, as a string if a JavaScript number would change it. Returns a
  * problem if it is invalid.
  */
-function parseNumber(token: string, isEdn: boolean): { readonly kind: number | string } | string {
+function parseNumber(token: string, isEdn: boolean): { readonly parsed: number | string } | string {
   if (isEdn && HEXADECIMAL.test(token)) {
     const digits = BigInt(token.replace(/^[+-]/, "").replace(/N$/, ""));
-    return { kind: ofInteger(token.startsWith("-") ? -digits : digits) };
+    return { parsed: ofInteger(token.startsWith("-") ? -digits : digits) };
   }
-  if (isEdn && RATIO.test(token)) return { kind: token };
+  if (isEdn && RATIO.test(token)) return { parsed: token };
   if (!(isEdn ? EDN_NUMBER : JSON_NUMBER).test(token)) return `${cut(token)} is not a number`;
+
   const text = token.replace(/[NM]$/, "").replace(/^\+/, "");
-  if (/^-?\d+$/.test(text)) return { kind: ofInteger(BigInt(text)) };
+  if (/^-?\d+$/.test(text)) return { parsed: ofInteger(BigInt(text)) };
   const value = Number(text);
   if (!Number.isFinite(value)) {
     return `${cut(token)} is beyond what a 64-bit floating-point number can hold`;
   }
-  return { kind: isExact(text, value) ? value : text };
+  return { parsed: isExact(text, value) ? value : text };
 }
 
 const ofInteger = (value: bigint): number | string =>
@@ -608,11 +645,11 @@ const ofInteger = (value: bigint): number | string =>
 function isExact(text: string, value: number): boolean {
   const digits = decimalOf(text).replace(/e.*$/, "").length;
   // Up to 15 digits, different decimals are different doubles.
-  if (digits <= 15) return true;
-  return (
-    digits <= 100 &&
-    [`${value}`, value.toPrecision(digits)].some((other) => decimalOf(other) === decimalOf(text))
-  );
+  if (digits <= EXACT_DIGITS) return true;
+  if (digits > PRECISION_MAX) return false;
+
+  const notations = [`${value}`, value.toPrecision(digits)];
+  return notations.some((other) => decimalOf(other) === decimalOf(text));
 }
 
 /** The significant digits and the exponent. Equal texts mean equal numbers. */
@@ -637,7 +674,10 @@ const EDN_ESCAPES: { readonly [letter: string]: string } = {
   "\\": "\\",
 };
 
-/** `text` includes the quotes. @throws Malformed */
+/**
+ * Parses a string, including its quotes.
+ * @throws Malformed
+ */
 function parseString(text: string, isEdn: boolean): string {
   if (!isEdn) {
     try {

@@ -5,11 +5,9 @@ import type { Verdict } from "../verdict.js";
 import type { History } from "./operation.js";
 import { columnsOf } from "./operation-columns.js";
 
-/**
- * Limit for all repeated checks together, in operations. A check costs at least as much as
- * `CHECK_MIN` of them.
- */
+/** Limit for all repeated checks together, in operations. */
 const CHECKED_MAX = 200_000;
+/** Each check counts as at least this many operations. */
 const CHECK_MIN = 1000;
 
 interface Search<Assumption> {
@@ -26,7 +24,8 @@ interface Search<Assumption> {
 /**
  * An anomaly can only disappear through an assumption about its own transactions. So the search
  * takes the anomaly with the fewest of them, tries each, and continues with the anomalies that are
- * left. Returns null if a violation always remains. `isOpen`: the search gave up at this reading.
+ * left. Returns null if a violation always remains. `isOpen` in the result says that the search
+ * gave up at that reading.
  */
 export function searchReadings<Assumption extends string | number>({
   read,

@@ -18,10 +18,12 @@ export function suggestModel(history: History): ModelName | null {
   const { names } = columns;
   if (names.length === 0) return "register";
   if (names.includes("txn") && transactionsOf(history)?.workload === "list-append") return null;
+
   const size = (model: ModelName): number => Object.keys(MODEL_OPERATIONS[model]).length;
   const fitting = MODEL_NAMES.filter((model) =>
     names.every((name) => Object.hasOwn(MODEL_OPERATIONS[model], name)),
   );
+
   // Reads that list written values belong to a table or a log.
   if (fitting.includes("register")) return listsWritten(columns) ? null : "register";
   // Sets and semaphores share names with counters. Their answers distinguish them.
@@ -31,12 +33,13 @@ export function suggestModel(history: History): ModelName | null {
       ? "semaphore"
       : "counter";
   }
+
   return fitting.toSorted((a, b) => size(a) - size(b))[0] ?? null;
 }
 
 const isFlag = (code: number): boolean => code === TRUE || code === FALSE;
 
-/** Without any answer that tells, a number that is added again is an amount, not an element. */
+/** If no answer decides it, a number that is added again is an amount, not an element. */
 function isCounter(columns: OperationColumns): boolean {
   if (someAnswer(columns, "read", () => true) || someAnswer(columns, "add", isFlag)) {
     return someAnswer(columns, "read", (code) => isNumber(columns, code));

@@ -16,6 +16,7 @@ import { NULL } from "./values.js";
 
 const SEPARATORS = ["\t", ",", ";"];
 const NOTHING = /^(?:|nil|null|none|None|NULL)$/;
+/** The most cells whose codes are remembered. */
 const KNOWN_MAX = 10_000;
 
 export class TableFormat implements FormatReader {
@@ -44,6 +45,7 @@ export class TableFormat implements FormatReader {
         operations.lose(scanner.line, error instanceof Malformed ? error.message : "is not UTF-8");
       }
     });
+
     if (isLast && this.#open.length > 0) {
       operations.lose(scanner.line - this.#open.length, "a quoted cell does not end");
     }
@@ -60,6 +62,7 @@ export class TableFormat implements FormatReader {
   #record(text: string, line: number): void {
     if (text.trim() === "") return;
     const { operations, records, scanner, mapper, calls, convert } = this.#input;
+
     if (this.#header === null) {
       this.#separator = separatorOf(text);
       this.#header = cellsOf(text, this.#separator).map((name) => name.trim());
@@ -68,6 +71,7 @@ export class TableFormat implements FormatReader {
       }
       return;
     }
+
     const header = this.#header;
     const cells = cellsOf(text, this.#separator);
     if (cells.length !== header.length) {
@@ -77,10 +81,12 @@ export class TableFormat implements FormatReader {
       );
       return;
     }
+
     const { record } = records;
     record.line = line;
-    if (convert === null) this.#assign(header, cells);
-    else {
+    if (convert === null) {
+      this.#assign(header, cells);
+    } else {
       const members = header.map(
         (name, i) => [name, scanner.values.value(this.#code(cells[i]!))] as const,
       );
@@ -98,6 +104,7 @@ export class TableFormat implements FormatReader {
       mapper.begin(new Map(header.map((name, i) => [name, this.#code(cells[i]!)])), false);
       this.#columns = header.map((name) => mapper.column(name));
     }
+
     records.record.clear();
     for (let place = 0; place < cells.length; place++) {
       const column = this.#columns[place]!;
@@ -151,9 +158,9 @@ export class TableFormat implements FormatReader {
  */
 export function isHeader(line: string, hasMapping: boolean): boolean {
   const names = cellsOf(line, separatorOf(line));
+  if (names.length < 3) return false;
   return (
-    names.length >= 3 &&
-    (hasMapping || names.filter((name) => proposeField(name.trim(), "top") !== null).length >= 2)
+    hasMapping || names.filter((name) => proposeField(name.trim(), "top") !== null).length >= 2
   );
 }
 
@@ -174,7 +181,8 @@ function endsInQuotes(line: string, separator: string): boolean {
 /** RFC 4180: cells may be quoted, and quotes in them are doubled. */
 function cellsOf(line: string, separator: string): string[] {
   const cells: string[] = [];
-  for (let at = 0; at <= line.length; ) {
+  let at = 0;
+  while (at <= line.length) {
     const quoted = line[at] === '"' ? /^"((?:[^"]|"")*)"/.exec(line.slice(at)) : null;
     const next = line.indexOf(separator, at + (quoted?.[0].length ?? 0));
     const end = next === -1 ? line.length : next;

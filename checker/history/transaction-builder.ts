@@ -32,8 +32,9 @@ export class TransactionBuilder {
   readonly values: Values;
   /** null until a micro-operation determines it. */
   workload: TransactionWorkload | null;
-  /** The code of each key, and the key of each code. */
+  /** The code of each key. */
   readonly #keyCodes = new Ints();
+  /** The key of each code. */
   readonly #keys = new CodeNumbers();
   readonly #elements = new Elements();
   readonly #lists = new Lists(this.#elements);
@@ -43,19 +44,20 @@ export class TransactionBuilder {
   readonly #problems: Problem[] = [];
   #problemCount = 0;
 
-  /** For each transaction, the position and number of its micro-operations. */
+  /** For each transaction, the position of its first micro-operation. */
   readonly #start = new Ints();
+  /** For each transaction, the number of its micro-operations. */
   readonly #length = new Ints();
-  /**
-   * The micro-operations of all transactions up to `#begin`, and those of the current event up to
-   * `#end`.
-   */
+
+  // The columns of micro-operations. Those of all transactions end at `#begin`. Those of the
+  // current event follow, and end at `#end`.
   #kinds = new Uint8Array(64);
   #keyOf = new Int32Array(64);
   #targets = new Int32Array(64);
   #lengths = new Int32Array(64);
   #begin = 0;
   #end = 0;
+
   /** For each element, the transaction that writes it; -1 if there is none. */
   readonly #writer = new Ints();
   /** The line of each transaction that writes a value again, or null. */
@@ -126,7 +128,7 @@ export class TransactionBuilder {
     this.#describe(READ, key, list, count);
   }
 
-  /** `request`: the codes of the name and the argument. */
+  /** Describes a read by predicate. `request` holds the codes of its name and its argument. */
   readRows(request: readonly number[], predicate: Predicate, rows: readonly Row[]): void {
     const codes =
       predicate.returned === undefined
@@ -135,6 +137,7 @@ export class TransactionBuilder {
     const step = this.key(this.values.ofList(codes, 0, codes.length));
     this.#predicates.set(step, predicate);
     this.#requests.set(step, request.join());
+
     this.#describe(READ, step, NOTHING, rows.length);
     for (const [key, value] of rows) {
       this.readRegister(this.key(this.values.code(key)), this.values.code(value));
@@ -178,6 +181,8 @@ export class TransactionBuilder {
     const end = this.#end;
     const offset = this.#start.buffer[txn]! - start;
     const length = this.#length.buffer[txn]!;
+
+    // Compare the steps of the answer with those of the request.
     let isSame = length === end - start;
     let at = start;
     for (let asked = offset + start; asked < offset + start + length; asked++, at++) {
@@ -197,11 +202,14 @@ export class TransactionBuilder {
       }
     }
     if (length > 0 && at < end) return false;
+
     if (!isSame) {
       this.#forget(txn);
       this.#keep(txn, line);
       return true;
     }
+
+    // The answer differs only in what the reads returned, so these are updated in place.
     for (at = start; at < end; at++) {
       this.#targets[offset + at] = this.#targets[at]!;
       this.#lengths[offset + at] = this.#lengths[at]!;
@@ -209,7 +217,7 @@ export class TransactionBuilder {
     return true;
   }
 
-  /** The described micro-operations are those of the transaction. */
+  /** Stores the described micro-operations as those of the transaction. */
   #keep(txn: number, line: number): void {
     this.#start.buffer[txn] = this.#begin;
     this.#length.buffer[txn] = this.#end - this.#begin;
@@ -241,8 +249,9 @@ export class TransactionBuilder {
   #reportRepeatedAppends(txnType: Uint8Array): void {
     const appender = new Int32Array(this.#writer.length).fill(-1);
     for (let txn = 0; txn < this.count; txn++) {
+      if (txnType[txn] === FAIL) continue;
       const start = this.#start.buffer[txn]!;
-      for (let at = start; txnType[txn] !== FAIL && at < start + this.#length.buffer[txn]!; at++) {
+      for (let at = start; at < start + this.#length.buffer[txn]!; at++) {
         const element = this.#targets[at]!;
         if (this.#kinds[at] === READ) continue;
         const other = appender[element]!;
@@ -275,9 +284,11 @@ export class TransactionBuilder {
     const invoked = ofTransactions(operations.invoked);
     const completed = ofTransactions(operations.completed);
     const txnType = ofTransactions(operations.type);
+
     if (this.workload === "list-append" && this.#repeats.size > 0) {
       this.#reportRepeatedAppends(txnType);
     }
+
     let byCompletion: Int32Array | undefined;
     return {
       workload: this.workload ?? "rw-register",
@@ -323,6 +334,7 @@ function invocationsOf(
   if (!invoked.some((event, txn) => event === completed[txn])) {
     return { txnInvoked: invoked, txnBegun: invoked };
   }
+
   const txnInvoked = invoked.map((event, txn) => (event === completed[txn] ? NOT_INVOKED : event));
   const txnBegun = txnInvoked.slice();
   const last = new Map<number, number>();

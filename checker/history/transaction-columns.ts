@@ -25,21 +25,20 @@ export const TYPE_NAMES = ["ok", "fail", "info"] as const;
 export const READ = 0;
 export const WRITE = 1;
 
-/** In `mopTarget` of a read: it returned null. In a list-append history, also for an empty list. */
+/** The `mopTarget` of a read that returned null. */
 export const NOTHING = -1;
+/** The `mopTarget` of a read that returned an empty list, which means the same as null. */
 export const EMPTY_LIST = -2;
 
 /**
- * In `mopLength`: the read stands for a row that a predicate did not return
- * (`../isolation/predicates.ts`).
+ * The `mopLength` of a read that stands for a row that a predicate did not return (see
+ * `../isolation/predicates.ts`).
  */
 export const MISSED = -1;
 
-/**
- * In `txnInvoked`: the invocation is missing. The transaction may have begun at any earlier time.
- */
+/** The `txnInvoked` of a transaction without an invocation. It may have begun at any time. */
 export const NOT_INVOKED = -1;
-/** In `txnCompleted`: the transaction did not complete. Its type is `info`. */
+/** The `txnCompleted` of a transaction that did not complete. Its type is `info`. */
 export const NEVER = -1;
 
 /** A problem of the input. Such a history proves nothing. */
@@ -178,6 +177,7 @@ function listSteps(
 export const findStep = (history: TxnHistory, txn: number, mop: number): number =>
   listSteps(history, txn).findLastIndex((step) => step <= mop);
 
+/** Formats a micro-operation like Jepsen, as [f, key, value]. */
 export const mopValue = (history: TxnHistory, mop: number): readonly [string, Json, Json] => {
   const key = history.keyName(history.mopKey[mop]!);
   if (history.predicates.has(history.mopKey[mop]!) && isArray(key)) {
@@ -186,25 +186,18 @@ export const mopValue = (history: TxnHistory, mop: number): readonly [string, Js
       .map((row) => mopValue(history, row))
       .map(([, name, value]): [string, Json] => [nameKey(name), value]);
     // A map would hide that a row was returned twice.
-    return [
-      nameKey(key[0]!),
-      key[1]!,
-      new Map(rows).size < rows.length ? rows : Object.fromEntries(rows),
-    ];
+    const hasDuplicates = new Map(rows).size < rows.length;
+    return [nameKey(key[0]!), key[1]!, hasDuplicates ? rows : Object.fromEntries(rows)];
   }
+
   const target = history.mopTarget[mop] ?? NOTHING;
-  const list = history.workload === "list-append";
+  const isList = history.workload === "list-append";
   if (history.mopKind[mop] === WRITE) {
-    return [list ? "append" : "w", key, history.elementValue(target)];
+    return [isList ? "append" : "w", key, history.elementValue(target)];
   }
   if (target === NOTHING) return ["r", key, history.initialValue?.(history.mopKey[mop]!) ?? null];
-  return [
-    "r",
-    key,
-    list
-      ? listRead(history, mop).map((element) => history.elementValue(element))
-      : history.elementValue(target),
-  ];
+  if (!isList) return ["r", key, history.elementValue(target)];
+  return ["r", key, listRead(history, mop).map((element) => history.elementValue(element))];
 };
 
 /**
@@ -213,22 +206,20 @@ export const mopValue = (history: TxnHistory, mop: number): readonly [string, Js
  */
 export function repeatsSteps(request: Json, answer: Json): boolean {
   if (!isArray(request) || request.length === 0 || !isArray(answer)) return true;
-  return (
-    request.length === answer.length &&
-    request.every((step, i) => {
-      const [f = null, key = null, value = null] = isArray(step) ? step : [];
-      const done = answer[i]!;
-      const isOpen = value === null || isReadStep(f);
-      const expected = isOpen ? [f, key] : [f, key, value];
-      return (
-        isArray(done) &&
-        expected.every(
-          (member, at) =>
-            member === done[at] || (at < done.length && canonical(member) === canonical(done[at]!)),
-        )
-      );
-    })
-  );
+  if (request.length !== answer.length) return false;
+
+  return request.every((step, i) => {
+    const done = answer[i]!;
+    if (!isArray(done)) return false;
+
+    const [f = null, key = null, value = null] = isArray(step) ? step : [];
+    const isOpen = value === null || isReadStep(f);
+    const expected = isOpen ? [f, key] : [f, key, value];
+    return expected.every(
+      (member, at) =>
+        member === done[at] || (at < done.length && canonical(member) === canonical(done[at]!)),
+    );
+  });
 }
 
 export const describeOtherSteps = (request: string): string =>

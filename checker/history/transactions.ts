@@ -41,16 +41,18 @@ function workloadOf(operations: readonly Operation[]): TransactionWorkload | nul
     if (f !== "txn" || !isArray(value)) continue;
     for (const mop of value) names.add(isArray(mop) ? (mop[0] ?? null) : null);
   }
-  if (
-    names.size === 0 ||
-    [...names].some((name) => !ISOLATION_STEPS.some((step) => step === name))
-  ) {
-    return null;
-  }
+
+  const hasOtherSteps = [...names].some((name) => !ISOLATION_STEPS.some((step) => step === name));
+  if (names.size === 0 || hasOtherSteps) return null;
   return names.has("append") ? "list-append" : "rw-register";
 }
 
-/** The transactions among the operations. Event n is reported as line n + 1. */
+/**
+ * Collects the operations named `txn` as a history of transactions.
+ *
+ * @param workload Whether the transactions work on lists or on registers.
+ * @returns A history that lists malformed transactions in `problems`, where event n is line n + 1.
+ */
 export function fromOperations(
   operations: readonly Operation[],
   workload: TransactionWorkload,
@@ -59,6 +61,7 @@ export function fromOperations(
   const builder = new TransactionBuilder(values, workload);
   const micro = new MicroOperations(builder);
   const transactions = operations.filter(({ f }) => f === "txn");
+
   for (const { type, value, result, invoked } of transactions) {
     builder.begin();
     const line = invoked + 1;
@@ -66,12 +69,17 @@ export function fromOperations(
     let problem: string | null;
     if (type !== "ok" || isAnswer) {
       problem = micro.readValue(isAnswer ? result : value, values.code(type));
-    } else if (result === null) problem = "a transaction that ended ok has no result";
-    else problem = describeOtherSteps(`event ${invoked}`);
+    } else if (result === null) {
+      problem = "a transaction that ended ok has no result";
+    } else {
+      problem = describeOtherSteps(`event ${invoked}`);
+    }
 
     if (problem !== null) {
       builder.problem(line, "malformed", `${JSON.stringify(value)}: ${problem}`);
-    } else if (micro.problem !== null) builder.problem(line, "unexpected-operation", micro.problem);
+    } else if (micro.problem !== null) {
+      builder.problem(line, "unexpected-operation", micro.problem);
+    }
     builder.add(line);
   }
   return builder.finish(columnsFrom(transactions));

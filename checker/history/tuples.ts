@@ -17,6 +17,7 @@ import { NULL } from "./values.js";
 export function splitTuples(table: OperationTable, problems: Problems): void {
   const { count, values, value, result, key, f, type, names, lines, invoked } = table;
   if (table.keys.names.length > 0 || table.transaction.length > 0) return;
+
   const takesPair = names.names.map((name) => signatureOf(name)?.argument === "pair");
   const isRead = names.names.map(returnsValue);
   const takesRange = names.names.map((name) => signatureOf(name)?.argument === "range");
@@ -27,7 +28,9 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
       ? length === 3 || (length === 2 && values.lengthOf(values.member(code, 1)) === 2)
       : length === 2;
   };
-  // A cas from one list to another looks like one with a list as its key.
+
+  // Find a value that can only be a tuple. A cas from one list to another looks like one with a
+  // list as its key, so it does not count.
   const shown = value.subarray(0, count).findIndex((code, row) => {
     if (takesRange[f[row]!] === true || !isTuple(code, row)) return false;
     // Scans need keys.
@@ -37,15 +40,18 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
       : isRead[f[row]!]! && values.member(code, 1) === NULL;
   });
   if (shown === -1) return;
+
   const lineOf = (row: number): number => lines.buffer[invoked[row]!] ?? 0;
-  for (let row = findInitialRows(table.columns()) === null ? 0 : 1; row < count; row++) {
+  const firstRow = findInitialRows(table.columns()) === null ? 0 : 1;
+  for (let row = firstRow; row < count; row++) {
     if (takesRange[f[row]!] === true) continue;
     const argument = value[row]!;
     const answer = result[row]!;
     // Some clients choose the key of a read when they execute it.
     const tuple = argument === NULL && isRead[f[row]!] === true ? answer : argument;
     if (!isTuple(tuple, row)) {
-      if (type[row] === OK || (type[row] !== FAIL && isRead[f[row]!] === false)) {
+      const matters = type[row] === OK || (type[row] !== FAIL && isRead[f[row]!] === false);
+      if (matters) {
         problems.add(
           lineOf(row),
           `this ${names.names[f[row]!]} has no key, but line ${lineOf(shown)} has [key value]`,
@@ -53,6 +59,7 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
       }
       continue;
     }
+
     const on = values.member(tuple, 0);
     key[row] = table.keys.number(values.text(on));
     if (tuple === argument) {
@@ -61,6 +68,7 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
           ? values.ofList(values.itemsOf(tuple), 1, 3)
           : values.member(tuple, 1);
     }
+
     // An error may not repeat the key. Other results stay as they are.
     if (values.lengthOf(answer) !== 2 || values.member(answer, 0) !== on) continue;
     result[row] = values.member(answer, 1);

@@ -16,6 +16,8 @@ const encoder = new TextEncoder();
 
 /** Starting the platform's decoder takes longer than decoding a short ASCII text. */
 const SHORT = 24;
+/** The number of arguments of a call is limited. */
+const ARGUMENTS_MAX = 4096;
 
 export const encodeUtf8 = (text: string): Uint8Array => encoder.encode(text);
 
@@ -31,9 +33,9 @@ export function appendUtf8(text: string, bytes: Bytes): void {
 /** One character for each byte, for input that may not be text. */
 export function decodeLatin1(bytes: Uint8Array): string {
   let text = "";
-  // The number of arguments is limited, and spreading them is slow.
-  for (let at = 0; at < bytes.length; at += 4096) {
-    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + 4096));
+  // Spreading the arguments would be slow.
+  for (let at = 0; at < bytes.length; at += ARGUMENTS_MAX) {
+    text += Reflect.apply(String.fromCharCode, null, bytes.subarray(at, at + ARGUMENTS_MAX));
   }
   return text;
 }

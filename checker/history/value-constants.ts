@@ -1,6 +1,6 @@
 /**
- * The codes of the values in `KNOWN` (values.ts). Without imports, so that the bundler replaces
- * them by their values.
+ * The codes of the values in `KNOWN` (values.ts). This file has no imports, so that the bundler
+ * replaces the constants by their values.
  */
 
 export const NULL = -1;

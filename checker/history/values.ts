@@ -52,6 +52,7 @@ const KNOWN = [
   "append",
   "add",
 ].map((value) => encodeUtf8(JSON.stringify(value)));
+
 /**
  * Whether a value is the text of a number that is exact as a double, such as "15" or "1.50" but not
  * "015".
@@ -71,16 +72,18 @@ const LIST = 1;
 const MAP = 2;
 
 export class Values {
-  /** For each entry: its kind, the position of its text or members, and their number. */
+  /** For each entry, whether it is a `TEXT`, a `LIST` or a `MAP`. Entry e has the code -1 - e. */
   readonly #kind = new Bytes();
+  /** For each entry, its position in `#text` or `#members`. */
   readonly #start = new Ints();
+  /** For each entry, the number of its bytes or members. */
   readonly #length = new Ints();
   readonly #hash = new Ints();
   readonly #text = new Bytes();
   readonly #members = new Ints();
   /**
-   * A separate table, because there are few texts and they are looked up often, so it stays in the
-   * CPU cache.
+   * Texts have a table of their own. There are few of them and they are looked up often, so it
+   * stays in the CPU cache.
    */
   readonly #texts = new Slots(this.#hash);
   readonly #structures = new Slots(this.#hash);
@@ -119,12 +122,16 @@ export class Values {
     return this.ofHashedText(bytes, start, end, hash);
   }
 
-  /** `hash`: of all bytes except the first and the last, which are the quotes of a string. */
+  /**
+   * Like `ofText`, with a known hash. It covers all bytes except the first and the last, which are
+   * the quotes of a string.
+   */
   ofHashedText(bytes: Uint8Array, start: number, end: number, hash: number): number {
     const length = end - start;
     const { slots } = this.#texts;
     const mask = slots.length - 1;
     let slot = (hash ^ (hash >>> 15)) & mask;
+
     for (;;) {
       const entry = slots[slot]! - 1;
       if (entry === -1) break;
@@ -136,6 +143,8 @@ export class Values {
       }
       slot = (slot + 1) & mask;
     }
+
+    // The text is new.
     const from = this.#text.length;
     this.#text.append(bytes, start, end);
     const entry = this.#add(TEXT, from, length, hash);
@@ -209,21 +218,23 @@ export class Values {
     const start = this.#start.buffer[entry]!;
     const length = this.#length.buffer[entry]!;
     const kind = this.#kind.buffer[entry];
-    // Everything stored was written by this class, so it is valid JSON.
     if (kind === TEXT) {
+      // Everything stored was written by this class, so it is valid JSON.
       return JSON.parse(decodeUtf8(this.#text.buffer, start, start + length)) as Json;
     }
+
     const members = this.#members.buffer.subarray(start, start + length);
     if (kind === LIST) return Array.from(members, (code) => this.value(code));
     const entries: [string, Json][] = [];
     for (let i = 0; i < length; i += 2) {
       entries.push([this.text(members[i]!), this.value(members[i + 1]!)]);
     }
-    // Not by assignment, because a member named __proto__ must stay a member.
+    // An assignment would not create a member named __proto__.
     return Object.fromEntries(entries);
   }
 
   #ofNumber(value: number): number {
+    // Adding 0 turns -0 into 0.
     if (Number.isInteger(value) && value >= 0 && value <= CODE_MAX) return value + 0;
     if (!Number.isFinite(value)) throw new RangeError(`${value} is not a finite number`);
     const exact =
@@ -244,10 +255,12 @@ export class Values {
     for (let at = start; at < end; at++) {
       hash = Math.imul(hash ^ codes[at]!, 0x9e3779b1) ^ (hash >>> 15);
     }
+
     const length = end - start;
     const { slots } = this.#structures;
     const mask = slots.length - 1;
     let slot = (hash ^ (hash >>> 15)) & mask;
+
     for (;;) {
       const entry = slots[slot]! - 1;
       if (entry === -1) break;
@@ -263,6 +276,8 @@ export class Values {
       }
       slot = (slot + 1) & mask;
     }
+
+    // The list or map is new.
     const from = this.#members.length;
     for (let at = start; at < end; at++) this.#members.push(codes[at]!);
     const entry = this.#add(kind, from, length, hash);
@@ -285,14 +300,15 @@ class Slots {
   readonly #hash: Ints;
   #count = 0;
 
-  /** `hash`: the hash of each entry. */
+  /** `hash` holds the hash of each entry. */
   constructor(hash: Ints) {
     this.#hash = hash;
   }
 
   add(slot: number, entry: number): void {
     this.slots[slot] = entry + 1;
-    if (2 * ++this.#count > this.slots.length) this.#widen();
+    this.#count++;
+    if (2 * this.#count > this.slots.length) this.#widen();
   }
 
   #widen(): void {

@@ -20,9 +20,12 @@ export function lineOf(event: HistoryEvent): string {
     const meaning = "isUninterpreted" in event ? "" : `"phase":"${event.phase}",${fault}`;
     return `${head}"nemesis","type":"info","f":${JSON.stringify(event.f)},${meaning}"value":${JSON.stringify(event.value)}}`;
   }
+
   let line = `${head}${event.process},"type":"${event.type}","f":${quote(event.f)}`;
   if (event.key !== null) line += `,"key":${quote(event.key)}`;
-  line += `,"value":${typeof event.value === "number" ? numberOf(event.value) : JSON.stringify(event.value)}`;
+  const value =
+    typeof event.value === "number" ? numberOf(event.value) : JSON.stringify(event.value);
+  line += `,"value":${value}`;
   if (event.node !== undefined) line += `,"node":${quote(event.node)}`;
   if (event.redirectedTo !== undefined) line += `,"redirectedTo":${quote(event.redirectedTo)}`;
   if (event.error !== undefined) line += `,"error":${JSON.stringify(event.error)}`;
