@@ -6,7 +6,11 @@ import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../isolation
 import { isPredicateStep } from "../model/signatures.js";
 import { formatKey, formatElement } from "./transaction-names.js";
 
-/** `width`: maximum number of columns. */
+/**
+ * Draws an anomaly of the isolation checker as lines of text, without a final newline.
+ *
+ * @param width The number of columns at which lines are wrapped.
+ */
 export const drawAnomalyText = (anomaly: ExplainedAnomaly, width = 100): string => {
   const lines = [anomaly.type, ...ring(anomaly, width), ""];
   for (const txn of anomaly.transactions) {
@@ -14,15 +18,18 @@ export const drawAnomalyText = (anomaly: ExplainedAnomaly, width = 100): string 
   }
   if (anomaly.omitted > 0) lines.push(`  (${anomaly.omitted} more transactions)`);
   lines.push("");
+
   if (!isCycle(anomaly.type)) lines.push(...wrapped("", anomaly.because, width));
-  const closed = isClosedCycle(anomaly);
   if (!hasExtraSteps(anomaly)) return lines.join("\n");
+
   if (!isCycle(anomaly.type)) lines.push("");
-  anomaly.edges.forEach(({ from, to, kind, because }, i) => {
+  const closed = isClosedCycle(anomaly);
+  for (const [i, { from, to, kind, because }] of anomaly.edges.entries()) {
     const ending = closed && i === anomaly.edges.length - 1 ? ": a contradiction" : "";
-    const joined = from === to ? `in ${from}` : `${from} ${kind === "differs" ? "≠" : "<"} ${to}`;
+    const relation = kind === "differs" ? "≠" : "<";
+    const joined = from === to ? `in ${from}` : `${from} ${relation} ${to}`;
     lines.push(...wrapped(`${joined}  `, `${because}${ending}`, width));
-  });
+  }
   return lines.join("\n");
 };
 
@@ -36,8 +43,7 @@ const isCycle = (type: string): boolean => /^(G0|G1c|G-single|G-nonadjacent|G2)/
 const isClosedCycle = ({ edges }: ExplainedAnomaly): boolean =>
   edges.length > 1 &&
   edges.every(
-    ({ kind, from, to }, i) =>
-      isArrow(kind) && from !== to && from === edges[i === 0 ? edges.length - 1 : i - 1]?.to,
+    ({ kind, from, to }, i) => isArrow(kind) && from !== to && from === edges.at(i - 1)?.to,
   );
 
 /** Whether the edges contain more information than the sentence. */
@@ -56,8 +62,10 @@ const describeTransaction = (txn: ShownTransaction): string => {
   return `client ${txn.process}, ${txn.type}, ${events}: ${txn.value.map(formatMicroOp).join(" · ")}`;
 };
 
-const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): string =>
-  `${f} ${isPredicateStep(f) ? formatElement(key) : formatKey(key)} ${value === null ? "nil" : formatElement(value)}`;
+const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): string => {
+  const subject = isPredicateStep(f) ? formatElement(key) : formatKey(key);
+  return `${f} ${subject} ${value === null ? "nil" : formatElement(value)}`;
+};
 
 /**
  * "T1 ─rw→ T2 ─wr→ T1", wrapped to the width. An edge that does not continue the previous one
@@ -66,6 +74,7 @@ const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): stri
 const ring = ({ edges }: ExplainedAnomaly, width: number): readonly string[] => {
   const [first] = edges;
   if (first === undefined) return [];
+
   const lines: string[] = [];
   let line = `  ${first.from}`;
   let end = first.from;

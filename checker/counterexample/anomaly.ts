@@ -29,13 +29,15 @@ export const explainAnomaly = (
 ): ExplainedAnomaly => {
   const cast = new TransactionNames(history);
   const evidence = new AnomalyEdges(history, writers, cast);
+
   // Transactions are named in the order in which they are drawn, so these edges must be created
   // before the sentence.
   const first = edgesBeforeSentence(evidence, type, finding);
   const because = new Sentences(history, writers, cast).of(type, finding);
   let edges = first;
-  if (finding.kind === "bad-read") edges = evidence.badRead(finding, because);
-  else if (finding.kind === "lost-update") {
+  if (finding.kind === "bad-read") {
+    edges = evidence.badRead(finding, because);
+  } else if (finding.kind === "lost-update") {
     edges = evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX));
   }
 
@@ -96,10 +98,16 @@ class Sentences {
   }
 
   #read(txn: number, mop: number): string {
+    const reader = this.#cast.name(txn);
     if (this.#history.mopLength[mop] === MISSED) {
-      return `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)} did not return ${this.#keyOf(mop)}`;
+      const predicate = formatPredicate(this.#history, txn, mop);
+      return `${reader}'s ${predicate} did not return ${this.#keyOf(mop)}`;
     }
-    return `${this.#cast.name(txn)} read ${this.#keyOf(mop)} = ${formatElement(mopValue(this.#history, mop)[2])}`;
+    return `${reader} read ${this.#keyOf(mop)} = ${this.#returned(mop)}`;
+  }
+
+  #returned(mop: number): string {
+    return formatElement(mopValue(this.#history, mop)[2]);
   }
 
   #badRead(type: string, { txn, mop, writer, element }: Case<"bad-read">): string {
@@ -107,7 +115,8 @@ class Sentences {
     const wrote = this.#cast.name(writer);
     const what = `${reader} read ${this.#element(element)} from ${this.#keyOf(mop)}, which ${wrote} wrote`;
     if (type === "skipped-append") {
-      return `${what}, but not after ${this.#element(this.#writers.preceding[element])}, which ${wrote} had appended first`;
+      const skipped = this.#element(this.#writers.preceding[element]);
+      return `${what}, but not after ${skipped}, which ${wrote} had appended first`;
     }
     return type === "G1a"
       ? `${what} and aborted`
@@ -115,17 +124,8 @@ class Sentences {
   }
 
   #oddElement(type: string, { txn, mop, element }: Case<"odd-element">): string {
-    if (type === "wrong-row") {
-      const read = `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)}`;
-      const [name, argument, answer] = txnValue(this.#history, txn)[
-        findStep(this.#history, txn, mop)
-      ]!;
-      const impossible = name === "scan" ? findImpossibleRows(argument, parseRows(answer)!) : null;
-      if (impossible !== null) return `${read} ${impossible}`;
-      return this.#history.mopLength[mop] === MISSED
-        ? `${read} did not return ${this.#keyOf(mop)}, although every version that it can have seen matches`
-        : `${read} returned ${this.#keyOf(mop)} = ${formatElement(mopValue(this.#history, mop)[2])}, which does not match or is there twice`;
-    }
+    if (type === "wrong-row") return this.#wrongRow(txn, mop);
+
     const what = this.#read(txn, mop);
     const which = this.#element(element);
     if (type === "garbage-read" && !this.#list && this.#history.elementValue(element) === null) {
@@ -134,6 +134,19 @@ class Sentences {
     if (type === "garbage-read") return `${what}, but no transaction ever wrote ${which} to it`;
     if (type === "future-read") return `${what} before it wrote ${which} itself`;
     return `${what}, which contains ${which} more than once`;
+  }
+
+  #wrongRow(txn: number, mop: number): string {
+    const read = `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)}`;
+    const step = findStep(this.#history, txn, mop);
+    const [name, argument, answer] = txnValue(this.#history, txn)[step]!;
+    const impossible = name === "scan" ? findImpossibleRows(argument, parseRows(answer)!) : null;
+    if (impossible !== null) return `${read} ${impossible}`;
+
+    const key = this.#keyOf(mop);
+    return this.#history.mopLength[mop] === MISSED
+      ? `${read} did not return ${key}, although every version that it can have seen matches`
+      : `${read} returned ${key} = ${this.#returned(mop)}, which does not match or is there twice`;
   }
 
   #internal({ txn, mop, expected, prefix }: Case<"internal">): string {
@@ -157,10 +170,12 @@ class Sentences {
   }
 
   #lostUpdate({ key, version, txns }: Case<"lost-update">): string {
-    const state = `as ${this.#list ? "ending with " : ""}${version === INITIAL ? "" : this.#element(version)}`;
+    const relation = this.#list ? "as ending with" : "as";
+    const state =
+      version === INITIAL ? "in its initial state" : `${relation} ${this.#element(version)}`;
     const more = txns.length > TXNS_MAX ? ` and ${txns.length - TXNS_MAX} more` : "";
     const who = this.#cast.names(txns.slice(0, TXNS_MAX)) + more;
-    const read = `${who} ${txns.length > 2 ? "all" : "both"} read ${this.#key(key)} ${version === INITIAL ? "in its initial state" : state}`;
+    const read = `${who} ${txns.length > 2 ? "all" : "both"} read ${this.#key(key)} ${state}`;
     return `${read}${this.#source(version)} and then each overwrote it without seeing the other's write`;
   }
 

@@ -27,7 +27,7 @@ export interface DeadEndDetails {
   readonly deadEndCount: number;
 }
 
-/** `orders`: all orders of the operations at `shown`. */
+/** `orders` are all orders of the operations at the positions `shown`. */
 export function describeDeadEnds(
   input: SearchInput,
   found: { shown: readonly number[]; orders: Orders; names: PositionNames },
@@ -71,16 +71,16 @@ export function describeFurthestOrder(
 ): string {
   const [end] = orders.deadEnds;
   if (end === undefined) return "";
+
   const { order, state, from } = end;
   const left = shown.filter((i) => !order.includes(i) && !from.done.includes(i));
   const waiting = left.filter((i) => findPredecessor(input, i, left) !== undefined);
   const unfit = left.filter((i) => !waiting.includes(i));
-  const others = orders.deadEnds.length - 1;
+
   const after = order.length === 0 ? "" : `after ${formatList(order.map(names.phraseOf))} `;
-  const more =
-    others === 0
-      ? ""
-      : `; ${others === 1 ? "the other order ends" : `${others} other orders end`} there or earlier`;
+  const others = orders.deadEnds.length - 1;
+  const othersEnd = others === 1 ? "the other order ends" : `${others} other orders end`;
+  const more = others === 0 ? "" : `; ${othersEnd} there or earlier`;
   const wait =
     waiting.length === 0
       ? ""
@@ -106,6 +106,7 @@ export function describeBlockedOperation(
         : `, and ${formatList(never.map(names.phraseOf))} cannot come before it`;
     return `${after}${names.stateOf(first)}, but ${names.sentenceOf(position)}${idle}`;
   }
+
   const come =
     others === 1
       ? "whether the other operation comes first or not"
@@ -116,6 +117,7 @@ export function describeBlockedOperation(
 /** Longer orders are not described. */
 export const ORDER_MAX = 4;
 
+/** Maximum number of states in a sentence; further ones are counted. */
 const STATES_MAX = 5;
 
 /** "the counter is -9, 3 or 15": joins descriptions with a common beginning. */
@@ -126,6 +128,7 @@ function anyOf(states: readonly string[]): string {
   const ends = states
     .map((state) => state.slice(common.length))
     .sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));
+
   if (ends.length <= STATES_MAX) {
     return `${common}${ends.slice(0, -1).join(", ")} or ${ends.at(-1) ?? ""}`;
   }

@@ -28,9 +28,9 @@ import {
 interface Contradiction {
   /** All transactions of the proof, as numbered in the history. */
   readonly txns: readonly number[];
-  /** Those of the derivation. */
+  /** The transactions of the derivation. */
   readonly core: Committed;
-  /** null if there is none that a person could follow. */
+  /** null if there is no derivation that a person could follow. */
   readonly derivation: Derivation | null;
   readonly level: string;
 }
@@ -49,6 +49,7 @@ export const explainContradiction = (
           edges: [],
         }
       : explainDerivation(history, core, derivation, names);
+
   if (txns.length <= EDGES_MAX || derivation === null) {
     for (const txn of txns.slice(0, EDGES_MAX)) names.name(txn);
   }
@@ -66,6 +67,7 @@ export const findWitnesses = (
   derivation: Derivation | null,
 ): readonly number[] => {
   if (!core.cumulative) return [];
+
   const { txns, txnType, mopStart, mopCount, mopKind, mopKey, mopTarget } = history;
   const { versionStart, versionKey, versionWriter, ordered, keyId, id, ended } = core;
   const steps =
@@ -76,21 +78,23 @@ export const findWitnesses = (
     Array.from({ length: mopCount[txn]! }, (_, i) => mopStart[txn]! + i).filter(
       (mop) => mopKind[mop] === kind && mopKey[mop] === key,
     );
+
   const witnesses: number[] = [];
   // A read that shows a later version shows the earlier ones too.
   for (let version = versionKey.length - 1; version >= 0; version--) {
     const key = versionKey[version]!;
     const writer = versionWriter[version]!;
     const isUsed = steps?.some((step) => step.kind === "ww" && step.version === version) ?? true;
-    if (version >= versionStart[key]! + ordered[key]! || (!isUsed && ended[writer] !== OPEN_END)) {
-      continue;
-    }
+    const isOrdered = version < versionStart[key]! + ordered[key]!;
+    if (!isOrdered || (!isUsed && ended[writer] !== OPEN_END)) continue;
+
     const element = mopTarget[findMops(id[writer]!, WRITE, keyId[key]!)[0]!]!;
     const shows = (txn: number): boolean =>
       txn !== id[writer] &&
       txnType[txn] === OK &&
       findMops(txn, READ, keyId[key]!).some((mop) => listRead(history, mop).includes(element));
     if (id.some(shows) || witnesses.some(shows)) continue;
+
     // The first reader after the writer usually has the shortest list.
     let after = 1;
     while (after < txns && !shows((id[writer]! + after) % txns)) after++;
@@ -110,16 +114,19 @@ const explainDerivation = (
   for (const { from } of cut.flat()) names.name(committed.id[from]!);
   const text = new DependencyText(history, committed, derivation, names);
   const shown = cut.map((cycle) => cycle.map((one) => text.edge(one)));
+
   // The cycles that rule out other orders of versions are a part of the proof.
   const excluded = derivation.forced
     .map(({ because }) => because)
     .filter(({ length }) => length > 1);
   const proof = [...cycles, ...excluded];
+
   // Adya's names with "item" are those of cycles in which nobody missed a row of a predicate.
   const hasPhantom = proof
     .flat()
     .some(({ kind, read }) => kind === "rw" && isMissedRow(committed, read));
   const type = commonType(proof.map(typeOf)).replace("-item", hasPhantom ? "" : "-item");
+
   const sentences = shown.map((edges, i) => describeCycle(edges, cycles[i]!.length));
   const because = either === null ? sentences[0]! : text.either(either, sentences);
   return { type, because, edges: shown.flat() };
@@ -147,7 +154,10 @@ const commonType = (types: readonly string[]): string => {
   return CYCLE_KINDS.findLast((kind) => kinds.includes(kind))! + order;
 };
 
-/** "T1 precedes T2, because ...; yet T2 precedes T1, because ..." `length`: of the whole cycle. */
+/**
+ * "T1 precedes T2, because ...; yet T2 precedes T1, because ...". `length` is that of the whole
+ * cycle, which may have more edges than are shown.
+ */
 const describeCycle = (edges: readonly ShownEdge[], length: number): string => {
   const steps = edges.slice(0, STEPS_MAX).map(({ from, to, because }, i) => {
     return `${i === length - 1 ? "yet " : ""}${from} precedes ${to}, because ${because}`;
@@ -156,6 +166,7 @@ const describeCycle = (edges: readonly ShownEdge[], length: number): string => {
   return steps.join("; ") + (more > 0 ? `; and so on for ${more} more steps, back to T1` : "");
 };
 
+/** Maximum number of edges in a sentence; further ones are counted. */
 const STEPS_MAX = 8;
 
 class DependencyText {
@@ -184,6 +195,7 @@ class DependencyText {
       const none = { key: null, value: null, nextValue: null, fromMop: null, toMop: null };
       return { from, to, kind, because: this.#sentence(one), ...none };
     }
+
     const value = this.#value(one.version);
     const nextValue = this.#value(one.next);
     const place = (txn: number, mop: number): number =>
@@ -201,10 +213,7 @@ class DependencyText {
     };
   }
 
-  /**
-   * "either order of T1 and T2 leads to a contradiction. If T1 came first,
-   * ..."
-   */
+  /** "either order of T1 and T2 leads to a contradiction. If T1 came first, ..." */
   either([a, b]: readonly [number, number], [first, second]: readonly string[]): string {
     const one = this.#writer(a);
     const other = this.#writer(b);
@@ -215,6 +224,7 @@ class DependencyText {
     const a = this.#name(one.from);
     const b = this.#name(one.to);
     if (one.kind === "process" || one.kind === "realtime") return this.#timeSentence(one, a, b);
+
     const key = this.#key(one.key);
     const value = formatElement(this.#value(one.version));
     const next = formatElement(this.#value(one.next));
@@ -231,6 +241,7 @@ class DependencyText {
         ? `${a}'s ${predicate} did not return ${key}, so it ran before ${b} ${change(next)}`
         : `${b}'s ${predicate} did not return ${key}, so it ran after ${a} ${change(value)}`;
     }
+
     if (one.kind === "wr") return `${a} wrote ${key} = ${value}, which ${b} read`;
     if (one.kind === "ww") return `${a} wrote ${key} = ${value}, which ${b} overwrote with ${next}`;
     const seen = one.version < 0 ? `the initial state of ${key}` : `${key} = ${value}`;
@@ -248,9 +259,11 @@ class DependencyText {
       one.next < versionStart[one.key]! + ordered[one.key]!
         ? ""
         : " (no read shows it, so it came after all that were read)";
+
     if (one.kind === "ww") {
       return `${a} appended ${value} to ${key}, and ${b} appended ${next} after it${late}`;
     }
+
     const read = mopValue(this.#history, this.#readOf(one))[2];
     const seen = Array.isArray(read) && read.length > 0 ? formatElement(read) : "empty";
     if (one.kind === "rw") {
@@ -276,22 +289,24 @@ class DependencyText {
     const from = this.#committed.id[one.from]!;
     const to = this.#committed.id[one.to]!;
     const completed = txnCompleted[from]!;
-    if (
+
+    const isOfSameClient =
       one.kind === "process" ||
-      (txnInvoked[to] === NOT_INVOKED && txnProcess[from] === txnProcess[to])
-    ) {
+      (txnInvoked[to] === NOT_INVOKED && txnProcess[from] === txnProcess[to]);
+    if (isOfSameClient) {
       return `client ${txnClient[to]} completed ${a} (event ${completed}) before ${b}`;
     }
     if (txnInvoked[to] === NOT_INVOKED) {
       return `${a} completed (event ${completed}) before client ${txnClient[to]} completed its transaction before ${b} (event ${txnBegun[to]! - 1})`;
     }
+
     const gap = txnInvokedTime[to]! - txnCompletedTime[from]!;
     const time = gap > 0 ? `${(gap / 1e6).toFixed(3)} ms ` : "";
     return `${a} completed (event ${completed}) ${time}before ${b} was invoked (event ${txnInvoked[to]})`;
   }
 
   /**
-   * How it is known that the one version of a register is later than the other, where nothing shows
+   * Explains why one version of a register is known to be later than the other, where nothing shows
    * it directly.
    */
   #reason(one: Dependency): string {
@@ -341,15 +356,14 @@ class DependencyText {
   }
 
   /**
-   * The read that the dependency speaks about: one that has its version, and of lists not the next
-   * one.
+   * Finds the read that the dependency is about. It returned the version and, if it read a list,
+   * not the next version.
    */
   #readOf({ kind, from, to, key, version, next, read }: Dependency): number {
     const step = this.#committed.readStep?.[read];
-    if (step !== undefined) {
-      return this.#mops(kind === "rw" ? from : to, key, READ).find((mop) => mop >= step >> 1)!;
-    }
     const reads = this.#mops(kind === "rw" ? from : to, key, READ);
+    if (step !== undefined) return reads.find((mop) => mop >= step >> 1)!;
+
     const element = (one: number): number =>
       one < 0 ? -1 : this.#history.mopTarget[this.#writeOf(one)]!;
     const wanted = element(version);

@@ -36,22 +36,29 @@ export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
   }
   if (edges.some(isOrder) && findStaleEdge(anomaly) !== null) return "stale read";
   if (isLostUpdate(anomaly)) return "lost update";
-  if (!edges.some(isOrder)) {
-    const base = type.replace(/-(item|process|realtime)/g, "");
-    // If each order of two writes has a cycle of its own, the type covers them all, and the shown
-    // ones may be simpler.
-    const missed = edges.filter(({ kind }) => kind === "rw");
-    const isAdjacent = missed.some(({ to }) => missed.some(({ from }) => from === to));
-    const isShown =
-      { G2: isAdjacent, "G-nonadjacent": missed.length > 1, "G-single": missed.length > 0 }[base] ??
-      true;
-    return isShown ? (ANOMALY_NAMES[base] ?? type.replaceAll("-", " ")) : "dependency cycle";
-  }
+  if (!edges.some(isOrder)) return nameDependencyCycle(anomaly);
+
   const kinds = edges.map((edge) => (isOrder(edge) ? "order" : edge.kind)).sort();
   if (kinds.join() === "order,wr") return "read from the future";
   return kinds.join() === "order,rw,wr" && isInversion(edges)
     ? "new-old inversion"
     : "reordered transactions";
+};
+
+/** Names an anomaly that needs neither real time nor the order of a session. */
+const nameDependencyCycle = ({ type, edges }: ExplainedAnomaly): string => {
+  const base = type.replace(/-(item|process|realtime)/g, "");
+
+  // If each order of two writes has a cycle of its own, the type covers them all, and the shown
+  // ones may be simpler.
+  const missed = edges.filter(({ kind }) => kind === "rw");
+  const isShownByType: { readonly [type: string]: boolean } = {
+    G2: missed.some(({ to }) => missed.some(({ from }) => from === to)),
+    "G-nonadjacent": missed.length > 1,
+    "G-single": missed.length > 0,
+  };
+  if (isShownByType[base] === false) return "dependency cycle";
+  return ANOMALY_NAMES[base] ?? type.replaceAll("-", " ");
 };
 
 /** A transaction missed a write that an earlier one had read. */
@@ -72,12 +79,12 @@ export const findStaleEdge = ({ transactions, edges }: ExplainedAnomaly): ShownE
     transactions.find((txn) => txn.name === name),
   );
   if (reader === undefined || writer?.type !== "ok") return null;
+
   const isNext = edges.some(
     (each) => isOrder(each) && each.from === edge.to && each.to === edge.from,
   );
-  return isNext || (writer.completed ?? Number.POSITIVE_INFINITY) < (reader.invoked ?? -1)
-    ? edge
-    : null;
+  const endedBefore = (writer.completed ?? Number.POSITIVE_INFINITY) < (reader.invoked ?? -1);
+  return isNext || endedBefore ? edge : null;
 };
 
 /**
@@ -96,9 +103,10 @@ const overlap = (a: ShownTransaction, b: ShownTransaction): boolean =>
   a.invoked < (b.completed ?? -1) &&
   b.invoked < (a.completed ?? -1);
 
+/** Longer cycles get the checker's own description. */
 const CLAUSES_MAX = 4;
 
-/** What happened, and the edges that this is about. */
+/** Says what happened and why, and returns the edges that this is about. */
 export function describeAnomaly(anomaly: ExplainedAnomaly): {
   readonly what: Sentence;
   readonly why: Sentence;
@@ -108,6 +116,7 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
   const missedWrites = anomaly.edges.filter(({ kind }) => kind === "rw");
   // Which of two updates came first is unknown and does not matter: each missed the other.
   const edges = isLostUpdate(anomaly) && missedWrites.length === 2 ? missedWrites : anomaly.edges;
+
   const named = (name: string): ShownTransaction | undefined =>
     transactions.find((txn) => txn.name === name);
   const clients = new Set(transactions.map(({ process }) => process));
@@ -117,8 +126,10 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
       clients.size === transactions.length ? `client ${process}` : `client ${process}'s ${name}`;
     return { kind: "client", id: String(process), text };
   };
+
   const forgotten = findForgottenWrite(anomaly);
   if (forgotten !== null) return { what: finishSentence(forgotten), why: [], edges };
+
   // Two cycles are alternatives: which of them exists depends on the order of two writes.
   const isOneCycle =
     new Set(edges.map(({ from }) => from)).size === edges.length &&
@@ -130,20 +141,18 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
   if (clauses.length < 2 || clauses.includes(null)) {
     return { what: finishSentence([anomaly.because]), why: [], edges };
   }
+
   const cycle = finishSentence(
-    clauses.flatMap((clause, i) => [...(i === 0 ? [] : ["; "]), ...clause!]),
+    clauses.flatMap((clause, i) => (i === 0 ? clause! : ["; ", ...clause!])),
   );
   const [first, second] = edges
     .flatMap(({ from }) => named(from) ?? [])
     .sort((a, b) => a.name.localeCompare(b.name));
-  if (
-    edges.length > 2 ||
-    edges.some(({ kind }) => kind !== "rw") ||
-    first === undefined ||
-    second === undefined
-  ) {
+  const missedEachOther = edges.length <= 2 && edges.every(({ kind }) => kind === "rw");
+  if (!missedEachOther || first === undefined || second === undefined) {
     return { what: cycle, why: [], edges };
   }
+
   const ran = ` ran ${overlap(first, second) ? "overlapping" : "two"} transactions, and neither saw what the other wrote`;
   return {
     what: finishSentence([nameOf(first.name), " and ", nameOf(second.name), ran]),
@@ -152,7 +161,7 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
   };
 }
 
-/** A client that does not read its own earlier write. */
+/** Describes a client that does not read its own earlier write. Returns null for other cases. */
 const findForgottenWrite = ({ transactions, edges }: ExplainedAnomaly): Sentence | null => {
   const read = edges.find(({ kind }) => kind === "rw");
   if (read === undefined || edges.length !== 2 || !edges.some(({ kind }) => kind === "process")) {
@@ -211,6 +220,7 @@ const describeEdge = (
       `'s ${formatShort(value)}`,
     ];
   }
+
   if (kind === "realtime") return [nameOf(from), " had finished before ", nameOf(to), " began"];
   if (kind === "process") {
     return [nameOf(from), " came before ", nameOf(to), " in the same session"];

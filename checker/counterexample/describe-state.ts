@@ -10,11 +10,11 @@ import { isArray } from "../base/json.js";
 const NAMED_MAX = 6;
 const STATE_LENGTH_MAX = 100;
 
-const formatList = (texts: readonly string[]): string =>
-  texts.length === 0
-    ? "no elements"
-    : texts.slice(0, NAMED_MAX).join(", ") +
-      (texts.length > NAMED_MAX ? ` and ${texts.length - NAMED_MAX} more` : "");
+function formatList(texts: readonly string[]): string {
+  if (texts.length === 0) return "no elements";
+  const more = texts.length > NAMED_MAX ? ` and ${texts.length - NAMED_MAX} more` : "";
+  return texts.slice(0, NAMED_MAX).join(", ") + more;
+}
 
 const membersOf = (state: Json): readonly string[] =>
   isArray(state) ? state.map(formatShort) : [];
@@ -45,15 +45,14 @@ export function describeState(model: Model<unknown>, state: unknown): string {
 }
 
 /**
- * As JSON, but 3n, NaN and undefined are written as in JavaScript. As 3 or null, they would seem to
- * equal a result.
+ * Formats a state as JSON, but writes 3n, NaN and undefined as in JavaScript. As 3 or null, they
+ * would seem to equal a result.
  */
 export function formatState(state: unknown, lengthMax: number): string {
-  const mark = (_: string, value: unknown): unknown => {
+  const mark = (name: string, value: unknown): unknown => {
     if (typeof value === "bigint") return `${BARE}${value}n`;
-    return value === undefined || (typeof value === "number" && !Number.isFinite(value))
-      ? BARE + String(value)
-      : toPlain(_, value);
+    const isNotJson = value === undefined || (typeof value === "number" && !Number.isFinite(value));
+    return isNotJson ? BARE + String(value) : toPlain(name, value);
   };
   return formatValue(toJson(state, mark), lengthMax).replaceAll(BARE_TEXT, "$1");
 }

@@ -45,8 +45,8 @@ export class AnomalyEdges {
   }
 
   /**
-   * From the writer of an aborted or intermediate value to its reader. `because`: the sentence of
-   * the anomaly.
+   * An edge from the writer of an aborted or intermediate value to its reader. `because` is the
+   * sentence of the anomaly.
    */
   badRead({ txn, mop, writer, element }: Case<"bad-read">, because: string): readonly ShownEdge[] {
     const origin = { txn: writer, mop: this.#origin(element).mop };
@@ -66,6 +66,7 @@ export class AnomalyEdges {
       const read = mops.find((mop) => mopKind[mop] === READ)!;
       return { txn, read, write: mops.find((mop) => mopKind[mop] === WRITE && mop > read)! };
     });
+
     return updates.map(({ txn, read }, i) => {
       const other = updates[(i + 1) % updates.length]!;
       const seen = this.#value(read);
@@ -105,6 +106,7 @@ export class AnomalyEdges {
     const name = this.#cast.name(txn);
     let before = mop - 1;
     while (before >= mopStart[txn]! && mopKey[before] !== mopKey[mop]) before--;
+
     const edges: ShownEdge[] = [];
     if (before >= mopStart[txn]!) {
       const did = this.#value(before);
@@ -116,6 +118,7 @@ export class AnomalyEdges {
       const because = `${name} ${first}, and afterwards read ${key} = ${formatElement(this.#value(mop))}`;
       edges.push(this.#edge({ txn, mop: before }, { txn, mop }, "own", because, did));
     }
+
     const element = this.#list
       ? lastRead(this.#history, mop)
       : (this.#history.mopTarget[mop] ?? NOTHING);
@@ -136,6 +139,7 @@ export class AnomalyEdges {
       .slice(0, this.#history.mopLength[mop])
       .flatMap((each, i) => (each === element ? [i + 1] : []))
       .slice(0, REPEATS_MAX);
+
     const value = formatElement(this.#history.elementValue(element));
     return places.map((place, i) => {
       const because =
@@ -156,14 +160,15 @@ export class AnomalyEdges {
    * The writes in the order in which they build on each other, and a read that shows this order.
    */
   dirtyUpdate({ key, txns, elements }: Case<"dirty-update">): readonly ShownEdge[] {
-    const middle = txns.length > 2 * ENDS_SHOWN;
+    const isCut = txns.length > 2 * ENDS_SHOWN;
     const chain = elements.map((element, i) => ({
       element,
       txn: txns[i]!,
       origin: this.#origin(element),
     }));
-    const shown = middle ? [...chain.slice(0, ENDS_SHOWN), ...chain.slice(-ENDS_SHOWN)] : chain;
+    const shown = isCut ? [...chain.slice(0, ENDS_SHOWN), ...chain.slice(-ENDS_SHOWN)] : chain;
     for (const { txn } of shown) this.#cast.name(txn);
+
     const name = formatKey(this.#history.keyName(key));
     const edges = shown.flatMap((write, i): ShownEdge[] => {
       const next = shown[i + 1];
@@ -174,7 +179,7 @@ export class AnomalyEdges {
         formatElement(this.#history.elementValue(element)),
       );
       const aborted = this.#history.txnType[write.txn] === FAIL ? " and aborted" : "";
-      const later = middle && i === ENDS_SHOWN - 1 ? "later on" : "next";
+      const later = isCut && i === ENDS_SHOWN - 1 ? "later on" : "next";
       const because = `${a} appended ${had} to ${name}${aborted}, and ${b} appended ${has} ${later}`;
       const edge = this.#edge(
         write.origin,
@@ -185,6 +190,7 @@ export class AnomalyEdges {
       );
       return [{ ...edge, nextValue: this.#history.elementValue(next.element) }];
     });
+
     const last = chain.at(-1);
     const read = last === undefined ? null : this.#readThatShows(elements);
     if (last === undefined || read === null || read.txn === last.txn) return edges;
@@ -198,16 +204,18 @@ export class AnomalyEdges {
   /** The writes at the first position where the two reads differ. */
   disagreement({ txns, mops }: Case<"disagreement">): readonly ShownEdge[] {
     const { lists, mopTarget } = this.#history;
-    const [one, other] = [0, 1].map((i) => ({ txn: txns[i]!, mop: mops[i]! }));
-    if (one === undefined || other === undefined) return [];
-    const [a, b] = [one, other].map(({ mop }) => lists[mopTarget[mop] ?? NOTHING] ?? []);
-    if (a === undefined || b === undefined) return [];
+    const one = { txn: txns[0]!, mop: mops[0]! };
+    const other = { txn: txns[1]!, mop: mops[1]! };
+    const a = lists[mopTarget[one.mop] ?? NOTHING] ?? [];
+    const b = lists[mopTarget[other.mop] ?? NOTHING] ?? [];
+
     let at = 0;
     while (a[at] !== undefined && a[at] === b[at]) at++;
     const left = a[at]!;
     const right = b[at]!;
     const wroteLeft = this.#origin(left);
     const wroteRight = this.#origin(right);
+
     // Names the transactions in drawing order: writer and reader of one value, then reader and
     // writer of the other.
     const side =
@@ -215,6 +223,7 @@ export class AnomalyEdges {
         ? [one, other, wroteLeft, wroteRight]
         : [wroteLeft, one, other, wroteRight];
     for (const { txn, mop } of side) if (mop >= 0) this.#cast.name(txn);
+
     const [x, y] = [left, right].map((element) =>
       formatElement(this.#history.elementValue(element)),
     );
@@ -223,15 +232,16 @@ export class AnomalyEdges {
     const item = `item ${at + 1} of ${this.#key(one.mop)}`;
     const who = p === q ? `${p} read ${x} and later ${y}` : `${p} read ${x}, and ${q} read ${y}`;
     const differs = `${who} as ${item}, although lists grow only at their end`;
-    return [
-      ...(wroteLeft.mop < 0 || wroteLeft.txn === one.txn
-        ? []
-        : [this.#wrote(wroteLeft, one, left)]),
-      this.#edge(one, other, "differs", differs, this.#history.elementValue(left)),
-      ...(wroteRight.mop < 0 || wroteRight.txn === other.txn
-        ? []
-        : [this.#wrote(wroteRight, other, right)]),
-    ];
+
+    const edges: ShownEdge[] = [];
+    if (wroteLeft.mop >= 0 && wroteLeft.txn !== one.txn) {
+      edges.push(this.#wrote(wroteLeft, one, left));
+    }
+    edges.push(this.#edge(one, other, "differs", differs, this.#history.elementValue(left)));
+    if (wroteRight.mop >= 0 && wroteRight.txn !== other.txn) {
+      edges.push(this.#wrote(wroteRight, other, right));
+    }
+    return edges;
   }
 
   #wrote(from: Origin, to: Origin, element: number): ShownEdge {
@@ -240,7 +250,8 @@ export class AnomalyEdges {
     const key = this.#key(to.mop);
     const value = formatElement(this.#history.elementValue(element));
     const did = this.#list ? `appended ${value} to ${key}` : `wrote ${key} = ${value}`;
-    const because = `${writer} ${did}${from.txn === to.txn ? " only afterwards" : `, which ${reader} read`}`;
+    const ending = from.txn === to.txn ? " only afterwards" : `, which ${reader} read`;
+    const because = `${writer} ${did}${ending}`;
     return this.#edge(from, to, "wr", because, this.#history.elementValue(element));
   }
 
@@ -310,6 +321,7 @@ export class AnomalyEdges {
   }
 }
 
+/** Number of occurrences of a repeated element that are shown. */
 const REPEATS_MAX = 3;
 /** Number of writes shown at both ends of a longer chain. */
 const ENDS_SHOWN = 3;

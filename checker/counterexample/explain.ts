@@ -68,6 +68,7 @@ function impossibleValue({ history, sources }: RegisterPart, i: number): Reason 
   const { from, operations, start, end } = history;
   const op = operations[i];
   if (op === undefined || from[i] === NONE || from[i] === INIT) return null;
+
   const setters = sources.settersOf(i).filter((at) => at !== i);
   const first = operations[setters[0] ?? NONE];
   const saw = sentenceOf(op);
@@ -88,6 +89,7 @@ function impossibleValue({ history, sources }: RegisterPart, i: number): Reason 
       because: `${saw}, but ${formatShort(valueRead(op))} was never written`,
     };
   }
+
   if (start[setters[0]!]! < end[i]!) return null;
   return {
     pattern: "read from the future",
@@ -101,6 +103,7 @@ function overwritten({ history, positions, sources }: RegisterPart, i: number): 
   const op = operations[i];
   if (op === undefined || from[i] === NONE) return null;
   if (sources.candidates(i).length > 0 || sources.initialPossible(i)) return null;
+
   const sourcesEnd = Math.max(
     Number.NEGATIVE_INFINITY,
     ...sources
@@ -112,6 +115,7 @@ function overwritten({ history, positions, sources }: RegisterPart, i: number): 
     .map((at) => operations[at])
     .at(-1);
   if (by === undefined) return null;
+
   const pattern = op.f === "read" ? "stale read" : "stale cas";
   if (from[i] === INIT && sourcesEnd === Number.NEGATIVE_INFINITY) {
     return { pattern, because: `${sentenceOf(op)} after ${phraseOf(by)} had completed` };
@@ -128,6 +132,7 @@ function lostUpdate({ history, positions, sources }: RegisterPart): Reason | nul
   const sure = positions.filter(
     (i) => from[i] !== NONE && to[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY,
   );
+
   for (const [place, i] of sure.entries()) {
     const other = sure.slice(place + 1).find((j) => from[j] === from[i]);
     const first = operations[i];
@@ -135,6 +140,7 @@ function lostUpdate({ history, positions, sources }: RegisterPart): Reason | nul
     if (first === undefined || second === undefined) continue;
     const settersCount = sources.settersOf(i).length;
     if (settersCount > (from[i] === INIT ? 0 : 1)) continue;
+
     const source = operations[sources.settersOf(i)[0] ?? NONE];
     const value = formatShort(valueRead(first));
     const once =
@@ -156,22 +162,17 @@ function newThenOld({ history, positions, sources }: RegisterPart): Reason | nul
   const [i, j] = [...seeing].sort((a, b) => end[a]! - end[b]!);
   const first = operations[i ?? NONE];
   const second = operations[j ?? NONE];
-  if (
-    seeing.length !== 2 ||
-    i === undefined ||
-    j === undefined ||
-    first === undefined ||
-    second === undefined
-  ) {
-    return null;
-  }
+  if (seeing.length !== 2 || i === undefined || j === undefined) return null;
+  if (first === undefined || second === undefined) return null;
   if (to[i] !== NONE || to[j] !== NONE || from[i] === from[j] || end[i]! > start[j]!) return null;
+
   const writesOf = (read: number): readonly number[] =>
     positions.filter((at) => sources.settersOf(read).includes(at));
   const both = `${sentenceOf(first)}, and afterwards ${sentenceOf(second)}`;
   if (writesOf(j).every((old) => writesOf(i).every((at) => end[old]! < start[at]!))) {
     return { pattern: "new-old inversion", because: `${both}, an older value` };
   }
+
   // The writes overlap, so neither value is the older one.
   if (!writesOf(j).every((at) => end[at]! < start[i]!)) return null;
   const change = second.result === null ? "delete" : `write of ${formatShort(second.result)}`;
@@ -185,6 +186,7 @@ function noOrder({ history, positions, part, until }: RegisterPart): Reason {
   const shown = [...positions.keys()];
   const query = { shown, starts: [{ state: INIT, done: [] }], nodesMax: NODES_MAX };
   const orders = positions.length > EXPLORED_MAX ? null : exploreOrders(input, query);
+
   if (orders?.answer === "illegal") {
     const phrase = describeUniquely(operations, phraseOf);
     const sentence = describeUniquely(operations, sentenceOf);
@@ -205,6 +207,7 @@ function noOrder({ history, positions, part, until }: RegisterPart): Reason {
       steps: describeDeadEnds(input, { shown, orders, names }),
     };
   }
+
   const first = operations.slice(0, NAMED_MAX).map(sentenceOf).join(", ");
   const more = operations.length > NAMED_MAX ? ` and ${operations.length - NAMED_MAX} more` : "";
   return {

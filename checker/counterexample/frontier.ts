@@ -26,11 +26,13 @@ export interface Frontier {
   readonly stuckAt: number;
 }
 
+/** Number of latest steps that are kept. */
 const MOMENTS_MAX = 64;
+/** The search gives up if a step has more states. */
 const STARTS_MAX = 4000;
 const STEPS_MAX = 500_000;
 
-/** null if the history has an order, or if there are too many states for the budget. */
+/** Returns null if the history is linearizable, or if there are too many states for the budget. */
 export function computeFrontier(input: SearchInput, budget: RemainingSteps): Frontier | null {
   const { automaton, start, end } = input;
   const byEnd = Array.from(automaton.classOf, (_, i) => i)
@@ -38,20 +40,22 @@ export function computeFrontier(input: SearchInput, budget: RemainingSteps): Fro
     .sort((a, b) => end[a]! - end[b]!);
   const before = budget.left;
   const stepsMax = Math.min(STEPS_MAX, before);
+
   const moments: FrontierStep[] = [{ at: -1, starts: [{ state: 0, done: [] }] }];
   let open: number[] = [];
   let next = 0;
   let starts: readonly Start[] = moments[0]?.starts ?? [];
   for (const [passed, position] of byEnd.entries()) {
-    // At this rate, the budget would run out long before the end.
-    if (before - budget.left > stepsMax * Math.min(1, 0.1 + (2 * passed) / byEnd.length)) {
-      return null;
-    }
+    // Give up early if the budget is used so fast that it would run out long before the end.
+    const allowedShare = Math.min(1, 0.1 + (2 * passed) / byEnd.length);
+    if (before - budget.left > stepsMax * allowedShare) return null;
+
     const at = end[position]!;
     for (; next < automaton.classOf.length && start[next]! < at; next++) open.push(next);
     const after = advancePast(input, { starts, open, position, budget });
     if (after === null) return null;
     if (after.length === 0) return { moments, stuckAt: position };
+
     starts = after;
     open = open.filter((i) => i !== position);
     moments.push({ at, starts });
@@ -75,12 +79,14 @@ function advancePast(
   const found = new Map<string, Start>();
   const tried = new Set<string>();
   const waiting: Start[] = starts.map((one) => applyReads(input, one, open));
+
   for (let one = waiting.pop(); one !== undefined; one = waiting.pop()) {
     const name = nameOf(one);
     if (tried.has(name)) continue;
     tried.add(name);
     budget.left -= 1 + open.length;
     if (budget.left < 0) return null;
+
     if (one.done.includes(position)) {
       const rest = { state: one.state, done: one.done.filter((i) => i !== position) };
       found.set(nameOf(rest), rest);
@@ -93,6 +99,7 @@ function advancePast(
       }
     }
   }
+
   if (found.size > STARTS_MAX) return null;
   return removeCovered(input, [...found.values()], budget);
 }

@@ -17,7 +17,7 @@ const STATE_LENGTH_MAX = 240;
 
 /**
  * `operations` had begun by the first completion that no order can pass. In `input` that operation
- * is still open. Null if no order is found in `stepsMax` steps.
+ * is still open. Returns null if no order is found in `stepsMax` steps.
  */
 export function findLongestOrder(
   operations: readonly Operation[],
@@ -26,21 +26,28 @@ export function findLongestOrder(
 ): LongestOrder | null {
   const search = new Backtracking(input);
   if (search.run(stepsMax) !== "valid") return null;
+
   const { automaton } = input;
   const order = [...search.order];
   const states = [0];
   const next = (i: number): number => automaton.next(states.at(-1)!, automaton.classOf[i]!);
   for (const i of order) states.push(next(i));
+
+  // Append the operations that still fit. All of them overlap, so only the model can object. An
+  // operation with an unknown outcome needs no place.
   const placed = new Set(order);
-  // All of them overlap, so only the model can object. An unknown outcome needs no place.
   const left = new Set(
     operations.flatMap(({ type }, i) => (type === "ok" && !placed.has(i) ? i : [])),
   );
-  for (let i; (i = [...left].find((one) => next(one) !== NO_STEP)) !== undefined; left.delete(i)) {
-    states.push(next(i));
-    order.push(i);
+  for (;;) {
+    const fitting = [...left].find((i) => next(i) !== NO_STEP);
+    if (fitting === undefined) break;
+    states.push(next(fitting));
+    order.push(fitting);
+    left.delete(fitting);
   }
   if (left.size === 0) return null;
+
   const earlier = Math.max(0, order.length - STEPS_SHOWN);
   const stateAt = (step: number): string =>
     formatState(automaton.stateOf(states[step]!), STATE_LENGTH_MAX);

@@ -22,13 +22,11 @@ import type { ShrunkHistory } from "./object-shrink.js";
 import { describeState, toJson } from "./describe-state.js";
 import { findLatestSources } from "./text-shrink.js";
 
-/**
- * Longer counterexamples are cut if that makes them shorter. A string needs the writes of all its
- * pieces.
- */
+/** Longer counterexamples are cut if that makes them shorter. */
 const SHORT = 4;
+/** The limit for strings is higher, because a string needs the writes of all its pieces. */
 const SHORT_TEXT = 8;
-/** Without a cut, longer ones are shown only around the operation that no order can pass. */
+/** Longer examples without a cut are shown only around the operation that no order can pass. */
 const LISTED_MAX = 40;
 /** Limit for the operations among which `findCauses` chooses the fewest. */
 const MINIMIZED_MAX = 256;
@@ -56,49 +54,49 @@ interface KeyViolation {
 export function explainObject(finding: KeyViolation): Counterexample {
   const { key, prefix, model, shrunk, until, stuck } = finding;
   const { operations, withReads, isReduced } = shrunk;
-  const cut =
-    operations.length <= (isTextKey(finding) ? SHORT_TEXT : SHORT)
-      ? null
-      : findShortestCut(model, withReads, finding.budget);
+  const isShort = operations.length <= (isTextKey(finding) ? SHORT_TEXT : SHORT);
+  const cut = isShort ? null : findShortestCut(model, withReads, finding.budget);
   const chosen =
     cut !== null && cutWeight(cut) < operations.length ? cut : cutAtStart(model, operations, until);
   if (chosen === null && stuck !== null && operations.length > LISTED_MAX) {
     return explainStuck(finding, stuck);
   }
+
+  const beginsLater = chosen !== null && chosen.at !== -1;
+  const shown = chosen === null ? operations : at(chosen, chosen.shown);
+  const knownReason = beginsLater ? null : findKnownPattern(model, shown);
+  const reason = knownReason ?? (chosen === null ? tooMany(shown) : explainCut(model, chosen));
+  const isWhole = !beginsLater && shown.length === operations.length;
+  const causes = isWhole ? [] : findCauses(finding, shown);
+
   // Removing whole operations needs no mention. Reduced operations and states do, because they show
   // only some elements.
-  const only = isReduced || (chosen !== null && chosen.at !== -1) ? shrunk.only : null;
-  const shown = chosen === null ? operations : at(chosen, chosen.shown);
-  const reason =
-    (chosen === null || chosen.at === -1 ? findKnownPattern(model, shown) : null) ??
-    (chosen === null ? tooMany(shown) : explainCut(model, chosen));
-  const isScanned = builtInName(model) === "scanned kv";
-  const of =
-    only === null
-      ? ""
-      : `considering only ${isScanned ? "key" : "element"}${only.length === 1 ? "" : "s"} ${only.join(", ")}: `;
-  const causes =
-    chosen === null || (shown.length === operations.length && chosen.at === -1)
-      ? []
-      : findCauses(finding, shown);
-  return {
+  const only = isReduced || beginsLater ? shrunk.only : null;
+  const restriction = only === null ? "" : describeRestriction(model, only);
+
+  const hasEnd = chosen !== null && chosen.until !== Number.POSITIVE_INFINITY;
+  const beside = chosen === null ? [] : at(chosen, chosen.beside);
+  const example: Counterexample = {
     key,
-    because: `${prefix}${of}${reason.because}`,
+    because: `${prefix}${restriction}${reason.because}`,
     operations: inOrder([...causes, ...shown]).map(shownOperation),
     pattern: namePattern(finding, shown) ?? reason.pattern,
-    ...(chosen === null || chosen.until === Number.POSITIVE_INFINITY
-      ? {}
-      : { until: chosen.until }),
-    ...(chosen === null || chosen.at === -1 ? {} : { context: contextOf(model, chosen) }),
-    ...(causes.length === 0 ? {} : { causes: causes.map((op) => op.invoked) }),
-    ...(only === null ? {} : { only }),
-    ...(chosen === null || chosen.beside.length === 0
-      ? {}
-      : { beside: at(chosen, chosen.beside).map((op) => op.invoked) }),
-    ...(chosen === null
-      ? {}
-      : describeDeadEnds(chosen.input, { ...chosen, names: namePositions(model, chosen) })),
+    ...(hasEnd && { until: chosen.until }),
+    ...(beginsLater && { context: contextOf(model, chosen) }),
+    ...(causes.length > 0 && { causes: causes.map((op) => op.invoked) }),
+    ...(only !== null && { only }),
+    ...(beside.length > 0 && { beside: beside.map((op) => op.invoked) }),
   };
+  if (chosen === null) return example;
+
+  const names = namePositions(model, chosen);
+  return { ...example, ...describeDeadEnds(chosen.input, { ...chosen, names }) };
+}
+
+/** "considering only elements 3, 4: " */
+function describeRestriction(model: Model<unknown>, only: readonly string[]): string {
+  const noun = builtInName(model) === "scanned kv" ? "key" : "element";
+  return `considering only ${noun}${only.length === 1 ? "" : "s"} ${only.join(", ")}: `;
 }
 
 /** A more specific name than "no order"; null if there is none. */
@@ -126,8 +124,8 @@ const isTextKey = ({ model, history }: KeyViolation): boolean =>
   builtInName(model) === "kv" && isText(model.init, history);
 
 /**
- * For a history that cannot be shortened: the operation that no order can pass, with those that
- * overlap it.
+ * Explains a history that cannot be shortened. Shows the operation that no order can pass, with
+ * those that overlap it.
  */
 function explainStuck(
   finding: KeyViolation,
@@ -154,15 +152,19 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
   const { model, history, shrunk, isIllegal, budget } = finding;
   const named = new Set(shown.map((op) => op.invoked));
   const others = shrunk.withReads.filter((op) => !named.has(op.invoked));
+
   const first = Math.min(...named);
   const written = others.findLast((op) => model.effect(op) === "blind" && endOf(op) < first);
   const sources = isTextKey(finding) ? findLatestSources(history, shown) : [];
   const needed = [...new Set([...sources, written ?? []].flat())].filter(
     (op) => !named.has(op.invoked),
   );
+
   const rest = others.filter((op) => !needed.includes(op));
   const suffices = (more: readonly Operation[]): boolean =>
     isIllegal(inOrder([...more, ...needed, ...shown]));
+
+  // Take ever more of the latest operations until they suffice, then drop the needless ones.
   for (let count = 0; ; count = 2 * count + 1) {
     const latest = rest.slice(Math.max(0, rest.length - count));
     if (count < rest.length && (budget.left <= 0 || !suffices(latest))) continue;

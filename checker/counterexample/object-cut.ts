@@ -29,7 +29,7 @@ import { Search } from "../linearizability/search.js";
 export interface ObjectCut {
   readonly input: SearchInput;
   readonly operations: readonly Operation[];
-  /** The moment is directly after this event; -1: the start of the history. */
+  /** The moment is directly after this event. -1 stands for the start of the history. */
   readonly at: number;
   /** Event index at which the counterexample ends. */
   readonly until: number;
@@ -45,13 +45,13 @@ export interface ObjectCut {
 
 /** Maximum number of possible states at the moment. */
 const STARTS_MAX = 3;
-/**
- * Limits on the operations after the moment, the explored orders, the tried moments, and the rounds
- * of `growCore`.
- */
+/** Maximum number of operations after the moment. */
 const REST_MAX = 40;
+/** Maximum number of explored orders. */
 const NODES_MAX = 2000;
+/** Maximum number of moments that are tried. */
 const MOMENTS_MAX = 24;
+/** Maximum number of rounds of `growCore`. */
 const GROWTH_MAX = 12;
 /** What one explored order costs, in steps of a register. */
 const NODE_STEPS = 8;
@@ -59,8 +59,8 @@ const NODE_STEPS = 8;
 const LONG = 6;
 
 /**
- * null if too many operations are open at once. Once the budget is used up, the best cut so far is
- * the result.
+ * Returns null if too many operations are open at once. Once the budget is used up, the best cut so
+ * far is the result.
  */
 export function findShortestCut(
   model: Model<unknown>,
@@ -75,20 +75,23 @@ export function findShortestCut(
   };
   const frontier = computeFrontier(input, budget);
   if (frontier === null) return null;
+
   const until = input.end[frontier.stuckAt]!;
   const late = {
     ...input,
     end: input.end.map((end) => (end > until ? Number.POSITIVE_INFINITY : end)),
   };
-  const looks = operations.map((op) => isRemovable(model, op));
+  const isFree = operations.map((op) => isRemovable(model, op));
   const { stuckAt } = frontier;
+
   const explore: Rest["explore"] = (seen, query) => {
     const nodesMax = Math.min(NODES_MAX, budget.left / NODE_STEPS);
     const orders = exploreOrders(seen, { ...query, nodesMax });
-    budget.left -=
-      NODE_STEPS * (orders.answer === "unknown" ? Math.max(0, nodesMax) : orders.nodes.length);
+    const explored = orders.answer === "unknown" ? Math.max(0, nodesMax) : orders.nodes.length;
+    budget.left -= NODE_STEPS * explored;
     return orders;
   };
+
   const bestOf = (find: (rest: Rest) => Core | null): ObjectCut | null => {
     let best: ObjectCut | null = null;
     for (const { at, starts } of frontier.moments.slice(-MOMENTS_MAX).reverse()) {
@@ -97,11 +100,12 @@ export function findShortestCut(
       if (starts.length > STARTS_MAX || (best !== null && starts.length >= cutWeight(best))) {
         continue;
       }
+
       const core = find({
         input: late,
         view,
         rest,
-        free: rest.filter((i) => looks[i]),
+        free: rest.filter((i) => isFree[i]),
         starts,
         stuckAt,
         explore,
@@ -112,6 +116,7 @@ export function findShortestCut(
     }
     return best;
   };
+
   const strict = bestOf(coreOf);
   if (strict !== null && cutWeight(strict) <= LONG && isProven(strict)) return strict;
   const loose = bestOf(looseCoreOf);
@@ -168,11 +173,10 @@ export function cutAtStart(
   const end = operations.map(endOf).map((one) => (one > until ? Number.POSITIVE_INFINITY : one));
   const shown = operations.map((_, i) => i);
   const starts = [{ state: 0, done: [] }];
+
   // Merged states are harder to describe, so they are the second choice.
-  for (const automaton of [
-    new ModelAutomaton(model, operations),
-    viewsOf(model, operations)(null),
-  ]) {
+  const automata = [new ModelAutomaton(model, operations), viewsOf(model, operations)(null)];
+  for (const automaton of automata) {
     const input = { automaton, start: operations.map((op) => op.invoked), end };
     const orders = exploreOrders(input, { shown, starts, nodesMax: NODES_MAX });
     if (orders.answer === "illegal") {
@@ -208,8 +212,9 @@ function restOf(
 interface Rest {
   readonly input: SearchInput;
   readonly view: View;
+  /** The positions of the operations after the moment. */
   readonly rest: readonly number[];
-  /** Those of them that can always be removed. */
+  /** The part of `rest` that can always be removed. */
   readonly free: readonly number[];
   readonly starts: readonly Start[];
   readonly stuckAt: number;
@@ -228,6 +233,7 @@ function coreOf({ input, view, rest, free, starts, stuckAt, explore }: Rest): Co
     const asked = { shown, starts };
     const orders = explore(seen, asked);
     if (orders.answer !== "illegal") return { core: null, missing: [] };
+
     const hidden = rest.filter((i) => !shown.includes(i) && !free.includes(i));
     const missing = findRelevantHidden(seen, orders, { ...asked, hidden });
     return {
@@ -257,11 +263,14 @@ function looseCoreOf({ input, view, rest, free, starts, explore }: Rest): Core |
 
 function shrinkCore(first: Core, findCore: (shown: readonly number[]) => Core | null): Core {
   let core = first;
-  for (let fewer = true; fewer; ) {
-    fewer = false;
+  let hasShrunk = true;
+  while (hasShrunk) {
+    hasShrunk = false;
     for (const i of core.shown) {
-      const rest = findCore(core.shown.filter((other) => other !== i));
-      if (rest !== null) [core, fewer] = [rest, true];
+      const smaller = findCore(core.shown.filter((other) => other !== i));
+      if (smaller === null) continue;
+      core = smaller;
+      hasShrunk = true;
     }
   }
   return core;

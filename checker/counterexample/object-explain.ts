@@ -48,12 +48,10 @@ export function showsRepeatedAppend(read: Operation, history: readonly Operation
   const hasOnlyPieces = writes.every(
     (op) => op.f === "append" || (isPut(op) && !isArray(op.value)),
   );
-  return (
-    hasOnlyPieces &&
-    [...countEach(pieces.map((piece) => canonical(piece)))].some(
-      ([piece, count]) => count > (written.get(piece) ?? Infinity),
-    )
-  );
+  if (!hasOnlyPieces) return false;
+
+  const shown = countEach(pieces.map((piece) => canonical(piece)));
+  return [...shown].some(([piece, count]) => count > (written.get(piece) ?? Infinity));
 }
 
 /** The written pieces of a text; none unless there is exactly one way to compose it. */
@@ -72,6 +70,7 @@ export function explainCut(model: Model<unknown>, cut: ObjectCut): Reason {
     blocked === null
       ? describeFurthestOrder(input, { shown, orders, names })
       : describeBlockedOperation(blocked, shown.length - 1 + beside.length, names);
+
   // A single known state after a short order needs no further explanation.
   const isPlain =
     blocked !== null && blocked.states.length === 1 && blocked.order.length <= ORDER_MAX;
@@ -80,6 +79,7 @@ export function explainCut(model: Model<unknown>, cut: ObjectCut): Reason {
     const count = shown.length === 1 ? "this operation" : `these ${shown.length} operations`;
     return { pattern: "no order", because: `no order explains ${count}: ${reason}` };
   }
+
   const stateOf = ({ state, done }: Start): string =>
     [names.stateOf(state), ...done.map((i) => `${names.phraseOf(i)} has taken effect`)].join(
       " and ",
@@ -90,10 +90,11 @@ export function explainCut(model: Model<unknown>, cut: ObjectCut): Reason {
     starts.length === 1 &&
     blocked.states.length === 1 &&
     starts[0]?.done.length === 0;
-  const context = isStateKnown
-    ? ""
-    : ` ${starts.length === 1 ? "" : "either "}${starts.map(stateOf).join(", or ")}; then`;
-  return { pattern: "no order", because: `after event ${at}${context} ${reason}` };
+  if (isStateKnown) return { pattern: "no order", because: `after event ${at} ${reason}` };
+
+  const either = starts.length === 1 ? "" : "either ";
+  const context = `${either}${starts.map(stateOf).join(", or ")}`;
+  return { pattern: "no order", because: `after event ${at} ${context}; then ${reason}` };
 }
 
 /** Describes the operations and states of a cut. */
@@ -124,6 +125,7 @@ function containerReason(
   const puts = operations.filter((op) => op.f === names.put);
   const answered = operations.filter((op) => op.type === "ok" && op.result !== null);
   const takes = answered.filter((op) => op.f === names.take);
+
   for (const op of answered.filter((one) => one.f === names.take || one.f === "peek")) {
     const sources = puts.filter((put) => canonical(put.value) === canonical(op.result));
     const [first] = sources;
@@ -136,6 +138,7 @@ function containerReason(
         because: `${phraseOf(op)} before ${nameOf(first)} began`,
       };
     }
+
     if (op.f === "peek") continue;
     const twin = takes.find(
       (other) => other !== op && canonical(other.result) === canonical(op.result),
@@ -161,6 +164,7 @@ function overtaken(puts: readonly Operation[], takes: readonly Operation[]): Rea
     if (second === undefined || endOf(second) >= (first?.invoked ?? Number.POSITIVE_INFINITY)) {
       continue;
     }
+
     const removal =
       first === undefined
         ? "was never dequeued"

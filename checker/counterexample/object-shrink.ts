@@ -33,7 +33,7 @@ const nameOf = (model: Model<unknown>, op: Operation): string | null =>
   model.effect(op) === "read" ? `read ${op.invoked}` : (model.group?.(op) ?? null);
 
 export interface Proof {
-  /** Counts its steps in `budget`. */
+  /** Whether a part is proven illegal. The steps of the search are taken from `budget`. */
   readonly isIllegal: (part: readonly Operation[]) => boolean;
   readonly budget: RemainingSteps;
 }
@@ -52,6 +52,7 @@ export function shrinkObjectHistory(
   if (fixed.length > FROM_START_MAX) {
     return { operations: history, withReads: history, only: null, isReduced: false };
   }
+
   const first = shrinkOnce(history, model, proof);
   if (first.only === null) return first;
   const second = shrinkOnce(first.withReads, model, proof);
@@ -74,6 +75,7 @@ function shrinkOnce(
     (name): Piece => ({ kind: "operations", name }),
   );
   const pieces = [...ofElements, ...groups];
+
   const select = (from: typeof all, kept: readonly Piece[]): typeof all => {
     const names = new Set(
       kept.flatMap((piece) => (piece.kind === "operations" ? [piece.name] : [])),
@@ -86,6 +88,7 @@ function shrinkOnce(
       return reduced === null ? [] : { op: reduced, piece };
     });
   };
+
   // Each attempt starts from what is left, so it gets cheaper as the part gets smaller.
   let current = all;
   const keep = (rest: readonly Piece[]): readonly Piece[] | null => {
@@ -94,12 +97,14 @@ function shrinkOnce(
     current = part;
     return rest;
   };
+
   // Removing elements rewrites every read, so few reads should be left by then.
   const needed =
     elements.size === 0
       ? groups
       : minimize(groups, (rest) => keep([...ofElements, ...rest]) && rest, budget);
   const kept = minimize([...ofElements, ...needed], keep, budget);
+
   const isKept = new Set(kept);
   const allReads = pieces.filter(
     (one) => isKept.has(one) || (one.kind === "operations" && one.name.startsWith("read ")),

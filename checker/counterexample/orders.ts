@@ -62,11 +62,13 @@ export function exploreOrders(
     nodes.set(name, node);
     open.push(node);
   };
+
   for (const one of starts) {
     const from = { state: one.state, done: one.done.filter((i) => shown.includes(i)) };
     reach({ from, state: from.state, done: new Set(from.done), order: [] });
   }
   const begun = [...nodes.values()].map(({ from }) => from);
+
   let legal = false;
   for (let node = open.pop(); node !== undefined && !legal; node = open.pop()) {
     if (nodes.size > nodesMax) return { answer: "unknown", starts: begun, nodes: [], deadEnds: [] };
@@ -80,6 +82,7 @@ export function exploreOrders(
       reach({ from, state: after, done: new Set([...done, i]), order: [...order, i] });
     }
   }
+
   return {
     answer: legal ? "legal" : "illegal",
     starts: begun,
@@ -97,8 +100,10 @@ function nextOf(input: SearchInput, left: readonly number[], state: number): rea
       findPredecessor(input, i, left) === undefined &&
       automaton.next(state, classOf(i)) !== NO_STEP,
   );
+
   const read = fit.find((i) => automaton.effects[classOf(i)] === "read");
   if (read !== undefined) return [read];
+
   const firsts = new Map<number, number>();
   for (const i of fit) {
     const known = firsts.get(classOf(i));
@@ -110,8 +115,9 @@ function nextOf(input: SearchInput, left: readonly number[], state: number): rea
 /** An operation that no order can reach. */
 export interface BlockedOperation {
   readonly position: number;
-  /** The states in which it was tried, and the shortest order that leads to one of them. */
+  /** The states in which it was tried. */
   readonly states: readonly number[];
+  /** The shortest order that leads to one of these states. */
   readonly order: readonly number[];
   /** Operations of unknown outcome that no order can reach either. */
   readonly never: readonly number[];
@@ -126,6 +132,7 @@ export function findBlockedOperation(
   const unreached = shown.filter((i) => !nodes.some(({ done }) => done.has(i)));
   const [position, second] = unreached.filter((i) => input.end[i] !== Number.POSITIVE_INFINITY);
   if (position === undefined || second !== undefined) return null;
+
   const could = nodes.filter(({ done }) => {
     const left = shown.filter((i) => i !== position && !done.has(i));
     return findPredecessor(input, position, left) === undefined;
@@ -160,6 +167,7 @@ export function findRelevantHidden(
   const { automaton } = input;
   const effectOf = (i: number): string => automaton.effects[automaton.classOf[i]!] ?? "update";
   const updates = asked.hidden.filter((i) => effectOf(i) !== "read");
+
   const effectOnOrders = (
     i: number,
     waitFor: readonly number[],
@@ -177,9 +185,11 @@ export function findRelevantHidden(
     }
     return isReachable ? "without effect" : "never";
   };
+
   // An operation that must follow one that never comes does not come either.
   let never: readonly number[] = [];
-  for (let size = -1; size < never.length; ) {
+  let size = -1;
+  while (size < never.length) {
     size = never.length;
     const known = never;
     const waitFor = known.filter((i) => !asked.starts.some(({ done }) => done.includes(i)));

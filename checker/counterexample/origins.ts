@@ -19,8 +19,8 @@ export class Origins {
   #seen: Seen | null = null;
 
   /**
-   * `until`: event index at which the counterexample ends. Writes that begin later explain nothing
-   * in it.
+   * `until` is the event index at which the counterexample ends. Writes that begin later explain
+   * nothing in it.
    */
   constructor(history: RegisterHistory, sources: Sources, until: number) {
     this.#history = history;
@@ -45,6 +45,7 @@ export class Origins {
     const { start, end, from } = this.#history;
     const all = this.#sources.required(position);
     if (all.length < 2) return all;
+
     const begun = all.filter((i) => start[i]! < this.#until);
     this.#seen ??= new Seen(this.#history);
     const other = this.#seen.latestOther(from[position]!, start[position]!);
@@ -57,13 +58,13 @@ export class Origins {
 
 /** An index of completed reads, to find the latest read of another value before a moment. */
 class Seen {
+  /** The completions of the reads, ascending. The other arrays describe the reads up to each. */
   readonly #ends: number[] = [];
-  /**
-   * Per read: the latest invocation so far and its value, and the latest invocation for any other
-   * value.
-   */
+  /** The latest invocation. */
   readonly #latest: number[] = [];
+  /** The value that the read with the latest invocation returned. */
   readonly #value: number[] = [];
+  /** The latest invocation of a read that returned any other value. */
   readonly #second: number[] = [];
 
   constructor({ from, start, end }: RegisterHistory) {
@@ -72,15 +73,22 @@ class Seen {
       if (from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY) order.push(i);
     }
     order.sort((a, b) => end[a]! - end[b]!);
+
     let latest = Number.NEGATIVE_INFINITY;
     let value = NONE;
     let second = Number.NEGATIVE_INFINITY;
     for (const i of order) {
       const begun = start[i]!;
       const seen = from[i]!;
-      if (seen === value) latest = Math.max(latest, begun);
-      else if (begun > latest) [latest, value, second] = [begun, seen, latest];
-      else second = Math.max(second, begun);
+      if (seen === value) {
+        latest = Math.max(latest, begun);
+      } else if (begun > latest) {
+        second = latest;
+        latest = begun;
+        value = seen;
+      } else {
+        second = Math.max(second, begun);
+      }
       this.#ends.push(end[i]!);
       this.#latest.push(latest);
       this.#value.push(value);
@@ -92,8 +100,6 @@ class Seen {
   latestOther(value: number, moment: number): number {
     const at = countBelow(this.#ends, moment) - 1;
     if (at < 0) return Number.NEGATIVE_INFINITY;
-    return (
-      (this.#value[at] === value ? this.#second[at] : this.#latest[at]) ?? Number.NEGATIVE_INFINITY
-    );
+    return this.#value[at] === value ? this.#second[at]! : this.#latest[at]!;
   }
 }

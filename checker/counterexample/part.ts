@@ -52,6 +52,7 @@ export function isIllegal(
   budget: RemainingSteps,
 ): boolean {
   if (budget.left <= 0) return false;
+
   const input = createPartInput(history, question.part, question.until);
   const exact = new Search(input);
   const ask = (search: Search): boolean => {
@@ -59,6 +60,7 @@ export function isIllegal(
     budget.left -= search.steps + input.end.length;
     return answer === "invalid";
   };
+
   if (ask(exact)) return true;
   if (exact.answer === "valid" || !Array.from(input.end).includes(Number.POSITIVE_INFINITY)) {
     return false;

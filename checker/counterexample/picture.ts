@@ -26,8 +26,10 @@ const STYLES: readonly ((op: ShownOperation, place: number) => string)[] = [
 ];
 
 /**
- * No line is longer than `columns`. A drawing that is too wide even with the shortest labels is
- * split into several rows.
+ * Draws the operations of a counterexample as intervals, one row for each client.
+ *
+ * @param columns The longest allowed line. A drawing that is too wide even with the shortest labels
+ *   is split into several parts.
  */
 export function drawCounterexample({ operations }: Counterexample, columns = 80): string {
   return drawOperations(operations, columns);
@@ -38,19 +40,22 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
   const processes = lanes.map(([first]) => first!.process);
   const names = processes.map((process) => `client ${process}`);
   const widest = Math.max(5, ...names.map((name) => name.length)) + 2;
-  // Shorter names, if they would take half of the width.
+
+  // The names are shortened if they would take half of the width.
   const isTight = widest * 2 > columns;
   const gutter = isTight
     ? Math.max(5, ...processes.map((process) => `c${process}`.length)) + 1
     : widest;
   const nameAt = (row: number): string =>
     (isTight ? `c${processes[row]}` : (names[row] ?? "")).padEnd(gutter);
+
   for (const [place, style] of STYLES.entries()) {
     const bars = operations.map((op, at) => ({ op, label: style(op, at) }));
     const layout = layOut(bars);
     const last = place === STYLES.length - 1;
     const fits = gutter + layout.width <= columns;
     if (!fits && !last) continue;
+
     const rows = lanes.map((own) => rowOf(own, bars, layout));
     const room = fits ? layout.width : Math.max(1, columns - gutter);
     const windows: string[] = [];
@@ -63,19 +68,20 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
         [...drawn, "event".padEnd(gutter) + scaleOf(layout, from, from + room)].join("\n"),
       );
     }
-    const legend = last
-      ? bars.flatMap(({ op, label }) => {
-          const name = `  ${label}: ${STYLES[0]?.(op, 0) ?? ""},`;
-          const event = `event ${op.invoked}`;
-          return name.length + 1 + event.length <= columns
-            ? [`${name} ${event}`]
-            : [name, `     ${event}`];
-        })
-      : [];
+
+    const legend = last ? bars.flatMap((bar) => explainLabel(bar, columns)) : [];
     const lines = [windows.join("\n\n"), ...legend].join("\n").split("\n");
     return lines.map((line) => clipped(line.trimEnd(), columns)).join("\n");
   }
   return "";
+}
+
+/** The lines of the legend that say which operation a letter stands for. */
+function explainLabel({ op, label }: Bar, columns: number): readonly string[] {
+  const name = `  ${label}: ${STYLES[0]!(op, 0)},`;
+  const event = `event ${op.invoked}`;
+  const fitsOneLine = name.length + 1 + event.length <= columns;
+  return fitsOneLine ? [`${name} ${event}`] : [name, `     ${event}`];
 }
 
 /**
@@ -98,7 +104,7 @@ const clipped = (line: string, columns: number): string =>
   line.length <= columns ? line : `${line.slice(0, Math.max(0, columns - 2))}..`.slice(0, columns);
 
 interface Layout {
-  /** Event index -> column. */
+  /** The column of each event, by its index. */
   readonly columnOf: ReadonlyMap<number, number>;
   readonly width: number;
 }
@@ -109,6 +115,7 @@ function layOut(bars: readonly Bar[]): Layout {
   const events = bars.flatMap(({ op }) =>
     endOf(op) === null ? [op.invoked] : [op.invoked, endOf(op) ?? 0],
   );
+
   let column = -1;
   for (const event of [...new Set(events)].sort((a, b) => a - b)) {
     column++;
@@ -119,6 +126,7 @@ function layOut(bars: readonly Bar[]): Layout {
     }
     columnOf.set(event, column);
   }
+
   let width = column + 1;
   // Operations that never completed extend to the right: "|-write 7-->".
   for (const { op, label } of bars) {
@@ -183,8 +191,8 @@ const ACTORS = new Map([
 ]);
 
 /**
- * Such as `watch: subscriber 2`, for operations whose argument says on whose behalf they run;
- * otherwise null.
+ * Labels an operation whose argument says on whose behalf it runs, such as `watch: subscriber 2`.
+ * Returns null for other operations.
  */
 export function labelByActor(f: string, value: Json): string | null {
   const actor = ACTORS.get(f);

@@ -60,13 +60,15 @@ export const selectAnomalies = (
   history: TxnHistory,
   candidates: readonly Candidate[],
 ): { readonly anomalies: readonly ExplainedAnomaly[]; readonly txns: readonly number[] } => {
-  // For the reader: the number of transactions, then of their micro-operations.
+  // An anomaly is easier to read if it has fewer transactions, and then fewer micro-operations.
   const size = ({ txns }: Candidate): number =>
     txns.length * 1000 + txns.reduce((sum, txn) => sum + history.mopCount[txn]!, 0);
   const types = [...new Set(candidates.map(({ type }) => type))];
   const byType = types
     .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))
     .map((type) => candidates.filter((one) => one.type === type).sort((a, b) => size(a) - size(b)));
+
+  // Take one of each type in turn.
   const chosen: Candidate[] = [];
   for (let round = 0; byType.some((all) => all.length > round); round++) {
     chosen.push(...byType.flatMap((all) => all[round] ?? []));

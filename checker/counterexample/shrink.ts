@@ -21,11 +21,9 @@ import { minimize, type RemainingSteps } from "../base/minimize.js";
 const WINDOW = 16;
 /** Larger results are minimized a second time in another order. */
 const SMALL = 4;
-/**
- * Step budget for one removal: at least TRY_STEPS_MAX, or TRY_FACTOR times the steps of the last
- * proof.
- */
+/** The step budget for one removal is at least this. */
 const TRY_STEPS_MAX = 20_000;
+/** One removal may also take this many times the steps of the last proof. */
 const TRY_FACTOR = 2;
 
 /** A minimal part without an order, and the event index at which it ends. */
@@ -57,7 +55,8 @@ export class Shrinker {
     const origins = new Origins(this.#history, this.#sources, until);
     const plain = this.#withSources(positions, origins);
     if (this.#proves(plain, until)) return this.#smallest(plain, until, origins);
-    // Also include the reads of these writes.
+
+    // That is no proof yet, so the reads of these writes are included too.
     const all = new Set<number>();
     const open = [...positions];
     for (let i = open.pop(); i !== undefined; i = open.pop()) {
@@ -73,6 +72,7 @@ export class Shrinker {
     const until = this.#history.end[stuckAt]!;
     const origins = new Origins(this.#history, this.#sources, until);
     const operations = this.#operationsUntil(until);
+
     let part = this.#withSources(operations, origins);
     for (let size = WINDOW; size < operations.length; size *= 2) {
       const recent = this.#withSources([stuckAt, ...operations.slice(-size)], origins);
@@ -125,13 +125,17 @@ export class Shrinker {
       );
       return this.#partOf(halves, origins);
     };
+
     const first = shrunk("oldest first");
     if (positionsOf(first).length <= SMALL) return { part: first, until };
     const second = shrunk("newest first");
     return { part: positionsOf(second).length < positionsOf(first).length ? second : first, until };
   }
 
-  /** Without reads whose writes are gone. Removing the write of a cas removes the whole cas. */
+  /**
+   * The part that the halves form, without reads whose writes are gone. Removing the write of a cas
+   * removes the whole cas.
+   */
   #partOf(halves: readonly Half[], origins: Origins): Part {
     const { to } = this.#history;
     const positions = (half: Half["kind"]): number[] =>

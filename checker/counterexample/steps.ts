@@ -8,13 +8,17 @@ export interface StepList {
   readonly steps: readonly string[];
 }
 
-/** Empty if the sentence already says everything. `#12` refers to the event with index 12. */
+/**
+ * Lists the dead ends of a counterexample, or nothing if its sentence already says everything.
+ * `#12` refers to the event with index 12.
+ */
 export function listSteps(
   example: Pick<Counterexample, "deadEnds" | "deadEndCount">,
 ): readonly StepList[] {
   const { deadEnds = [], deadEndCount = 0 } = example;
   const steps = deadEnds.reduce((sum, end) => sum + end.steps.length, 0);
   if (steps <= 1) return [];
+
   const lists = deadEnds.map(({ order, holds, steps: left }): StepList => {
     const state = `${holds}, and nothing can come next:`;
     const after =
@@ -24,16 +28,11 @@ export function listSteps(
       steps: left.map(({ because }) => because),
     };
   });
+
   const more = deadEndCount - deadEnds.length;
-  return more <= 0
-    ? lists
-    : [
-        ...lists,
-        {
-          title: `${more} more ${more === 1 ? "order ends" : "orders end"} there or earlier.`,
-          steps: [],
-        },
-      ];
+  if (more <= 0) return lists;
+  const title = `${more} more ${more === 1 ? "order ends" : "orders end"} there or earlier.`;
+  return [...lists, { title, steps: [] }];
 }
 
 /**
@@ -60,7 +59,7 @@ export function tabulateOrder({
 interface OrderRow {
   readonly mark: string;
   readonly text: string;
-  /** Null: the model rejects the operation in the last state. */
+  /** null if the model rejects the operation in the last state. */
   readonly state: string | null;
 }
 

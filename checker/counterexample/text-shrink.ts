@@ -10,11 +10,12 @@ import { type Operation } from "../history/operation.js";
 import { indexSources, isGet, textOf } from "../model/kv.js";
 import type { Proof } from "./object-shrink.js";
 
+/** The most writes that are shown for one get. */
 const SOURCES_MAX = 8;
 
 /**
- * `suspects`: lists of operations among which the violation may be, the shortest first. null if it
- * is in none.
+ * `suspects` are lists of operations among which the violation may be, the shortest first. Returns
+ * null if it is in none of them.
  */
 export function shrinkText(
   history: readonly Operation[],
@@ -26,6 +27,7 @@ export function shrinkText(
     [...new Set([...some, ...some.filter(isGet).flatMap(findSources)])].sort(
       (a, b) => a.invoked - b.invoked,
     );
+
   const shrink = (some: readonly Operation[]): readonly Operation[] => {
     const kept = complete(
       minimize(some, (rest) => (isIllegal(complete(rest)) ? rest : null), budget),
@@ -37,6 +39,7 @@ export function shrinkText(
       .find(isIllegal);
     return fewer === undefined ? kept : shrink(fewer);
   };
+
   const near = suspects.find((some) => isIllegal(complete(some)));
   return near === undefined ? null : shrink(near);
 }
@@ -49,8 +52,7 @@ export function findLatestSources(
   const findSources = indexSources(history);
   return shown.filter(isGet).flatMap((get) => {
     const sources = findSources(get);
-    return [...new Map(sources.map((op) => [`${op.f} ${textOf(op)}`, op])).values()].slice(
-      -SOURCES_MAX,
-    );
+    const latestByText = new Map(sources.map((op) => [`${op.f} ${textOf(op)}`, op]));
+    return [...latestByText.values()].slice(-SOURCES_MAX);
   });
 }

@@ -64,22 +64,25 @@ const show = (history: TxnHistory, txn: number, name: string): ShownTransaction 
 const time = (value: number | undefined): number | null =>
   value === undefined || Number.isNaN(value) ? null : value;
 
-/** `scan ["a", "d"]`: the read by predicate that a row belongs to. */
+/** Formats the read by predicate that a row belongs to, such as `scan ["a", "d"]`. */
 export function formatPredicate(history: TxnHistory, txn: number, row: number): string {
   const [name, argument] = txnValue(history, txn)[findStep(history, txn, row)]!;
   return `${name} ${formatElement(argument)}`;
 }
 
+/** Of a longer list, only the head and the tail are shown. */
 const SHOWN_MAX = 12;
+const HEAD_SHOWN = 3;
+const TAIL_SHOWN = 6;
 
 /** Formats a value for a sentence. Long lists are shortened in the middle. */
 export const formatElement = (value: Json): string => {
   if (!isArray(value) || value.length <= SHOWN_MAX) {
     return JSON.stringify(value).replaceAll(",", ", ");
   }
-  const head = value.slice(0, 3).map(formatElement).join(", ");
-  const tail = value.slice(-6).map(formatElement).join(", ");
-  return `[${head}, ... (${value.length - 9} more), ${tail}]`;
+  const head = value.slice(0, HEAD_SHOWN).map(formatElement).join(", ");
+  const tail = value.slice(-TAIL_SHOWN).map(formatElement).join(", ");
+  return `[${head}, ... (${value.length - HEAD_SHOWN - TAIL_SHOWN} more), ${tail}]`;
 };
 
 /**
