@@ -31,8 +31,10 @@ export const requireCausal = (
   const sequence = topological(graph)?.reverse();
   // A cycle is also found in the commit order.
   if (sequence === undefined) return true;
+
   found.between = (writer, reader) =>
     pathBetween(graph, writer, reader).filter((node) => node < committed.txns);
+
   const chains = order === null ? null : chainsOf(committed);
   if (chains === null || chains.count * graph.nodes > CLOCKS_MAX) {
     return passSets(committed, graph, sequence, found, workMax);
@@ -51,14 +53,17 @@ const visibilityGraph = (committed: Committed, order: Order): Digraph => {
   const links = linksOf(committed, order);
   const prefix = txns + links;
   const edges = new EdgeList(3 * txns + readVersion.length + versionWriter.length);
+
   const itself = (txn: number): number => txn;
   addGivenOrder(committed, order, { begin: itself, end: itself, link: txns }, edges);
+
   for (let txn = 0; txn < txns; txn++) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       const writer = readWriter[read]!;
       if (writer >= 0) edges.add(cumulative ? prefix + readVersion[read]! : writer, txn);
     }
   }
+
   for (let version = 0; cumulative && version < versionWriter.length; version++) {
     edges.add(versionWriter[version]!, prefix + version);
     if (version > 0 && versionKey[version - 1] === versionKey[version]) {
@@ -71,6 +76,7 @@ const visibilityGraph = (committed: Committed, order: Order): Digraph => {
 /** Chains of transactions. A transaction that sees one of them also sees the previous ones. */
 interface Chains {
   readonly count: number;
+  /** The chain of each transaction. */
   readonly of: Int32Array;
   /** The position of each transaction in its chain, from 1. */
   readonly place: Int32Array;
@@ -96,6 +102,7 @@ const chainsOf = ({ txns, process, ended }: Committed): Chains => {
   return { count: length.length, of, place };
 };
 
+/** Computes a vector clock for each node, and requires the versions that a reader can see. */
 const passClocks = (
   committed: Committed,
   { start, to, nodes }: Digraph,
@@ -108,17 +115,22 @@ const passClocks = (
   const { count, of, place } = chains;
   const clocks = new Int32Array(nodes * count);
   const next = nextInChains(sequence, chains);
-  // For each transaction: it sees everything before this position of the sequence.
+
+  // Each transaction sees everything before this position of the sequence.
   const complete = new Int32Array(txns);
+
   // The versions of each key so far, and the positions of their writers. Usually, only the last few
   // matter to a read.
   const written = new Int32Array(writeVersion.length);
   const writtenAt = new Int32Array(writeVersion.length);
   const end = versionStart.slice();
   let runs: Runs | null = null;
+
   for (let at = 0; at < nodes; at++) {
     const node = sequence[at]!;
     const clock = node * count;
+
+    // Merge the clocks of the predecessors.
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       const before = to[edge]!;
       if (before < txns && clocks[clock + of[before]!]! >= place[before]!) continue;
@@ -129,6 +141,8 @@ const passClocks = (
       }
     }
     if (node >= txns) continue;
+
+    // Require every visible version of each key that the transaction read.
     for (let read = readStart[node]!; read < readStart[node + 1]!; read++) {
       const key = readKey[read]!;
       // What the writer of this version sees precedes it anyway.
@@ -144,6 +158,7 @@ const passClocks = (
         found.require(written[i]!, node, read);
       }
       if (i >= first || first === versionStart[key]) continue;
+
       // There are more versions than chains, and only the last visible one of each chain matters.
       runs ??= runsOf(committed, chains);
       for (let run = runs.ofKey[key]!; run < runs.ofKey[key + 1]!; run++) {
@@ -160,6 +175,8 @@ const passClocks = (
         found.require(runs.version[last]!, node, read);
       }
     }
+
+    // Record the transaction and its writes for those that follow.
     clocks[clock + of[node]!] = place[node]!;
     let until = at;
     for (let chain = 0; chain < count; chain++) {
@@ -213,6 +230,7 @@ const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
       version[next[writeKey[i]!]!++] = writeVersion[i]!;
     }
   }
+
   const ofKey = new Int32Array(keys + 1);
   const start: number[] = [];
   const chain: number[] = [];
@@ -225,6 +243,7 @@ const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
     }
     ofKey[key + 1] = start.length;
   }
+
   start.push(version.length);
   return {
     version,
@@ -249,8 +268,10 @@ const lastUpTo = (numbers: Int32Array, start: number, end: number, limit: number
   return low > start ? low - 1 : -1;
 };
 
+/** A set of versions is a mask of this many bits. */
 const SET = 32;
 
+/** Does the work of `passClocks` with sets of versions. Returns false if that exceeds `workMax`. */
 const passSets = (
   committed: Committed,
   { start, to, nodes }: Digraph,
@@ -270,10 +291,12 @@ const passSets = (
   } = committed;
   const versions = versionWriter.length;
   if ((versions / SET) * (to.length + readVersion.length) > workMax) return false;
+
   const sets = new Int32Array(nodes);
   // For each version that was read, and for the initial version of each key: what is already
   // required to precede it.
   const known = new Int32Array(versions + committed.keys);
+
   for (let low = 0; low < versions; low += SET) {
     known.fill(0);
     for (const node of sequence) {
@@ -314,6 +337,7 @@ const pathBetween = ({ start, to }: Digraph, from: number, goal: number): readon
       if (!next.has(to[edge]!)) next.set(to[edge]!, node);
     }
   }
+
   const path: number[] = [];
   for (let node = next.get(from) ?? -1; node >= 0; node = next.get(node)!) path.push(node);
   return path;

@@ -15,7 +15,7 @@ import type { Decision } from "./decision.js";
 import type { Level } from "./levels.js";
 import { minimalTransactions } from "./minimal.js";
 
-/** With their current writers, these reads make these transactions violate the level. */
+/** With their current writers, the `reads` make the `txns` violate the level. */
 interface Conflict {
   readonly reads: ReadonlySet<number>;
   readonly txns: ReadonlySet<number>;
@@ -28,13 +28,15 @@ interface Conflict {
  * cheaper.
  */
 const WINDOW = 64;
+/** The repair of a part ends once it has drawn in this many transactions. */
+const REPAIRED_MAX = 4 * WINDOW;
 
 /** What a decision costs in steps, before any search. */
 export const countPassSteps = ({ txns, readKey }: Committed): number =>
   15_000 + 200 * (txns + readKey.length);
 
 /**
- * `decideChosen` decides a history without alternatives. `settled`: the number of transactions at
+ * `decideChosen` decides a history without alternatives. `settled` is the number of transactions at
  * the beginning whose choices are known to go together.
  */
 export function searchChoices(
@@ -50,13 +52,15 @@ export function searchChoices(
     left -= countPassSteps(part);
     return left < 0 ? { kind: "unknown" } : decideChosen(part, left);
   };
+
   /**
-   * Changes choices until the transactions, and those drawn in by the changes, have the level. null
-   * if they then do.
+   * Changes choices until the transactions, and those drawn in by the changes, have the level.
+   * Returns null if the search can go on, and otherwise its result.
    */
   const repair = (txns: readonly number[]): Decision | null => {
     const all = new Set(txns);
-    for (let members = txns; ; ) {
+    let members = txns;
+    for (;;) {
       const decision = decidePart(restrict(chosen, members));
       if (decision.kind === "unknown") return decision;
       if (decision.kind === "holds") {
@@ -64,6 +68,7 @@ export function searchChoices(
         members = ascending(all);
         continue;
       }
+
       const suspects = decision.txns.map((txn) => members[txn]!);
       const core = minimalTransactions(
         chosen,
@@ -74,22 +79,26 @@ export function searchChoices(
       if ("txns" in changed) {
         return { kind: "violated", txns: ascending(changed.txns), likeliest: changed.example };
       }
+
       members = ascending(new Set([...core, ...changed]));
-      if (all.size < 4 * WINDOW) for (const txn of members) all.add(txn);
-      else return null;
+      if (all.size >= REPAIRED_MAX) return null;
+      for (const txn of members) all.add(txn);
     }
   };
+
+  // Repair the windows, each with the writers of its reads.
   const from = Math.max(0, settled - WINDOW / 2);
   for (let first = from; whole.txns > WINDOW && first < whole.txns; first += WINDOW / 2) {
     const end = Math.min(first + WINDOW, whole.txns);
     const writers = chosen.readWriter
       .subarray(whole.readStart[first], whole.readStart[end])
       .filter((txn) => txn >= 0);
-    const failure = repair(
-      ascending(new Set([...Array.from({ length: end - first }, (_, i) => first + i), ...writers])),
-    );
+    const window = Array.from({ length: end - first }, (_, i) => first + i);
+    const failure = repair(ascending(new Set([...window, ...writers])));
     if (failure !== null) return failure;
   }
+
+  // Repair what the whole history still violates.
   for (;;) {
     const decision = decidePart(chosen);
     if (decision.kind !== "violated") {
@@ -170,22 +179,18 @@ class Choices {
   avoid(core: readonly number[]): readonly number[] | Conflict {
     const { readStart, readWriter } = this.chosen;
     const txns = new Set(core);
-    const reads = core
-      .flatMap((txn) =>
-        Array.from(
-          { length: readStart[txn + 1]! - readStart[txn]! },
-          (_, i) => readStart[txn]! + i,
-        ),
-      )
-      .filter(
-        (read) =>
-          this.#whole.alternatives!.has(read) &&
-          (readWriter[read]! < 0 || txns.has(readWriter[read]!)),
-      );
+    const readsOf = (txn: number): number[] =>
+      Array.from({ length: readStart[txn + 1]! - readStart[txn]! }, (_, i) => readStart[txn]! + i);
+    const isChoiceInCore = (read: number): boolean =>
+      this.#whole.alternatives!.has(read) && (readWriter[read]! < 0 || txns.has(readWriter[read]!));
+    const reads = new Set(core.flatMap(readsOf).filter(isChoiceInCore));
+
     const touched: number[] = [];
-    const example = restrict(this.chosen, core);
-    for (let conflict: Conflict = { reads: new Set(reads), txns, example }; ; ) {
+    let conflict: Conflict = { reads, txns, example: restrict(this.chosen, core) };
+    for (;;) {
       if (conflict.reads.size === 0) return conflict;
+
+      // Rule out the current version of the last read.
       const read = ascending(conflict.reads).at(-1)!;
       const { versions, ruledOut } = this.#findDomain(read);
       ruledOut.set(this.chosen.readVersion[read]!, conflict);
@@ -196,6 +201,8 @@ class Choices {
       }
       touched.push(read);
       if (versions.some((version) => !ruledOut.has(version))) break;
+
+      // The read has no version left, so the reasons against all of them form the next conflict.
       const reasons = [...ruledOut.values()];
       conflict = {
         reads: new Set(reasons.flatMap((one) => [...one.reads]).filter((other) => other !== read)),
@@ -229,43 +236,38 @@ class Choices {
   }
 
   #findDomain(read: number) {
-    let domain = this.#domains.get(read);
-    if (domain === undefined) {
-      const { alternatives, versionWriter, begun, ended } = this.#whole;
-      const reader = this.#findReader(read);
-      const timeOf = (txn: number): number => {
-        if (txn < 0) return -1;
-        return ended[txn] === OPEN_END ? begun[txn]! : ended[txn]!;
-      };
-      const distance = (version: number): number =>
-        Math.abs(timeOf(versionWriter[version] ?? -1) - begun[reader]!);
-      const versions = alternatives!
-        .get(read)!
-        .filter((version) => versionWriter[version] !== reader);
-      domain = {
-        versions: versions.sort((a, b) => distance(a) - distance(b)),
-        ruledOut: this.#ruleOutByTime(read, versions),
-      };
-      this.#domains.set(read, domain);
-    }
+    const known = this.#domains.get(read);
+    if (known !== undefined) return known;
+
+    // The closer a writer is in time to the begin of the reader, the likelier it is.
+    const { alternatives, versionWriter, begun, ended } = this.#whole;
+    const reader = this.#findReader(read);
+    const timeOf = (txn: number): number => {
+      if (txn < 0) return -1;
+      return ended[txn] === OPEN_END ? begun[txn]! : ended[txn]!;
+    };
+    const distance = (version: number): number =>
+      Math.abs(timeOf(versionWriter[version] ?? -1) - begun[reader]!);
+    const versions = alternatives!
+      .get(read)!
+      .filter((version) => versionWriter[version] !== reader)
+      .sort((a, b) => distance(a) - distance(b));
+
+    const domain = { versions, ruledOut: this.#ruleOutByTime(read, versions) };
+    this.#domains.set(read, domain);
     return domain;
   }
 
   /**
-   * If the reader must see what completed before it began: rules out what was overwritten by then,
-   * or written later.
+   * Rules out the versions that were overwritten before the reader began, or written after it
+   * ended. This applies only if the reader must see what completed before it began.
    */
   #ruleOutByTime(read: number, versions: readonly number[]): Map<number, Conflict> {
     const ruledOut = new Map<number, Conflict>();
     const { order, rule } = this.#level;
-    if (
-      order !== "realtime" ||
-      rule === "uncommitted" ||
-      rule === "committed" ||
-      rule === "monotonic"
-    ) {
-      return ruledOut;
-    }
+    const allowsStaleReads = rule === "uncommitted" || rule === "committed" || rule === "monotonic";
+    if (order !== "realtime" || allowsStaleReads) return ruledOut;
+
     const { readKey, versionStart, versionWriter, begun, ended } = this.#whole;
     const reader = this.#findReader(read);
     const writers = versionWriter.subarray(
@@ -276,6 +278,7 @@ class Choices {
     for (const txn of writers) {
       if (ended[txn]! < begun[reader]! && (last < 0 || begun[txn]! > begun[last]!)) last = txn;
     }
+
     for (const version of versions) {
       const [writer] = this.#listWriter(version);
       const isLate = writer !== undefined && ended[reader]! < begun[writer]!;

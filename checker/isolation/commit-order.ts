@@ -1,6 +1,7 @@
 /**
- * Is there an order of commits that explains what transactions read? Serializability, snapshot
- * isolation, prefix consistency and parallel snapshot isolation, decided completely.
+ * Searches for an order of commits that explains what transactions read. This decides
+ * serializability, snapshot isolation, prefix consistency and parallel snapshot isolation
+ * completely.
  *
  * Each level says what must happen before what, once it is known which version of a key came after
  * which:
@@ -34,15 +35,15 @@ import { type Readers, readersOf } from "./readers.js";
 
 export type CommitOrder =
   /**
-   * `events`: 2t for the begin of transaction t and 2t + 1 for its commit, in an order that
-   * explains the history.
+   * `events` are in an order that explains the history. 2t stands for the begin of transaction t,
+   * and 2t + 1 for its commit.
    */
   | { readonly kind: "order"; readonly events: Int32Array }
   /** No order explains these transactions, whatever else the history contains. Not minimal. */
   | { readonly kind: "contradiction"; readonly txns: readonly number[] }
   | { readonly kind: "out of budget" };
 
-/** `workMax`: maximum number of edges to visit. `work`: how many it did. */
+/** Visits at most about `workMax` edges. `work` in the result says how many it visited. */
 export const findCommitOrder = (
   committed: Committed,
   rule: CommitRule,
@@ -54,6 +55,7 @@ export const findCommitOrder = (
   if (position === null) {
     return { kind: "contradiction", txns: events.txnsOf(shortCycle(events.forwards)), work: 0 };
   }
+
   const search = new Search(events, position, workMax);
   return { ...search.run(), work: search.work };
 };
@@ -75,10 +77,14 @@ class Events {
     this.rule = rule;
     this.split = rule === "snapshot" || rule === "prefix";
     this.readers = readersOf(committed);
+
+    // The nodes are the events of transactions, the links of the given order, and a knot for each
+    // key, through which its readers precede its writers.
     const { txns, keys } = committed;
     const link = this.split ? 2 * txns : txns;
     const knot = link + linksOf(committed, order);
     this.nodes = knot + (rule === "parallel-snapshot" ? 0 : keys);
+
     const { readVersion, versionWriter } = committed;
     const edges = new EdgeList(3 * txns + 2 * readVersion.length + versionWriter.length);
     const begin = (txn: number) => this.begin(txn);
@@ -136,23 +142,26 @@ class Events {
       const last = versionStart[key + 1]!;
       if (first === last) continue;
       for (let version = first; version < last; version++) writes[versionWriter[version]!] = key;
+
       // A transaction that replaced this version must not precede itself if its begin and its
       // commit are one event.
       const updaters: number[] = [];
       let readers = 0;
       this.readers.each(key, ordered[key] === 0 ? INITIAL_VERSION : first - 1, (reader) => {
-        if (!this.split && writes[reader] === key) updaters.push(reader);
-        else {
+        if (!this.split && writes[reader] === key) {
+          updaters.push(reader);
+        } else {
           readers++;
           edges.add(this.begin(reader), knot + key);
         }
       });
+
       for (let version = first; version < last; version++) {
         const writer = versionWriter[version]!;
         if (readers > 0) edges.add(knot + key, this.end(writer));
         if (updaters.length > 0) edges.add(updaters[0]!, writer);
       }
-      // Two of them must precede each other: a lost update.
+      // Two updaters must each precede the other, which is a lost update.
       if (updaters.length > 1) edges.add(updaters[1]!, updaters[0]!);
     }
   }
@@ -197,17 +206,20 @@ const firstOrder = (events: Events): Int32Array | null => {
   countRows(to, missing);
   const position = new Int32Array(nodes).fill(-1);
   const obstacles = new Obstacles(events, position);
+
   const rank = new Int32Array(nodes).fill(-1);
   for (let txn = 0; txn < txns; txn++) {
     rank[events.begin(txn)] = obstacles.deadline[txn]!;
     rank[events.end(txn)] = obstacles.deadline[txn]!;
   }
+
   const ready = new Heap(rank);
   const held = new Heap(rank);
   // The events that wait for another one, as linked lists.
   const firstWaiting = new Int32Array(nodes).fill(-1);
   const nextWaiting = new Int32Array(nodes);
   for (let node = 0; node < nodes; node++) if (missing[node] === 0) ready.push(node);
+
   let placed = 0;
   while (true) {
     let node = ready.pop();
@@ -222,10 +234,12 @@ const firstOrder = (events: Events): Int32Array | null => {
     } else {
       // All remaining events wait for each other. One is placed anyway, and the search repairs the
       // resulting conflicts.
-      do node = held.pop();
-      while (node >= 0 && position[node]! >= 0);
+      do {
+        node = held.pop();
+      } while (node >= 0 && position[node]! >= 0);
       if (node < 0) return placed === nodes ? position : null;
     }
+
     position[node] = placed++;
     obstacles.pass(node);
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
@@ -251,8 +265,9 @@ class Obstacles {
   readonly #position: Int32Array;
   /** For each version, the last begin of a transaction that observed it. */
   readonly #until: Int32Array;
-  /** For each key: the current version, and the first one that was not written yet. */
+  /** For each key, the current version. */
   readonly #current: Int32Array;
+  /** For each key, the first version that was not written yet. */
   readonly #unwritten: Int32Array;
   /** For each version, the first of its readers that has not begun. */
   readonly #unread: Int32Array;
@@ -273,10 +288,12 @@ class Obstacles {
       readVersion,
       readWriter,
     } = events.committed;
+
     this.deadline = ended.map((end, txn) => (end === OPEN_END ? begun[txn]! : end));
     this.#until = pickRows(begun, versionWriter);
-    // Backwards, so that the deadline of a reader is usually final before it becomes that of the
-    // writer.
+
+    // The loop runs backwards, so that the deadline of a reader is usually final before it becomes
+    // that of the writer.
     for (let txn = txns - 1; txn >= 0; txn--) {
       for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
         const version = readVersion[read]!;
@@ -288,13 +305,14 @@ class Obstacles {
         if (begun[txn]! > this.#until[version]!) this.#until[version] = begun[txn]!;
       }
     }
+
     this.#current = new Int32Array(keys).fill(INITIAL_VERSION);
     this.#unwritten = versionStart.slice();
     this.#unread = events.readers.start.slice();
     this.#holder = new Int32Array(keys).fill(-1);
   }
 
-  /** The event has happened. */
+  /** Records that an event has happened. */
   pass(node: number): void {
     const { txns, writeStart, writeKey, writeVersion } = this.#events.committed;
     const txn = this.#events.txnOf(node);
@@ -314,6 +332,7 @@ class Obstacles {
     if (txn >= txns) return -1;
     const isCommit = node === this.#events.end(txn);
     if (!isCommit && this.#events.rule !== "snapshot") return -1;
+
     for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
       const key = writeKey[i]!;
       const version = writeVersion[i]!;
@@ -334,6 +353,7 @@ class Obstacles {
     let first = this.#unwritten[key]!;
     while (this.#position[end(first)]! >= 0) first++;
     this.#unwritten[key] = first;
+
     const deadline = this.deadline[versionWriter[version]!]!;
     const until = this.#until[version]!;
     // Versions are in the order in which their writers began. The closest obstacle comes first, so
@@ -351,9 +371,9 @@ class Obstacles {
   /** With snapshot isolation, transactions that write the same key do not overlap. */
   #openWriter(key: number): number {
     const holder = this.#holder[key]!;
-    return holder >= 0 && this.#position[this.#events.end(holder)]! < 0
-      ? this.#events.end(holder)
-      : -1;
+    if (holder < 0) return -1;
+    const commit = this.#events.end(holder);
+    return this.#position[commit]! < 0 ? commit : -1;
   }
 
   /** Another transaction that has yet to read the current version of a key. */
@@ -366,6 +386,7 @@ class Obstacles {
     let first = this.#unread[at]!;
     while (first < last && hasBegun(txn[first]!)) first++;
     this.#unread[at] = first;
+
     // Ignores readers that began later, because they would move half of the history before this
     // transaction.
     for (; first < last && begun[txn[first]!]! <= ended[writer]!; first++) {
@@ -377,11 +398,13 @@ class Obstacles {
 
 /** After this many repairs without progress, all pairs are given to the solver. */
 const STALLED_ROUNDS = 3;
-/** How often one-step lookahead runs before the search, and again after this many conflicts. */
+/** How often one-step lookahead runs at most when the repairs have stalled. */
 const LOOKS_AHEAD = 3;
+/** The lookahead runs again after the solver has had this many conflicts. */
 const CONFLICTS = 300;
-/** A new pair, and a node on the way to a reader, take as long as visiting this many edges. */
+/** A new pair takes as long as visiting this many edges. */
 const PAIR_STEPS = 200;
+/** A node on the way to a reader takes as long as visiting this many edges. */
 const PATH_NODE_STEPS = 20;
 
 /** Replays the order, gives the conflicts to the solver, and repeats until there are none. */
@@ -394,8 +417,9 @@ class Search {
   readonly #pairs = new Map<number, number>();
   readonly #pairLow: number[] = [];
   readonly #pairHigh: number[] = [];
-  /** The versions by key in the current order, and for each version the next one of its key. */
+  /** The versions by key, in the current order. */
   readonly #inOrder: Int32Array;
+  /** For each version, the next one of its key in the current order. */
   readonly #next: Int32Array;
   /**
    * For each key, whether to check its reads: it has conflicts, or transactions that access it were
@@ -426,7 +450,10 @@ class Search {
     this.#asked = new Int32Array(events.committed.versionWriter.length).fill(-1);
   }
 
-  /** Created for the first conflict. Most histories of correct databases have none. */
+  /**
+   * The order and the solver are created at the first conflict, because most histories of correct
+   * databases have none.
+   */
   #repairing(): { readonly order: IncrementalOrder; readonly solver: OrderSolver } {
     if (this.#repair !== null) return this.#repair;
     const order = new IncrementalOrder(
@@ -460,11 +487,11 @@ class Search {
   }
 
   run(): CommitOrder {
-    const workMax = this.#workMax;
     let isLocal = true;
     let asked = 0;
     let latest = Number.POSITIVE_INFINITY;
     let stalled = 0;
+
     while (true) {
       this.#explained = true;
       this.#required = [];
@@ -474,38 +501,45 @@ class Search {
       }
       if (this.#isOutOfBudget) return { kind: "out of budget" };
       if (isLocal && this.#repair?.solver.extend() === true) continue;
-      const more = this.#pairLow.length - asked;
+
       // No further measures are needed as long as each repair leaves fewer conflicts than the
       // previous one.
+      const more = this.#pairLow.length - asked;
       stalled = more >= latest ? stalled + 1 : 0;
       if (isLocal && stalled === STALLED_ROUNDS) {
         isLocal = false;
-        for (let i = 0; i < LOOKS_AHEAD && this.#lookAhead(); i++);
+        for (let i = 0; i < LOOKS_AHEAD; i++) if (!this.#lookAhead()) break;
       }
       if (!isLocal) this.#askAll();
-      [asked, latest] = [this.#pairLow.length, more];
+      asked = this.#pairLow.length;
+      latest = more;
+
       if (this.#required.length > 0) this.#solver.reset();
       for (const require of this.#required) require();
-      const conflictsMax = isLocal ? CONFLICTS + asked : CONFLICTS;
-      let solved = this.#solver.solve(workMax, conflictsMax);
-      while (solved.kind === "undecided" && this.#lookAhead()) {
-        solved = this.#solver.solve(workMax, conflictsMax);
-      }
-      if (solved.kind === "undecided") {
-        solved = this.#solver.solve(workMax, Number.POSITIVE_INFINITY);
-      }
-      if (solved.kind === "undecided") return { kind: "out of budget" };
-      if (solved.kind === "contradiction") {
-        const asked = [...solved.pairs].flatMap((pair) => [
-          this.#pairLow[pair]!,
-          this.#pairHigh[pair]!,
-        ]);
-        const writers = asked.map((version) =>
-          this.#events.begin(this.#events.committed.versionWriter[version]!),
-        );
-        return { kind: "contradiction", txns: this.#events.txnsOf([...solved.nodes, ...writers]) };
-      }
+      const failure = this.#solve(isLocal ? CONFLICTS + asked : CONFLICTS);
+      if (failure !== null) return failure;
     }
+  }
+
+  /**
+   * Orders the pairs, with a lookahead after every `conflictsMax` conflicts. Returns null if that
+   * succeeds, and otherwise the result of the search.
+   */
+  #solve(conflictsMax: number): CommitOrder | null {
+    const workMax = this.#workMax;
+    let solved = this.#solver.solve(workMax, conflictsMax);
+    while (solved.kind === "undecided" && this.#lookAhead()) {
+      solved = this.#solver.solve(workMax, conflictsMax);
+    }
+    if (solved.kind === "undecided") solved = this.#solver.solve(workMax, Number.POSITIVE_INFINITY);
+    if (solved.kind === "undecided") return { kind: "out of budget" };
+    if (solved.kind !== "contradiction") return null;
+
+    const { versionWriter } = this.#events.committed;
+    const writers = [...solved.pairs]
+      .flatMap((pair) => [this.#pairLow[pair]!, this.#pairHigh[pair]!])
+      .map((version) => this.#events.begin(versionWriter[version]!));
+    return { kind: "contradiction", txns: this.#events.txnsOf([...solved.nodes, ...writers]) };
   }
 
   /**
@@ -545,10 +579,13 @@ class Search {
         this.#isOutdated[writeKey[i]!] = 1;
       }
     }
+
     for (let key = 0; key < this.#isOutdated.length; key++) {
       if (this.#isOutdated[key] === 1 && this.#checkKey(key)) this.#isOutdated[key] = 0;
     }
-    for (let txn = 0; this.#events.rule === "parallel-snapshot" && txn < txns; txn++) {
+
+    if (this.#events.rule !== "parallel-snapshot") return;
+    for (let txn = 0; txn < txns; txn++) {
       if (this.#isOutOfBudget) this.#explained = false;
       else this.#checkVisibility(txn);
     }
@@ -564,6 +601,7 @@ class Search {
     const first = committed.versionStart[key]!;
     const last = committed.versionStart[key + 1]!;
     this.#sortVersions(first, last);
+
     let isExplained = true;
     let version = INITIAL_VERSION;
     for (let i = first; i < last; i++) {
@@ -578,6 +616,7 @@ class Search {
           this.#prefer(version, after, reader);
         });
       }
+
       // Another transaction committed this key in the meantime.
       if (
         rule === "snapshot" &&
@@ -619,6 +658,7 @@ class Search {
       if (after < 0 || versionWriter[after] === txn) continue;
       const path = this.#pathBetween(versionWriter[after]!, txn);
       if (path === null) continue;
+
       this.#explained = false;
       const taken = path.choices;
       if (this.#isOpen(version, after)) taken.add(this.#choice(version, after));
@@ -641,8 +681,8 @@ class Search {
   }
 
   /**
-   * How the effects of one transaction become visible to another: through reads, given orders and
-   * successive versions. null if they do not.
+   * Finds how the effects of one transaction become visible to another: through reads, given orders
+   * and successive versions. Returns null if they do not.
    */
   #pathBetween(
     from: number,
@@ -650,6 +690,7 @@ class Search {
   ): { readonly nodes: readonly number[]; readonly choices: Set<Choice> } | null {
     const position = this.#position;
     if (position[from]! > position[to]!) return null;
+
     const { txns, writeStart, writeVersion, versionWriter } = this.#events.committed;
     const parent = new Map<
       number,
@@ -661,6 +702,7 @@ class Search {
       parent.set(node, { node: by, versions });
       queue.push(node);
     };
+
     for (const node of queue) {
       if (node === to) break;
       this.#order.work += PATH_NODE_STEPS;
@@ -675,6 +717,7 @@ class Search {
       }
     }
     if (!parent.has(to)) return null;
+
     const nodes = [to];
     const choices = new Set<Choice>();
     for (let at = parent.get(to); at !== undefined; at = parent.get(at.node)) {
@@ -726,19 +769,17 @@ class Search {
     const shorter = this.#shorter[pair]!;
     this.#shorter[pair] = -1;
     if (shorter >= 0) return shorter;
-    const { versionWriter } = this.#events.committed;
-    const at = (version: number): number =>
-      this.#position[this.#events.end(versionWriter[version]!)]!;
-    return at(this.#pairLow[pair]!) < at(this.#pairHigh[pair]!) ? 2 * pair : 2 * pair + 1;
+
+    const isLowFirst = this.#placeOf(this.#pairLow[pair]!) < this.#placeOf(this.#pairHigh[pair]!);
+    return isLowFirst ? 2 * pair : 2 * pair + 1;
   }
 
+  /** The pairs, sorted by the position of their later version. */
   #arranged(): Int32Array {
-    const { versionWriter } = this.#events.committed;
-    const at = (version: number): number =>
-      this.#position[this.#events.end(versionWriter[version]!)]!;
-    return sortedBy(
-      Int32Array.from(this.#pairLow, (low, pair) => Math.max(at(low), at(this.#pairHigh[pair]!))),
+    const places = Int32Array.from(this.#pairLow, (low, pair) =>
+      Math.max(this.#placeOf(low), this.#placeOf(this.#pairHigh[pair]!)),
     );
+    return sortedBy(places);
   }
 
   #addEdges(choice: Choice): Cycle | null {
@@ -814,6 +855,7 @@ class Search {
       this.#eachEdge(earlier, later, (from, to) =>
         from === to || reach.has(from, to) ? null : true,
       ) === true;
+
     for (let i = 0; i < versions.length; i++) {
       for (let j = i + 1; j < Math.min(versions.length, i + NEIGHBOURS); j++) {
         const a = versions[i]!;
@@ -822,6 +864,7 @@ class Search {
         const forwards = closing(a, b);
         const backwards = closing(b, a);
         if (forwards === null && backwards === null) continue;
+
         const [earlier, later, edge] = backwards === null ? [b, a, forwards!] : [a, b, backwards];
         // If both orders close a cycle, adding the edges of one shows the cycle of the other.
         const both = forwards !== null && backwards !== null;

@@ -17,7 +17,7 @@ import type { Writers } from "./writers.js";
 
 /** The version of a key before the first write. */
 export const INITIAL_VERSION = -1;
-/** `ended` of a transaction that may take effect at any later time. */
+/** The `ended` of a transaction that may take effect at any later time. */
 export const OPEN_END = 0x7fffffff;
 
 export interface Committed {
@@ -53,24 +53,25 @@ export interface Committed {
   /** The writer of each version that was read; -1 for the initial one. */
   readonly readWriter: Int32Array;
   /**
-   * For reads that several versions can explain, all of these; the reader's own does not count.
-   * null: there are none.
+   * For each read that several versions can explain, all of these; the reader's own does not count.
+   * null if there is no such read.
    */
   readonly alternatives: ReadonlyMap<number, readonly number[]> | null;
   /**
    * For each read, twice the micro-operation of its step, which the rows of a predicate share; plus
-   * 1 for a row that was not returned. null: there are no predicates.
+   * 1 for a row that was not returned. null if there are no predicates.
    */
   readonly readStep: Int32Array | null;
-  /** The versions that it wrote, in the same format, ascending. */
+
+  /** The versions that each transaction wrote, ascending, in the same format as the reads. */
   readonly writeStart: Int32Array;
   readonly writeKey: Int32Array;
   readonly writeVersion: Int32Array;
 }
 
 /**
- * `history`: without reads of own writes. `versions`: the order of elements for lists, null for
- * registers.
+ * `history` must not contain reads of a transaction's own writes. `versions` is the order of the
+ * elements for lists, and null for registers.
  */
 export const committedTransactions = (
   history: TxnHistory,
@@ -83,6 +84,7 @@ export const committedTransactions = (
   for (const element of [...new Set(sources.values())].flat()) {
     if (element >= 0) isObserved[writers.writer[element]!] = 1;
   }
+
   const { id, indexOf, ended } = numberCommitted(history, isObserved);
   const elementWriter = pickRows(indexOf, writers.writer);
   const { ofElement, ...table } = versionTable(history, writers, versions, elementWriter);
@@ -117,6 +119,7 @@ const findObservedWriters = (
   const { reads, txnOf } = writers.mops;
   const isObserved = new Uint8Array(txns);
   if (!txnType.includes(INFO)) return isObserved;
+
   const mark = (element: number): void => {
     if (element >= 0 && writers.writer[element]! >= 0) isObserved[writers.writer[element]!] = 1;
   };
@@ -154,7 +157,7 @@ interface VersionTable
   readonly ofElement: Int32Array;
 }
 
-/** `elementWriter`: the committed transaction that wrote each element; -1 if there is none. */
+/** `elementWriter` has the committed transaction that wrote each element, or -1. */
 const versionTable = (
   { keys, elements, elementKey, mopTarget }: TxnHistory,
   { mops: { writes } }: Writers,
@@ -174,11 +177,13 @@ const versionTable = (
     lastWriter[key] = writer;
     ofElement[element] = versionStart[key + 1]! - 1;
   };
+
   versions?.order.forEach((order) => order.forEach(add));
   const ordered = versionStart.slice(1);
   lastWriter.fill(-1);
   for (let i = 0; i < writes.length; i++) add(mopTarget[writes[i]!]!);
   accumulate(versionStart);
+
   const versionKey = new Int32Array(versionStart[keys]!);
   const table = {
     versionStart,
@@ -200,7 +205,8 @@ const placeVersions = (
   const { versionStart, versionKey, versionWriter, ofElement } = table;
   for (let element = 0; element < ofElement.length; element++) {
     if (ofElement[element]! < 0) continue;
-    const version = (ofElement[element]! += versionStart[elementKey[element]!]!);
+    ofElement[element]! += versionStart[elementKey[element]!]!;
+    const version = ofElement[element]!;
     versionKey[version] = elementKey[element]!;
     versionWriter[version] = elementWriter[element]!;
   }
@@ -246,6 +252,7 @@ const externalReads = (
     elements.map((one) => (one < 0 ? INITIAL_VERSION : ofElement[one]!)),
   );
   const readStep = history.predicates.size === 0 ? null : new Int32Array(reads.length);
+
   let count = 0;
   let predicate = -1;
   for (let i = 0; i < reads.length; i++) {
@@ -255,12 +262,14 @@ const externalReads = (
       const isRow = predicate >= 0 && mop <= predicate + mopLength[predicate]!;
       readStep[count] = 2 * (isRow ? predicate : mop) + Number(mopLength[mop] === MISSED);
     }
+
     if (txnType[txnOf[mop]!] !== OK) continue;
     const reader = indexOf[txnOf[mop]!]!;
     const element = isList ? lastRead(history, mop) : mopTarget[mop]!;
     const writer = element < 0 ? -1 : elementWriter[element]!;
     if (element >= 0 && (writer < 0 || writer === reader)) continue;
     if (isList && element >= 0 && mopLength[mop]! > versions.agreed[mopTarget[mop]!]!) continue;
+
     readStart[reader + 1]!++;
     if (alternatives !== null && sources.has(mop)) {
       alternatives.set(count, versionsOf(sources.get(mop)!));
@@ -269,6 +278,7 @@ const externalReads = (
     readWriter[count] = writer;
     readVersion[count++] = element < 0 ? INITIAL_VERSION : ofElement[element]!;
   }
+
   accumulate(readStart);
   return {
     readStart,
@@ -284,7 +294,7 @@ const externalReads = (
 export const isMissedRow = ({ readStep }: Committed, read: number): boolean =>
   ((readStep?.[read] ?? 0) & 1) === 1;
 
-/** What repeatable read must serialize. */
+/** The part of a history that repeatable read must serialize. */
 export const withoutMissedRows = (whole: Committed): Committed =>
   restrict(whole, [...whole.id.keys()], false);
 
@@ -292,8 +302,8 @@ export const withoutMissedRows = (whole: Committed): Committed =>
  * The history restricted to some transactions. It has every level that the whole history has,
  * because an order that explains the whole also explains the part. Reads of a register that a
  * removed writer can explain are dropped, and lists lose the elements of removed writers.
- * `members`: ascending. `hasMissedRows`: false drops the reads of rows that predicates did not
- * return.
+ * `members` must be ascending. If `hasMissedRows` is false, the reads of rows that predicates did
+ * not return are dropped too.
  */
 export const restrict = (
   whole: Committed,
@@ -301,6 +311,8 @@ export const restrict = (
   hasMissedRows = true,
 ): Committed => {
   const kept = new Map(members.map((txn, index) => [txn, index]));
+
+  // Number the keys of the part, and collect their versions.
   const keyOf = new Map<number, number>();
   const versionsOfKey: number[][] = [];
   const localKey = (key: number): number => {
@@ -316,15 +328,8 @@ export const restrict = (
       versionsOfKey[localKey(whole.versionKey[version]!)]!.push(version);
     }
   }
-  const placeOf = new Map<number, number>();
-  const versionStart = [0];
-  const versionKey: number[] = [];
-  const versionWriter: number[] = [];
-  const readStart = [0];
-  const readKey: number[] = [];
-  const readVersion: number[] = [];
-  const readStep: number[] = [];
-  // Reads may add keys that have no versions.
+
+  // Collect the reads, which may add keys that have no versions.
   const reads = members.map((txn) => {
     const rows: (readonly [
       key: number,
@@ -343,6 +348,12 @@ export const restrict = (
     }
     return rows;
   });
+
+  // Number the versions of the part.
+  const placeOf = new Map<number, number>();
+  const versionStart = [0];
+  const versionKey: number[] = [];
+  const versionWriter: number[] = [];
   const wholeKey = [...keyOf.keys()];
   const ordered = versionsOfKey.map((versions, key) => {
     versions.sort((a, b) => a - b);
@@ -355,6 +366,12 @@ export const restrict = (
     const end = whole.versionStart[wholeKey[key]!]! + whole.ordered[wholeKey[key]!]!;
     return versions.filter((version) => version < end).length;
   });
+
+  // Translate the reads to these numbers.
+  const readStart = [0];
+  const readKey: number[] = [];
+  const readVersion: number[] = [];
+  const readStep: number[] = [];
   const alternatives = new Map<number, readonly number[]>();
   const placesOf = memoize((versions: readonly number[]) =>
     versions.every((one) => one < 0 || placeOf.has(one))
@@ -382,6 +399,7 @@ export const restrict = (
     }
     readStart.push(readKey.length);
   }
+
   const table = {
     versionKey: Int32Array.from(versionKey),
     versionWriter: Int32Array.from(versionWriter),

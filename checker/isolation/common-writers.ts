@@ -10,12 +10,11 @@
 import { type Committed, INITIAL_VERSION } from "./committed.js";
 
 interface Implied {
-  /**
-   * Versions of the first key at which a later version of the other key is implied, ascending; that
-   * version; and the transaction that wrote both.
-   */
+  /** The versions of the first key that imply a later version of the other key, ascending. */
   readonly at: number[];
+  /** The implied version of the other key. */
   readonly version: number[];
+  /** The transaction that wrote both. */
   readonly writer: number[];
 }
 
@@ -36,11 +35,8 @@ export class CommonWriters {
     this.#keys = keys;
     this.#writer = versionWriter;
     for (let key = 0; key < keys; key++) {
-      for (
-        let version = versionStart[key]!;
-        version < versionStart[key]! + ordered[key]!;
-        version++
-      ) {
+      const orderedEnd = versionStart[key]! + ordered[key]!;
+      for (let version = versionStart[key]!; version < orderedEnd; version++) {
         const writer = versionWriter[version]!;
         for (let i = writeStart[writer]!; i < writeStart[writer + 1]!; i++) {
           const other = writeVersion[i]!;
@@ -69,6 +65,7 @@ export class CommonWriters {
     if (key === other) return version > otherVersion ? this.#writer[version]! : -1;
     const implied = this.#implied.get(key * this.#keys + other);
     if (implied === undefined) return -1;
+
     let low = 0;
     let high = implied.at.length;
     while (low < high) {

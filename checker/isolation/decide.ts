@@ -22,8 +22,8 @@ import { createSerialSearch } from "./serial-search.js";
 import { findVisibilityOrder } from "./visibility.js";
 
 /**
- * `workMax`: maximum number of steps of the search. All steps are taken from `budget`, which does
- * not limit them.
+ * Decides one level, with a search of at most `workMax` steps. All steps are also subtracted from
+ * `budget`, which does not limit them.
  */
 export const decide = (
   committed: Committed,
@@ -38,11 +38,13 @@ export const decide = (
     const found = decide(items, { ...level, name: "serializable" }, workMax, budget);
     return found.kind === "holds" ? { chosen: items, ...found } : found;
   }
+
   if (committed.alternatives !== null) {
     return searchChoices(committed, level, { stepsMax: workMax }, (chosen, left) =>
       decide(chosen, level, left, budget),
     );
   }
+
   budget.left -= countPassSteps(committed);
   const { rule, order } = level;
   if (isCommitRule(rule)) {
@@ -52,11 +54,13 @@ export const decide = (
     if (events !== null && replay(committed, level, events) === true) {
       return { kind: "holds", events, replayed: level };
     }
+
     const found = findCommitOrder(committed, rule, order, workMax);
     budget.left -= found.work;
     if (found.kind === "order") return { kind: "holds", events: found.events };
     return found.kind === "contradiction" ? violated(found.txns) : { kind: "unknown" };
   }
+
   const found = findVisibilityOrder(committed, rule, order, workMax);
   if (found.kind === "order") return { kind: "holds", events: serialEvents(found.txns) };
   return found.kind === "contradiction" ? violated(found.txns) : { kind: "unknown" };
@@ -155,7 +159,7 @@ const isCommitRule = (rule: VisibilityRule | CommitRule): rule is CommitRule =>
   rule === "parallel-snapshot";
 
 export interface Questions {
-  /** The weakest first. */
+  /** The levels to decide, the weakest first. */
   readonly levels: readonly Level[];
   readonly known: ReadonlyMap<Level, Decision>;
   readonly stepsMax: (level: Level) => number;
@@ -185,15 +189,14 @@ export const decideAll = (
   const settle = (level: Level, decision: Decision): void => {
     found.set(level, decision);
     for (const other of levels.filter(isOpen)) {
-      if (
+      const isImplied =
         decision.kind === "holds"
           ? implies(level, other)
-          : decision.kind === "violated" && implies(other, level)
-      ) {
-        found.set(other, decision);
-      }
+          : decision.kind === "violated" && implies(other, level);
+      if (isImplied) found.set(other, decision);
     }
   };
+
   /**
    * The few transactions that violate one level often violate others, whose search in the whole
    * history is harder.
@@ -206,28 +209,31 @@ export const decideAll = (
       }
     }
   };
+
   for (const [level, decision] of known) settle(level, decision);
+
+  // The search starts with the strongest level, because databases usually keep their promises.
+  const isLong = committed.txns > PART_MAX;
+  const findNext = () => nextOf(levels.filter((level) => !found.has(level)));
   let passes = 0;
-  // Starts with the strongest level, because databases usually keep their promises.
-  for (
-    let next = levels.at(-1);
-    next !== undefined;
-    next = nextOf(levels.filter((level) => !found.has(level)))
-  ) {
+  for (let next = levels.at(-1); next !== undefined; next = findNext()) {
     if (found.has(next)) continue;
-    const isAnswered = committed.txns > PART_MAX && !wanted.some(isOpen);
-    const isSkipped = isCommitRule(next.rule)
-      ? isAnswered || (!isNeeded(next) && ++passes > passesMax)
-      : isAnswered && (next.rule === "causal" || committed.alternatives !== null);
+
+    const isAnswered = isLong && !wanted.some(isOpen);
+    let isSkipped: boolean;
+    if (isCommitRule(next.rule)) {
+      const isExtraPass = !isAnswered && !isNeeded(next);
+      if (isExtraPass) passes++;
+      isSkipped = isAnswered || (isExtraPass && passes > passesMax);
+    } else {
+      isSkipped = isAnswered && (next.rule === "causal" || committed.alternatives !== null);
+    }
+
     const decision: Decision = isSkipped
       ? { kind: "unknown" }
       : decideInTurns(committed, next, stepsMax(next));
     settle(next, decision);
-    if (
-      decision.kind === "violated" &&
-      committed.txns > PART_MAX &&
-      decision.txns.length <= PART_MAX
-    ) {
+    if (decision.kind === "violated" && isLong && decision.txns.length <= PART_MAX) {
       refuteWith(decision.txns);
     }
   }

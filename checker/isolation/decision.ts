@@ -4,20 +4,26 @@ import type { Committed } from "./committed.js";
 import type { Level } from "./levels.js";
 
 export type Decision =
-  /**
-   * `events`: 2t for the begin of transaction t, 2t + 1 for its commit, in an order that explains
-   * the history. `replayed`: the level for which `replay` has already confirmed it. `chosen`: the
-   * history with the writers that it assumes, if reads have alternatives.
-   */
   | {
       readonly kind: "holds";
+      /**
+       * An order of events that explains the history. 2t stands for the begin of transaction t, and
+       * 2t + 1 for its commit.
+       */
       readonly events: Int32Array;
+      /** The level for which `replay` has already confirmed the order. */
       readonly replayed?: Level;
+      /** The history with the writers that the order assumes, if reads have alternatives. */
       readonly chosen?: Committed;
     }
-  /**
-   * Transactions that no order explains, whatever else the history contains. Ascending, not
-   * minimal. `likeliest`: a part of them that shows the contradiction for one choice of writers.
-   */
-  | { readonly kind: "violated"; readonly txns: readonly number[]; readonly likeliest?: Committed }
+  | {
+      readonly kind: "violated";
+      /**
+       * Transactions that no order explains, whatever else the history contains. They are
+       * ascending, and not minimal.
+       */
+      readonly txns: readonly number[];
+      /** A part of the history that shows the contradiction for one choice of writers. */
+      readonly likeliest?: Committed;
+    }
   | { readonly kind: "unknown" };

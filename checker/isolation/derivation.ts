@@ -15,11 +15,13 @@ export interface Dependency {
   readonly kind: "ww" | "wr" | "rw" | "process" | "realtime";
   readonly from: number;
   readonly to: number;
-  /** The key, or -1 for an order. The versions that `from` and `to` wrote or read. */
+  /** The key, or -1 for an order. */
   readonly key: number;
+  /** The version that `from` wrote or read. */
   readonly version: number;
+  /** The version that `to` wrote or read. */
   readonly next: number;
-  /** The position among its reads, in program order; -1 if there is none. */
+  /** The number of the read that the dependency is about, or -1 if there is none. */
   readonly read: number;
 }
 
@@ -43,10 +45,11 @@ export interface Derivation {
   readonly either: readonly [version: number, other: number] | null;
 }
 
-/** null: there is no derivation of this form, or it would be too long to follow. */
+/** Returns null if there is no derivation of this form, or if it would be too long to follow. */
 export const derive = (committed: Committed, level: Level): Derivation | null => {
   const known = new VersionOrder(committed);
   if (dependencies(committed, level.order, known).length > DEPENDENCIES_MAX) return null;
+
   const forced: Forced[] = [];
   const force = (earlier: number, later: number, because: readonly Dependency[]): void => {
     forced.push({
@@ -64,6 +67,7 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
     known.unset(earlier, later);
     return found;
   };
+
   // Obvious orders first: a transaction that read from another one, or follows it in the given
   // order, wrote after it.
   for (const [a, b] of known.open()) {
@@ -79,12 +83,16 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
     if (first !== undefined) force(a, b, [first]);
     else if (second !== undefined) force(b, a, [second]);
   }
-  for (let changed = true; changed; ) {
+
+  // Then try both orders of each open pair, until nothing more follows.
+  let changed = true;
+  while (changed) {
     changed = false;
     const found = cycle();
     if (found !== null) {
       return { forced: needed(committed, forced, [found]), cycles: [found], either: null };
     }
+
     let shortest: Derivation | null = null;
     for (const [a, b] of known.open()) {
       const first = assuming(a, b);
@@ -202,6 +210,7 @@ const dependencies = (
   const add = (one: Dependency): void => {
     if (one.from !== one.to) found.push(one);
   };
+
   for (let key = 0; key < keys; key++) {
     for (let version = versionStart[key]!; version < versionStart[key + 1]!; version++) {
       for (let next = versionStart[key]!; next < versionStart[key + 1]!; next++) {
@@ -218,16 +227,14 @@ const dependencies = (
       }
     }
   }
+
   for (let txn = 0; txn < txns; txn++) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       const key = readKey[read]!;
       const version = readVersion[read]!;
       // A read of a list shows all previous appends.
-      for (
-        let seen = cumulative ? versionStart[key]! : version;
-        seen >= 0 && seen <= version;
-        seen++
-      ) {
+      const firstSeen = cumulative ? versionStart[key]! : version;
+      for (let seen = firstSeen; seen >= 0 && seen <= version; seen++) {
         add({
           kind: "wr",
           from: versionWriter[seen]!,
@@ -238,31 +245,31 @@ const dependencies = (
           read,
         });
       }
+
       for (let next = versionStart[key]!; next < versionStart[key + 1]!; next++) {
         if (!known.isBefore(version, next)) continue;
         add({ kind: "rw", from: txn, to: versionWriter[next]!, key, version, next, read });
       }
     }
-    for (let other = 0; order !== null && other < txns; other++) {
-      const sameProcess = process[txn] === process[other] && txn < other;
-      if (
-        ended[txn] === OPEN_END ||
-        (order === "process" ? !sameProcess : ended[txn]! >= begun[other]!)
-      ) {
-        continue;
-      }
+
+    if (order === null || ended[txn] === OPEN_END) continue;
+    for (let other = 0; other < txns; other++) {
+      const precedes =
+        order === "process"
+          ? process[txn] === process[other] && txn < other
+          : ended[txn]! < begun[other]!;
+      if (!precedes) continue;
       add({ kind: order, from: txn, to: other, key: -1, version: -1, next: -1, read: -1 });
     }
   }
   return found;
 };
 
-/**
- * An automaton over the dependencies of a cycle that decides whether a level forbids it. null: it
- * permits the cycle.
- */
+/** The state of an automaton that follows a cycle to decide whether a level forbids it. */
 interface Watch {
+  /** The number of rw dependencies so far, counted up to 2. */
   readonly antis: number;
+  /** The number of ww dependencies so far, counted up to 1. */
   readonly overwrites: number;
   readonly last: Dependency["kind"];
 }
@@ -273,16 +280,12 @@ const forbiddenCycle = (all: readonly Dependency[], rule: Rule): Cycle | null =>
     const partial = partialVisibility(all, rule);
     if (partial !== null) return partial;
   }
+
   const from = new Map<number, Dependency[]>();
   for (const one of all) addTo(from, one.from, one);
   let best: Cycle | null = null;
   for (const first of all) {
-    const found = shortestFrom(
-      first,
-      from,
-      rule,
-      best === null ? Number.POSITIVE_INFINITY : best.length,
-    );
+    const found = shortestFrom(first, from, rule, best?.length ?? Number.POSITIVE_INFINITY);
     if (found !== null && (best === null || found.length < best.length)) best = found;
   }
   return best;
@@ -298,13 +301,12 @@ const partialVisibility = (
 ): Cycle | null => {
   for (const missed of all) {
     if (missed.kind !== "rw") continue;
+    const isVisible = ({ kind, read }: Dependency): boolean => {
+      if (kind === "wr") return rule === "atomic" || read < missed.read;
+      return kind !== "ww" && kind !== "rw" && rule === "atomic";
+    };
     const seen = all.find(
-      ({ kind, from, to, read }) =>
-        from === missed.to &&
-        to === missed.from &&
-        (kind === "wr"
-          ? rule === "atomic" || read < missed.read
-          : kind !== "ww" && kind !== "rw" && rule === "atomic"),
+      (one) => one.from === missed.to && one.to === missed.from && isVisible(one),
     );
     if (seen !== undefined) return [missed, seen];
   }
@@ -319,11 +321,10 @@ const shortestFrom = (
 ): Cycle | null => {
   // For these levels, the cycle must begin with another dependency, because anti-dependencies may
   // not follow each other.
-  const begun =
-    first.kind === "rw" && (rule === "snapshot" || rule === "prefix")
-      ? null
-      : follow(null, first, rule);
+  if (first.kind === "rw" && (rule === "snapshot" || rule === "prefix")) return null;
+  const begun = follow(null, first, rule);
   if (begun === null) return null;
+
   interface Step {
     readonly by: Dependency;
     readonly watch: Watch;
@@ -332,6 +333,7 @@ const shortestFrom = (
   }
   const queue: Step[] = [{ by: first, watch: begun, before: null, length: 1 }];
   const seen = new Set<number>();
+
   for (const step of queue) {
     if (step.length >= limit) return null;
     if (step.by.to === first.from) {
@@ -347,6 +349,7 @@ const shortestFrom = (
       if (watch.last === "rw") last = 2;
       else if (watch.last === "ww") last = 1;
 
+      // Each transaction is visited once in each of the 18 states of the automaton.
       const name = 18 * by.to + 6 * last + 2 * watch.antis + watch.overwrites;
       if (seen.has(name)) continue;
       seen.add(name);
@@ -356,6 +359,7 @@ const shortestFrom = (
   return null;
 };
 
+/** Advances the automaton by one dependency. Returns null if the level permits such a cycle. */
 const follow = (watch: Watch | null, { kind }: Dependency, rule: Rule): Watch | null => {
   const antis = (watch?.antis ?? 0) + (kind === "rw" ? 1 : 0);
   const overwrites = (watch?.overwrites ?? 0) + (kind === "ww" ? 1 : 0);

@@ -19,7 +19,7 @@ export interface ShownTransaction {
   /** Nanoseconds since the start of the run; null if unknown. */
   readonly invokedTime: number | null;
   readonly completedTime: number | null;
-  /** The number of its client: `clientOf`. */
+  /** The number of its client (see `clientOf`). */
   readonly process: number;
   readonly type: "ok" | "info" | "fail";
   /**
@@ -50,8 +50,9 @@ export interface ShownEdge {
   /** "T1 < T2, because ..." */
   readonly because: string;
   readonly key: Json;
-  /** The versions at both ends, if they differ (ww and rw). null: the initial state. */
+  /** The version at the start of the edge. null stands for the initial state. */
   readonly value: Json;
+  /** The version at the end of the edge, if it is another one (ww and rw). */
   readonly nextValue: Json;
   /** Positions of the micro-operations in `value` of both transactions; null for an order. */
   readonly fromMop: number | null;
@@ -97,7 +98,7 @@ export interface LostAppends {
   /** Number of acknowledged appends whose list was read afterwards. */
   readonly judged: number;
   readonly lost: number;
-  /** Those of the lost ones that a stale read cannot explain. */
+  /** Number of lost appends that a stale read cannot explain. */
   readonly proven: number;
 }
 
@@ -108,25 +109,24 @@ export interface IsolationDetails {
   readonly workload: TransactionWorkload;
   /** The claimed levels, by their main names. */
   readonly models: readonly string[];
-  /** Those of them that are violated, if there are any. */
+  /** The claimed levels that are violated, if there are any. */
   readonly broken?: readonly string[];
   readonly transactions: { readonly ok: number; readonly info: number; readonly fail: number };
   /** False if the history could not be checked at all. */
   readonly decided: boolean;
-  /** Anomalies that violate the claim, sorted by name, and how often each was found. */
+  /** The types of the anomalies that violate the claim, sorted by name. */
   readonly anomalyTypes: readonly string[];
+  /** How often each of these types was found. */
   readonly counts: { readonly [type: string]: number };
   /** Anomalies that the claim permits. */
   readonly tolerated: { readonly [type: string]: number };
-  /** At most ten, the clearest first. */
+  /** At most ten anomalies, the clearest first. */
   readonly anomalies: readonly ExplainedAnomaly[];
   /** Steps that were used to find and minimize them. Absent if nothing was decided. */
   readonly explainSteps?: number;
-  /**
-   * The weakest levels that the history violates, then the stronger ones, whether or not they were
-   * claimed.
-   */
+  /** The weakest levels that the history violates, whether or not they were claimed. */
   readonly not: readonly string[];
+  /** The stronger levels that it violates too. */
   readonly alsoNot: readonly string[];
   /** The strongest levels that hold. */
   readonly strongest: readonly string[];

@@ -59,7 +59,10 @@ const findLast = (values: Int32Array): number => {
 export const linksOf = (committed: Committed, order: Order): number =>
   order === "realtime" ? committed.txns : 0;
 
-/** `begin` and `end`: the nodes of a transaction's begin and end. `link`: the first link node. */
+/**
+ * Adds the edges of the order. `begin` and `end` return the nodes of a transaction's begin and end,
+ * and `link` is the first link node.
+ */
 export const addGivenOrder = (
   committed: Times,
   order: Order,

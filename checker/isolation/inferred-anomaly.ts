@@ -21,15 +21,14 @@ export type InferredAnomaly =
       readonly mop: number;
       readonly element: number;
     }
-  /**
-   * A read contradicts an earlier operation of the same transaction. `expected`: null for nothing.
-   * `prefix`: more elements may precede.
-   */
+  /** A read contradicts an earlier operation of the same transaction. */
   | {
       readonly kind: "internal";
       readonly txn: number;
       readonly mop: number;
+      /** The elements that it should have returned. Empty if it should have returned nothing. */
       readonly expected: readonly number[];
+      /** Whether more elements may precede the expected ones. */
       readonly prefix: boolean;
     }
   /** Committed writes that replaced aborted ones: `txns` wrote `elements`, in this order. */

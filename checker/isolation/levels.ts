@@ -61,7 +61,7 @@ export type LevelName =
   | "strict-serializable"
   | "causal";
 
-/** The weakest first. */
+/** All levels, the weakest first. */
 export const LEVELS: readonly Level[] = RULES.flatMap(({ name, rule }) =>
   STRENGTHS.map(([order, prefix]) => ({
     name: RENAMED[prefix + name] ?? prefix + name,
@@ -164,10 +164,10 @@ const implied = new Map(RULES.map(({ rule }) => [rule, impliedRules(rule)] as co
 const strength = (order: Order): number => STRENGTHS.findIndex(([one]) => one === order);
 
 /** Whether every history that has one level also has the other. Each level implies itself. */
-export const implies = (level: Level, other: Level): boolean =>
-  level === REPEATABLE_READ
-    ? other === level || implies(READ_COMMITTED, other)
-    : implied.get(level.rule)!.has(other.rule) && strength(level.order) >= strength(other.order);
+export function implies(level: Level, other: Level): boolean {
+  if (level === REPEATABLE_READ) return other === level || implies(READ_COMMITTED, other);
+  return implied.get(level.rule)!.has(other.rule) && strength(level.order) >= strength(other.order);
+}
 
 export const strongestOf = (levels: readonly Level[]): readonly Level[] =>
   levels.filter((level) => !levels.some((other) => other !== level && implies(other, level)));

@@ -15,7 +15,7 @@ import type { InferredAnomaly, InferredAnomalies } from "./inferred-anomaly.js";
 import type { VersionLists } from "./version-lists.js";
 import type { MopIndex, Writers } from "./writers.js";
 
-/** At most one finding of each type per transaction. Null and [] are the same. */
+/** Adds at most one finding of each type per transaction. Null and [] count as the same. */
 export const checkListInternal = (
   history: TxnHistory,
   { mops }: Writers,
@@ -30,12 +30,14 @@ export const checkListInternal = (
     const mop = revisits[i]!;
     const txn = txnOf[mop]!;
     if (txnType[txn] !== OK) continue;
+
     if (mopKind[mop] === READ) {
       if (txn === lastInternal || isExpected(history, mops, mop)) continue;
       lastInternal = txn;
       findings.add("internal", describeInternal(history, mops, mop));
       continue;
     }
+
     const element = mopTarget[mop]!;
     for (let read = before[mop]!; read >= 0 && txn !== lastFuture; read = before[read]!) {
       if (mopKind[read] !== READ || !contains(history, versions, mopKey[mop]!, read, element)) {
@@ -59,6 +61,7 @@ const isExpected = (history: TxnHistory, { before }: MopIndex, mop: number): boo
   for (; other >= 0 && mopKind[other] !== READ; other = before[other]!) {
     if (length === 0 || lists[list]![--length] !== mopTarget[other]) return false;
   }
+
   if (other < 0) return true;
   if (length !== mopLength[other]) return false;
   if (list === mopTarget[other]) return true;

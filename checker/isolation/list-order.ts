@@ -33,10 +33,12 @@ export const listOrder = (committed: Committed): Int32Array | null => {
     while (unread[slot]! <= last) {
       const at = unread[slot]!;
       const reader = readers.txn[at]!;
-      if (isPlaced[reader] === 1) unread[slot]!++;
-      else if (reader !== txn) return reader;
-      else {
-        // It moves to the end, so that the others are visited only once.
+      if (isPlaced[reader] === 1) {
+        unread[slot]!++;
+      } else if (reader !== txn) {
+        return reader;
+      } else {
+        // The transaction itself moves to the end, so that the others are visited only once.
         readers.txn[at] = readers.txn[last]!;
         readers.txn[last--] = txn;
       }
@@ -77,7 +79,7 @@ export const listOrder = (committed: Committed): Int32Array | null => {
       const txn = waiting[waiting.length - 1]!;
       const before = missingBefore(txn);
       if (before >= 0) {
-        // They must precede each other.
+        // Two transactions must each precede the other, which is a cycle.
         if (isWaiting[before] === 1) return null;
         isWaiting[txn] = 1;
         waiting.push(before);

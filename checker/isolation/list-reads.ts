@@ -14,7 +14,7 @@ interface InvalidElements {
   readonly aborted: number[];
   readonly unwritten: number[];
   readonly repeated: number[];
-  /** What their transaction appended before does not precede them. */
+  /** Elements that appear without what their transaction had appended before them. */
   readonly skipping: number[];
 }
 
@@ -28,6 +28,7 @@ export const checkListReads = (
   const { writer, failed, overwriter } = writers;
   const { reads, txnOf } = writers.mops;
   const invalid = findInvalidElements(history, writers);
+
   const report = (
     txn: number,
     mop: number,
@@ -41,9 +42,11 @@ export const checkListReads = (
       mop,
       element: first(positions),
     });
+
     if (countBelow(repeated, length) > 0) findings.add("duplicate-elements", odd(repeated));
     findings.addMany("garbage-read", countBelow(unwritten, length), () => odd(unwritten));
     if (txnType[txn] !== OK) return;
+
     if (countBelow(skipping, length) > 0) {
       const element = first(skipping);
       findings.add("skipped-append", {
@@ -59,6 +62,7 @@ export const checkListReads = (
       return { kind: "bad-read", txn, mop, writer: failed[element]!, element };
     });
   };
+
   for (let i = 0; i < reads.length; i++) {
     const mop = reads[i]!;
     const txn = txnOf[mop]!;
@@ -66,6 +70,7 @@ export const checkListReads = (
     if (last === INITIAL || txnType[txn] === FAIL) continue;
     const found = invalid[mopTarget[mop]!]!;
     if (found !== null) report(txn, mop, found);
+
     const over = overwriter[last]!;
     if (over >= 0 && over !== txn && txnType[txn] === OK) {
       findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element: last });
@@ -74,7 +79,7 @@ export const checkListReads = (
   checkAgreement(history, writers, versions, findings);
 };
 
-/** For each list; null if all its elements are valid. */
+/** Finds the invalid elements of each list. A list without any gets null. */
 const findInvalidElements = (
   history: TxnHistory,
   { writer, failed, preceding }: Writers,
@@ -88,6 +93,7 @@ const findInvalidElements = (
       seenIn[element] = list;
       const isSkipping = preceding[element]! >= 0 && seenIn[preceding[element]!] !== list;
       if (!isRepeated && !isSkipping && failed[element]! < 0 && writer[element]! >= 0) continue;
+
       found ??= { aborted: [], unwritten: [], repeated: [], skipping: [] };
       if (isRepeated) found.repeated.push(i);
       if (failed[element]! >= 0) found.aborted.push(i);
@@ -117,6 +123,7 @@ const checkAgreement = (
     if (other < 0) first[key] = list;
     else ofKey.set(key, [...(ofKey.get(key) ?? [other]), list]);
   }
+
   for (const [key, branches] of ofKey) {
     const odd = disagreement(branches, lists, versions.observed);
     if (odd === null) continue;

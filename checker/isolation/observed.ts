@@ -15,7 +15,7 @@ import { type Writers, writersOf } from "./writers.js";
 export interface Observed {
   readonly findings: InferredAnomalies;
   readonly writers: Writers;
-  /** Those internal anomalies in which a transaction did not see its own write. */
+  /** The internal anomalies in which a transaction did not see its own write. */
   readonly missedOwnWrites: InferredAnomalies;
   readonly committed: Committed;
 }
@@ -24,6 +24,7 @@ export const observe = ({ history, sources }: Separated): Observed => {
   const findings = new InferredAnomalies();
   const writers = writersOf(history);
   const { history: others, missed } = withoutOwnWrites(history, writers);
+
   if (history.workload === "rw-register") {
     checkRegisterReads(history, writers, findings);
     checkRows(history, findings);
@@ -35,6 +36,7 @@ export const observe = ({ history, sources }: Separated): Observed => {
       committed: committedTransactions(others, writers, null, sources),
     };
   }
+
   const versions = versionLists(others, writers);
   checkListReads(others, writers, versions, findings);
   checkListInternal(history, writers, versions, findings);

@@ -48,22 +48,31 @@ export type Solved =
   | { readonly kind: "undecided" };
 
 const UNDECIDED = 2;
+/** The search restarts after this many conflicts, plus a quarter of the number of pairs. */
 const FIRST_RESTART = 100;
-const FAR = 100;
+/** After each restart, the number of conflicts until the next one grows by this factor. */
 const RESTART_GROWTH = 1.3;
+/** If a conflict would undo more levels than this, only the last one is undone. */
+const FAR = 100;
 
 export class OrderSolver {
   readonly #order: IncrementalOrder;
   readonly #edges: PairEdges;
   /** For each choice: 1 if it was made, 0 if the opposite was made, otherwise UNDECIDED. */
   readonly #value: number[] = [];
+  /** For each pair, the level at which it was decided. Level 0 has the proven choices. */
   readonly #level: number[] = [];
+  /** For each pair, the clause that forced its choice; null if the choice was free. */
   readonly #reason: (Clause | null)[] = [];
+  /** For each choice, the clauses that watch it. */
   readonly #watches: (Clause[] | undefined)[] = [];
+  /** The choices in the order in which they were made. */
   readonly #trail: Choice[] = [];
-  /** For each level, the size of the trail and the number of added edges before it. */
+  /** For each level, the size of the trail before it. */
   readonly #levelTrail: number[] = [];
+  /** For each level, the number of added edges before it. */
   readonly #levelEdges: number[] = [];
+  /** The number of choices on the trail whose edges have been added. */
   #done = 0;
   /** Pairs before this one have been tried separately. */
   #tried = 0;
@@ -94,14 +103,14 @@ export class OrderSolver {
     this.#backTo(0);
   }
 
-  /** Adds the fact that at least one of these choices holds. Only after `reset`. */
+  /** Adds the fact that at least one of these choices holds. Call it only after `reset`. */
   requireOne(choices: readonly Choice[], nodes: readonly number[]): void {
     this.#learn({ choices: [...choices], nodes, from: [] });
   }
 
   /**
-   * Adds a proven choice: its opposite would add this edge, which would close a cycle. Only after
-   * `reset`.
+   * Adds a proven choice: its opposite would add this edge, which would close a cycle. Call it only
+   * after `reset`.
    */
   prove(choice: Choice, from: number, to: number): void {
     if (this.#value[choice] !== UNDECIDED) return;
@@ -132,11 +141,13 @@ export class OrderSolver {
     for (let pair = this.#open.pop(); pair >= 0; pair = this.#open.pop()) {
       if (this.#value[2 * pair] === UNDECIDED) undecided.push(pair);
     }
+
     let isChanged = false;
     for (const pair of undecided) {
       const choice = this.#edges.suggest(pair);
       isChanged = this.#isPossible(choice) || this.#isPossible(opposite(choice)) || isChanged;
     }
+
     // The others wait for the next search, which begins with all pairs.
     while (this.#open.pop() >= 0);
     return isChanged;
@@ -145,9 +156,11 @@ export class OrderSolver {
   /** Returns `undecided` after visiting `workMax` edges, or after `conflictsMax` conflicts. */
   solve(workMax: number, conflictsMax: number): Solved {
     this.#tryNewPairs();
+
     let restart = FIRST_RESTART + this.#level.length / 4;
     let conflicts = 0;
     let all = 0;
+
     while (true) {
       if (this.#contradiction !== null) return this.#proof(this.#contradiction);
       const conflict = this.#propagate();
@@ -157,6 +170,7 @@ export class OrderSolver {
         this.#resolve(conflict);
         continue;
       }
+
       if (this.#order.work > workMax || all > conflictsMax) return { kind: "undecided" };
       if (conflicts >= restart) {
         conflicts = 0;
@@ -164,6 +178,7 @@ export class OrderSolver {
         this.#backTo(0);
         continue;
       }
+
       let pair = this.#open.pop();
       while (pair >= 0 && this.#value[2 * pair] !== UNDECIDED) pair = this.#open.pop();
       if (pair < 0) return { kind: "ordered" };
@@ -193,6 +208,7 @@ export class OrderSolver {
   #tryNewPairs(): void {
     if (this.#tried === this.#level.length) return;
     this.#backTo(0);
+
     // Conflicting pairs are usually close to each other. Deciding them in order limits how much has
     // to be undone.
     this.#open = new Heap(this.#rank);
@@ -202,6 +218,7 @@ export class OrderSolver {
       this.#rank[pair] = this.#lowest + i;
       this.#open.push(pair);
     });
+
     this.#contradiction ??= this.#propagate();
     for (; this.#tried < this.#level.length && this.#contradiction === null; this.#tried++) {
       if (this.#value[2 * this.#tried] !== UNDECIDED) continue;
@@ -209,12 +226,12 @@ export class OrderSolver {
       const before = this.#order.added;
       const cycle = this.#edges.add(choice);
       this.#order.removeTo(before);
-      if (
-        cycle === null ||
-        cycle.labels.some((label) => label !== choice && this.#level[label >> 1] !== 0)
-      ) {
-        continue;
-      }
+      if (cycle === null) continue;
+
+      const needsUnproven = cycle.labels.some(
+        (label) => label !== choice && this.#level[label >> 1] !== 0,
+      );
+      if (needsUnproven) continue;
       this.#take(opposite(choice), this.#clauseOf(cycle));
       this.#contradiction = this.#propagate();
     }
@@ -252,6 +269,7 @@ export class OrderSolver {
         choices[0] = choices[1]!;
         choices[1] = impossible;
       }
+
       const other = choices[0]!;
       if (this.#value[other] !== 1) {
         const free = choices.findIndex((choice, at) => at > 1 && this.#value[choice] !== 0);
@@ -297,6 +315,8 @@ export class OrderSolver {
       return;
     }
     this.#backTo(top);
+
+    // Replace choices of the top level by their reasons, until only one of them is left.
     const seen = new Set<number>();
     const from: Clause[] = [conflict];
     const learned: Choice[] = [];
@@ -315,13 +335,17 @@ export class OrderSolver {
         else if (this.#level[pair] === top) open++;
         else learned.push(choice);
       }
-      do at--;
-      while (!seen.has(this.#trail[at]! >> 1) || this.#isCertain(this.#trail[at]! >> 1));
+
+      do {
+        at--;
+      } while (!seen.has(this.#trail[at]! >> 1) || this.#isCertain(this.#trail[at]! >> 1));
       decided = this.#trail[at]!;
-      if (--open === 0) break;
+      open--;
+      if (open === 0) break;
       clause = this.#reason[decided >> 1]!;
       from.push(clause);
     }
+
     const back = learned.reduce((most, choice) => Math.max(most, levelOf(choice)), 0);
     // Returning further than necessary would undo thousands of unrelated choices (Nadel and
     // Ryvchin, "Chronological backtracking", SAT 2018).
@@ -329,7 +353,7 @@ export class OrderSolver {
     this.#learn({ choices: [opposite(decided), ...learned], nodes: [], from });
   }
 
-  /** Whether it is proven, even if that was recorded at a later level. */
+  /** Whether the choice for a pair is proven, even if that was recorded at a later level. */
   #isCertain(pair: number): boolean {
     return this.#level[pair] === 0 || this.#reason[pair]?.choices.length === 1;
   }
@@ -346,6 +370,7 @@ export class OrderSolver {
       this.#value[choice] === 0 ? this.#level[choice >> 1]! : Number.POSITIVE_INFINITY;
     // Watches possible choices first, then those that became impossible last.
     choices.sort((a, b) => (rank(a) === rank(b) ? 0 : rank(b) - rank(a)));
+
     const [first, second] = choices;
     if (first === undefined || this.#value[first] === 0) {
       this.#contradiction ??= clause;
@@ -374,6 +399,7 @@ export class OrderSolver {
       this.#reason[pair] = null;
       this.#open.push(pair);
     }
+
     this.#trail.length = keep;
     this.#done = Math.min(this.#done, keep);
     this.#levelTrail.length = level;
@@ -427,8 +453,10 @@ export class OrderSolver {
       };
       this.#order.successors(node, visit, added);
     }
+
     const labels: number[] = [];
-    for (let node = from; node >= 0; ) {
+    let node = from;
+    while (node >= 0) {
       nodes.add(node);
       const [before, label] = reached.get(node) ?? [-1, PERMANENT];
       if (label !== PERMANENT) labels.push(label);

@@ -24,10 +24,12 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
   const mopLength = isList ? history.mopLength.slice() : history.mopLength;
   const missed = new InferredAnomalies();
   let reported = -1;
+
   // For the current transaction: its latest write of each key and, for lists, the previous own
   // element of each element.
   const latest = new Int32Array(keys);
   const appendedBefore = new Int32Array(isList ? elements : 0).fill(-1);
+
   for (let i = 0; i < revisits.length; i++) {
     const mop = revisits[i]!;
     const txn = txnOf[mop]!;
@@ -37,11 +39,13 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
     else if (before[previous]! < 0) latest[key] = -1;
     let own = latest[key]!;
     if (own < 0 || txnType[txn] !== OK) continue;
+
     const target = mopTarget[mop]!;
     if (mopKind[mop] !== READ) {
       if (isList) appendedBefore[target] = own;
       continue;
     }
+
     if (isList) {
       let others = mopLength[mop]!;
       // An own element that the list contains twice stays, so that it is reported.
@@ -52,7 +56,9 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
       }
       if (own < 0 && !isRepeated) mopLength[mop] = others;
     }
-    if ((isList ? own < 0 : own === target) || txn === reported) continue;
+
+    const isSeen = isList ? own < 0 : own === target;
+    if (isSeen || txn === reported) continue;
     reported = txn;
     const expected: number[] = [];
     for (own = latest[key]!; own >= 0; own = isList ? appendedBefore[own]! : -1) {

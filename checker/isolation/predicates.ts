@@ -40,6 +40,7 @@ export function withMissedRows(history: TxnHistory): TxnHistory {
   if (history.predicates.size === 0) return history;
   const { txns, txnType, mopKind, mopKey, mopTarget, mopLength, predicates } = history;
   const candidates = findCandidates(history);
+
   const kinds = new Ints();
   const keys = new Ints();
   const targets = new Ints();
@@ -50,6 +51,7 @@ export function withMissedRows(history: TxnHistory): TxnHistory {
     targets.push(target);
     lengths.push(length);
   };
+
   const mopStart = new Int32Array(txns);
   const mopCount = new Int32Array(txns);
   for (let txn = 0; txn < txns; txn++) {
@@ -62,22 +64,20 @@ export function withMissedRows(history: TxnHistory): TxnHistory {
       add(mopKind[mop]!, key, mopTarget[mop]!, mopLength[mop]!);
       if (mopKind[mop] === WRITE) ownWrites.set(key, mopTarget[mop]!);
       if (txnType[txn] !== OK || !predicates.has(key)) continue;
+
       const returned = new Set(mopKey.subarray(mop + 1, mop + 1 + mopLength[mop]!));
       for (const other of candidates.get(key)!) {
         // An own write that does not match explains why the row is missing.
         const own = ownWrites.get(other);
-        if (
-          returned.has(other) ||
-          (own !== undefined && !selectsVersion(history, key, other, own))
-        ) {
-          continue;
-        }
+        if (returned.has(other)) continue;
+        if (own !== undefined && !selectsVersion(history, key, other, own)) continue;
         add(READ, other, NOTHING, MISSED);
         lengths.buffer[at]!++;
       }
     }
     mopCount[txn] = kinds.length - mopStart[txn]!;
   }
+
   const columns = {
     mopKind: Uint8Array.from(kinds.view()),
     mopKey: keys.view(),
@@ -103,6 +103,7 @@ function findCandidates(history: TxnHistory): ReadonlyMap<number, readonly numbe
   for (const [element, key] of history.elementKey.entries()) {
     all[key]!.versions.push(history.elementValue(element));
   }
+
   const findRows = indexRows(all.filter(({ key }) => !history.predicates.has(key)));
   const search = (selects: Predicate): readonly number[] =>
     findRows(selects)
@@ -119,21 +120,18 @@ function findCandidates(history: TxnHistory): ReadonlyMap<number, readonly numbe
  */
 export function checkRows(history: TxnHistory, findings: InferredAnomalies): void {
   const { txns, txnType, mopStart, mopCount, mopKey, mopTarget, mopLength, predicates } = history;
-  for (let txn = 0; predicates.size > 0 && txn < txns; txn++) {
-    for (
-      let step = mopStart[txn]!;
-      txnType[txn] === OK && step < mopStart[txn]! + mopCount[txn]!;
-      step++
-    ) {
+  if (predicates.size === 0) return;
+
+  for (let txn = 0; txn < txns; txn++) {
+    if (txnType[txn] !== OK) continue;
+    for (let step = mopStart[txn]!; step < mopStart[txn]! + mopCount[txn]!; step++) {
       if (!predicates.has(mopKey[step]!)) continue;
       const seen = new Set<number>();
       for (let mop = step + 1; mop <= step + mopLength[step]!; mop++) {
         const key = mopKey[mop]!;
         const element = mopTarget[mop]!;
-        if (
-          seen.has(key) ||
-          selectsVersion(history, mopKey[step]!, key, element) === (mopLength[mop] === MISSED)
-        ) {
+        const isMissed = mopLength[mop] === MISSED;
+        if (seen.has(key) || selectsVersion(history, mopKey[step]!, key, element) === isMissed) {
           findings.add("wrong-row", { kind: "odd-element", txn, mop, element });
         }
         seen.add(key);

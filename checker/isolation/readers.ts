@@ -1,3 +1,5 @@
+/** Indexes the transactions of a history by the versions that they read. */
+
 import type { Committed } from "./committed.js";
 
 /** The transactions that read each version, ascending. */
@@ -23,17 +25,20 @@ export const readersOf = ({
 }: Committed): Readers => {
   const versions = versionWriter.length;
   const slot = (key: number, version: number): number => (version < 0 ? versions + key : version);
+
   const start = new Int32Array(versions + keys + 2);
   for (let read = 0; read < readVersion.length; read++) {
     start[slot(readKey[read]!, readVersion[read]!) + 2]!++;
   }
   for (let each = 1; each <= versions + keys; each++) start[each + 1]! += start[each]!;
+
   const to = new Int32Array(readVersion.length);
   for (let txn = 0; txn < txns; txn++) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       to[start[slot(readKey[read]!, readVersion[read]!) + 1]!++] = txn;
     }
   }
+
   return {
     start,
     txn: to,

@@ -28,10 +28,12 @@ export const checkRegisterReads = (
     const txn = txnOf[mop]!;
     const element = mopTarget[mop]!;
     if (txnType[txn] !== OK || element === NOTHING) continue;
+
     const aborted = failed[element]!;
     const over = overwriter[element]!;
-    if (aborted >= 0) findings.add("G1a", { kind: "bad-read", txn, mop, writer: aborted, element });
-    else if (writer[element]! < 0) {
+    if (aborted >= 0) {
+      findings.add("G1a", { kind: "bad-read", txn, mop, writer: aborted, element });
+    } else if (writer[element]! < 0) {
       findings.add("garbage-read", { kind: "odd-element", txn, mop, element });
     }
     if (over !== txn && over >= 0) {
@@ -39,6 +41,7 @@ export const checkRegisterReads = (
     }
     if (writer[element] === txn) ofOwnWrites.push(mop);
   }
+
   checkInternal(history, writers, findings);
   checkFuture(history, writers, ofOwnWrites, findings);
 };
@@ -58,16 +61,11 @@ const checkInternal = (
     const mop = revisits[i]!;
     const txn = txnOf[mop]!;
     const known = mopTarget[before[mop]!]!;
-    if (
-      txnType[txn] !== OK ||
-      txn === reported ||
-      mopKind[mop] !== READ ||
-      known === mopTarget[mop]
-    ) {
-      continue;
-    }
+    if (txnType[txn] !== OK || txn === reported) continue;
+    if (mopKind[mop] !== READ || known === mopTarget[mop]) continue;
     // The version of a missed row is only a guess.
     if (mopLength[mop] === MISSED || mopLength[before[mop]!] === MISSED) continue;
+
     reported = txn;
     findings.add("internal", {
       kind: "internal",
@@ -91,11 +89,8 @@ const checkFuture = (
   for (const mop of reads) {
     const txn = mops.txnOf[mop]!;
     const element = mopTarget[mop]!;
-    for (
-      let later = mop + 1;
-      txn !== reported && later < mopStart[txn]! + mopCount[txn]!;
-      later++
-    ) {
+    const end = mopStart[txn]! + mopCount[txn]!;
+    for (let later = mop + 1; txn !== reported && later < end; later++) {
       if (mopKind[later] !== WRITE || mopTarget[later] !== element) continue;
       reported = txn;
       findings.add("future-read", { kind: "odd-element", txn, mop, element });

@@ -22,8 +22,8 @@ import { selectsVersion } from "./predicates.js";
 export interface Separated {
   readonly history: TxnHistory;
   /**
-   * For each ambiguous read (a micro-operation), the elements that it may have returned. NOTHING:
-   * the initial state.
+   * For each ambiguous read (a micro-operation), the elements that it may have returned. `NOTHING`
+   * stands for the initial state.
    */
   readonly sources: ReadonlyMap<number, readonly number[]>;
 }
@@ -45,20 +45,24 @@ export function separateWrites(history: TxnHistory): Separated {
   if (!history.hasRepeats) return { history, sources: new Map() };
   const { txns, txnType, mopStart, mopCount, mopKind, mopKey, elements } = history;
   const mopTarget = history.mopTarget.slice();
-  /** The original of each new element, and the writes of each original. */
+  /** The original of each new element. */
   const originals: number[] = [];
+  /** The writes of each original. */
   const writes = new Map<number, Write[]>();
+
   // Transactions that did not fail come first, so that the elements of lists stay theirs.
   const all = Array.from({ length: txns }, (_, txn) => txn);
-  for (const txn of [
-    ...all.filter((one) => txnType[one] !== FAIL),
-    ...all.filter((one) => txnType[one] === FAIL),
-  ]) {
+  const notFailed = all.filter((txn) => txnType[txn] !== FAIL);
+  const failed = all.filter((txn) => txnType[txn] === FAIL);
+  for (const txn of [...notFailed, ...failed]) {
     const latest = new Map<number, Write>();
     for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       if (mopKind[mop] === READ) continue;
       const original = mopTarget[mop]!;
-      if (writes.has(original)) mopTarget[mop] = elements + originals.push(original) - 1;
+      if (writes.has(original)) {
+        mopTarget[mop] = elements + originals.length;
+        originals.push(original);
+      }
       const write = { txn, element: mopTarget[mop]!, isVisible: txnType[txn] !== FAIL };
       const overwritten = latest.get(mopKey[mop]!);
       if (overwritten !== undefined) overwritten.isVisible = false;
@@ -66,6 +70,7 @@ export function separateWrites(history: TxnHistory): Separated {
       addTo(writes, original, write);
     }
   }
+
   const separated = { ...withCopiedElements(history, originals), hasRepeats: false, mopTarget };
   const sources =
     history.workload === "list-append" ? new Map() : assignReads(history, mopTarget, writes);
@@ -101,10 +106,13 @@ function assignReads(
   for (const element of writes.keys()) {
     if (history.elementValue(element) === null) deletes.set(elementKey[element]!, element);
   }
+
   const timeOf = (txn: number): number => {
     if (txn < 0) return -1;
     return txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!;
   };
+
+  // The writes that can explain a read are collected once for each value or predicate.
   const byKey = new Map<number, number[]>();
   for (const original of writes.keys()) addTo(byKey, elementKey[original]!, original);
   const known = new Map<
@@ -117,7 +125,9 @@ function assignReads(
       .filter(({ isVisible }) => isVisible);
     if (isInitial) visible.push({ txn: -1, element: NOTHING, isVisible: true });
     visible.sort((a, b) => timeOf(a.txn) - timeOf(b.txn));
-    return known.set(name, { visible, elements: visible.map(({ element }) => element) }).get(name)!;
+    const found = { visible, elements: visible.map(({ element }) => element) };
+    known.set(name, found);
+    return found;
   };
   const isInitial = (original: number): boolean =>
     canonical(history.initialValue?.(elementKey[original]!) ?? null) ===
@@ -132,16 +142,14 @@ function assignReads(
       known.get(name) ?? collect(name, (byKey.get(key) ?? []).filter(isOther), isOther(NOTHING))
     );
   };
+
   const findLastOverwrite = indexOverwrites(history);
   const sources = new Map<number, readonly number[]>();
   for (let txn = 0; txn < txns; txn++) {
+    if (txnType[txn] !== OK) continue;
     const ownWrites = new Map<number, number>();
     let predicate = -1;
-    for (
-      let mop = mopStart[txn]!;
-      txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!;
-      mop++
-    ) {
+    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       const key = mopKey[mop]!;
       if (mopKind[mop] !== READ) ownWrites.set(key, mop);
       if (history.predicates.has(key)) predicate = key;
@@ -149,16 +157,19 @@ function assignReads(
       const original =
         history.mopTarget[mop] === NOTHING && !isMissed ? deletes.get(key) : history.mopTarget[mop];
       if (mopKind[mop] !== READ || original === undefined) continue;
+
       const own = ownWrites.get(key);
       if (own !== undefined && history.mopTarget[own] === original) {
         mopTarget[mop] = mopTarget[own]!;
         continue;
       }
+
       const { visible, elements } = isMissed
         ? findUnselected(predicate, key)
         : findVisible(original);
-      // Of the writes around the reader's completion, one that real time allows, with a known
-      // outcome if possible.
+
+      // The likeliest write is near the reader's completion, is allowed by real time, and has a
+      // known outcome if possible.
       const at = countWhile(visible.length, (i) => timeOf(visible[i]!.txn) < timeOf(txn));
       const near = [
         ...visible.slice(Math.max(0, at - NEAR), at).reverse(),
@@ -174,12 +185,10 @@ function assignReads(
         possible.find((write) => txnType[write.txn] !== INFO) ?? possible[0] ?? near[0];
       // Without a visible write it is an aborted, intermediate, future or garbage read.
       mopTarget[mop] = likeliest?.element ?? original;
-      if (
-        visible.length > 2 ||
-        (visible.length === 2 && visible.every((write) => write.txn !== txn))
-      ) {
-        sources.set(mop, elements);
-      }
+
+      const isAmbiguous =
+        visible.length > 2 || (visible.length === 2 && visible.every((write) => write.txn !== txn));
+      if (isAmbiguous) sources.set(mop, elements);
     }
   }
   return sources;
@@ -194,11 +203,8 @@ function indexOverwrites(history: TxnHistory): (key: number, event: number) => n
   const ends = new Map<number, number[]>();
   const begins = new Map<number, number[]>();
   for (const txn of history.byCompletion()) {
-    for (
-      let mop = mopStart[txn]!;
-      txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!;
-      mop++
-    ) {
+    if (txnType[txn] !== OK) continue;
+    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       if (mopKind[mop] === READ) continue;
       addTo(ends, mopKey[mop]!, txnCompleted[txn]!);
       addTo(begins, mopKey[mop]!, Math.max(txnBegun[txn]!, begins.get(mopKey[mop]!)?.at(-1) ?? -1));

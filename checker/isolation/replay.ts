@@ -8,18 +8,20 @@ import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
 import type { Level } from "./levels.js";
 
 /**
- * `events`: 2t for the begin of transaction t, 2t + 1 for its commit. Supports the levels in which
- * a transaction sees everything that had committed when it began: serializable, snapshot isolation
- * and prefix. Returns null for others.
+ * In `events`, 2t stands for the begin of transaction t and 2t + 1 for its commit. Supports the
+ * levels in which a transaction sees everything that had committed when it began: serializable,
+ * snapshot isolation and prefix. Returns null for others.
  */
 export const replay = (committed: Committed, level: Level, events: Int32Array): boolean | null => {
   const { rule } = level;
   if (rule !== "serializable" && rule !== "snapshot" && rule !== "prefix") return null;
+
   const { txns, keys, cumulative, versionKey, versionWriter, versionStart, ordered } = committed;
   const { readStart, readKey, readVersion, writeStart, writeVersion } = committed;
   const current = new Int32Array(keys).fill(INITIAL_VERSION);
   const began = new Int32Array(txns).fill(-1);
   const commits = new Int32Array(txns).fill(-1);
+
   for (let time = 0; time < events.length; time++) {
     const txn = events[time]! >> 1;
     if ((events[time]! & 1) === 0) {
@@ -29,6 +31,7 @@ export const replay = (committed: Committed, level: Level, events: Int32Array): 
       }
       continue;
     }
+
     commits[txn] = time;
     if (began[txn]! < 0 || (rule === "serializable" && began[txn] !== time - 1)) return false;
     for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
@@ -38,15 +41,11 @@ export const replay = (committed: Committed, level: Level, events: Int32Array): 
       if (rule === "snapshot" && before >= 0 && commits[versionWriter[before]!]! > began[txn]!) {
         return false;
       }
+
       // A list grows in the order that its reads show.
       const place = version - versionStart[key]!;
-      if (
-        cumulative &&
-        place < ordered[key]! &&
-        before !== (place === 0 ? INITIAL_VERSION : version - 1)
-      ) {
-        return false;
-      }
+      const isOrdered = cumulative && place < ordered[key]!;
+      if (isOrdered && before !== (place === 0 ? INITIAL_VERSION : version - 1)) return false;
       current[key] = version;
     }
   }
@@ -71,12 +70,13 @@ const respects = (
       if (ended[txn] !== OPEN_END) latest.set(process[txn]!, txn);
     }
   } else if (order === "realtime") {
-    // Going backwards, the earliest completion among all transactions that commit later.
     const at = new Int32Array(2 * txns);
     for (let txn = 0; txn < txns; txn++) {
       at[began[txn]!] = 2 * txn;
       at[commits[txn]!] = 2 * txn + 1;
     }
+
+    // Going backwards, `first` is the earliest completion among the transactions that commit later.
     let first = OPEN_END;
     for (let time = at.length - 1; time >= 0; time--) {
       const txn = at[time]! >> 1;

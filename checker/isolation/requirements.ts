@@ -25,9 +25,9 @@ export class Requirements {
   }
 
   /**
-   * `reader` must see a version of a key, but read another one. `read`: the index of that read in
-   * `Committed`. `earlier`: the writer of `seen`, if it is at hand, because looking it up misses
-   * the cache.
+   * Records that `reader` must see the version `seen`, but read another one. `read` is the index of
+   * that read in `Committed`. Pass the writer of `seen` as `earlier` if it is at hand, because
+   * looking it up misses the cache.
    */
   require(
     seen: number,
@@ -40,6 +40,7 @@ export class Requirements {
     if (earlier === later || earlier === reader || (cumulative && seen <= readVersion[read]!)) {
       return;
     }
+
     // No version precedes the initial one. For lists, a read of a version also shows the previous
     // ones.
     if (later < 0 || cumulative) {

@@ -21,24 +21,24 @@ interface Append {
 /** The appends of each element that has several, in some order. */
 type Retries = ReadonlyMap<number, readonly Append[]>;
 
-/** In the order of their invocations, without those that failed. */
+/** Finds the repeated appends in the order of their invocations, without those that failed. */
 export function findRetries(history: TxnHistory): Retries {
   const { txns, txnType, mopStart, mopCount, mopKind, mopTarget } = history;
+  if (!history.hasRepeats || history.workload !== "list-append") return new Map();
+
   const appends = new Map<number, Append[]>();
-  for (let txn = 0; history.hasRepeats && history.workload === "list-append" && txn < txns; txn++) {
-    for (
-      let mop = mopStart[txn]!;
-      txnType[txn] !== FAIL && mop < mopStart[txn]! + mopCount[txn]!;
-      mop++
-    ) {
+  for (let txn = 0; txn < txns; txn++) {
+    if (txnType[txn] === FAIL) continue;
+    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       if (mopKind[mop] !== READ) addTo(appends, mopTarget[mop]!, { txn, mop });
     }
   }
   return new Map([...appends].filter(([, all]) => all.length > 1));
 }
 
-/** What one check costs, in steps: in any case, and for each micro-operation. */
+/** Every check costs this many steps. */
 const CHECK_STEPS = 1e5;
+/** Each micro-operation adds this many steps to a check. */
 const ITEM_STEPS = 200;
 
 /**
@@ -58,8 +58,10 @@ export function checkRetries(
 ): Verdict<IsolationDetails> {
   const orders = guessOrders(history, retries);
   let left = stepsMax;
+
   /**
-   * Varies the orders that are not fixed. `reasons`: the fixed ones that a violation depends on.
+   * Varies the orders that are not fixed. The `reasons` of the result are the fixed orders that a
+   * violation depends on.
    */
   const search = (
     fixed: ReadonlySet<number>,
@@ -67,6 +69,8 @@ export function checkRetries(
     left -= CHECK_STEPS + ITEM_STEPS * history.mopKind.length;
     const verdict = check(withDistinctElements(history, orders));
     if (verdict.status !== "invalid") return { verdict, reasons: [] };
+
+    // Vary an element of the anomaly that involves the fewest repeated ones.
     const [involved = []] = verdict.details.anomalies
       .map(({ transactions, omitted }) => {
         const events = new Set(transactions.map(({ invoked, completed }) => completed ?? invoked));
@@ -78,20 +82,22 @@ export function checkRetries(
       .sort((a, b) => a.length - b.length);
     const element = involved.find((one) => !fixed.has(one));
     if (element === undefined) return { verdict, reasons: involved };
+
     const first = orders.get(element)!;
     const reasons = new Set<number>();
-    let found = { verdict, reasons: involved as readonly number[] };
     for (const order of permute(first)) {
       if (left < 0) return { verdict: { ...verdict, status: "unknown" }, reasons: [] };
       orders.set(element, order);
-      found = search(new Set(fixed).add(element));
+      const found = search(new Set(fixed).add(element));
       if (!found.reasons.includes(element)) return found;
       for (const reason of found.reasons) if (reason !== element) reasons.add(reason);
     }
+
     orders.set(element, first);
     const because = `${verdict.because}. An element was appended again after a timeout, and every other order of these appends has a violation too`;
     return { verdict: { ...verdict, because }, reasons: [...reasons] };
   };
+
   const { verdict } = search(new Set());
   const { not, alsoNot, undecided, broken = [], ...rest } = verdict.details;
   const proven = verdict.status === "invalid" ? broken : [];
@@ -99,6 +105,7 @@ export function checkRetries(
   const details = { ...rest, not: proven, alsoNot: [], undecided: open.sort(), tolerated: {} };
   if (verdict.status === "invalid") return { ...verdict, details: { ...details, broken } };
   if (broken.length === 0) return { ...verdict, details };
+
   const because = `the order of appends that were repeated after a timeout could not be decided within ${stepsMax} steps`;
   return {
     ...verdict,
@@ -122,6 +129,7 @@ function guessOrders(
       if (count >= retries.get(element)!.length) complete.add(element);
     }
   }
+
   const rank = ({ txn }: Append): number => Number(txnType[txn] !== OK);
   return new Map(
     [...retries].map(([one, all]) => [
@@ -131,7 +139,7 @@ function guessOrders(
   );
 }
 
-/** The given order first. */
+/** Yields all orders of the items, the given one first. */
 function* permute<Item>(items: readonly Item[]): Generator<readonly Item[]> {
   if (items.length === 0) yield [];
   for (const [i, item] of items.entries()) {
@@ -145,8 +153,12 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
   const mopTarget = history.mopTarget.slice();
   const originals: number[] = [];
   for (const [element, order] of orders) {
-    for (const { mop } of order.slice(1)) mopTarget[mop] = elements + originals.push(element) - 1;
+    for (const { mop } of order.slice(1)) {
+      mopTarget[mop] = elements + originals.length;
+      originals.push(element);
+    }
   }
+
   const rename = (list: readonly number[]): number[] => {
     const seen = new Map<number, number>();
     return list.map((element) => {
@@ -157,29 +169,25 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
       return mopTarget[order[Math.min(before, order.length - 1)]!.mop]!;
     });
   };
+
   const lists = history.lists.map(rename);
   const listKey = [...history.listKey];
   // A list ends with the reader's own appends, even if it lacks an earlier attempt of them.
   for (const txn of new Set([...orders.values()].flat().map((append) => append.txn))) {
+    if (txnType[txn] !== OK) continue;
     const own = new Map<number, number[]>();
-    for (
-      let mop = mopStart[txn]!;
-      txnType[txn] === OK && mop < mopStart[txn]! + mopCount[txn]!;
-      mop++
-    ) {
+    for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       if (mopKind[mop] !== READ) addTo(own, mopKey[mop]!, mop);
       const appends = own.get(mopKey[mop]!);
       if (mopKind[mop] !== READ || appends === undefined || mopLength[mop]! < appends.length) {
         continue;
       }
+
       const read = history.lists[mopTarget[mop]!]!;
       const others = mopLength[mop]! - appends.length;
       if (appends.some((append, i) => read[others + i] !== history.mopTarget[append])) continue;
-      mopTarget[mop] =
-        lists.push([
-          ...rename(read.slice(0, others)),
-          ...appends.map((append) => mopTarget[append]!),
-        ]) - 1;
+      lists.push([...rename(read.slice(0, others)), ...appends.map((one) => mopTarget[one]!)]);
+      mopTarget[mop] = lists.length - 1;
       listKey.push(mopKey[mop]!);
     }
   }

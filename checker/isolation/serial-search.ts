@@ -44,9 +44,9 @@ interface Write {
 }
 
 interface Register {
-  /** In the order of their invocations. */
+  /** The reads of the register, in the order of their invocations. */
   readonly reads: Read[];
-  /** Those with a known outcome, in the order of their completions. */
+  /** Its writers with a known outcome, in the order of their completions. */
   readonly writers: Transaction[];
 }
 

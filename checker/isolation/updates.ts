@@ -17,7 +17,7 @@ import { type InferredAnomalies, INITIAL } from "./inferred-anomaly.js";
 import { lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
 
-/** A committed write that replaced an aborted one, directly or through other aborted ones. */
+/** Finds committed writes that replaced an aborted one, directly or through other aborted ones. */
 export const checkDirtyUpdates = (
   history: TxnHistory,
   writers: Writers,
@@ -26,6 +26,7 @@ export const checkDirtyUpdates = (
 ): void => {
   versions.order.forEach((order, key) => {
     if (!order.some((element) => writers.failed[element]! >= 0)) return;
+
     let aborted = false;
     let txns: number[] = [];
     let elements: number[] = [];
@@ -42,6 +43,7 @@ export const checkDirtyUpdates = (
         }
         continue;
       }
+
       if (type === OK && aborted) {
         findings.add("dirty-update", {
           kind: "dirty-update",
@@ -63,8 +65,8 @@ export const checkDirtyUpdates = (
 };
 
 /**
- * Committed transactions that read the same version of a key and then wrote the key. `ambiguous`:
- * reads whose version is unknown.
+ * Finds committed transactions that read the same version of a key and then wrote the key.
+ * `ambiguous` has the reads whose version is unknown.
  */
 export const checkLostUpdates = (
   history: TxnHistory,
@@ -77,21 +79,26 @@ export const checkLostUpdates = (
   const list = history.workload === "list-append";
   const branches = new Int32Array(history.keys);
   for (const key of history.listKey) branches[key] = branches[key]! + 1;
+
   // The first transaction that updated each version. Groups are created only if there is a second
   // one.
   const first = new Int32Array(elements + history.keys).fill(-1);
   const groups = new Map<number | string, { key: number; version: number; txns: number[] }>();
+
   for (let i = 0; i < revisits.length; i++) {
     const mop = revisits[i]!;
     const txn = txnOf[mop]!;
     if (mopKind[mop] !== WRITE || txnType[txn] !== OK) continue;
+
     // The first write of a key updates what the first read returned.
     let read = before[mop]!;
     while (mopKind[read] === READ && before[read]! >= 0) read = before[read]!;
     if (mopKind[read] !== READ || ambiguous?.has(read) === true) continue;
+
     const key = mopKey[mop]!;
     const version = list ? lastRead(history, read) : (history.mopTarget[read] ?? NOTHING);
     const slot = version === INITIAL ? elements + key : version;
+
     // If reads of a key contradict each other, versions with the same last element may still
     // differ.
     const several = list && branches[key]! > 1;
@@ -102,6 +109,7 @@ export const checkLostUpdates = (
     else if (first[slot]! < 0) first[slot] = txn;
     else groups.set(name, { key, version, txns: [first[slot]!, txn] });
   }
+
   for (const group of groups.values()) {
     if (group.txns.length > 1) findings.add("lost-update", { kind: "lost-update", ...group });
   }

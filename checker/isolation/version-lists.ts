@@ -36,6 +36,7 @@ export const versionLists = (history: TxnHistory, writers: Writers): VersionList
   const { keys, lists, listKey } = history;
   const observed = findLongestReads(history, writers);
   const onlyAppend = findOnlyAppends(history, writers);
+
   const longest = new Int32Array(keys).fill(-1);
   for (let list = 0; list < lists.length; list++) {
     const key = listKey[list]!;
@@ -43,6 +44,7 @@ export const versionLists = (history: TxnHistory, writers: Writers): VersionList
     const more = observed[list]! - (best < 0 ? 0 : observed[best]!);
     if (more > 0) longest[key] = list;
   }
+
   const position = new Int32Array(history.elements).fill(-1);
   const order: (readonly number[])[] = [];
   for (let key = 0; key < keys; key++) {
@@ -52,6 +54,7 @@ export const versionLists = (history: TxnHistory, writers: Writers): VersionList
     else if (single >= 0) order.push(distinct([single], 1, position));
     else order.push(NO_ELEMENTS);
   }
+
   const agreed = observed.map((length, list) => {
     const best = longest[listKey[list]!]!;
     return length === 0 || best === list ? length : agreedLength(lists[list]!, lists[best]!);

@@ -36,17 +36,15 @@ export const findVisibilityOrder = (
 ): VisibilityOrder => {
   const found = new Requirements(committed);
   if (rule === "monotonic" || rule === "atomic") {
-    (committed.cumulative ? requireWholeAppends : requireWholeWrites)(
-      committed,
-      rule === "atomic",
-      found,
-    );
+    const requireWhole = committed.cumulative ? requireWholeAppends : requireWholeWrites;
+    requireWhole(committed, rule === "atomic", found);
     if (rule === "atomic" && order === "process") requireOwnProcess(committed, found);
     if (rule === "atomic" && order === "realtime") requireCompleted(committed, found);
   } else if (rule === "causal" && !requireCausal(committed, order, found, workMax)) {
     return { kind: "out of budget" };
   }
   if (found.contradiction !== null) return { kind: "contradiction", txns: found.contradiction };
+
   const { txns, readStart, readWriter } = committed;
   const { edges } = found;
   const nodes = txns + linksOf(committed, order);
@@ -61,9 +59,13 @@ export const findVisibilityOrder = (
       txns: nodes === txns ? sequence : sequence.filter((node) => node < txns),
     };
   }
-  for (let txn = 0; reads !== undefined && txn < txns; txn++) {
-    for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
-      if (readWriter[read]! >= 0) edges.add(readWriter[read]!, txn);
+
+  // There is a cycle. To find it, the reads must be in the same graph as the other edges.
+  if (reads !== undefined) {
+    for (let txn = 0; txn < txns; txn++) {
+      for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
+        if (readWriter[read]! >= 0) edges.add(readWriter[read]!, txn);
+      }
     }
   }
   const inside = shortCycle(edges.forwards(nodes)).filter((node) => node < txns);
@@ -72,7 +74,7 @@ export const findVisibilityOrder = (
 
 /**
  * A transaction that saw one effect of another one sees all of them: in its later reads, or in all
- * if `isAtomic`. For lists.
+ * if `isAtomic`. This function handles lists.
  */
 const requireWholeAppends = (
   committed: Committed,
@@ -97,7 +99,7 @@ const requireWholeAppends = (
   }
 };
 
-/** The same for registers. */
+/** Does the work of `requireWholeAppends` for registers. */
 const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requirements): void => {
   const {
     txns,
@@ -110,11 +112,13 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
     writeKey,
     writeVersion,
   } = committed;
-  // For each key, the first read of the current transaction that must see the writer. Then the next
-  // one with another result.
+
+  // For each key, `first` is the first read of the current transaction that must see the writer,
+  // and `second` the next one with another result.
   const first = new Int32Array(keys).fill(-1);
   const second = new Int32Array(keys);
   const firstReadFrom = new Int32Array(txns).fill(-1);
+
   const addRead = (read: number, start: number): void => {
     const key = readKey[read]!;
     if (first[key]! < start) second[key] = -1;
@@ -126,6 +130,7 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
     const read = readWriter[first[key]!] === writer ? second[key]! : first[key]!;
     if (read >= 0) found.require(writeVersion[write]!, reader, read, writer);
   };
+
   for (const txn of findCandidates(committed)) {
     const start = readStart[txn]!;
     const end = readStart[txn + 1]!;
@@ -140,6 +145,7 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
         );
       }
     }
+
     for (let read = end - 1, later = end; read >= start; read--) {
       const writer = readWriter[read]!;
       if (writer >= 0 && firstReadFrom[writer] === read) {
@@ -155,13 +161,12 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
           }
         }
       }
+      if (isAtomic) continue;
+
       // The rows of one predicate were read in an unknown order.
-      if (
-        isAtomic ||
-        (readStep !== null && read > start && readStep[read]! >> 1 === readStep[read - 1]! >> 1)
-      ) {
-        continue;
-      }
+      const isSameStep =
+        readStep !== null && read > start && readStep[read]! >> 1 === readStep[read - 1]! >> 1;
+      if (isSameStep) continue;
       while (later > read) addRead(--later, start);
     }
   }
@@ -198,8 +203,13 @@ const findCandidates = ({
       if (writer < 0) continue;
       const last = writeStart[writer + 1]!;
       let write = writeStart[writer]!;
-      if (last - write > COMPARED_MAX) further++;
-      else for (further--; write < last; write++) further += readsOf[writeKey[write]!]!;
+      if (last - write > COMPARED_MAX) {
+        further++;
+        continue;
+      }
+      // The read that names this writer is counted below, but is no further one.
+      further--;
+      for (; write < last; write++) further += readsOf[writeKey[write]!]!;
     }
     if (further > 0) candidates.push(txn);
     for (let read = start; read < end; read++) readsOf[readKey[read]!] = 0;
@@ -227,13 +237,15 @@ const findWrite = ({ writeStart, writeKey }: Committed, writer: number, key: num
 const requireOwnProcess = (committed: Committed, found: Requirements): void => {
   const { txns, keys, readKey, writeKey, writeVersion } = committed;
   const order = sortedBy(committed.process);
-  // Sorted beforehand, because the loop would wait for each of these cache misses in turn.
+
+  // The columns are sorted beforehand, because the loop would wait for each cache miss in turn.
   const process = pickRows(committed.process, order);
   const ended = pickRows(committed.ended, order);
   const readStart = pickRows(committed.readStart, order);
   const readEnd = pickRows(committed.readStart.subarray(1), order);
   const writeStart = pickRows(committed.writeStart, order);
   const writeEnd = pickRows(committed.writeStart.subarray(1), order);
+
   // For each key, the latest version and the position of its writer in `order`.
   const latest = new Int32Array(keys);
   const latestAt = new Int32Array(keys).fill(-1);
@@ -267,6 +279,7 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
     versionStart,
     versionKey,
   } = committed;
+
   // The versions of each key in order of their writers' completions, and how many writers have
   // completed so far.
   const byKey = new Int32Array(versionWriter.length);
@@ -274,27 +287,29 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
   for (const version of sortedBy(versionWriter.map((txn) => ended[txn]!))) {
     byKey[filled[versionKey[version]!]!++] = version;
   }
+
   const completed = versionStart.slice();
   const highest = new Int32Array(committed.keys).fill(-1);
   // For each version, up to which position the previous ones are already required to precede it.
   const required = new Int32Array(versionWriter.length);
+
   for (const txn of sortedBy(begun)) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       const key = readKey[read]!;
       const version = readVersion[read]!;
       let count = completed[key]!;
-      for (
-        ;
-        count < versionStart[key + 1]! && ended[versionWriter[byKey[count]!]!]! < begun[txn]!;
-        count++
-      ) {
+      const end = versionStart[key + 1]!;
+      while (count < end && ended[versionWriter[byKey[count]!]!]! < begun[txn]!) {
         highest[key] = Math.max(highest[key]!, byKey[count]!);
+        count++;
       }
       completed[key] = count;
+
       if (version < 0 || cumulative) {
         if (highest[key]! >= 0) found.require(highest[key]!, txn, read);
         continue;
       }
+
       // Versions whose writers completed before the writer of this version began precede it in real
       // time.
       const since = begun[versionWriter[version]!]!;
@@ -313,12 +328,9 @@ const addKnownOrder = (committed: Committed, order: Order, edges: EdgeList): voi
   const itself = (txn: number): number => txn;
   addGivenOrder(committed, order, { begin: itself, end: itself, link: txns }, edges);
   for (let key = 0; key < keys; key++) {
+    if (ordered[key] === 0) continue;
     const last = versionStart[key]! + ordered[key]! - 1;
-    for (
-      let version = versionStart[key]! + 1;
-      ordered[key]! > 0 && version < versionStart[key + 1]!;
-      version++
-    ) {
+    for (let version = versionStart[key]! + 1; version < versionStart[key + 1]!; version++) {
       edges.add(versionWriter[Math.min(version - 1, last)]!, versionWriter[version]!);
     }
   }

@@ -26,14 +26,13 @@ export interface MopIndex {
   readonly reads: Int32Array;
   readonly writes: Int32Array;
   /**
-   * Those on a key that their transaction used before. Only they can contradict or overwrite it.
+   * The micro-operations on a key that their transaction used before. Only they can contradict or
+   * overwrite what it did.
    */
   readonly revisits: Int32Array;
-  /**
-   * For each micro-operation: its transaction, and the previous one of that transaction on the same
-   * key or -1.
-   */
+  /** For each micro-operation, its transaction. */
   readonly txnOf: Int32Array;
+  /** For each micro-operation, the previous one of its transaction on the same key, or -1. */
   readonly before: Int32Array;
 }
 
@@ -62,14 +61,17 @@ const indexMops = ({ txns, mopStart, mopCount, mopKind, mopKey, keys }: TxnHisto
   let readCount = 0;
   let writeCount = 0;
   let revisitCount = 0;
+
   for (let txn = 0; txn < txns; txn++) {
     const start = mopStart[txn]!;
     const end = start + mopCount[txn]!;
     for (let mop = start; mop < end; mop++) {
-      // Stored in both lists and counted in one, without a test: READ is 0 and WRITE is 1.
-      reads[readCount] = writes[writeCount] = mop;
+      // To avoid a test, it is stored in both lists and counted in one: READ is 0 and WRITE is 1.
+      reads[readCount] = mop;
+      writes[writeCount] = mop;
       readCount += WRITE - mopKind[mop]!;
       writeCount += mopKind[mop]!;
+
       txnOf[mop] = txn;
       const other = latest[mopKey[mop]!]!;
       latest[mopKey[mop]!] = mop;
@@ -79,6 +81,7 @@ const indexMops = ({ txns, mopStart, mopCount, mopKind, mopKey, keys }: TxnHisto
       revisits[revisitCount++] = mop;
     }
   }
+
   return {
     reads: reads.subarray(0, readCount),
     writes: writes.subarray(0, writeCount),
