@@ -10,21 +10,21 @@
 import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
 import { countWhile } from "../base/lists.js";
 
-/**
- * Writes chained by cas, with the earliest completion (f) and latest invocation (s) of all
- * operations on their values.
- */
+/** Writes that are chained by cas. `f` and `s` are the letters of Gibbons and Korach. */
 interface Chain {
   readonly writes: number[];
   /** Per write: the latest invocation of operations on the earlier values of the chain. */
   readonly since: number[];
+  /** The earliest completion of all operations on the values of the chain. */
   f: number;
+  /** The latest invocation of these operations. */
   s: number;
 }
 
 export const computeAnchors = (programs: Programs): Float64Array => {
   const { source, to, key, begun, ended, keys } = programs;
   const count = source.length;
+
   const f = Float64Array.from(ended);
   const s = Float64Array.from(begun);
   const next = new Int32Array(count).fill(NONE);
@@ -34,14 +34,18 @@ export const computeAnchors = (programs: Programs): Float64Array => {
     s[write] = Math.max(s[write]!, begun[node]!);
     if (to[node] !== NONE) next[write] = node;
   }
+
   const byKey: Chain[][] = Array.from({ length: keys }, () => []);
   for (const [node, write] of source.entries()) {
     // A chain begins with a plain write, or with a cas of the initial value or of an ambiguous one.
     if (to[node] === NONE || write >= 0) continue;
     byKey[key[node]!]?.push(chainFrom(node, { next, f, s }));
   }
+
   const anchors = new Float64Array(count);
   for (const chains of byKey) placeChains(chains, anchors);
+
+  // A read takes effect as soon as it has begun and its value is there.
   for (const [node, write] of source.entries()) {
     if (to[node] === NONE) {
       anchors[node] = Math.max(begun[node]!, write > INITIAL_VALUE ? anchors[write]! : 0);
@@ -78,6 +82,7 @@ const placeChains = (chains: readonly Chain[], anchors: Float64Array): void => {
   for (const { f, writes, since } of forward) {
     for (const [i, node] of writes.entries()) anchors[node] = Math.max(f, since[i] ?? f);
   }
+
   // Chains at the same instant are ordered by their latest invocation.
   const others = chains.filter(({ f, s }) => f >= s).sort((a, b) => a.s - b.s);
   for (const [rank, { f, writes }] of others.entries()) {

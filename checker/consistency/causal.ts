@@ -37,6 +37,7 @@ export const checkCausal = (sessions: Sessions, budget: StepBudget): RuleFinding
   const { edges, found } = computeCausalOrder(sessions);
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
   if (sessions.writes * sessions.processes.length > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
+
   const streams = collectSessionWrites(sessions, "own");
   let bad: RuleFinding = HOLDS;
   const visit = (read: number, past: Clock, pasts: WriteClocks): void => {
@@ -49,17 +50,19 @@ export const checkCausal = (sessions: Sessions, budget: StepBudget): RuleFinding
       }
     });
   };
+
   if (!visitReads(sessions, found.nodes, { budget, keep: true, visit })) return OUT_OF_BUDGET;
   return bad;
 };
 
-/** 400 MB of clocks. */
+/** This many entries take 400 MB. */
 const CLOCK_ENTRIES_MAX = 1e8;
 
 /** CCv: CC, and one order of all writes explains every read. */
 export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
+
   const streams = collectSessionWrites(sessions, "own");
   const readsFromAndSessionOrder = edges.from.length;
   let bad: RuleFinding = HOLDS;
@@ -71,15 +74,19 @@ export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): 
       else if (bad.kind === "holds") bad = overwrittenInitial(sessions, read, over);
     });
   };
+
   if (!visitReads(sessions, found.nodes, { budget, keep: false, visit })) return OUT_OF_BUDGET;
   if (bad.kind !== "holds") return bad;
+
   const arbitration = sortTopologically(sessions.writer.length, edges);
   if (arbitration.kind === "order") return HOLDS;
   const steps = listCycleSteps(sessions, edges, arbitration.edges);
   return createCycleViolation(sessions, "conflicting arbitration", steps, (step) => {
     if (step.edge < readsFromAndSessionOrder) return describeGivenStep(sessions, step);
     const { from, to, by } = step;
-    return `${describeNode(sessions, by)} had ${describeNode(sessions, from)} in its causal past, so ${eventReference(sessions, from)} precedes ${eventReference(sessions, to)}`;
+    const earlier = eventReference(sessions, from);
+    const later = eventReference(sessions, to);
+    return `${describeNode(sessions, by)} had ${describeNode(sessions, from)} in its causal past, so ${earlier} precedes ${later}`;
   });
 };
 

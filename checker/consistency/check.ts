@@ -14,7 +14,11 @@ export interface ConsistencyOptions {
 }
 
 /**
- * The verdict's `checker` is the main name of the model; its `details` depend on the checker.
+ * Checks a history of registers against one consistency model.
+ *
+ * @param model One of `CONSISTENCY_NAMES`, or an alias.
+ * @returns A verdict whose `checker` is the main name of the model. Its `details` depend on the
+ *   checker.
  * @throws TypeError for an unknown model; `parseConsistencyName` checks names beforehand
  */
 export const checkConsistency = (

@@ -10,12 +10,16 @@ import { type InitialValues, NO_WRITER, NONE, type Programs, buildPrograms } fro
 import { searchOrder } from "./sequential-search.js";
 import { minimize } from "../base/minimize.js";
 
-/** Limits on the path searches for reasons, and on the number of operations to minimize. */
+/** Maximum number of path searches for reasons. */
 const REASONS_MAX = 300;
+/** Maximum number of operations to minimize. */
 const SHRUNK_MAX = 600;
-/** Step budgets for deciding one candidate, and all of them. */
+/** Step budget for deciding one candidate. */
 const TRIAL_STEPS_MAX = 200_000;
+/** Step budget for deciding all candidates. */
 const STEPS_MAX = 20_000_000;
+/** Besides its search, a candidate costs this many steps for each operation. */
+const OPERATION_STEPS = 100;
 
 /** The nodes of a cycle, and of the paths from which its edges were derived. */
 export const findCycleReasons = (
@@ -27,6 +31,7 @@ export const findCycleReasons = (
   const agenda = new Set(cycle);
   const links = groupRows(Int32Array.from(edges.from), programs.operations.length);
   let searches = 0;
+
   // The loop also visits the edges that are added to the set while it runs.
   for (const edge of agenda) {
     const from = edges.from[edge]!;
@@ -34,11 +39,13 @@ export const findCycleReasons = (
     const by = edges.by[edge]!;
     nodes.add(from).add(to);
     if (by < 0 || by === to) continue;
+
     nodes.add(by);
     const write = programs.source[by]!;
     if (write >= 0) nodes.add(write);
     const [start, end] = by === from ? [write, to] : [from, by];
-    if (start < 0 || searches++ > REASONS_MAX) continue;
+    if (start < 0 || searches > REASONS_MAX) continue;
+    searches++;
     for (const step of findPath(edges, links, { start, end, before: edge })) agenda.add(step);
   }
   return nodes;
@@ -62,8 +69,10 @@ const findPath = (
       queue.push(to);
     }
   }
+
   const steps: number[] = [];
-  for (let node = end; node !== start; ) {
+  let node = end;
+  while (node !== start) {
     const edge = reachedBy.get(node);
     if (edge === undefined) return [];
     steps.push(edge);
@@ -95,8 +104,9 @@ export const shrinkOperations = (
   const refuted = (some: readonly Operation[]): boolean => {
     const budget = { steps: 0, stepsMax: TRIAL_STEPS_MAX };
     const answer = hasNoOrder(buildPrograms(some, initial), budget);
-    return spend(spent, budget.steps + 100 * some.length) && answer;
+    return spend(spent, budget.steps + OPERATION_STEPS * some.length) && answer;
   };
+
   if (operations.length > SHRUNK_MAX || !refuted(operations)) return operations;
   return minimize(operations, (rest, removed) => {
     if (spent.steps > spent.stepsMax) return null;
@@ -113,7 +123,8 @@ const without = (
 ): readonly Operation[] => {
   const gone = new Set(removed);
   const values = new Set<number>();
-  for (let before = -1; before !== gone.size + values.size; ) {
+  let before = -1;
+  while (before !== gone.size + values.size) {
     before = gone.size + values.size;
     for (const [node, op] of programs.operations.entries()) {
       const from = programs.from[node]!;

@@ -3,13 +3,14 @@
 import { EdgeList as GraphEdges, topological } from "../graph/digraph.js";
 import { shortCycle } from "../graph/short-cycle.js";
 
-/** In `by`: the edge follows from the order of a session. */
+/** The `by` of an edge that follows from the order of a session. */
 export const BY_SESSION = -1;
 
-/** Edge i leads from `from[i]` to `to[i]`. `by[i]`: the read that implies it, or `BY_SESSION`. */
+/** Edge i leads from `from[i]` to `to[i]`. */
 export interface EdgeList {
   readonly from: number[];
   readonly to: number[];
+  /** The read that implies each edge, or `BY_SESSION`. */
   readonly by: number[];
 }
 
@@ -36,13 +37,12 @@ export const sortTopologically = (
   const graph = list.forwards(count);
   const nodes = topological(graph);
   if (nodes !== null) return { kind: "order", nodes };
+
   const cycle = shortCycle(graph);
+  const edgeBetween = (a: number, b: number): number =>
+    from.findIndex((each, edge) => each === a && to[edge] === b);
   return {
     kind: "cycle",
     edges: cycle.map((node, i) => edgeBetween(node, cycle[(i + 1) % cycle.length]!)),
   };
-
-  function edgeBetween(a: number, b: number): number {
-    return from.findIndex((each, edge) => each === a && to[edge] === b);
-  }
 };

@@ -99,7 +99,7 @@ export const createCycleViolation = (
 
 const SENTENCES_MAX = 6;
 
-/** `client 3's write of "x" = 5 (#12)` */
+/** Describes the operation of a node, such as `client 3's write of "x" = 5 (#12)`. */
 export const describeNode = (sessions: Sessions, node: number): string => {
   const op = sessions.op[node];
   return op === undefined ? "?" : describeOperation(op);
@@ -107,5 +107,6 @@ export const describeNode = (sessions: Sessions, node: number): string => {
 
 export const describeOperation = (op: Operation): string => {
   const key = op.key === null ? "" : `${formatValue(op.key)} = `;
-  return `client ${clientOf(op)}'s ${op.f} of ${key}${formatValue(op.f === "read" ? op.result : op.value)} (#${op.invoked})`;
+  const value = formatValue(op.f === "read" ? op.result : op.value);
+  return `client ${clientOf(op)}'s ${op.f} of ${key}${value} (#${op.invoked})`;
 };

@@ -26,15 +26,17 @@ export const BY_CHOICE = -2;
 
 export type ForcedOrder =
   | { readonly kind: "order" }
-  /** `cycle`: edge numbers. */
+  /** `cycle` lists the numbers of its edges. */
   | { readonly kind: "cycle"; readonly cycle: readonly number[] }
   | { readonly kind: "budget" };
 
 /**
- * Clocks are updated for each new edge, and rebuilt after edges were undone.
+ * The constraints, with two vector clocks for each node. The clocks are updated for each new edge,
+ * and rebuilt after edges were undone.
  *
- * `past` of a node: per program the first of its nodes that is not before it, itself counted as
- * before. `future`: per program the first of its nodes that is after it, itself counted as after.
+ * For each program, the `past` of a node holds the first node that is not known to precede it, and
+ * its `future` holds the first node that is known to follow it. A node counts as a part of both its
+ * own past and its own future.
  */
 export class Saturation {
   readonly edges: EdgeList;
@@ -51,11 +53,9 @@ export class Saturation {
   readonly #grownFuture: WorkQueue;
   /** Reads whose implied edges must be checked again. */
   readonly #reads: WorkQueue;
-  /**
-   * `readersOf`: for each write the reads to check when its future grows. `isReader`: 1 for those
-   * reads.
-   */
+  /** For each write, the reads to check when its future grows. */
   readonly #readersOf: readonly (readonly number[] | undefined)[];
+  /** For each node, 1 if it is a read whose implied edges matter (see `lastReaders`). */
   readonly #isReader: Uint8Array;
   #circular = false;
   /** Whether new edges update the clocks immediately. */
@@ -69,21 +69,26 @@ export class Saturation {
     this.edges = buildSessionAndReadEdges({ session: programs.program, writer: programs.source });
     this.#budget = budget;
     this.#streams = writesOf(programs);
+
     this.#width = programs.processes.length;
     const entries = count * this.#width;
     this.#past = new Int32Array(entries <= CLOCK_ENTRIES_MAX ? entries : 0);
     this.#future = new Int32Array(this.#past.length);
+
     this.#out = new Links(count);
     this.#in = new Links(count);
     this.#grownPast = new WorkQueue(count);
     this.#grownFuture = new WorkQueue(count);
     this.#reads = new WorkQueue(count);
+
     this.#isReader = new Uint8Array(count);
     const readersOf: number[][] = [];
     for (const read of lastReaders(programs)) {
       this.#isReader[read] = 1;
       const write = programs.source[read] ?? INITIAL_VALUE;
-      if (write >= 0) (readersOf[write] ??= []).push(read);
+      if (write < 0) continue;
+      readersOf[write] ??= [];
+      readersOf[write].push(read);
     }
     this.#readersOf = readersOf;
   }
@@ -96,9 +101,11 @@ export class Saturation {
     if (this.#past.length < this.#programs.operations.length * this.#width) {
       return { kind: "budget" };
     }
+
     for (;;) {
       const found = this.#rebuildClocks();
       if (found.kind !== "order") return found;
+
       const known = this.edges.from.length;
       this.#isIncremental = false;
       for (const [node, kind] of this.#isReader.entries()) {
@@ -139,6 +146,7 @@ export class Saturation {
         return found.kind === "cycle" ? { kind: "cycle", cycle: found.edges } : { kind: "budget" };
       }
       if (!spend(this.#budget, grain)) return { kind: "budget" };
+
       const past = this.#grownPast.take();
       if (past !== NONE) {
         this.#propagatePast(past);
@@ -188,6 +196,7 @@ export class Saturation {
     const theirs = from * width;
     const mine = to * width;
     if (past[theirs + this.#programs.program[to]!]! > to) this.#circular = true;
+
     let grown = false;
     for (let p = 0; p < width; p++) {
       const entry = past[theirs + p]!;
@@ -195,6 +204,7 @@ export class Saturation {
       past[mine + p] = entry;
       grown = true;
     }
+
     if (!grown) return;
     this.#grownPast.add(to);
     if (this.#isReader[to] === 1) this.#reads.add(to);
@@ -205,6 +215,7 @@ export class Saturation {
     const width = this.#width;
     const mine = from * width;
     const theirs = to * width;
+
     let grown = false;
     for (let p = 0; p < width; p++) {
       const entry = future[theirs + p]!;
@@ -212,6 +223,7 @@ export class Saturation {
       future[mine + p] = entry;
       grown = true;
     }
+
     if (!grown) return;
     this.#grownFuture.add(from);
     for (const read of this.#readersOf[from] ?? []) this.#reads.add(read);
@@ -221,6 +233,7 @@ export class Saturation {
   #rebuildClocks(): ForcedOrder {
     this.#circular = false;
     for (const agenda of [this.#grownPast, this.#grownFuture, this.#reads]) agenda.clear();
+
     const { start, program } = this.#programs;
     const width = this.#width;
     const count = program.length;
@@ -228,6 +241,7 @@ export class Saturation {
     if (found.kind === "cycle") return { kind: "cycle", cycle: found.edges };
     for (let edge = this.#linked; edge < this.edges.from.length; edge++) this.#link(edge);
     if (!spend(this.#budget, (count + this.edges.from.length) * width)) return { kind: "budget" };
+
     for (let node = 0; node < count; node++) {
       this.#past.set(start.subarray(0, width), node * width);
       this.#future.set(start.subarray(1, width + 1), node * width);
@@ -253,6 +267,7 @@ export class Saturation {
           this.#add(last, write, read);
         }
       }
+
       let since = start[p]!;
       if (write >= 0) since = p === program[write] ? write + 1 : this.#future[write * width + p]!;
       const place = countBelow(nodes, since);
@@ -308,7 +323,7 @@ class WorkQueue {
     this.#ring[(this.#head + this.#size++) % this.#ring.length] = node;
   }
 
-  /** NONE if empty. */
+  /** Returns `NONE` if the queue is empty. */
   take(): number {
     if (this.#size === 0) return NONE;
     const node = this.#ring[this.#head]!;
@@ -323,7 +338,7 @@ class WorkQueue {
   }
 }
 
-/** 400 MB of clocks, twice. */
+/** This many entries take 400 MB, for the past and again for the future. */
 const CLOCK_ENTRIES_MAX = 1e8;
 
 /** The writes of one program to one key, ascending. */
@@ -344,6 +359,7 @@ const writesOf = ({ to, key, program, keys }: Programs): Writes[][] => {
   return byKey;
 };
 
+/** The reads and cas whose implied edges include those of all others. */
 const lastReaders = ({ program, key, source, to, required }: Programs): number[] => {
   const last = new Map<number, number>();
   const readers: number[] = [];
@@ -352,6 +368,7 @@ const lastReaders = ({ program, key, source, to, required }: Programs): number[]
     readers.push(...last.values());
     last.clear();
   };
+
   for (const [node, write] of source.entries()) {
     if (program[node] !== current) flush();
     current = program[node]!;

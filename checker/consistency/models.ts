@@ -93,7 +93,7 @@ for (const name of CONSISTENCY_NAMES) {
   }
 }
 
-/** A model, or what is wrong with the name. */
+/** A model, or what is wrong with its name. */
 export type ParsedConsistency =
   | { readonly kind: "model"; readonly model: ConsistencyName }
   | { readonly kind: "problem"; readonly problem: string };

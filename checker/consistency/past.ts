@@ -69,12 +69,14 @@ export const visitReads = (
   const clocks = new Map<number, Clock>();
   const free: Clock[] = [];
   const pasts: WriteClocks = { ofWrite: (node) => clocks.get(node) };
+
   for (const node of topological) {
     const session = sessions.session[node]!;
     const clock = current.get(session) ?? sessions.start.slice(0, count);
     current.set(session, clock);
     const writer = sessions.writer[node] ?? IS_WRITE;
     if (!spend(budget, count)) return false;
+
     if (writer >= 0) {
       const seen = clocks.get(writer);
       if (seen !== undefined) mergeClock(clock, seen);
@@ -85,6 +87,7 @@ export const visitReads = (
         clocks.delete(writer);
       }
     }
+
     if (writer !== IS_WRITE) visit(node, clock, pasts);
     clock[session] = node + 1;
     if (writer === IS_WRITE && (keep || readsDue[node]! > 0)) {

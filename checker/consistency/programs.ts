@@ -20,12 +20,11 @@ import { addTo } from "../base/lists.js";
 
 export { NONE };
 
-/**
- * Values of `source` for reads of the initial value, of a value with several writes, and of a
- * phantom value.
- */
+/** Value of `source` for reads of the initial value. */
 export const INITIAL_VALUE = -1;
+/** Value of `source` for reads of a value with several writes. */
 export const SEVERAL_WRITERS = -2;
+/** Value of `source` for reads of a phantom value. */
 export const NO_WRITER = -3;
 /** Value of `source` for writes, which read nothing. */
 const PLAIN_WRITE = -4;
@@ -35,18 +34,19 @@ export interface Programs {
   /** Process of each program; its nodes are start[p] .. start[p + 1] - 1. */
   readonly processes: readonly number[];
   readonly start: Int32Array;
-  /**
-   * Per node: its program, its key, and the numbers of the values that it read and wrote (NONE:
-   * none).
-   */
+  /** Per node: its program. */
   readonly program: Int32Array;
+  /** Per node: its key. */
   readonly key: Int32Array;
+  /** Per node: the number of the value that it read, or `NONE`. */
   readonly from: Int32Array;
+  /** Per node: the number of the value that it wrote, or `NONE`. */
   readonly to: Int32Array;
   /** Per node: the node whose value it read, or one of the constants above. */
   readonly source: Int32Array;
-  /** Per node: event indexes of invocation and completion; +Infinity if the outcome is unknown. */
+  /** Per node: the event index of its invocation. */
   readonly begun: Float64Array;
+  /** Per node: the event index of its completion; +Infinity if the outcome is unknown. */
   readonly ended: Float64Array;
   /** Per node: 1 if it certainly took effect and must be in the order, otherwise 0. */
   readonly required: Uint8Array;
@@ -58,12 +58,12 @@ export interface Programs {
   readonly initialValues: InitialValues;
 }
 
-/** By the name of the key; null for others. */
+/** Initial values by the name of the key. Other keys begin with null. */
 export type InitialValues = ReadonlyMap<string | null, Json>;
 
-/** `leftOut`: number of successful reads and cas that are not in the programs. */
 export interface RegisterPrograms {
   readonly programs: Programs;
+  /** Number of successful reads and cas that are not in the programs. */
   readonly leftOut: number;
 }
 
@@ -79,6 +79,7 @@ export const programsOf = memoize((history: History): RegisterPrograms => {
   if (foreign.size === 0 && columns.siblings.size === 0) {
     return { programs: programsIn(columns), leftOut: 0 };
   }
+
   let leftOut = 0;
   const kept = history.operations.filter(({ f, type, key, siblings }) => {
     const isKept = !foreign.has(key) && (f !== "read" || (siblings?.length ?? 0) < 2);
@@ -94,7 +95,8 @@ export const buildPrograms = (operations: readonly Operation[], initial: Initial
 const programsIn = (columns: OperationColumns): Programs => {
   const { count, process, invoked } = columns;
   const registers = registersIn(columns);
-  // By row, because registers have the operations of each key, in order of invocation.
+
+  // Collect the keys and values by row, because each register has only the operations of its key.
   const key = new Int32Array(count).fill(NONE);
   const from = new Int32Array(count).fill(NONE);
   const to = new Int32Array(count).fill(NONE);
@@ -114,6 +116,8 @@ const programsIn = (columns: OperationColumns): Programs => {
     }
     values += register.valueCount;
   }
+
+  // Number the nodes process by process.
   const byProcess = new Map<number, number[]>();
   for (let row = 0; row < count; row++) if (key[row] !== NONE) addTo(byProcess, process[row]!, row);
   const rows = Int32Array.from([...byProcess.values()].flat());
@@ -123,6 +127,7 @@ const programsIn = (columns: OperationColumns): Programs => {
     start[p + 1] = start[p]! + own.length;
     program.fill(p, start[p], start[p + 1]);
   }
+
   const nodes = {
     from: rows.map((row) => from[row]!),
     to: rows.map((row) => to[row]!),

@@ -14,12 +14,14 @@ export const isValidOrder = (programs: Programs, nodes: readonly number[]): bool
     const p = program[node]!;
     if (next[p] !== node) return false;
     next[p] = node + 1;
+
     const register = key[node]!;
     const seen = from[node]!;
     const written = to[node]!;
     if (seen !== NONE && seen !== value[register]) return false;
     if (written !== NONE) value[register] = written;
   }
+
   // Only operations of unknown outcome may be missing.
   return programs.processes.every((_, p) => {
     for (let node = next[p]!; node < start[p + 1]!; node++) if (required[node] === 1) return false;

@@ -35,13 +35,16 @@ export const scheduleOperations = (
 class Schedule {
   readonly #programs: Programs;
   readonly #edges: EdgeList;
+  /** The edges that leave node n are `#list[#first[n]]` .. `#list[#first[n + 1] - 1]`. */
   readonly #first: Int32Array;
   readonly #list: Int32Array;
+  /** Per node: number of unplaced nodes that must precede it. */
   readonly #waiting: Int32Array;
   /** Number of unplaced reads per write, followed by those of the initial value per key. */
   readonly #due: Int32Array;
-  /** Per key: index in `due` of the current value, and the writes that wait for reads of it. */
+  /** Per key: index in `due` of the current value. */
   readonly #current: Int32Array;
+  /** Per key: the writes that wait for reads of the current value. */
   readonly #blockedWrites: number[][];
   readonly #ready: Heap;
   readonly #reads: number[] = [];
@@ -52,14 +55,19 @@ class Schedule {
     const count = programs.operations.length;
     this.#programs = programs;
     this.#edges = edges;
-    ({ start: this.#first, rows: this.#list } = groupRows(Int32Array.from(edges.from), count));
+
+    const outgoing = groupRows(Int32Array.from(edges.from), count);
+    this.#first = outgoing.start;
+    this.#list = outgoing.rows;
     this.#waiting = new Int32Array(count);
     for (const to of edges.to) this.#waiting[to] = this.#waiting[to]! + 1;
+
     this.#due = new Int32Array(count + programs.keys);
     for (let node = 0; node < count; node++) {
       const seen = this.#seen(node);
       if (seen !== NONE) this.#due[seen] = this.#due[seen]! + 1;
     }
+
     this.#current = Int32Array.from({ length: programs.keys }, (_, key) => count + key);
     this.#blockedWrites = Array.from({ length: programs.keys }, () => []);
     this.#ready = new Heap(anchors);
@@ -69,20 +77,25 @@ class Schedule {
   run(): PlacementResult {
     const { key } = this.#programs;
     for (const [node, waiting] of this.#waiting.entries()) if (waiting === 0) this.#enqueue(node);
+
     for (;;) {
       const read = this.#reads.pop();
       if (read !== undefined) {
         this.#place(read);
         continue;
       }
+
       const write = this.#ready.pop();
       if (write === NONE) break;
       const register = key[write]!;
       if (this.#mayReplace(write)) {
         this.#place(write);
         this.#current[register] = write;
-      } else this.#blockedWrites[register]?.push(write);
+      } else {
+        this.#blockedWrites[register]?.push(write);
+      }
     }
+
     if (this.#nodes.length === this.#done.length) return { kind: "order", nodes: this.#nodes };
     return { kind: "stuck", choices: this.#findShortestCycle(), placed: this.#nodes.length };
   }
@@ -112,6 +125,7 @@ class Schedule {
   #place(node: number): void {
     this.#done[node] = 1;
     this.#nodes.push(node);
+
     const seen = this.#seen(node);
     if (seen !== NONE) {
       const due = this.#due[seen]! - 1;
@@ -122,6 +136,7 @@ class Schedule {
         for (const write of this.#blockedWrites[register]?.splice(0) ?? []) this.#ready.push(write);
       }
     }
+
     for (let i = this.#first[node]!; i < this.#first[node + 1]!; i++) {
       const next = this.#edges.to[this.#list[i]!]!;
       const waiting = this.#waiting[next]! - 1;
@@ -153,6 +168,8 @@ class Schedule {
         if (this.#done[node] === 0) next.set(p, node);
       }
     }
+
+    // An operation waits for its unplaced predecessors.
     const programOf = new Map([...next].map(([p, node]) => [node, p]));
     const waits = new Map<number, { readonly on: number; readonly choice: OrderChoice | null }[]>();
     for (const p of next.keys()) waits.set(p, []);
@@ -163,6 +180,8 @@ class Schedule {
         waits.get(p)?.push({ on: program[from]!, choice: null });
       }
     }
+
+    // A write without such predecessors waits for the reads of the value that it would replace.
     const readersLeft = new Map<number, number[]>();
     for (const [node, done] of this.#done.entries()) {
       const write = this.#seen(node);
@@ -206,9 +225,12 @@ const findCycleThrough = (from: number, waits: Waits): readonly OrderChoice[] | 
           if (on === from) return choices;
           reached.set(on, choices);
           layer.push({ at: on, choices });
-        } else later.push({ at: on, choices: [...choices, choice] });
+        } else {
+          later.push({ at: on, choices: [...choices, choice] });
+        }
       }
     }
+
     layer = [];
     for (const step of later) {
       if (reached.has(step.at)) continue;

@@ -1,6 +1,6 @@
 /**
- * Decides sequential consistency. `trial.ts` searches if values repeat; the following applies if
- * every read identifies its write.
+ * Decides sequential consistency. `try-orders.ts` searches if values repeat; the following applies
+ * if every read identifies its write.
  *
  * It alternates between computing constraints (`forced.ts`) and trying to build an order
  * (`schedule.ts`). A failed attempt returns choices of which every order must reverse at least one.
@@ -23,9 +23,9 @@ export type OrderSearchResult =
   | { readonly kind: "order"; readonly nodes: readonly number[] }
   /** The constraints have a cycle without any choice. */
   | { readonly kind: "cycle"; readonly cycle: readonly number[]; readonly edges: EdgeList }
-  /** All cases are impossible. `nodes`: the nodes involved in their cycles. */
+  /** All cases are impossible. `nodes` are those involved in their cycles. */
   | { readonly kind: "exhausted"; readonly nodes: readonly number[]; readonly cases: number }
-  /** `placed`: the largest number of operations placed by an attempt. */
+  /** `placed` is the largest number of operations that an attempt placed. */
   | { readonly kind: "budget"; readonly placed: number };
 
 /** The choices of a failed attempt, and how many of them were already reversed. */
@@ -38,19 +38,23 @@ interface Case {
 
 export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearchResult => {
   if (programs.source.includes(SEVERAL_WRITERS)) return searchAmbiguous(programs, budget);
+
   const forced = new Saturation(programs, budget);
   const { edges } = forced;
   const anchors = computeAnchors(programs);
+
   // For a linearizable history the estimated times usually give an order, and no constraints are
   // needed.
   const early = scheduleOperations(programs, edges, anchors);
   if (early.kind === "order" && isValidOrder(programs, early.nodes)) {
     return { kind: "order", nodes: early.nodes };
   }
+
   const first = forced.saturate();
   if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges };
+  if (first.kind === "budget") return { kind: "budget", placed: 0 };
+
   let placed = 0;
-  if (first.kind === "budget") return { kind: "budget", placed };
   const open: Case[] = [];
   const involved = new Set<number>();
   let cases = 0;
@@ -62,6 +66,7 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
       if (isValidOrder(programs, tried.nodes)) return { kind: "order", nodes: tried.nodes };
       return { kind: "budget", placed };
     }
+
     placed = Math.max(placed, tried.placed);
     open.push({
       choices: byDistance(tried.choices, anchors),
@@ -84,6 +89,7 @@ const searchAmbiguous = (programs: Programs, budget: StepBudget): OrderSearchRes
   const first = forced.saturate();
   if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges: forced.edges };
   if (first.kind === "budget") return { kind: "budget", placed: 0 };
+
   const tried = tryOrders(programs, forced.edges, budget);
   if (tried.kind === "none") {
     return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
@@ -117,6 +123,7 @@ const nextCase = (
       open.pop();
       continue;
     }
+
     const stand = top.choices
       .slice(0, top.reversed)
       .map(({ first, second }) => [first, second] as const);
@@ -124,6 +131,7 @@ const nextCase = (
     const found = forced.addChoices([...stand, [turned.second, turned.first]]);
     if (found.kind === "order") return "case";
     if (found.kind === "budget") return "budget";
+
     for (const edge of found.cycle) {
       involved.add(edges.from[edge]!).add(edges.to[edge]!);
       const by = edges.by[edge] ?? BY_CHOICE;

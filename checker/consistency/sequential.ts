@@ -41,6 +41,9 @@ const STEPS_MAX = 1e9;
  * exhausted. A write or cas of unknown outcome may or may not have taken effect. Reads with
  * siblings and keys changed by other operations are left out; the verdict is then `invalid` or
  * `unknown`.
+ *
+ * @param history Reads, writes and cas of registers.
+ * @param options `stepsMax` limits the search. It counts steps, not time.
  */
 export const checkSequential = (
   history: History,
@@ -51,6 +54,8 @@ export const checkSequential = (
   const found = findVerdict(programs, budget);
   const isIncomplete = leftOut > 0 && (found.kind === "valid" || programs.operations.length === 0);
   const counterexample = [...(found.core ?? [])].sort((a, b) => a.invoked - b.invoked);
+
+  const severalWriters = programs.source.filter((source) => source === SEVERAL_WRITERS).length;
   return {
     checker: "sequential",
     status: isIncomplete ? "unknown" : found.kind,
@@ -61,10 +66,7 @@ export const checkSequential = (
       processes: programs.processes.length,
       keys: programs.keys,
       leftOut,
-      severalWriters: programs.source.reduce(
-        (sum, source) => sum + (source === SEVERAL_WRITERS ? 1 : 0),
-        0,
-      ),
+      severalWriters,
       pattern: found.pattern ?? null,
       counterexample: counterexample.slice(0, SHOWN_MAX).map(shownOperation),
       placed: found.placed,
@@ -73,6 +75,7 @@ export const checkSequential = (
   };
 };
 
+/** The most operations of a counterexample that the details list. */
 const SHOWN_MAX = 100;
 
 interface Found {
@@ -85,17 +88,15 @@ interface Found {
 
 const findVerdict = (programs: Programs, budget: StepBudget): Found => {
   const { operations, source } = programs;
-  const reads = source.reduce(
-    (sum, seen) => sum + (seen >= SEVERAL_WRITERS || seen === NO_WRITER ? 1 : 0),
-    0,
-  );
-  if (reads === 0) {
+  const hasReads = source.some((seen) => seen >= SEVERAL_WRITERS || seen === NO_WRITER);
+  if (!hasReads) {
     return {
       placed: 0,
       kind: "unknown",
       because: "No read succeeded, so there is nothing to check.",
     };
   }
+
   const thinAir = source.findIndex(
     (seen, node) => seen === NO_WRITER && programs.required[node] === 1,
   );
@@ -104,6 +105,7 @@ const findVerdict = (programs: Programs, budget: StepBudget): Found => {
     const because = `Client ${clientOf(phantom)} read ${formatValue(valueRead(phantom))} (#${phantom.invoked}), which was never written.`;
     return { placed: 0, kind: "invalid", because, pattern: "thin air", core: [phantom] };
   }
+
   const decided = searchOrder(programs, budget);
   if (decided.kind === "order") {
     const because = `One order of all ${decided.nodes.length} operations explains every read.`;
@@ -128,6 +130,7 @@ const explainRefutation = (
       ? findCycleReasons(programs, decided.edges, decided.cycle)
       : new Set(decided.nodes);
   let part = [...nodes].sort((a, b) => a - b).flatMap((node) => operations[node] ?? []);
+
   // The nodes reported by an exhausted search may not suffice for a proof. Then a small history is
   // used as a whole.
   const isProof = hasNoOrder(buildPrograms(part, initialValues), {
@@ -136,6 +139,8 @@ const explainRefutation = (
   });
   if (!isProof && operations.length <= WHOLE_MAX) part = [...operations];
   const core = shrinkOperations(part, initialValues);
+
+  // If the constraints of the core have a cycle, its steps are the explanation.
   const small = buildPrograms(core, initialValues);
   const budget = { steps: 0, stepsMax: CORE_STEPS_MAX };
   const forced = new Saturation(small, budget);
@@ -149,6 +154,7 @@ const explainRefutation = (
     }
     return { because: `No order: ${steps.join("; ")}.`, pattern: "cycle", core };
   }
+
   const names = core.slice(0, SENTENCES_MAX).map(describeOperation).join(", ");
   const more = core.length > SENTENCES_MAX ? `, and ${core.length - SENTENCES_MAX} more` : "";
   return {
@@ -158,8 +164,11 @@ const explainRefutation = (
   };
 };
 
+/** Step budget for checking a part of the history again. */
 const CORE_STEPS_MAX = 10_000_000;
+/** Up to this many operations, the whole history is minimized if no smaller part is a proof. */
 const WHOLE_MAX = 300;
+/** Maximum number of steps or operations in a sentence; further ones are counted. */
 const SENTENCES_MAX = 6;
 
 const nameOperation = ({ f, invoked }: Operation): string => `${f} (#${invoked})`;
@@ -171,6 +180,7 @@ const describeStep = (programs: Programs, { edges }: Saturation, edge: number): 
   const by = edges.by[edge] ?? BY_SESSION;
   const first = programs.operations[from]!;
   const second = programs.operations[to]!;
+
   if (by === BY_SESSION) {
     return `client ${clientOf(first)}'s ${nameOperation(first)} precedes its ${nameOperation(second)}`;
   }
@@ -178,6 +188,7 @@ const describeStep = (programs: Programs, { edges }: Saturation, edge: number): 
   if (by === to) {
     return `${describeOperation(second)} returned the value of the ${nameOperation(first)}`;
   }
+
   const reader = programs.operations[by]!;
   const write = programs.operations[programs.source[by] ?? BY_SESSION];
   if (by !== from) {

@@ -33,7 +33,8 @@ export interface SessionDetails {
   readonly unwritten: number;
   /** Kind of the violation; null if there is none. */
   readonly pattern: string | null;
-  /** Visited clock entries, and the budget for them. */
+  /** Number of visited clock entries. */
   readonly steps: number;
+  /** The budget for these steps. */
   readonly stepsMax: number;
 }

@@ -55,11 +55,13 @@ export const checkReadYourWrites = (sessions: Sessions, budget: StepBudget): Rul
   const own = new Map<number, { readonly writes: number[]; readonly upTo: number[] }>();
   const doneUpTo = new Map<number, number>();
   let session = -1;
+
   for (const [node, writer] of sessions.writer.entries()) {
     if (sessions.session[node] !== session) {
       session = sessions.session[node]!;
       own.clear();
     }
+
     const key = sessions.key[node]!;
     const mine = own.get(key) ?? { writes: [], upTo: [] };
     if (writer === IS_WRITE) {
@@ -71,15 +73,18 @@ export const checkReadYourWrites = (sessions: Sessions, budget: StepBudget): Rul
       own.set(key, mine);
       continue;
     }
+
     const [first] = mine.writes;
     if (first === undefined) continue;
     if (writer === FROM_INITIAL) missed ??= { read: node, write: first };
     if (writer < 0) continue;
+
     // Own writes are sorted, so the position of the returned one can be found by binary search.
     const place =
       sessions.session[writer] === session ? countBelow(mine.writes, writer) : mine.writes.length;
     const before = mine.upTo[place - 1];
     if (before !== undefined) addEdge(edges, before, writer, node);
+
     const done = Math.max(place + 1, doneUpTo.get(writer) ?? 0);
     if (!spend(budget, Math.max(0, mine.writes.length - done) + 1)) return OUT_OF_BUDGET;
     for (const write of mine.writes.slice(done)) addEdge(edges, write, writer, node);
@@ -118,6 +123,7 @@ const monotonicReadConstraints = (sessions: Sessions): Constraints => {
 export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const alone = checkMonotonicReads(sessions);
   if (alone.kind !== "holds") return undecidable(alone);
+
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
   const streams = collectSessionWrites(sessions, "own");
@@ -129,6 +135,7 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
       }
     }
   }
+
   const count = sessions.processes.length;
   const seen: Clock = new Int32Array(count);
   let session = -1;
@@ -138,6 +145,7 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
       seen.set(sessions.start.subarray(0, count));
     }
     if (writer === IS_WRITE) continue;
+
     const perSession = streams[sessions.key[node]!] ?? [];
     if (!spend(budget, perSession.length + 1)) return OUT_OF_BUDGET;
     if (writer >= 0) {
@@ -160,10 +168,12 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
 export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const alone = checkMonotonicReads(sessions);
   if (alone.kind !== "holds") return undecidable(alone);
+
   const causal = computeCausalOrder(sessions);
   if (causal.found.kind === "cycle") {
     return createCausalCycleViolation(sessions, causal.edges, causal.found.edges);
   }
+
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
   const streams = collectSessionWrites(sessions, "read");
@@ -199,10 +209,13 @@ export const describeGivenStep = (sessions: Sessions, { from, to, by }: OrderSte
     ? `client ${clientOf(sessions.op[from]!)} did ${eventReference(sessions, from)} before ${eventReference(sessions, to)}`
     : `${describeNode(sessions, to)} returned the value of ${eventReference(sessions, from)}`;
 
-const undecidable = (alone: RuleFinding): RuleFinding => ({
-  kind: "undecidable",
-  why: `reads are not monotonic${alone.kind === "broken" ? ` (${alone.why})` : ""}, so the order in which writes became visible is unknown`,
-});
+const undecidable = (alone: RuleFinding): RuleFinding => {
+  const example = alone.kind === "broken" ? ` (${alone.why})` : "";
+  return {
+    kind: "undecidable",
+    why: `reads are not monotonic${example}, so the order in which writes became visible is unknown`,
+  };
+};
 
 const checkConstraints = (
   sessions: Sessions,
@@ -214,19 +227,19 @@ const checkConstraints = (
     const why = `${describeNode(sessions, read)} should have seen ${describeNode(sessions, write)}`;
     return createViolation(sessions, pattern, why, [write, read]);
   }
+
   const found = sortTopologically(nodes ?? sessions.writer.length, edges);
   if (found.kind === "order") return HOLDS;
-  return createCycleViolation(
-    sessions,
-    pattern,
-    listCycleSteps(sessions, edges, found.edges),
-    ({ from, to, by }) =>
-      by < 0
-        ? `${describeNode(sessions, from)} precedes ${eventReference(sessions, to)} in its session`
-        : `${describeNode(sessions, by)} had to see ${describeNode(sessions, from)}, so ${eventReference(sessions, from)} precedes ${eventReference(sessions, to)}`,
-  );
+
+  const steps = listCycleSteps(sessions, edges, found.edges);
+  return createCycleViolation(sessions, pattern, steps, ({ from, to, by }) => {
+    const write = describeNode(sessions, from);
+    const later = eventReference(sessions, to);
+    if (by < 0) return `${write} precedes ${later} in its session`;
+    return `${describeNode(sessions, by)} had to see ${write}, so ${eventReference(sessions, from)} precedes ${later}`;
+  });
 };
 
-/** `#12`: the event index of the operation's invocation. */
+/** Refers to a node by the event index of its invocation, such as `#12`. */
 export const eventReference = (sessions: Sessions, node: number): string =>
   `#${sessions.op[node]?.invoked ?? "?"}`;

@@ -24,7 +24,11 @@ export interface SessionOptions {
   readonly stepsMax?: number;
 }
 
+const STEPS_MAX = 1e9;
+
 /**
+ * Checks one session guarantee, PRAM or a causal model.
+ *
  * A session is a process. After an operation of unknown outcome its successor starts a new session.
  * Only session order and reads-from matter, not real time.
  *
@@ -33,11 +37,14 @@ export interface SessionOptions {
  * hide a violation but not cause one, and the verdict is at best `unknown`. A read of a phantom
  * value violates PRAM and causal consistency, and leaves the four session guarantees unknown. A
  * successful cas is a read followed by a write; their atomicity is not checked.
+ *
+ * @param history Reads, writes and cas of registers.
+ * @param guarantee The main name of the model. `checkConsistency` also accepts aliases.
  */
 export const checkSession = (
   history: History,
   guarantee: SessionGuarantee,
-  { stepsMax = 1e9 }: SessionOptions = {},
+  { stepsMax = STEPS_MAX }: SessionOptions = {},
 ): Verdict<SessionDetails> => {
   const sessions = groupBySession(history);
   const budget: StepBudget = { steps: 0, stepsMax };
@@ -46,6 +53,7 @@ export const checkSession = (
     thinAir !== undefined && EXPLAINS_VALUES.has(guarantee)
       ? createThinAirViolation(thinAir)
       : CHECKS[guarantee](sessions, budget);
+
   const base = { checker: guarantee, details: detailsOf(guarantee, sessions, found, budget) };
   if (found.kind === "broken") {
     return {
@@ -55,15 +63,12 @@ export const checkSession = (
       witness: eventsOf(found.ops),
     };
   }
+
   const why = explainUnknown(sessions, found, budget);
-  return why === null
-    ? {
-        ...base,
-        status: "valid",
-        because: `Holds for ${sessions.reads} reads in ${sessions.processes.length} sessions.`,
-        witness: [],
-      }
-    : { ...base, status: "unknown", because: why, witness: [] };
+  if (why !== null) return { ...base, status: "unknown", because: why, witness: [] };
+
+  const because = `Holds for ${sessions.reads} reads in ${sessions.processes.length} sessions.`;
+  return { ...base, status: "valid", because, witness: [] };
 };
 
 const CHECKS: {
@@ -79,6 +84,7 @@ const CHECKS: {
   "causal-memory": checkCausalMemory,
 };
 
+/** The models that a read of a phantom value violates. */
 const EXPLAINS_VALUES: ReadonlySet<SessionGuarantee> = new Set<SessionGuarantee>([
   "pram",
   "causal",

@@ -21,10 +21,13 @@ export interface Sessions {
   readonly processes: readonly number[];
   /** Nodes of session s: start[s] .. start[s + 1] - 1. */
   readonly start: Int32Array;
-  /** Per node: its session, its key, and the write that it read or one of the constants above. */
+  /** Per node: its session. */
   readonly session: Int32Array;
+  /** Per node: its key. */
   readonly key: Int32Array;
+  /** Per node: the write that it read, or one of the constants above. */
   readonly writer: Int32Array;
+  /** Per node: its operation. */
   readonly op: readonly Operation[];
   readonly keys: number;
   readonly reads: number;
@@ -39,12 +42,14 @@ export const groupBySession = memoize((history: History): Sessions => {
   const { programs, leftOut } = programsOf(history);
   const { operations, processes, source, to, required } = programs;
   const start = new Int32Array(processes.length + 1);
+
   /** The operation of each node, and for a read the operation that it read from. */
   const nodes: { readonly at: number; readonly source: number }[] = [];
   const writeNode = new Int32Array(operations.length);
   const unwritten: Operation[] = [];
   let ambiguous = leftOut;
   let writes = 0;
+
   for (const p of processes.keys()) {
     for (let at = programs.start[p]!; at < programs.start[p + 1]!; at++) {
       const from = source[at]!;
@@ -61,6 +66,7 @@ export const groupBySession = memoize((history: History): Sessions => {
     }
     start[p + 1] = nodes.length;
   }
+
   return {
     processes,
     start,

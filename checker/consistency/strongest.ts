@@ -45,8 +45,8 @@ export interface StrongestOptions {
   /** Step budget of all checks together. The default takes at most about two seconds. */
   readonly stepsMax?: number;
   /**
-   * Nobody waits for the answer: models are left undecided once the passes over the history exceed
-   * the budget.
+   * Set this if nobody waits for the answer. Models are then left undecided once the passes over
+   * the history exceed the budget.
    */
   readonly isInformational?: boolean;
   /** The verdict on linearizability, if already known. */
@@ -60,13 +60,15 @@ const SHARES: { readonly [model in ConsistencyName]?: number } = {
   linearizable: 1 / 200,
   sequential: 1 / 2,
 };
+/** The share of each other model. */
 const SHARE = 1 / 10;
 /** What the check of one model costs for each operation, before it searches. */
 const PASS_STEPS = 200;
 
 /**
- * The strongest consistency models that a history of registers has, and the weakest that it
- * violates.
+ * Finds the strongest consistency models that a history of registers has, and the weakest that it
+ * violates. Models that cannot be decided within the budget are listed as `unknown`, and so are all
+ * models if the history has other operations than read, write and cas.
  */
 export const strongestConsistency = (
   history: History,
@@ -75,16 +77,19 @@ export const strongestConsistency = (
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const found = new Map<ConsistencyName, ModelFinding>();
   const nothing = nothingToJudge(history);
+
   let left = options.isInformational === true ? stepsMax : Number.POSITIVE_INFINITY;
   const ask = (model: ConsistencyName): Undecided => {
     if (model === "linearizable" && options.linearizable !== undefined) return options.linearizable;
-    if ((left -= PASS_STEPS * columnsOf(history).count) <= 0) {
+    left -= PASS_STEPS * columnsOf(history).count;
+    if (left <= 0) {
       return unknown(`Not checked in a history of this length; expect ${model} to decide it.`);
     }
     return checkConsistency(history, model, {
       stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? SHARE)),
     });
   };
+
   for (const model of ["linearizable" as const, ...CONSISTENCY_NAMES.toReversed()]) {
     if (found.has(model)) continue;
     const { status, because, witness } = nothing ?? ask(model);
@@ -95,6 +100,7 @@ export const strongestConsistency = (
       found.set(other, { model: other, status, because, witness, by: model });
     }
   }
+
   const models = CONSISTENCY_NAMES.flatMap((name) => found.get(name) ?? []);
   const named = (which: (finding: ModelFinding) => boolean): ConsistencyName[] =>
     models.filter(which).map(({ model }) => model);
@@ -146,6 +152,8 @@ export interface StrongestVerdictOptions extends StrongestOptions {
  * One verdict for the claimed models: invalid if one is violated, valid if all hold. The sentence
  * names the strongest models that hold and the weakest that are violated, with the reason for the
  * first of these.
+ *
+ * @throws TypeError if a claimed model is unknown
  */
 export const checkStrongest = (
   history: History,
@@ -159,6 +167,7 @@ export const checkStrongest = (
     if (model.kind === "problem") throw new TypeError(model.problem);
     return found.models.find((finding) => finding.model === model.model)!;
   });
+
   const broken = claims.find(({ status }) => status === "invalid");
   const open = claims.find(({ status }) => status === "unknown");
   const [explained] = sortViolated(found, broken?.model);
@@ -200,12 +209,15 @@ const describeStrongest = (
   if (violated.length === 0 && holds.length === 0) {
     return `No model could be checked: ${reason(models[0]?.model)}.`;
   }
+
   const open = possible.filter((name) => !holds.includes(name));
   const parts: string[] = [];
   if (holds.length > 0) parts.push(`Holds: ${holds.join(", ")}.`);
   if (open.length > 0) parts.push(`Not decided: ${open.join(", ")}.`);
+
   const [first, ...others] = violated;
   if (first === undefined) return parts.join(" ");
-  const more = others.length === 0 ? "" : ` Also violated: ${others.join(", ")}.`;
-  return `${parts.join(" ")}${parts.length > 0 ? " " : ""}Weakest violated model: ${first}: ${reason(first)}.${more}`;
+  parts.push(`Weakest violated model: ${first}: ${reason(first)}.`);
+  if (others.length > 0) parts.push(`Also violated: ${others.join(", ")}.`);
+  return parts.join(" ");
 };

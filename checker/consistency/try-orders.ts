@@ -20,29 +20,26 @@ import { NONE, type Programs } from "./programs.js";
 export type SearchResult =
   | { readonly kind: "order"; readonly nodes: readonly number[] }
   | { readonly kind: "none" }
-  /** `placed`: the largest number of operations placed at one time. */
+  /** `placed` is the largest number of operations that were placed at one time. */
   | { readonly kind: "budget"; readonly placed: number };
 
-/**
- * Limits on the deviation from real time, as shares of the history, and the share of the budget for
- * each of them.
- */
+/** Limits on the deviation from real time, as shares of the history. */
 const DEPARTURES = [0, 1 / 256, 1 / 32, 1 / 4];
+/** The share of the budget for each of these limits. */
 const SHARE = 1 / 8;
 
-/** `edges`: acyclic constraints that every order must satisfy. */
+/** `edges` are acyclic constraints that every order must satisfy. */
 export const tryOrders = (
   programs: Programs,
   edges: EdgeList,
   budget: StepBudget,
 ): SearchResult => {
   const length = programs.begun.reduce((most, index) => Math.max(most, index), 0);
-  let placed = 0;
+  const departures = [...DEPARTURES.map((share) => share * length), Number.POSITIVE_INFINITY];
   const whole = budget.stepsMax - budget.steps;
-  for (const departure of [
-    ...DEPARTURES.map((share) => share * length),
-    Number.POSITIVE_INFINITY,
-  ]) {
+
+  let placed = 0;
+  for (const departure of departures) {
     const last = departure === Number.POSITIVE_INFINITY;
     const stepsMax = last
       ? budget.stepsMax
@@ -66,19 +63,28 @@ interface Fork {
 
 /** Limits the memory for explored states to 200 MB. */
 const REMEMBERED_MAX = 1e8;
+/**
+ * Steps for each number in a state. Storing and looking up a state is more expensive than a step of
+ * the other checkers.
+ */
+const STATE_STEPS = 10;
 
 class OrderSearch {
   readonly #programs: Programs;
   readonly #edges: EdgeList;
   readonly #departure: number;
+  /** The edges that leave node n are `#list[#first[n]]` .. `#list[#first[n + 1] - 1]`. */
   readonly #first: Int32Array;
   readonly #list: Int32Array;
   /** Per node: number of unplaced nodes that must precede it. */
   readonly #waiting: Int32Array;
-  /** Next node per program; current value per key; unplaced writes and required reads per value. */
+  /** Per program: its next node. */
   readonly #next: Int32Array;
+  /** Per key: its current value. */
   readonly #held: Int32Array;
+  /** Per value: number of unplaced writes. */
   readonly #writersLeft: Int32Array;
+  /** Per value: number of unplaced required reads. */
   readonly #readersLeft: Int32Array;
   readonly #nodes: number[] = [];
   /** Per placed node: the previous value of its key. */
@@ -91,10 +97,14 @@ class OrderSearch {
     this.#programs = programs;
     this.#edges = edges;
     this.#departure = departure;
+
     const count = programs.operations.length;
-    ({ start: this.#first, rows: this.#list } = groupRows(Int32Array.from(edges.from), count));
+    const outgoing = groupRows(Int32Array.from(edges.from), count);
+    this.#first = outgoing.start;
+    this.#list = outgoing.rows;
     this.#waiting = new Int32Array(count);
     for (const to of edges.to) this.#waiting[to] = this.#waiting[to]! + 1;
+
     this.#next = programs.start.slice(0, programs.processes.length);
     this.#held = programs.initial.slice();
     this.#writersLeft = new Int32Array(programs.values);
@@ -118,11 +128,9 @@ class OrderSearch {
         this.#takeReads();
         placed = Math.max(placed, this.#nodes.length);
         if (this.#requiredLeft === 0) return { kind: "order", nodes: this.#nodes };
-        // Storing and looking up a state is more expensive than a step of the other checkers.
-        if (
-          !spend(budget, 10 * (this.#next.length + this.#held.length)) ||
-          this.#remembered > REMEMBERED_MAX
-        ) {
+
+        const steps = STATE_STEPS * (this.#next.length + this.#held.length);
+        if (!spend(budget, steps) || this.#remembered > REMEMBERED_MAX) {
           return { kind: "budget", placed };
         }
         forks.push({
@@ -131,6 +139,7 @@ class OrderSearch {
           tried: 0,
         });
       }
+
       const fork = forks.at(-1);
       if (fork === undefined) return { kind: "none" };
       while (this.#nodes.length > fork.placed) this.#takeBack();
@@ -170,7 +179,8 @@ class OrderSearch {
 
   #takeReads(): void {
     const { start, to } = this.#programs;
-    for (let again = true; again; ) {
+    let again = true;
+    while (again) {
       again = false;
       const horizon = this.#horizon();
       for (const p of this.#next.keys()) {
@@ -199,6 +209,7 @@ class OrderSearch {
         continue;
       }
       if (to[node] === NONE || !this.#isFree(node, horizon)) continue;
+
       const held = this.#held[key[node]!]!;
       const owed = this.#readersLeft[held]! - (seen === held && required[node] === 1 ? 1 : 0);
       // A required read still needs the current value, which will not be written again.

@@ -39,14 +39,13 @@ class View {
   readonly #nodes: readonly number[];
   readonly #bySession = new Map<number, number[]>();
   readonly #rank = new Map<number, number>();
-  /**
-   * By rank: the past of the node without itself, and how much of each session was already merged
-   * into it.
-   */
+  /** By rank: the past of the node, without itself. */
   readonly #clocks: Int32Array;
+  /** By rank: how much of each session was already merged into the clock. */
   readonly #joined: Int32Array;
-  /** By rank: logical time at which the clock last grew, and at which it was last completed. */
+  /** By rank: the logical time at which the clock last grew. */
   readonly #grown: Int32Array;
+  /** By rank: the logical time at which the clock was last completed. */
   readonly #whole: Int32Array;
   #now = 1;
   #broken = false;
@@ -56,6 +55,7 @@ class View {
     this.#input = input;
     this.#viewer = viewer;
     this.#width = sessions.processes.length;
+
     const nodes = new Set<number>();
     for (let node = sessions.start[viewer]!; node < sessions.start[viewer + 1]!; node++) {
       nodes.add(node);
@@ -66,9 +66,11 @@ class View {
       const session = sessions.session[node]!;
       addTo(this.#bySession, session, node);
     }
+
     const invoked = (node: number): number => sessions.op[node]?.invoked ?? 0;
     this.#nodes = [...nodes].sort((a, b) => invoked(a) - invoked(b) || a - b);
     for (const [rank, node] of this.#nodes.entries()) this.#rank.set(node, rank);
+
     this.#clocks = new Int32Array(this.#nodes.length * this.#width);
     this.#joined = new Int32Array(this.#clocks.length);
     this.#grown = new Int32Array(this.#nodes.length).fill(1);
@@ -83,6 +85,7 @@ class View {
       clock.set(sessions.start.subarray(0, this.#width));
       given(node, clock);
     }
+
     for (;;) {
       const before = this.#now;
       for (const [rank, node] of this.#nodes.entries()) {
@@ -109,12 +112,14 @@ class View {
     const since = this.#whole[rank]!;
     let steps = this.#bySession.size;
     let grown = false;
-    // Its own session first, because that clock already contains most of the others.
+
+    // Its own session comes first, because that clock already contains most of the others.
     const [before, beforeAt] = this.#lastBefore(own, node);
     if (before !== -1 && this.#grown[before]! > since) {
       steps += this.#width;
       grown = joinInto(clock, this.#clocks, beforeAt);
     }
+
     for (const session of this.#bySession.keys()) {
       const bound = clock[session]!;
       if (session === own || bound === sessions.start[session]) continue;
@@ -128,6 +133,7 @@ class View {
       steps += this.#width;
       if (joinInto(clock, this.#clocks, otherAt)) grown = true;
     }
+
     this.#whole[rank] = this.#now;
     if (grown) this.#grow(rank);
     if (clock[own]! > node) this.#broken = true;
@@ -149,13 +155,14 @@ class View {
   }
 
   /**
-   * Other writes to the key that precede a read also precede the write that it returned. False if
-   * this is impossible.
+   * Makes the other writes to the key that precede a read also precede the write that it returned.
+   * Returns false if this is impossible.
    */
   #bind(rank: number, read: number): boolean {
     const { sessions, streams, given } = this.#input;
     const writer = sessions.writer[read]!;
     if (sessions.session[read] !== this.#viewer || writer < FROM_INITIAL) return true;
+
     const target = this.#rank.get(writer) ?? -1;
     const clock = this.#clockAt(target);
     let possible = true;

@@ -59,9 +59,11 @@ export const checkPram = (sessions: Sessions, budget: StepBudget): RuleFinding =
 export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
+
   const width = sessions.processes.length;
   if (sessions.writer.length * width > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
   if (!spend(budget, sessions.writer.length * width)) return OUT_OF_BUDGET;
+
   const pasts = new Int32Array(sessions.writer.length * width);
   const pastOf = (node: number): Clock => pasts.subarray(node * width, (node + 1) * width);
   for (const node of found.nodes) {
@@ -76,6 +78,7 @@ export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleF
     mergeClock(past, pastOf(writer));
     include(past, sessions.session[writer]!, writer + 1);
   }
+
   const given = (node: number, clock: Clock): void => mergeClock(clock, pastOf(node));
   return checkEachView(sessions, { given, budget }, () => ({
     from: [...edges.from],
@@ -123,6 +126,7 @@ export const saturateView = (
   const count = sessions.writer.length;
   const width = sessions.processes.length;
   if (count * width > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
+
   const clocks = new Int32Array(count * width);
   const clockOf = (node: number): Clock => clocks.subarray(node * width, (node + 1) * width);
   for (;;) {
@@ -132,6 +136,7 @@ export const saturateView = (
     }
     if (!spend(budget, (count + edges.from.length) * width)) return OUT_OF_BUDGET;
     fillClocks(sessions, edges, found.nodes, clockOf);
+
     const known = edges.from.length;
     let stuck: { readonly read: number; readonly write: number } | null = null;
     for (let read = sessions.start[viewer]!; read < sessions.start[viewer + 1]!; read++) {
@@ -150,7 +155,7 @@ export const saturateView = (
   }
 };
 
-/** 400 MB of clocks. */
+/** This many entries take 400 MB. */
 const CLOCK_ENTRIES_MAX = 1e8;
 
 /** Sets the clock of each node to its past, including itself. */
