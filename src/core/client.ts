@@ -26,8 +26,8 @@ export interface Client {
   /** The node that the operation will be sent to. It is recorded in the invocation event. */
   nodeFor(op: Invocation): string;
   /**
-   * `operation`: index of its invocation in the history, which requests to the reference store
-   * carry.
+   * Executes one operation. `operation` is the index of its invocation in the history, which
+   * requests to the reference store carry.
    */
   invoke(op: Invocation, operation?: number): Promise<Completion>;
   close(): void;
@@ -48,21 +48,20 @@ export interface Exchange {
     readonly headers: { readonly [name: string]: string };
     readonly body: string;
   };
-  /** Null: none came, for the reason in `error`. */
+  /** The reply. Null if none came, for the reason in `error`. */
   readonly reply: Reply | null;
   readonly error?: string;
   readonly tookMs: number;
 }
 
-/** All keys of all runs begin with it, and so do the names of their tables and queues. */
+/** All keys of all runs begin with this prefix, and so do the names of their tables and queues. */
 export const OWN_PREFIX = "kvtest";
 
 export interface Reply {
-  /** In other protocols than HTTP: the HTTP status with the same meaning. */
+  /** The HTTP status. Other protocols use the one with the same meaning. */
   readonly status: number;
   /**
-   * Only in those protocols: their own name for it, such as NOT_FOUND or "exit 1"; "" for a
-   * success.
+   * What another protocol calls the status, such as NOT_FOUND or "exit 1". It is "" for a success.
    */
   readonly code?: string;
   /** Whether the text is always JSON, and never a bare value. */
@@ -70,7 +69,7 @@ export interface Reply {
   readonly text: string;
 }
 
-/** In place of a node, if the client chose one itself. The history then names none. */
+/** Stands in place of a node if the client chose one itself. The history then names none. */
 export const UNKNOWN_NODE = "";
 
 /** The same client, with some of its methods replaced. */

@@ -25,8 +25,8 @@ import type { FaultNeeds } from "./trial.js";
 export interface Database {
   readonly name: string;
   /**
-   * Validates its settings for this placement, and starts nothing. Adds to `problems`; null: they
-   * leave nothing to go on with.
+   * Validates the settings for this placement, and starts nothing. Adds what is wrong to
+   * `problems`, and returns null if that leaves nothing to go on with.
    */
   configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase | null;
   /**
@@ -53,11 +53,13 @@ export interface Placement {
   /** The directory or the container image with its programs. */
   readonly bin?: string;
   readonly image?: string;
-  /** Of a cluster that runs already, and the commands that act on its nodes. */
+  /** The addresses of a cluster that runs already. */
   readonly endpoints?: readonly string[];
+  /** The commands that act on the nodes of such a cluster. */
   readonly nodeCommands?: Given;
 }
 
+/** A database with its settings applied: what it can do, what it promises, and how it starts. */
 export interface ConfiguredDatabase {
   readonly info: DatabaseInfo;
   readonly nodes: readonly string[];
@@ -69,6 +71,7 @@ export interface ConfiguredDatabase {
   readonly defaults: Given;
   /** Its own workloads, instead of kvtest's. */
   readonly workloads?: { readonly [name: string]: Workload };
+  /** Which faults it must survive, and how quickly it reacts. */
   readonly campaign: Tolerance;
   /** Whether a cluster that it has started can serve several runs. Default: no. */
   readonly canReconnect?: boolean;
@@ -76,11 +79,11 @@ export interface ConfiguredDatabase {
   readonly failOnLog?: readonly string[];
   /** What its settings rule out, also under these kinds of faults. */
   guarantees(faults: readonly string[]): Guarantees;
-  /** What only this database has against the test. */
+  /** The reasons why this database cannot run the test, besides those that `support` shows. */
   findProblems?(test: TestSpec): readonly string[];
   /**
-   * The settings to change if only these of its nodes remain; null: they do not suffice. Absent:
-   * none.
+   * The settings that must change if only these of its nodes remain, or null if they are too few.
+   * Without this method, no setting changes.
    */
   restrict?(remaining: readonly string[]): Given | null;
   /**
@@ -139,8 +142,11 @@ export interface DatabaseSupport {
   /** Whether asking for the leader writes a key, so that a run must not do it all the time. */
   readonly findsLeaderByWrites?: boolean;
   /**
-   * all: clients use every node. some: they use fixed ones. leader: they follow the leader.
-   * unknown: they choose themselves.
+   * Which nodes the clients use.
+   * - all: every node.
+   * - some: a fixed part of the nodes.
+   * - leader: they follow the leader.
+   * - unknown: they choose for themselves.
    */
   readonly clientNodes: "all" | "some" | "leader" | "unknown";
   /** The longest time for which it delays replication on purpose, ms. */
@@ -149,12 +155,13 @@ export interface DatabaseSupport {
 
 /** What a run claims by default. */
 export interface Promised {
-  /** A consistency model and an isolation level; null: nothing. */
+  /** The consistency model of its registers. Null: it promises none. */
   readonly registers: string | null;
+  /** The isolation level of its transactions. Null: it promises none. */
   readonly transactions: string | null;
   /** Workloads such as watch, lock and log, whose checks it need not pass. */
   readonly except?: readonly string[];
-  /** false: a run with faults claims nothing. */
+  /** Whether the promises hold under faults. If not, a run with faults claims nothing. */
   readonly underFaults: boolean;
   /** The replicas converge only under these kinds of faults. Absent: under all. */
   readonly convergesUnder?: readonly string[];
@@ -182,7 +189,9 @@ export const FAILOVER_MS = 2000;
 /** Enough for most stores to take a snapshot and to drop the log before it. */
 export const WRITES_UNTIL_SNAPSHOT = 1250;
 
-/** What a database says about its failover. Undefined: nothing, so it must be measured. */
+/**
+ * What a database says about its failover. Undefined if it says nothing, so it must be measured.
+ */
 export function findStatedFailover({
   support,
   campaign,
@@ -250,7 +259,7 @@ export interface StartContext {
   /** The host of each node, if the network is "hosts". Only `cluster` can use them. */
   readonly hosts?: readonly ConnectedHost[];
   readonly recordMessages: boolean;
-  /** For each HTTP request of a client. `operation`: the index of its invocation. */
+  /** Called for each request of a client. `operation` is the index of its invocation. */
   readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
   readonly observer: RunObserver;
   /** Writes to the log of the run that has the cluster at the moment. Absent: there is none. */
@@ -261,7 +270,7 @@ export interface StartContext {
    * The shapes of keys and values to leave out, because an earlier cluster has failed with them.
    */
   readonly failedShapes?: readonly string[];
-  /** For callers that run the preflight of a definition themselves. */
+  /** Set by callers that run the preflight of a definition themselves. */
   readonly skipsPreflight?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
   readonly cancelStart?: AbortSignal;
@@ -273,7 +282,7 @@ export interface StartedDatabase {
   /** Nodes that have exited since they were ready. They belong into the history. */
   readonly exits?: readonly NodeExit[];
   /**
-   * It belongs into the history too. Absent: the database gets the keys and values of the history.
+   * Which keys and values the database gets, for the history. Absent: those of the history itself.
    */
   readonly data?: DataCoverage;
   /**
@@ -288,13 +297,17 @@ export interface ClusterClients {
   /** The nodes that client threads are assigned to, in turn. */
   readonly homes: readonly string[];
   /**
-   * each: every home must serve its clients. leader: only one does at a time. routed: clients find
-   * the right node. unaddressed: they do, and kvtest does not learn which it was.
+   * Which nodes must serve the clients.
+   * - each: every home must serve its own.
+   * - leader: only one does at a time.
+   * - routed: the clients find the right node.
+   * - unaddressed: they do, and kvtest does not learn which it was.
    */
   readonly serving: "each" | "leader" | "routed" | "unaddressed";
   /**
-   * `mapping`: maps operations to transactions; null: the client executes them as they are. `name`:
-   * of a client that faults can hit by itself, such as client:0.
+   * Opens a client. `mapping` turns operations into transactions; if it is null, the client
+   * executes them as they are. A client that faults can hit by itself has a `name`, such as
+   * client:0.
    */
   readonly open: (home: string, mapping: TxnMapping | null, name?: string) => Client;
   /** The processes of such clients. Absent: they run inside kvtest. */

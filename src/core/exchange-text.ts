@@ -3,15 +3,22 @@
 import type { Exchange, Reply } from "./client.js";
 import { hideSecrets } from "./secrets.js";
 
+/** Enough for an error message, and little enough for a line or two. */
 const SHOWN_LENGTH = 300;
 
+/** The text as one line of at most this length, with its secrets hidden. */
 export function shorten(text: string, length = SHOWN_LENGTH): string {
   const line = hideSecrets(text.slice(0, 2 * length).replaceAll(/[\s\p{Cc}]+/gu, " ")).trim();
   return line.length > length ? `${line.slice(0, length)}...` : line;
 }
 
-export const formatReply = ({ status, code, text }: Reply, length?: number): string =>
-  `${code === undefined ? status : code && `(${code})`} ${shorten(text, length)}`.trim();
+/**
+ * The status and the beginning of the text, such as `404 not found` or `(NOT_FOUND) no such key`.
+ */
+export function formatReply({ status, code, text }: Reply, length?: number): string {
+  const label = code === undefined ? status : code && `(${code})`;
+  return `${label} ${shorten(text, length)}`.trim();
+}
 
 /** Two lines, the request and the reply, shortened and without headers, which may have secrets. */
 export function formatExchange({

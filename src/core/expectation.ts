@@ -24,11 +24,11 @@ export const METRICS = {
   inversions: "share",
   /** For the stalest read: how long its value had been overwritten. */
   staleness: "ms",
-  /** Share of the time in which the average client was served. */
+  /** Share of the time in which some node served. */
   availability: "share",
   /** Successful operations per second. */
   throughput: "per second",
-  /** The longest period in which no client was served. */
+  /** The longest period in which no node served. */
   outage: "ms",
   /** The longest time from the end of a fault until all clients were served. */
   recovery: "ms",
@@ -41,6 +41,7 @@ export const METRICS = {
 } as const;
 type Metric = keyof typeof METRICS;
 
+/** A bound on a measurement, such as "p99 < 50ms". */
 export interface Limit {
   readonly kind: "limit";
   readonly text: string;
@@ -82,10 +83,14 @@ const METRICS_OF_RUN: { readonly [metric in Metric]?: OperationKind } = {
   "converges within": "write",
 };
 
+/** METRIC [of OPERATION] COMPARISON AMOUNT UNIT [during|outside FAULT] */
+const LIMIT =
+  /^([a-z][a-z0-9 ]*?)(?: of ([\w-]+))? ?(<=|>=|<|>|=) ?([\d.]+) ?([a-z%/ ]*?)(?: (during|outside) ([\w-]+))?$/;
+
 const LIMIT_EXAMPLES =
   'such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "outage < 2s", "lost writes = 0"';
 
-/** Returns the expectation, or what is wrong with the text. */
+/** Parses one expectation. A wrong text gives a `problem` that says what is wrong with it. */
 export function parseExpectation(
   text: string,
 ): Expectation | { readonly kind: "problem"; readonly problem: string } {
@@ -95,23 +100,23 @@ export function parseExpectation(
   if (parseConsistencyName(words).kind !== "problem" || levelNamed(words).kind !== "unknown") {
     return { kind: "claim", text: words, claim: "consistency", model: words };
   }
+
   const problem = (why: string) => ({
     kind: "problem" as const,
     problem: `${JSON.stringify(text)}: ${why}`,
   });
+
   const within = /^converges within (.+)$/.exec(words);
-  const normalized = within === null ? words : `converges within <= ${within[1]}`;
-  const match =
-    /^([a-z][a-z0-9 ]*?)(?: of ([\w-]+))? ?(<=|>=|<|>|=) ?([\d.]+) ?([a-z%/ ]*?)(?: (during|outside) ([\w-]+))?$/.exec(
-      normalized,
-    );
+  const match = LIMIT.exec(within === null ? words : `converges within <= ${within[1]}`);
   if (match === null) {
     return problem(
       `expected a claim (${[...new Set([...CLAIM_NAMES, ...CONSISTENCY_NAMES])].join(", ")}), an isolation level such as serializable or snapshot-isolation, or a limit, ${LIMIT_EXAMPLES}`,
     );
   }
+
   const [, name = "", operation, comparison = "<", amount = "", unit = "", when, whichFault] =
     match;
+
   const metric = findMetric(name);
   if (metric === null) {
     return problem(`unknown metric "${name}" (expected one of ${Object.keys(METRICS).join(", ")})`);
@@ -120,6 +125,7 @@ export function parseExpectation(
   if (bound === null) {
     return problem(`invalid limit "${amount}${unit}" (expected ${UNITS[METRICS[metric]]})`);
   }
+
   let during: string | null;
   if (when === undefined) during = null;
   else if (when === "outside") during = "calm";
@@ -139,6 +145,7 @@ export function parseExpectation(
   if (metric === "recovery" && during === "calm") {
     return problem('"recovery" is measured after faults, not outside them');
   }
+
   let f: string | null;
   if (operation === undefined) f = null;
   else if (operation === "cas") f = operation;
@@ -171,7 +178,10 @@ export interface Expected {
   readonly limits: readonly string[];
 }
 
-/** `text`: the value of `--expect`. `hasLevels`: whether the workload has isolation levels. */
+/**
+ * Parses the value of `--expect`, and adds what is wrong with it to `problems`. With `hasLevels`, a
+ * model is taken for an isolation level.
+ */
 export function readExpected(text: string, hasLevels: boolean, problems: string[]): Expected {
   const found = text.split(",").flatMap((part) => {
     const one = parseExpectation(part);
@@ -179,6 +189,7 @@ export function readExpected(text: string, hasLevels: boolean, problems: string[
     problems.push(`--expect ${one.problem}`);
     return [];
   });
+
   const claims = found.flatMap((one): ClaimName | [] => {
     if (one.kind === "limit") return one.metric === "converges within" ? "converges" : [];
     return hasLevels && one.model !== undefined ? "isolation" : one.claim;
@@ -211,6 +222,7 @@ function parseAmount(
 ): number | null {
   const compact = unit.replaceAll(" ", "");
   if (!Number.isFinite(amount)) return null;
+
   if (wanted === "ms") {
     const factor = { ms: 1, s: 1000, m: 60_000 }[compact];
     return factor === undefined ? null : amount * factor;

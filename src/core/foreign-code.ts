@@ -3,7 +3,7 @@
  *
  * A client library may throw in a callback of its own, for example of a socket, where no caller can
  * catch it. Node.js then reports an uncaught exception for the whole process. The asynchronous
- * context tells which client it came from.
+ * context shows which client it came from.
  *
  * Before Node.js 24, that context slows down every promise of the process from its first use on. So
  * our own code runs without it.
@@ -38,7 +38,8 @@ export const isForeignCode = (): boolean => errorHandlers.getStore() !== undefin
 
 function handle(error: unknown, event: "uncaughtException" | "unhandledRejection"): void {
   const onError = errorHandlers.getStore();
-  if (onError !== undefined) onError(error);
-  // Without another listener Node.js would have ended the process.
-  else if (process.listenerCount(event) === 1) throw error;
+  if (onError !== undefined) return onError(error);
+
+  // Without another listener, Node.js would have ended the process.
+  if (process.listenerCount(event) === 1) throw error;
 }

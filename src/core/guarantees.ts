@@ -13,8 +13,8 @@ export interface Guarantees {
   /** A sentence that says what these rest on, if a test can break that. */
   readonly assumes?: string;
   /**
-   * What options count, by their names in camel case, or by `set NAME`: in general, and with their
-   * values.
+   * What each option counts, by its name in camel case or by `set NAME`. `unit` says it in general,
+   * and `value` for the value that the option has.
    */
   readonly meanings?: {
     readonly [option: string]: { readonly unit: string; readonly value?: string };

@@ -10,7 +10,7 @@ import { UsageError } from "./usage-error.js";
 
 type ListPaths = () => readonly string[];
 
-/** Null outside of a command: the library has no outputs that the user names. */
+/** The inputs so far. It is null outside of a command, because the library has no named outputs. */
 let inputs: Set<string | ListPaths> | null = null;
 
 /** Begins a command. */
@@ -19,8 +19,8 @@ export function forgetInputs(): void {
 }
 
 /**
- * The file need not exist. A function is for paths that take time to find: it is called only if an
- * output exists already.
+ * Notes a file that the command reads. The file need not exist. Paths that take time to find can be
+ * given as a function, which is called only if an output exists already.
  */
 export function recordInput(input: string | ListPaths): void {
   inputs?.add(input);
@@ -33,14 +33,15 @@ export function readInput(file: string): string {
 }
 
 /**
- * `writeOutput` calls it. A command that works or prints first also calls it as soon as it has read
- * its inputs.
+ * Refuses an output that is also an input. `writeOutput` calls this. A command that works or prints
+ * before it writes also calls it as soon as it has read its inputs.
  *
  * @throws UsageError if the output is one of the inputs
  */
 export function requireNoInput(output: string | undefined): void {
   const identity = output === undefined ? null : identify(output);
   if (identity === null) return;
+
   const paths = [...(inputs ?? [])].flatMap((input) =>
     typeof input === "string" ? input : input(),
   );
@@ -51,7 +52,7 @@ export function requireNoInput(output: string | undefined): void {
   ]);
 }
 
-/** Null if there is no such file. */
+/** The device and inode of a file. Null if there is no such file. */
 function identify(path: string): string | null {
   try {
     const { dev, ino } = statSync(path, { bigint: true });

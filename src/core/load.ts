@@ -19,14 +19,18 @@ export function createLoad(
   parameters: WorkloadParameters,
 ): Generator {
   if (test.rate === 0) return emptyGenerator;
+
+  // A workload without a generator gets its operations in random order.
   const names = Object.keys(workload.operations ?? {});
+  const given = test.workload.isBuiltIn
+    ? workload.generator?.(parameters)
+    : createOwnGenerator(workload, parameters);
   const main =
-    (test.workload.isBuiltIn
-      ? workload.generator?.(parameters)
-      : createOwnGenerator(workload, parameters)) ??
+    given ??
     generateOps(parameters.seed, (_, random) => ({
       f: names[uniformIndex(random("f"), names.length)]!,
     }));
+
   // A workload that was created without knowing the database may have cas, which then becomes a
   // write of the new value.
   if (support.operations.includes("cas") || !isRegister(workload)) return main;
@@ -36,8 +40,8 @@ export function createLoad(
 }
 
 /**
- * Ends the run at an operation that no client or checker understands, which would otherwise be held
- * against the database.
+ * The generator of a user's workload. It ends the run at an operation that no client or checker
+ * understands, which would otherwise be held against the database.
  */
 function createOwnGenerator(
   workload: Workload,
@@ -47,10 +51,12 @@ function createOwnGenerator(
   const refuse = (problem: string): never => {
     throw new UsageError("invalid test:", [`workload.generator ${problem}`]);
   };
+
   const generator = workload.generator(parameters);
   if (typeof generator?.next !== "function") {
     refuse("returned no generator (expected one from gen, such as gen.generateOps)");
   }
+
   const names = isRegister(workload)
     ? ["read", "write", "cas"]
     : workload.operations && Object.keys(workload.operations);

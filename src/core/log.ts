@@ -28,14 +28,16 @@ export const countMissing = (of: number, missing: readonly string[]): WaitState 
 });
 
 export interface LoggedWait {
-  /** It follows the words "waiting for". */
+  /** What is waited for. In the log it follows the words "waiting for". */
   readonly what: string;
   readonly describe: () => WaitState;
 }
 
 export type WaitEnding = "finished" | "stopped" | "gave up";
 
-/** Most waits are shorter. A run that is killed has the state of a longer one among its last lines. */
+/**
+ * Most waits are shorter. A run that is killed has the state of a longer one among its last lines.
+ */
 const REMINDER_MS = 10_000;
 /** More would only repeat the same errors. */
 const MISSING_MAX = 10;

@@ -46,7 +46,7 @@ export interface RunObserver {
   cluster(cluster: TestCluster): void;
 }
 
-/** What `given` lacks does nothing. */
+/** An observer with all methods. Those that `given` lacks do nothing. */
 export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver => ({
   phase: (name, detail) => given.phase?.(name, detail),
   fault: (event) => given.fault?.(event),

@@ -15,9 +15,10 @@ type Named = { readonly [name: string]: string | undefined };
 
 const SECRET_NAME = String.raw`(?:passw(?:or)?d|pass(?:phrase)?|_pwd|secret|token|auth|credentials?|(?:api|access|secret|private|signing|encryption|master|jwt)[-_]?key)`;
 const SECRET_VARIABLE = new RegExp(`(?:${SECRET_NAME}|authorization|cookie)$`, "i");
-/** user:password@host, but not image:tag@digest. The first group of each pattern stays. */
+/** The pattern of user:password@host, which does not match image:tag@digest. */
 const CREDENTIALS =
   /((?:\/\/|^|[\s='",])[\w.%~+-]{0,100}:)(?!\/\/)([^\s@'"]{1,200})(?=@(?!sha256:))/g;
+/** What looks like a secret. The first group of each pattern stays, and the rest is hidden. */
 const PATTERNS = [
   CREDENTIALS,
   new RegExp(String.raw`(${SECRET_NAME}=)(?!\*{3},)(?:"[^"\n]*"|'[^'\s]+'|[^\s&;'"]+)`, "gi"),
@@ -32,15 +33,23 @@ const LENGTH_MIN = 6;
 /** Lists of paths and of addresses, and media types. Logs and errors make no sense without them. */
 const PLACE =
   /^(?:(?:\.{0,2}\/[^:=\n]*(?::|$))+|(?:(?:[\w-]+[=@])?(?:\w+:\/\/[\w.-]+(?::\d+)?\/?|[\w.-]*:\d+|\d+(?:\.\d+){3})(?:[,; ]|$))+|(?:application|text)\/[\w.+-]+(?:; ?charset=[\w-]+)?)$/;
-/** Such as "linearizable" or 60000, which kvtest writes too. */
+/** Plain words and numbers such as "linearizable" or 60000, which kvtest writes too. */
 const ORDINARY = /^(?:[a-z]{1,15}|[A-Z]{1,15}|[\d.]{1,10})$/;
 
-/** By value: whether its name says that it is secret, and not only its origin. */
+/**
+ * A longer value is recognised by so many of its first characters, because patterns are limited.
+ */
+const PATTERN_LENGTH_MAX = 2000;
+
+/** The secret values. Each is mapped to whether its name says so, and not only its origin. */
 const secrets = new Map<string, boolean>();
+/** The names that the user has declared to be secret. */
 const declared = new Set<string>();
+/** The values that are no secrets; see `showValues`. */
 const shown = new Set<string>();
 /** Values that are suspect only because the environment has them, such as the name of a CI job. */
 const inherited = new Set<string>();
+/** The patterns for the values above. They are made anew after each change. */
 let compiled: Readonly<Record<"all" | "given" | "named", RegExp>> | null = null;
 
 export const isSecretName = (name: string): boolean =>
@@ -63,8 +72,8 @@ export function showValues(values: readonly string[]): void {
 /**
  * From now on, hides the values of these variables, headers or fields.
  *
- * @param which any: also ordinary words and numbers, as in a file for secrets. named: only those
- * with names such as TOKEN.
+ * @param which the values to hide. "named": only those with names such as TOKEN. "unusual": also
+ * the others, except ordinary words and numbers. "any": those too, as in a file for secrets.
  */
 export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "unusual"): void {
   const add = (value: string, isNamed: boolean): void => {
@@ -82,6 +91,7 @@ export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "
       }
     }
   };
+
   for (const [name, text = ""] of Object.entries(values)) {
     const value = text.replace(/^(?:Bearer|Basic|Token) /, "");
     for (const [, , password] of value.matchAll(CREDENTIALS)) {
@@ -93,14 +103,11 @@ export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "
     if (/^cookie$/i.test(name)) {
       for (const part of value.split(";")) add(part.replace(/^.*?=/, ""), true);
     }
+
+    const isSuspect =
+      which !== "named" && !PLACE.test(value) && (which === "any" || !ORDINARY.test(value));
     if (isSecretName(name)) add(value, true);
-    else if (
-      which !== "named" &&
-      !PLACE.test(value) &&
-      (which === "any" || !ORDINARY.test(value))
-    ) {
-      add(value, false);
-    }
+    else if (isSuspect) add(value, false);
   }
   compiled = null;
 }
@@ -116,16 +123,16 @@ function compile(): NonNullable<typeof compiled> {
     const values = [...secrets].flatMap(([value, isNamed]) =>
       isWanted(value, isNamed) ? [value] : [],
     );
-    // A long value is known by its start, because patterns are limited in size.
-    const escaped = values
-      .toSorted((a, b) => b.length - a.length)
-      .map(
-        (value) =>
-          value.slice(0, 2000).replaceAll(/[^\w]/g, "\\$&") +
-          (value.length > 2000 ? "[^\\s\"']*" : ""),
-      );
+    const escape = (value: string): string => {
+      const start = value.slice(0, PATTERN_LENGTH_MAX).replaceAll(/[^\w]/g, "\\$&");
+      return value.length > PATTERN_LENGTH_MAX ? `${start}[^\\s"']*` : start;
+    };
+
+    // The longest value comes first, because it may contain a shorter one. (?!) matches nothing.
+    const escaped = values.toSorted((a, b) => b.length - a.length).map(escape);
     return new RegExp(["(?!)", ...escaped].join("|"), "g");
   };
+
   const isShown = (value: string): boolean => [...shown].some((one) => one.includes(value));
   return {
     all: toPattern((value, isNamed) => isNamed || !isShown(value)),
@@ -139,8 +146,8 @@ export const hideValues = (text: string): string =>
   text.replace((compiled ??= compile()).all, HIDDEN);
 
 /**
- * For an error or a warning of kvtest, which may quote the user's own files. The output of other
- * programs in it must have been hidden already.
+ * Hides the secrets in an error or a warning of kvtest, which may quote the user's own files. The
+ * output of other programs in it must have been hidden already.
  */
 export const hideInMessage = (text: string): string =>
   text.replace((compiled ??= compile()).given, HIDDEN);
@@ -174,8 +181,8 @@ export function hideAroundNames(text: string, names: readonly string[]): string 
 }
 
 /**
- * For a verdict of kvtest about a user's model. It may quote a state of the model, so secrets are
- * hidden, unless they are plain words like those of kvtest.
+ * Hides the secrets in a verdict about a user's model, which may quote a state of that model. Those
+ * that are plain words, like kvtest's own, stay.
  */
 export function hideAroundWords(text: string): string {
   const hide = (value: string): string => (/^[a-z -]+$/.test(value) ? value : HIDDEN);
@@ -183,28 +190,29 @@ export function hideAroundWords(text: string): string {
 }
 
 /**
- * For a command line that the user has typed, and that is shown unless a name says otherwise. It
- * stays correctly quoted.
+ * Hides the secrets in a command line that the user has typed. Its words are shown unless a name
+ * says that they are secret. The line stays correctly quoted.
  */
 export function hideInCommand(command: string): string {
-  let previous = "";
-  return command.replace(/(?:[^\s'\\]|'[^']*'|\\.)+/g, (quoted) => {
-    const flag = previous;
-    const word = quoted.replace(/'([^']*)'|\\(.)/g, "$1$2");
-    previous = word;
+  const hideSetting = (setting: string, name: string): string =>
+    isSecretName(name) ? `${name}=${HIDDEN}` : setting;
+
+  const hideWord = (word: string, flag: string): string => {
+    if (flag.startsWith("--") && isSecretName(flag) && !word.startsWith("-")) return HIDDEN;
+
     // A password may be the name of the database, or of kvtest itself.
     const isProgram = word === "kvtest" && (flag === "" || flag === "npx");
     const known = isProgram || flag === "--db" || flag === "--database" ? word : hideNamed(word);
-    const hideSetting = (setting: string, name: string): string =>
-      isSecretName(name) ? `${name}=${HIDDEN}` : setting;
-    const hidden =
-      flag.startsWith("--") && isSecretName(flag) && !word.startsWith("-")
-        ? HIDDEN
-        : hideByPattern(
-            flag === "--set"
-              ? known.replace(/([\w.-]+)=(?:(?!,[\w.-]+=).)*/gs, hideSetting)
-              : known,
-          );
+    return hideByPattern(
+      flag === "--set" ? known.replace(/([\w.-]+)=(?:(?!,[\w.-]+=).)*/gs, hideSetting) : known,
+    );
+  };
+
+  let previous = "";
+  return command.replace(/(?:[^\s'\\]|'[^']*'|\\.)+/g, (quoted) => {
+    const word = quoted.replace(/'([^']*)'|\\(.)/g, "$1$2");
+    const hidden = hideWord(word, previous);
+    previous = word;
     return hidden === word ? quoted : quoteArgument(hidden);
   });
 }
@@ -220,7 +228,9 @@ export const hideInOptions = <T>(data: T): T =>
       : text;
   });
 
-/** A copy of plain data with other texts. `field`: the name of the nearest field around a text. */
+/**
+ * A copy of plain data with other texts. `field` is the name of the nearest field around a text.
+ */
 export function replaceTexts<T>(data: T, replace: (text: string, field: string) => string): T {
   const copy = (value: unknown, field: string): unknown => {
     if (typeof value === "string") return replace(value, field);

@@ -21,7 +21,7 @@ export type ParseResult<T> =
   | { readonly ok: false; readonly problems: readonly string[] };
 
 export const NODES_MAX = 50;
-/** Of nodes that are given by name, as for Maelstrom. */
+/** The largest number of nodes that are given by name, as for Maelstrom. */
 export const NAMED_NODES_MAX = 200;
 
 export const nameNodes = (count: number): readonly string[] =>
@@ -85,7 +85,7 @@ export interface DatabaseInfo {
   readonly isBuiltIn: boolean;
   /** Null: not known. */
   readonly version: string | null;
-  /** As for `--set`. Secrets are hidden. */
+  /** The settings as `--set` takes them. Secrets are hidden. */
   readonly settings: { readonly [name: string]: string };
   /** The settings in words. */
   readonly description: readonly string[];
@@ -103,7 +103,7 @@ export interface DatabaseInfo {
   readonly messages?: "maelstrom";
   /** The minimum share of successful operations, 0..1. Absent: any. */
   readonly availability?: number;
-  /** Precedes every key of the history in the database. Absent: nothing does. */
+  /** The text that precedes every key of the history in the database. Absent: none does. */
   readonly keyPrefix?: string;
   /** Settings that permit violations of linearizability. Absent: none are known. */
   readonly weakSettings?: readonly { readonly option: string; readonly reason: string }[];
@@ -170,6 +170,7 @@ export interface SuiteTestReference {
   readonly test: string;
 }
 
+/** Which faults a test has, and how its trials are chosen. */
 export interface NemesisConfig {
   /** Kinds of faults, and names of the user's own. */
   readonly faults: readonly string[];
@@ -193,7 +194,7 @@ export interface NemesisConfig {
   readonly between?: readonly string[];
   /** Severity of the faults, where it differs from the defaults. */
   readonly params?: FaultParams;
-  /** As for `--trials`. Absent: those that fit into the time limit. */
+  /** The trials that `--trials` names. Absent: those that fit into the time limit. */
   readonly trials?: readonly string[];
   /**
    * With `trials`: the kinds among whose trials it selects. `faults` then has only those that

@@ -51,15 +51,17 @@ export interface Trial {
   readonly aims?: readonly string[];
 }
 
+/** A period of a trial with its own faults. */
 export interface Step {
   /** Their times count from the beginning of the step. */
   readonly faults: readonly TimedFault[];
   readonly forMs: number;
   /**
    * The event that ends the step, once all its faults are in effect. `forMs` is then only a limit.
-   * A number: so many writes are acknowledged by the nodes that the faults have left alone.
-   * "failover": one is. "election": those nodes begin to talk to each other, or acknowledge a
-   * write. Absent: it lasts for its time.
+   * - a number: so many writes are acknowledged by the nodes that the faults have left alone.
+   * - "failover": one such write is acknowledged.
+   * - "election": those nodes begin to talk to each other, or acknowledge a write.
+   * - absent: the step lasts for its time.
    */
   readonly until?: number | "failover" | "election";
   /** How long it goes on after that event. Absent: not at all. */
@@ -107,18 +109,18 @@ export const listFaults = (trials: readonly Trial[]): readonly TimedFault[] =>
 export const sumDurations = (trials: readonly Trial[]): number =>
   trials.flatMap(({ steps }) => steps).reduce((ms, { forMs }) => ms + forMs, 0);
 
-/** About as long as an election. */
+/** The time for which a step usually waits for its event: about as long as an election. */
 const EVENT_MS = 2000;
 
 /** Like `sumDurations`, if the events that steps wait for come as soon as they usually do. */
-export const estimateDuration = (trials: readonly Trial[]): number =>
-  trials
-    .flatMap(({ steps }) => steps)
-    .reduce(
-      (ms, { forMs, until, thenMs = 0 }) =>
-        ms + (until === undefined ? forMs : Math.min(forMs, (until === 0 ? 0 : EVENT_MS) + thenMs)),
-      0,
-    );
+export function estimateDuration(trials: readonly Trial[]): number {
+  const estimateStep = ({ forMs, until, thenMs = 0 }: Step): number => {
+    if (until === undefined) return forMs;
+    const waitMs = until === 0 ? 0 : EVENT_MS;
+    return Math.min(forMs, waitMs + thenMs);
+  };
+  return trials.flatMap(({ steps }) => steps).reduce((ms, step) => ms + estimateStep(step), 0);
+}
 
 /** The same trial with other faults. `change` returns null to leave one out. */
 export const changeFaults = (

@@ -17,7 +17,8 @@ export class UsageError extends Error {
 }
 
 /**
- * A host that cannot be used, or was lost. In a file of its own, because every command loads it.
+ * A host that cannot be used, or was lost. It is defined here because every command loads this
+ * file.
  */
 export class HostError extends Error {}
 

@@ -3,11 +3,8 @@
 import { readFileSync } from "node:fs";
 import { packageFile } from "../../nemesis/host/package-file.js";
 
-export const readVersionOfKvtest = (): string =>
-  String(
-    (
-      JSON.parse(readFileSync(packageFile("package.json"), "utf8")) as {
-        readonly version?: unknown;
-      }
-    ).version,
-  );
+export function readVersionOfKvtest(): string {
+  const text = readFileSync(packageFile("package.json"), "utf8");
+  const { version } = JSON.parse(text) as { readonly version?: unknown };
+  return String(version);
+}
