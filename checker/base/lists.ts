@@ -1,4 +1,4 @@
-/** Binary search, and lists and counts in maps. */
+/** Binary search, lists and counts in maps, and entries of tables. */
 
 /**
  * Number of entries of an ascending list that are less than `bound`. Searches only from `low` to
@@ -52,3 +52,9 @@ export function addTo<Key, Member>(lists: Map<Key, Member[]>, key: Key, member: 
   if (list === undefined) lists.set(key, [member]);
   else list.push(member);
 }
+
+/** The entry of a table for a name from outside, which may be "constructor" or "toString". */
+export const lookUp = <Entry>(
+  table: { readonly [name: string]: Entry },
+  name: string,
+): Entry | undefined => (Object.hasOwn(table, name) ? table[name] : undefined);

@@ -8,6 +8,7 @@
  * uninterpreted.
  */
 
+import { lookUp } from "../base/lists.js";
 import type { FaultEvent, Json, RunEvent } from "./event.js";
 
 export interface NemesisEvent {
@@ -69,7 +70,7 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
     const { value } = done;
 
     const [, verb, what = f] = START_OR_STOP.exec(f) ?? [];
-    const endable = verb === "stop" ? [what] : (ENDS[f] ?? []);
+    const endable = verb === "stop" ? [what] : (lookUp(ENDS, f) ?? []);
     const ended = endable.filter((kind) => active.has(kind));
     for (const kind of ended) {
       add(done, { f: kind, phase: "end", fault: active.get(kind)!, value });

@@ -6,6 +6,7 @@
  * name are equal, sets are lists in a fixed order, and tags are ignored.
  */
 
+import { lookUp } from "../base/lists.js";
 import { Bytes, Ints } from "./growable.js";
 import { appendUtf8, decodeUtf8 } from "./utf8.js";
 import { FALSE, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
@@ -536,7 +537,7 @@ export class Scanner {
     const isUnicode = /^u[0-9a-fA-F]{4}$/.test(name);
     const value = isUnicode
       ? String.fromCharCode(Number.parseInt(name.slice(1), 16))
-      : (CHARACTERS[name] ?? null);
+      : (lookUp(CHARACTERS, name) ?? null);
     if (value === null) return this.fail(`\\${name} is not a character`);
     return this.values.code(value);
   }

@@ -6,6 +6,8 @@
  * it began (Daudjee and Salem, VLDB 2006).
  */
 
+import { lookUp } from "../base/lists.js";
+
 /** The order of transactions that a level respects: real time, that of each client, or none. */
 export type Order = "realtime" | "process" | null;
 
@@ -137,9 +139,9 @@ export const levelNamed = (name: string, hasPredicates = false): NamedLevel => {
   if (hasPredicates && (name === REPEATABLE_READ.name || name === "PL-2.99")) {
     return { kind: "level", level: REPEATABLE_READ };
   }
-  const level = byName.get(ALIASES[name] ?? name);
+  const level = byName.get(lookUp(ALIASES, name) ?? name);
   if (level !== undefined) return { kind: "level", level };
-  const because = REFUSED[name];
+  const because = lookUp(REFUSED, name);
   return because === undefined ? { kind: "unknown" } : { kind: "refused", because };
 };
 
