@@ -30,39 +30,39 @@ import { formatDuration } from "./format.js";
 import { type RecordedFault, tookEffect } from "./spans.js";
 import { findDelivery } from "./messages.js";
 
+/** What is known about a run: its operations, faults and messages. */
 export interface Recording {
   readonly history: History;
-  /** Only those that are not known to have had no effect. */
+  /** Faults that are known to have had no effect are left out. */
   readonly faults: readonly RecordedFault[];
   readonly messages: readonly RecordedMessage[];
 }
 
 /** When and where something went wrong. */
 export interface Scene {
-  /** The first and the last event of the proof. */
+  /** The index of the first event of the proof. */
   readonly from: number;
+  /** The index of the last event of the proof. */
   readonly to: number;
   /**
-   * The events at which the data was last known to be right, and first seen wrong. Default: those
-   * of the proof.
+   * The events at which the data was last known to be right, and first seen wrong. By default they
+   * are the first and the last event of the proof.
    */
   readonly gap?: { readonly from: number; readonly to: number };
-  /** The nodes of its operations. Empty: they are not known, so no fault is named. */
+  /** The nodes that served the operations. If none is known, no fault is named. */
   readonly nodes: readonly string[];
-  /** The clients of its operations. Default: not known. */
+  /** The clients that sent the operations, if they are known. */
   readonly clients?: readonly number[];
-  /**
-   * The write that is gone, and the nodes that are known to have returned it. Absent: that is not
-   * known.
-   */
+  /** The write that is gone, if it is known. */
   readonly lost?: Operation;
+  /** The nodes that returned the lost write before it was gone, if they are known. */
   readonly seenAt?: readonly (string | null)[];
 }
 
 /** A fault, and what it did to a node that took part. */
 export interface Cause {
   readonly fault: RecordedFault;
-  /** Empty if nothing shows that it came before the damage. */
+  /** What the fault did. It is empty if nothing shows that the fault came before the damage. */
   readonly effect: Sentence;
 }
 
@@ -72,44 +72,52 @@ const endIndex = ({ end }: RecordedFault): number => end?.index ?? Infinity;
  * The faults between `from` and `to` that touched a node of the scene, or the leader of that time.
  */
 export function findCauses(scene: Scene, { history, faults }: Recording): readonly Cause[] {
-  const { from, to, nodes, clients = [], lost, seenAt } = scene;
-  // What a node returns while it is cut off does not show that the cluster has it.
-  const isolating = faults.find(
-    (fault) =>
-      lost !== undefined &&
-      seenAt !== undefined &&
-      fault.begin.index < lost.invoked &&
-      endIndex(fault) > endOf(lost) &&
-      [findAnsweringNode(lost), ...seenAt].every((node) => listCutOff(fault).includes(node ?? "")),
-  );
-  if (isolating !== undefined) {
-    return [
-      {
-        fault: isolating,
-        effect: [
-          faultPhrase(isolating),
-          " had cut off ",
-          nodePhrase(findAnsweringNode(lost!)!),
-          " when it acknowledged that write",
-        ],
-      },
-    ];
-  }
+  const isolation = findIsolation(scene, faults);
+  if (isolation !== null) return [isolation];
+
+  const { from, to, nodes, clients = [], lost } = scene;
   const leaders =
     nodes.length === 0 ? [] : findLeaders(history, lost?.invoked ?? from, lost?.completed ?? from);
+
   return faults.flatMap((fault) => {
-    if (fault.begin.isUninterpreted) return [];
-    const effect =
-      fault.begin.index < to && endIndex(fault) > from
-        ? (describeClientEffect(fault, clients) ?? describeEffect(fault, nodes, leaders))
-        : null;
+    const wasActive = fault.begin.index < to && endIndex(fault) > from;
+    if (fault.begin.isUninterpreted || !wasActive) return [];
+
+    const effect = describeClientEffect(fault, clients) ?? describeEffect(fault, nodes, leaders);
     return effect === null ? [] : { fault, effect: describeTiming(fault, effect, scene) };
   });
 }
 
 /**
- * A fault that was already active is only a circumstance. One that began later is named if the data
- * was right until then.
+ * Finds the partition that had cut off the node that acknowledged a lost write, together with all
+ * nodes that returned it. Nothing then shows that the write ever reached the rest of the cluster.
+ */
+function findIsolation({ lost, seenAt }: Scene, faults: readonly RecordedFault[]): Cause | null {
+  if (lost === undefined || seenAt === undefined) return null;
+
+  const writer = findAnsweringNode(lost);
+  const fault = faults.find(
+    (fault) =>
+      fault.begin.index < lost.invoked &&
+      endIndex(fault) > endOf(lost) &&
+      [writer, ...seenAt].every((node) => listCutOff(fault).includes(node ?? "")),
+  );
+  if (fault === undefined) return null;
+
+  return {
+    fault,
+    effect: [
+      faultPhrase(fault),
+      " had cut off ",
+      nodePhrase(writer!),
+      " when it acknowledged that write",
+    ],
+  };
+}
+
+/**
+ * Says when a fault acted, relative to the time in which the data went wrong. A fault that was
+ * already active is only a circumstance. The sentence is empty for a fault outside that time.
  */
 function describeTiming(
   fault: RecordedFault,
@@ -118,6 +126,7 @@ function describeTiming(
 ): Sentence {
   if (endIndex(fault) < gap.from || fault.begin.index > gap.to) return [];
   if (fault.begin.index > gap.from) return [faultPhrase(fault), ...effect, " in between"];
+
   return [
     endIndex(fault) > to ? "this happened during " : "this began during ",
     faultPhrase(fault),
@@ -142,16 +151,16 @@ export const isUntouched = ({ from, to, nodes }: Scene, { history, faults }: Rec
         describeEffect(fault, nodes, findLeaders(history, 0, to)) === null),
   );
 
-/** Null if the fault hit none of these clients by itself. */
+/** Names the client that the fault was aimed at. Returns null if it is none of these. */
 function describeClientEffect(fault: RecordedFault, clients: readonly number[]): Sentence | null {
   const hit = isObject(fault.done) ? (fault.done["clients"] ?? null) : null;
   const client = clients.find((one) => isArray(hit) && hit.includes(one));
-  return client === undefined
-    ? null
-    : [cutLinks(fault).length > 0 ? " cut off " : " hit ", clientPhrase(client)];
+  if (client === undefined) return null;
+
+  return [cutLinks(fault).length > 0 ? " cut off " : " hit ", clientPhrase(client)];
 }
 
-/** Null if the fault touched none of the nodes. */
+/** Says what the fault did to one of the nodes or leaders. Returns null if it touched none. */
 function describeEffect(
   fault: RecordedFault,
   nodes: readonly string[],
@@ -162,14 +171,14 @@ function describeEffect(
     ...(leaders.includes(node) ? ["the leader "] : []),
     nodePhrase(node),
   ];
-  const [isolated, hit] = [listCutOff(fault), listNodes(fault)].map((those) =>
-    all.find((node) => those.includes(node)),
-  );
+
+  const cutOff = listCutOff(fault);
+  const isolated = all.find((node) => cutOff.includes(node));
   if (isolated !== undefined) return [" cut off ", ...name(isolated)];
-  const [cut, slowed] = [cutLinks(fault), listLinks(fault)].map((links) =>
-    links.find(({ from, to }) => all.includes(from) && all.includes(to)),
-  );
-  const link = cut ?? slowed;
+
+  const isBetweenThem = ({ from, to }: Link): boolean => all.includes(from) && all.includes(to);
+  const cut = cutLinks(fault).find(isBetweenThem);
+  const link = cut ?? listLinks(fault).find(isBetweenThem);
   if (link !== undefined) {
     return [
       ` ${cut ? "cut" : "disturbed"} the link from `,
@@ -178,24 +187,29 @@ function describeEffect(
       ...name(link.to),
     ];
   }
+
+  const targets = listNodes(fault);
+  const hit = all.find((node) => targets.includes(node));
   if (hit === undefined) return null;
-  const others = listNodes(fault).length - 1;
+
+  const others = targets.length - 1;
   const rest = others === 0 ? [] : [` and ${formatCount(others, "other node")}`];
   return [hasStopped(fault, hit) ? " stopped " : " hit ", ...name(hit), ...rest];
 }
 
-/** With more, the evidence points to none of them, so they are only listed. */
+/** With more causes than this, the evidence points to none of them, so they are only listed. */
 const NAMED_MAX = 2;
-/** So many fit into a line. */
+/** This many names of faults fit into a line. */
 const LISTED_MAX = 4;
 
+/** Says what each fault did, or only lists the faults if there are many. */
 export function describeCauses(causes: readonly Cause[]): Sentence {
   const named = causes.filter(({ effect }) => effect.length > 0);
   if (named.length <= NAMED_MAX) {
     return joinSentences(...named.map(({ effect }) => finishSentence(effect)));
   }
 
-  // Churn adds a delay to many of its outages.
+  // Churn adds a delay to many of its outages, so delays are listed only if there is nothing else.
   const outages = named.filter(({ fault }) => fault.kind !== "delay");
   const listed = (outages.length > 0 ? outages : named).slice(0, LISTED_MAX);
   const others = named.length - listed.length;
@@ -212,11 +226,18 @@ function listCutOff(fault: RecordedFault): readonly string[] {
   const counts = [...countEach(links.flatMap(({ from, to }) => [from, to]))];
   const most = Math.max(...counts.map(([, count]) => count));
   const nodes = counts.flatMap(([node, count]) => (count === most ? node : []));
+  // If all nodes lost equally many links, no side is the smaller one.
   return nodes.length === counts.length ? [] : nodes;
 }
 
+/** A directed link between two nodes, or between a node and a client. */
+interface Link {
+  readonly from: string;
+  readonly to: string;
+}
+
 /** The links that a fault slowed or disturbed otherwise, as recorded. */
-function listLinks({ done }: RecordedFault): ReturnType<typeof cutLinks> {
+function listLinks({ done }: RecordedFault): readonly Link[] {
   const links = isObject(done) ? (done["links"] ?? null) : null;
   return (isArray(links) ? links : []).flatMap((link) => {
     const { from, to } = isObject(link) ? link : {};
@@ -224,7 +245,9 @@ function listLinks({ done }: RecordedFault): ReturnType<typeof cutLinks> {
   });
 }
 
-/** Not known to have had no effect. */
+/**
+ * Whether a fault may have had an effect. It is false only if the record shows that it had none.
+ */
 export const isEffective = (fault: RecordedFault): boolean =>
   tookEffect(fault) !== false && !(isObject(fault.done) && "nothing" in fault.done);
 
@@ -242,11 +265,10 @@ export function listNodes({ done }: RecordedFault): readonly string[] {
 }
 
 /** Directed links that a partition cut, as recorded. */
-export function cutLinks({
-  done,
-}: RecordedFault): readonly { readonly from: string; readonly to: string }[] {
+export function cutLinks({ done }: RecordedFault): readonly Link[] {
   const grudge = isObject(done) ? (done["grudge"] ?? null) : null;
   if (!isObject(grudge)) return [];
+
   return Object.entries(grudge).flatMap(([to, senders]) =>
     Array.isArray(senders)
       ? senders.filter((from) => typeof from === "string").map((from) => ({ from, to }))
@@ -264,11 +286,11 @@ const faultPhrase = ({ id, name }: Pick<RecordedFault, "id" | "name">): Phrase =
 export interface Delivery {
   readonly from: string;
   readonly to: string;
-  /** ns since the start of the run. */
+  /** When the message was sent, in nanoseconds since the start of the run. */
   readonly sent: number;
-  /** null: not before the end of the run. */
+  /** When it arrived, or null if it had not arrived by the end of the run. */
   readonly arrived: number | null;
-  /** The fault that cut this link meanwhile; null if there was none. */
+  /** The fault that cut this link meanwhile, or null if there was none. */
   readonly fault: Pick<RecordedFault, "id" | "kind" | "name"> | null;
 }
 
@@ -283,6 +305,7 @@ export const findMessage = (
   if (read.node === null || write.node === null || read.key === null || messages.length === 0) {
     return null;
   }
+
   const value = valueWritten(write);
   const message = findDelivery(messages, {
     operation: write.invoked,
@@ -305,7 +328,9 @@ export const findMessage = (
           sameJson(valueWritten(op), value),
       ),
   });
+
   if (message === null) return null;
+
   const { from, to, sent, arrived } = message;
   const fault = faults.find(
     (each) =>
@@ -313,6 +338,7 @@ export const findMessage = (
       (each.end?.time ?? Number.POSITIVE_INFINITY) >= Math.max(sent, read.invokedTime) &&
       cutLinks(each).some((link) => link.from === from && link.to === to),
   );
+
   return {
     from,
     to,
@@ -322,12 +348,14 @@ export const findMessage = (
   };
 };
 
+/** Says why a write had not reached the node that was read. */
 export const describeDelivery = (
   { from, to, sent, arrived, fault }: Delivery,
   write: Operation,
 ): Sentence => {
   const subject: Sentence = [nodePhrase(to), " had not received that write: "];
   const late = arrived === null ? null : formatDuration((arrived - sent) / 1e6);
+
   if (fault !== null) {
     const effect =
       late === null
@@ -335,6 +363,7 @@ export const describeDelivery = (
         : ` held its replication message for ${late}.`;
     return [...subject, faultPhrase(fault), effect];
   }
+
   if (write.completedTime !== null && sent > write.completedTime) {
     return [...subject, nodePhrase(from), " confirmed it before passing it on."];
   }

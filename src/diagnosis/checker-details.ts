@@ -42,7 +42,7 @@ export const readCheckerDetails = memoize(
   },
 );
 
-/** Also used for the output in the terminal. */
+/** Reads the details of the isolation checker, or returns null if they are missing or invalid. */
 const readIsolationDetails = (verdict: Pick<RunVerdict, "verdicts">): IsolationDetails | null =>
   isolation.safeParse(detailsOf(verdict, "isolation")).data ?? null;
 
@@ -67,7 +67,7 @@ const shownOperation = z.object({
 });
 const ordered = z.object({ operation: shownOperation, text: z.string() });
 
-/** Missing in verdicts of earlier versions. */
+/** The fields that explain a counterexample. Verdicts of earlier versions lack them. */
 const explanation = {
   deadEnds: z
     .array(
@@ -114,7 +114,7 @@ const linearizability = z.object({
 const staleness = z.object({
   reads: z.number(),
   stale: z.number(),
-  // Missing in verdicts of earlier versions, which counted them as stale.
+  // Verdicts of earlier versions lack this field, because they counted inversions as stale.
   inversions: z.number().default(0),
   share: z.number().nullable(),
   interval: z.tuple([z.number(), z.number()]).nullable(),

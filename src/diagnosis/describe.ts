@@ -5,13 +5,13 @@ import type { RunVerdict } from "../../checker/judge.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { formatDuration, formatList } from "./format.js";
 
-/** `etcd 3.4.23; reads=linearizable`. */
+/** Describes the database and its settings, as in `etcd 3.4.23; reads=linearizable`. */
 export const describeStore = ({
   database: { name, title = name, version, description },
 }: RunConfig): string =>
   [version === null ? title : `${title} ${version}`, ...description].join("; ");
 
-/** `register, 5 keys, values 0 to 4`. */
+/** Describes the workload, as in `register, 5 keys, values 0 to 4`. */
 export const describeWorkload = ({
   workload: { name, operations, description },
 }: RunConfig): string =>
@@ -19,39 +19,43 @@ export const describeWorkload = ({
     ? [name, ...description].join(", ")
     : `${name}: ${Object.keys(operations).join(", ")}`;
 
+/** Lists the kinds of faults, and says how often they come. */
 export const describeNemesis = (config: RunConfig): string => {
   const { faults, partitions, intervalMs } = config.nemesis;
   if (faults.length === 0) return "no faults";
+
   const names = faults.map((f) =>
     f === "partition" && partitions.length > 0 ? `partition (${partitions.join(", ")})` : f,
   );
-  return (
-    formatList(names) +
-    (intervalMs === undefined ? "" : `, one of a kind about every ${formatDuration(intervalMs)}`)
-  );
+  const pace =
+    intervalMs === undefined ? "" : `, one of a kind about every ${formatDuration(intervalMs)}`;
+  return formatList(names) + pace;
 };
 
 /** What a verdict is about. */
 export interface Subject {
   readonly database: string;
-  /** Null: not known. */
+  /** The version of the database, or null if it is not known. */
   readonly version: string | null;
   readonly nodes: number;
-  /** Absent: the nodes were real processes. */
+  /** Set if the nodes were simulated instead of being real processes. */
   readonly simulated?: true;
   readonly settings: readonly string[];
   readonly expected: readonly string[];
 }
 
+/** Says what was tested, and what was expected of it. */
 export function describeSubject(config: RunConfig, verdict: RunVerdict | null = null): Subject {
   const { database, nodes, workload, claims, limits = [], checkers = [] } = config;
   const models = workload.check?.consistency ?? [];
   const named = claims.flatMap((claim) =>
     ["consistency", "isolation"].includes(claim) && models.length > 0 ? models : claim,
   );
+
   // The run may have found nodes that serve no clients but answer reads.
   if (verdict?.claims.includes("converges") === true) named.push("converges");
   if (verdict?.claims.includes("durable") === true) named.push("durable");
+
   const { name, title = name, version, description } = database;
   return {
     database: title,
@@ -63,6 +67,8 @@ export function describeSubject(config: RunConfig, verdict: RunVerdict | null = 
   };
 }
 
-/** `etcd 3.4.23, 3 nodes`. */
-export const formatSubject = ({ database, version, nodes, simulated }: Subject): string =>
-  `${database}${version === null ? "" : ` ${version}`}, ${formatCount(nodes, "node")}${simulated ? ", simulated" : ""}`;
+/** Names the database and its size, as in `etcd 3.4.23, 3 nodes`. */
+export function formatSubject({ database, version, nodes, simulated }: Subject): string {
+  const name = version === null ? database : `${database} ${version}`;
+  return `${name}, ${formatCount(nodes, "node")}${simulated ? ", simulated" : ""}`;
+}

@@ -13,6 +13,7 @@ import { capitalize, formatOperation, truncate, escapeInvisible } from "./format
 import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Picture, Violation } from "./violations.js";
 
+// These limits keep a finding short enough for a terminal. The HTML report shows all of it.
 const PICTURE_LINES_MAX = 6;
 const TEXT_LINES_MAX = 6;
 const LOG_LINES_MAX = 3;
@@ -37,6 +38,7 @@ export function addFindings(
   violations: readonly IllustratedViolation[],
 ): RunVerdict {
   if (violations.length === 0) return verdict;
+
   const texts = violations.map(({ violation, picture }) => {
     const log = picture.kind === "log" ? picture.lines.slice(-LOG_LINES_MAX) : [];
     const quoted = log.length === 0 ? "" : `It ends with: ${log.join(" | ")}.`;
@@ -47,6 +49,7 @@ export function addFindings(
       describeRest(violation),
     ];
   });
+
   const because = [...texts.flat(), ...listUndecided(verdict)]
     .filter((text) => text !== "")
     .join(" ");
@@ -54,8 +57,8 @@ export function addFindings(
 }
 
 /**
- * Each defect with its picture. Lines are at most `columns` long. `hasTitles`: by default only if
- * there are several.
+ * Formats each defect with its picture, in lines of at most `columns` characters. By default the
+ * defects have numbered titles only if there are several.
  */
 export function formatFindings(
   violations: readonly IllustratedViolation[],
@@ -71,6 +74,7 @@ export function formatFindings(
       ? [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"]
       : lines;
   };
+
   return violations.flatMap(({ violation, picture }, i) => {
     const drawn = drawPicture(picture, width);
     const lines = [
@@ -87,9 +91,10 @@ export function formatFindings(
   });
 }
 
-/** With an empty line after it. */
+/** Formats the table of trials and its note, followed by an empty line. */
 export function formatTrialTable(table: TrialTable | null): readonly string[] {
   if (table === null) return [];
+
   const note = explainTable(table);
   return [
     ...formatTable(listTableCells(table).map((row) => row.map(escapeInvisible))),
@@ -106,13 +111,18 @@ export function wrap(text: string, width: number): string[] {
     if (line !== "" && line.length + 1 + word.length > width) {
       lines.push(line);
       line = word;
-    } else line = line === "" ? word : `${line} ${word}`;
+    } else {
+      line = line === "" ? word : `${line} ${word}`;
+    }
   }
+
   lines.push(line);
   return lines;
 }
 
-/** Includes only operations on the keys of the anomaly, if these are known. */
+/**
+ * Formats a transaction in one line, with only its steps on the keys of the anomaly, if it has any.
+ */
 function formatTransaction(
   { name, process, type, value }: ShownTransaction,
   edges: readonly ShownEdge[],
@@ -121,37 +131,44 @@ function formatTransaction(
   const keys = new Set(edges.map(({ key }) => JSON.stringify(key)));
   const relevant = value.filter(([f, key]) => isPredicateStep(f) || keys.has(JSON.stringify(key)));
   const shown = relevant.length === 0 ? value : relevant;
+
   const who = `  ${name}  client ${process}: `;
   return escapeInvisible(
     who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart(),
   );
 }
 
+/** Draws a picture as a few lines of text. A picture that is too large points to the report. */
 export function drawPicture(picture: Picture, columns: number): readonly string[] {
   if (picture.kind === "replicas") return [];
+
   if (picture.kind === "log") {
     return picture.lines
       .slice(-PICTURE_LINES_MAX)
       .map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
   }
+
   if (picture.kind === "transactions") {
     const lines = picture.transactions.map((txn) => formatTransaction(txn, picture.edges, columns));
     const hidden = lines.length - PICTURE_LINES_MAX + 1;
-    return hidden <= 1
-      ? lines
-      : [
-          ...lines.slice(0, PICTURE_LINES_MAX - 1),
-          `  ${hidden} more transactions: see the HTML report`,
-        ];
+    if (hidden <= 1) return lines;
+
+    return [
+      ...lines.slice(0, PICTURE_LINES_MAX - 1),
+      `  ${hidden} more transactions: see the HTML report`,
+    ];
   }
+
   if (picture.kind === "intervals" && picture.order !== undefined) {
     return listOrderLines(picture.order, columns - 2).map((line) => `  ${escapeInvisible(line)}`);
   }
+
   const operations =
     picture.kind === "intervals"
       ? picture.operations
       : [picture.source, picture.write, picture.read].filter((op) => op !== null);
   if (operations.length === 0) return [];
+
   const lines = drawOperations(operations, columns).split("\n");
   return lines.length > PICTURE_LINES_MAX
     ? [`  ${operations.length} operations contradict each other: see the HTML report`]

@@ -16,66 +16,76 @@ import { isArray } from "../../checker/base/json.js";
 
 export { formatDuration, formatList, formatNumber, formatPercent, formatRate };
 
-const SPACE = "\u00a0";
+const NO_BREAK_SPACE = "\u00a0";
 
-/** A time in the run, ns since its start: `4.512 s`. */
+/** Formats a time in nanoseconds since the start of the run, as in `4.512 s`. */
 export const formatTime = (ns: number, digits = 3): string =>
-  `${(ns / 1e9).toFixed(digits)}${SPACE}s`;
+  `${(ns / 1e9).toFixed(digits)}${NO_BREAK_SPACE}s`;
 
-/** JSON on one line, truncated after `max` characters. */
-export const formatJson = (json: Json, max = 60): string =>
+/** Formats JSON on one line, truncated after `max` characters. */
+export const formatJson = (json: Json, max = 60): string => {
   // Each element takes at least two characters, so further elements would be truncated anyway.
-  truncate(
-    JSON.stringify(Array.isArray(json) && json.length > max ? json.slice(0, max) : json) ?? "null",
-    max,
-  );
+  const head = Array.isArray(json) && json.length > max ? json.slice(0, max) : json;
+  return truncate(JSON.stringify(head) ?? "null", max);
+};
 
+/** Shortens a text to at most `max` code points, of which the last is then an ellipsis. */
 export const truncate = (text: string, max: number): string => {
   if (text.length <= max) return text;
-  // By code points, so that surrogate pairs are not split. The slice limits the work for long
-  // texts.
+
+  // Counting code points keeps surrogate pairs whole. The slice limits the work for long texts.
   const characters = Array.from(text.slice(0, max * 2 + 2));
   return characters.length <= max ? text : `${characters.slice(0, max - 1).join("")}…`;
 };
 
-/** The key of a micro-operation, which may be any JSON. */
+/** Formats the key of a micro-operation, which may be any JSON. */
 export const formatKey = (key: Json): string =>
   typeof key === "string" ? truncate(key, 40) : formatJson(key, 40);
 
+/** A value gets at least this many characters, however long the name of its operation is. */
+const VALUE_WIDTH_MIN = 4;
+
 /**
- * `write 7`, `read → 3`, `read → nil` (never written), `read → ?` (no reply), `cas 1 → 2`,
- * `txn r x 1, append y 3`.
+ * Formats an operation in about `max` characters: `write 7`, `read → 3`, `read → nil` (never
+ * written), `read → ?` (no reply), `cas 1 → 2`, `txn r x 1, append y 3`.
  */
 export const formatOperation = (
   op: Pick<ShownOperation, "f" | "type" | "value">,
   max = 24,
 ): string => {
-  const mops = microOperations(op.value);
-  if (mops !== null) return transaction(truncate(op.f, max), mops, max);
+  const mops = readMicroOperations(op.value);
+  if (mops !== null) return formatTransaction(truncate(op.f, max), mops, max);
+
   if (showsAnswer(op.f)) {
-    const answer = op.type === "ok" ? held(op.value, Math.max(4, max - op.f.length - 3)) : "?";
-    return `${op.f} → ${answer}`;
+    const width = Math.max(VALUE_WIDTH_MIN, max - op.f.length - " → ".length);
+    return `${op.f} → ${op.type === "ok" ? formatValue(op.value, width) : "?"}`;
   }
+
   if (op.f === "cas" && Array.isArray(op.value) && op.value.length === 2) {
-    const each = Math.max(4, Math.floor((max - 7) / 2));
-    return `cas ${held(op.value[0] as Json, each)} → ${held(op.value[1] as Json, each)}`;
+    const width = Math.max(VALUE_WIDTH_MIN, Math.floor((max - "cas  → ".length) / 2));
+    const [from, to] = op.value as [Json, Json];
+    return `cas ${formatValue(from, width)} → ${formatValue(to, width)}`;
   }
-  const f = truncate(op.f, max);
+
   const byActor = labelByActor(op.f, op.value);
   if (byActor !== null) return byActor;
-  return op.value === null ? f : `${f} ${formatJson(op.value, Math.max(4, max - f.length - 1))}`;
+
+  const f = truncate(op.f, max);
+  const width = Math.max(VALUE_WIDTH_MIN, max - f.length - 1);
+  return op.value === null ? f : `${f} ${formatJson(op.value, width)}`;
 };
 
-/** Operations without an argument; their result is shown. */
+/** Whether an operation has no argument, so that its result is shown instead. */
 const showsAnswer = (f: string): boolean =>
   (returnsValue(f) && signatureOf(f)?.argument === "none") || f === "drain" || f === "generate";
 
 type MicroOperation = readonly [f: string, key: Json, value: Json];
 const MICRO: ReadonlySet<Json> = new Set(["r", "w", "append", "add", "scan", "rp"]);
 
-/** The micro-operations of a transaction, [f, key, value]; null if the value has another format. */
-const microOperations = (json: Json): readonly MicroOperation[] | null => {
+/** Reads the micro-operations of a transaction. Returns null if the value has another format. */
+const readMicroOperations = (json: Json): readonly MicroOperation[] | null => {
   if (!isArray(json) || json.length === 0) return null;
+
   const mops: MicroOperation[] = [];
   for (const mop of json) {
     if (!isArray(mop) || mop.length < 2 || mop.length > 3) return null;
@@ -86,21 +96,22 @@ const microOperations = (json: Json): readonly MicroOperation[] | null => {
   return mops;
 };
 
-/** Omits the operation name if the text would be too long. */
-const transaction = (f: string, mops: readonly MicroOperation[], max: number): string => {
-  // Each micro-operation takes at least three characters.
-  const all = mops.slice(0, max).map(microOperation).join(", ");
+/** Formats a transaction. Its name is left out if the text would be too long. */
+const formatTransaction = (f: string, mops: readonly MicroOperation[], max: number): string => {
+  // Each micro-operation takes at least three characters, so further ones would be truncated.
+  const all = mops.slice(0, max).map(formatMicroOperation).join(", ");
   return f.length + 1 + all.length <= max ? `${f} ${all}` : truncate(all, max);
 };
 
 /**
- * `r x` (empty or unknown result), `r x [1,2]`, `append y 3`. Long lists are shortened to their
- * end.
+ * Formats a step of a transaction: `r x` (empty or unknown result), `r x [1,2]`, `append y 3`. Long
+ * lists are shortened to their end.
  */
-const microOperation = ([f, name, found]: MicroOperation): string => {
+const formatMicroOperation = ([f, name, found]: MicroOperation): string => {
   const what = `${f} ${formatKey(name)}`;
   if (found === null) return f === "w" ? `${what} nil` : what;
   if (!isArray(found) || found.length <= LIST_MAX) return `${what} ${formatJson(found, 40)}`;
+
   const end = found.slice(1 - LIST_MAX).map((each) => formatJson(each, 12));
   return `${what} […,${end.join(",")}]`;
 };
@@ -109,7 +120,8 @@ const microOperation = ([f, name, found]: MicroOperation): string => {
 const LIST_MAX = 6;
 
 /** Null, the value of a register that was never written, is shown as nil. */
-const held = (json: Json, max: number): string => (json === null ? "nil" : formatJson(json, max));
+const formatValue = (json: Json, max: number): string =>
+  json === null ? "nil" : formatJson(json, max);
 
 /**
  * Prepares an operation for drawing: with the result for reads and transactions, otherwise with the
@@ -127,7 +139,7 @@ export const toShownOperation = (op: Operation): ShownOperation => ({
   f: op.f,
   key: op.key,
   value:
-    op.type === "ok" && (showsAnswer(op.f) || microOperations(op.result) !== null)
+    op.type === "ok" && (showsAnswer(op.f) || readMicroOperations(op.result) !== null)
       ? op.result
       : op.value,
 });
@@ -145,13 +157,13 @@ export const splitError = (error: string): readonly [name: string, words: string
   return [name, words];
 };
 
-/** The argument of a read by predicate: `a..c` for a scan, which excludes c. */
+/** Formats the argument of a read by predicate. A scan is `a..c`, which excludes c. */
 export const formatPredicate = (f: string, argument: Json): string =>
   f === "scan" && Array.isArray(argument)
     ? argument.map((bound: Json) => (bound === null ? "" : formatKey(bound))).join("..")
     : formatKey(argument);
 
-/** `2026-11-21 12:00:00 UTC`, from a time in ISO 8601. */
+/** Formats a time in ISO 8601 as `2026-11-21 12:00:00 UTC`. */
 export const formatStart = (startedAt: string): string =>
   startedAt.replace(/^(\S{10})T(\S{8}).*$/, "$1 $2 UTC");
 

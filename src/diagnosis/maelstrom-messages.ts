@@ -31,6 +31,7 @@ const rankBetweenNodes = (
   messages: readonly RecordedMessage[],
 ): readonly RecordedMessage[] => {
   const between = messages.filter(({ from, to }) => from !== CLIENTS && to !== CLIENTS);
+
   const values = new Set(
     proof.operations.filter(({ f }) => f !== "read").flatMap(({ value }) => findWritten(value)),
   );
@@ -39,6 +40,7 @@ const rankBetweenNodes = (
       .match(INTEGER)
       ?.some((value) => values.has(value)),
   );
+
   return related.length > 0 ? related : between.toReversed();
 };
 
@@ -57,6 +59,7 @@ const findWritten = (value: Json): readonly string[] => {
   if (typeof value === "number") return [String(value)];
   if (!Array.isArray(value)) return [];
   const parts = value as readonly Json[];
+
   if (parts.some(Array.isArray)) {
     return parts.flatMap((part) =>
       Array.isArray(part) && part[0] !== "r" ? findWritten(part.at(-1) ?? null) : [],
@@ -65,6 +68,7 @@ const findWritten = (value: Json): readonly string[] => {
   return findWritten(parts.at(-1) ?? null);
 };
 
+/** At most this many messages between nodes are stored for one proof. */
 const SELECTED_MAX = 500;
 
 const select = (proof: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => [
@@ -72,19 +76,21 @@ const select = (proof: Proof, messages: readonly RecordedMessage[]): readonly Re
   ...rankBetweenNodes(proof, messages).slice(0, SELECTED_MAX),
 ];
 
+/** The length of a label in the diagram of messages, in characters. */
 const LABEL_MAX = 22;
 const ENVELOPE = new Set(["type", "msg_id", "in_reply_to"]);
 
-/** `broadcast 7`, `cas x 1 2`, `read_ok […,7]`: the type of the message and its other fields. */
+/** Labels a message with its type and its other fields: `broadcast 7`, `read_ok […,7]`. */
 const label = ({ text, bytes }: Pick<RecordedMessage, "text" | "bytes">): string => {
   const body = parseBody(text);
   const type = body?.["type"] ?? /"type"\s*:\s*"([\w-]{1,20})"/.exec(text)?.[1];
   if (typeof type !== "string") return `${bytes} bytes`;
+
   const fields = Object.entries(body ?? {}).filter(([name]) => !ENVELOPE.has(name));
   return truncate([type, ...fields.map(([, value]) => formatField(value))].join(" "), LABEL_MAX);
 };
 
-/** The last element distinguishes the versions of a long list. */
+/** Formats a field. A long list is shown by its last element, which distinguishes its versions. */
 const formatField = (value: Json): string => {
   if (typeof value === "string") return value;
   const elements = Array.isArray(value) ? (value as readonly Json[]) : [];

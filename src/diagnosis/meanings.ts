@@ -54,8 +54,8 @@ const OTHERS = new Map([
 ]);
 
 /**
- * `checker`: the one that decides the property. Null for limits, and for the checkers of workloads
- * and users.
+ * Explains a property that `checker` decides. Returns null for limits, and for the checkers of
+ * workloads and users.
  */
 export const explainProperty = (checker: string, name: string): string | null =>
   (checker === "isolation" ? ISOLATION : OTHERS).get(name) ?? null;

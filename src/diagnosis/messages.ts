@@ -1,6 +1,6 @@
 /**
  * Selects the messages that relate to a violation, for storage and for drawing, and labels them.
- * Pure. The content of messages is untrusted.
+ * The content of messages is untrusted.
  */
 
 import { isObject, type JsonObject } from "../../checker/base/json.js";
@@ -34,6 +34,7 @@ export interface MessageFormat {
     proof: Proof,
     messages: readonly RecordedMessage[],
   ) => readonly RecordedMessage[];
+  /** A short label for a message. `of` is its operation, or null for a message between nodes. */
   readonly label: (
     message: RecordedMessage,
     key: string | null,
@@ -41,12 +42,14 @@ export interface MessageFormat {
   ) => string;
 }
 
+/** Messages are stored for this many proofs at most. */
 const PROOFS_MAX = 10;
+/** If a proof has more messages than this, those that mention its key are preferred. */
 const KEPT_MAX = 2000;
-/** Messages this long before and after the operations are kept, ns. */
+/** Messages are kept for this many nanoseconds before and after the operations. */
 const MARGIN = 20e6;
 
-/** The messages around the proofs, in the given order. */
+/** Selects the messages around the proofs. They stay in the given order. */
 export const selectMessages = (
   proofs: readonly Proof[],
   messages: readonly RecordedMessage[],
@@ -65,13 +68,18 @@ export const selectMessages = (
 const idOf = ({ from, to, sent }: Pick<RecordedMessage, "from" | "to" | "sent">): string =>
   `${from} ${to} ${sent}`;
 
-const around = (proof: Proof, messages: readonly RecordedMessage[]): readonly RecordedMessage[] => {
+/** Selects the messages that were sent or under way during a proof. */
+const selectAround = (
+  proof: Proof,
+  messages: readonly RecordedMessage[],
+): readonly RecordedMessage[] => {
   const [from, to] = proofInterval(proof);
   const all = messages.filter(
     ({ sent, arrived }) =>
       sent <= to + MARGIN && (sent >= from - MARGIN || (arrived !== null && arrived >= from)),
   );
   if (all.length <= KEPT_MAX) return all;
+
   const { key } = proof;
   const ofKey = key === null ? all : all.filter((message) => mentions(message.text, key));
   return [...new Set([...ofKey.slice(-KEPT_MAX), ...all.slice(-(KEPT_MAX / 4))])];
@@ -97,6 +105,7 @@ interface ListedMessage {
   readonly label: string;
 }
 
+/** The diagram of a proof is filled with messages between nodes up to this many arrows. */
 const DRAWN_MAX = 36;
 
 /**
@@ -114,17 +123,20 @@ export const listMessages = (
     ({ sent, arrived }) =>
       sent <= to + MARGIN && (arrived ?? Number.POSITIVE_INFINITY) >= from - MARGIN,
   );
+
   const ofClients = new Map(
     proof.operations.flatMap((op) =>
       format.findDialogue(op, meanwhile).map((message) => [message, op] as const),
     ),
   );
   if (ofClients.size === 0) return null;
+
   const between = format.rankBetweenNodes(
     proof,
     meanwhile.filter(({ sent }) => sent <= to),
   );
   const shown = between.slice(0, Math.max(0, DRAWN_MAX - ofClients.size));
+
   const chosen = new Set([...ofClients.keys(), ...shown]);
   const listed = messages
     .filter((message) => chosen.has(message))
@@ -135,7 +147,7 @@ export const listMessages = (
   return { proof, messages: listed, omitted: between.length - shown.length };
 };
 
-/** Messages that contain a value of the operations first, then the latest. */
+/** Ranks the messages that contain a value of the operations first, and then the latest. */
 const rankBetweenNodes = (
   proof: Proof,
   messages: readonly RecordedMessage[],
@@ -158,17 +170,13 @@ export interface SoughtDelivery {
   readonly operation: number;
   readonly key: string;
   readonly value: Json;
-  /**
-   * The node that acknowledged the write, and the one that should have received it by `before`
-   * (ns).
-   */
+  /** The node that acknowledged the write. */
   readonly from: string;
+  /** The node that should have received the write. */
   readonly to: string;
+  /** The time by which it should have arrived, in nanoseconds. */
   readonly before: number;
-  /**
-   * Whether no other operation can have caused a message with the same content before this time
-   * (ns).
-   */
+  /** Whether no other operation can have caused a message with the same content by this time. */
   readonly isUnique: (until: number) => boolean;
 }
 
@@ -185,6 +193,7 @@ export const findDelivery = (
       operation === sought.operation && from === CLIENTS && to === sought.from,
   );
   if (request === undefined) return null;
+
   const carries = (text: string): boolean => {
     const message = objectIn(text);
     if (message === null) return false;
@@ -197,14 +206,15 @@ export const findDelivery = (
     ({ from, to, sent, text }) =>
       from !== CLIENTS && to === sought.to && sent >= request.sent && carries(text),
   );
+
   if (all.some(({ arrived }) => arrived !== null && arrived <= sought.before)) return null;
   const found = all.find(({ from }) => from === sought.from);
   return found !== undefined && sought.isUnique(found.sent) ? found : null;
 };
 
 /**
- * Messages that contain the key, and replies to them, which have the same id and the opposite
- * direction.
+ * Selects the messages between nodes that mention the key, and the replies to them. A reply has the
+ * id of its request and the opposite direction.
  */
 const amongNodes = (
   { key }: Proof,
@@ -214,6 +224,7 @@ const amongNodes = (
     ({ from, to, text }) => from !== CLIENTS && to !== CLIENTS && !isHello(text),
   );
   if (key === null) return nodes;
+
   const asked = new Set<string>();
   return nodes.filter((message) => {
     const op = objectIn(message.text)?.["op"];
@@ -225,6 +236,7 @@ const amongNodes = (
   });
 };
 
+/** Whether this is the greeting with which a node of the reference store opens a connection. */
 const isHello = (text: string): boolean => text.startsWith('{"peer":');
 
 const mentions = (text: string, key: string): boolean => text.includes(JSON.stringify(key));
@@ -252,6 +264,7 @@ const objectIn = (text: string): JsonObject | null => {
 
 const DEPTH_MAX = 8;
 
+/** Whether this value or any object inside it is wanted. The search ends at the first match. */
 const anyWithin = (json: Json, wanted: (each: JsonObject) => boolean, depth = 0): boolean => {
   if (depth > DEPTH_MAX) return false;
   if (Array.isArray(json)) return json.some((each: Json) => anyWithin(each, wanted, depth + 1));
@@ -262,12 +275,14 @@ const anyWithin = (json: Json, wanted: (each: JsonObject) => boolean, depth = 0)
 const same = (a: Json | undefined, b: Json): boolean =>
   a !== undefined && JSON.stringify(a) === JSON.stringify(b);
 
+/** The length of a label in the diagram of messages, in characters. */
 const LABEL_MAX = 22;
+/** A longer list is shown by its last element. */
 const LIST_MAX = 4;
 
 /**
- * `write 7`, `ok 7`, `replicate 7`, `ack`: the type of the message, and the value that it carries
- * for the key.
+ * Labels a message with its type and the value that it carries for the key: `write 7`, `ok 7`,
+ * `replicate 7`, `ack`.
  */
 export const labelMessage = (
   { text, bytes }: Pick<RecordedMessage, "text" | "bytes">,
@@ -276,51 +291,51 @@ export const labelMessage = (
 ): string => {
   const message = objectIn(text);
   if (message === null) {
-    return truncate(
-      /^\{"(?:kind|op)":"([\w-]{1,20})"/.exec(text)?.[1] ?? `${bytes} bytes`,
-      LABEL_MAX,
-    );
+    // A truncated message is no valid JSON, but its type is at its start.
+    const type = /^\{"(?:kind|op)":"([\w-]{1,20})"/.exec(text)?.[1];
+    return truncate(type ?? `${bytes} bytes`, LABEL_MAX);
   }
+
   const { op, ok, error, kind } = message;
   if (typeof op === "string" && "id" in message) {
     return truncate(`${op}${formatCarriedValue(message, key)}`, LABEL_MAX);
   }
-  // The reply to a write is null.
+
   if (ok === true) {
-    return truncate(
-      of === null || of.f === "read" ? `ok${formatCarriedValue(message, null)}` : "ok",
-      LABEL_MAX,
-    );
+    // The reply to a write carries null, which says nothing.
+    const hasValue = of === null || of.f === "read";
+    return truncate(hasValue ? `ok${formatCarriedValue(message, null)}` : "ok", LABEL_MAX);
   }
   if (ok === false) return truncate(typeof error === "string" ? error : "refused", LABEL_MAX);
+
   if (typeof kind === "string") {
     return truncate(`${kind}${formatCarriedValue(message, key)}`, LABEL_MAX);
   }
   return `${bytes} bytes`;
 };
 
+/**
+ * Formats the value that a message carries for a key, after a blank. It is empty if there is none.
+ */
 const formatCarriedValue = (message: JsonObject, key: string | null): string => {
   if (message["op"] === "cas") {
     return ` ${formatJson(message["from"] ?? null, 8)} → ${formatJson(message["to"] ?? null, 8)}`;
   }
   if (message["op"] === "read" || message["op"] === "txn") return "";
+
   const part = key === null ? message : (partOf(message, key) ?? message);
   const found = valueIn(part);
   if (found === undefined) return "";
-  // The last element distinguishes the versions of a long list.
-  const last =
-    Array.isArray(found) && found.length > LIST_MAX ? (found as readonly Json[]).at(-1) : undefined;
-  let shownValue: string;
-  if (found === null) shownValue = "nothing";
-  else if (last === undefined) shownValue = formatJson(found, 14);
-  else shownValue = `[…,${formatJson(last, 9)}]`;
+  if (found === null) return " nothing";
 
-  return ` ${shownValue}`;
+  // The last element distinguishes the versions of a long list.
+  const isLong = Array.isArray(found) && found.length > LIST_MAX;
+  return isLong ? ` […,${formatJson(found.at(-1) as Json, 9)}]` : ` ${formatJson(found, 14)}`;
 };
 
 /**
- * The part of a message about several keys that concerns this key. If there are several: the last
- * one.
+ * Finds the part of a message about several keys that concerns this key. Of several such parts it
+ * returns the last.
  */
 const partOf = (json: Json, key: string): JsonObject | null => {
   let found: JsonObject | null = null;
@@ -331,6 +346,7 @@ const partOf = (json: Json, key: string): JsonObject | null => {
   return found;
 };
 
+/** The first field named `value` at any depth. */
 const valueIn = (json: JsonObject): Json | undefined => {
   let found: Json | undefined;
   anyWithin(json, (each) => {
@@ -345,7 +361,7 @@ const valueIn = (json: JsonObject): Json | undefined => {
  * request.
  */
 export const STORE_MESSAGES: MessageFormat = {
-  select: around,
+  select: selectAround,
   findDialogue: ({ invoked }, messages) =>
     messages.filter(({ operation }) => operation === invoked),
   rankBetweenNodes,

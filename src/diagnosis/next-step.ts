@@ -4,7 +4,7 @@ import { isEvidence, type RunVerdict } from "../../checker/judge.js";
 import type { CompletionDetails } from "../../checker/run/completion.js";
 import { hasThrown, type Verdict } from "../../checker/verdict.js";
 
-/** By the section of src/docs/unknown.md that says more. */
+/** The advice, by the name of the section of src/docs/unknown.md that says more. */
 export const ADVICE = {
   "nothing-was-expected":
     "Say what must hold, such as --expect linearizable or --expect converges,durable.",
@@ -44,11 +44,12 @@ const OF_CHECKER = new Map<string, NextStep>([
 ]);
 
 /**
- * Null unless the verdict is unknown. Missing evidence comes first, because it explains why other
- * checks could not decide.
+ * Chooses the advice for an unknown verdict, and returns null for any other. Missing evidence comes
+ * first, because it explains why other checks could not decide.
  */
 export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep | null {
   if (status !== "unknown") return null;
+
   const open = verdicts.filter((one) => one.status === "unknown" && claims.includes(one.checker));
   const first = open.find(isEvidence) ?? open[0];
   if (first !== undefined && hasThrown(first)) return "a-checker-failed";
@@ -61,6 +62,7 @@ export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep
 
 function chooseStep(verdict: Verdict<unknown>): NextStep | undefined {
   if (verdict.role === "limit") return "a-limit-could-not-be-measured";
+
   const isInterrupted =
     (verdict.details as Partial<CompletionDetails> | null)?.interrupted === true;
   return isInterrupted ? "the-run-was-interrupted" : OF_CHECKER.get(verdict.checker);

@@ -41,15 +41,17 @@ export interface Outline {
   readonly untested: readonly Untested[];
   /** How many operations succeeded, failed and have an unknown outcome; empty if not counted. */
   readonly outcomes: string;
-  /** The situations that the database went through. Null: there were no faults. */
+  /** The situations that the database went through, or null if there were no faults. */
   readonly reached: Reached | null;
 }
 
 /** The checks of unusual keys and values. */
 export const DATA_CHECKERS = ["intact", "robust"];
 
+/** Collects what the commands print about a verdict. */
 export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
   const { status, verdicts, claims } = verdict;
+
   // The checks of unusual keys and values are no expectations: they appear only if they have found
   // a defect.
   const expected = verdicts
@@ -60,13 +62,12 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     .flatMap(listProperties);
 
   const defects = violations.map(({ violation }) => violation.title);
-  const titles = status === "valid" ? expected : defects;
+  const title = status === "valid" ? expected.join(", ") : defects.join("; ");
+  const headline = status === "unknown" ? explainUnknown(verdict) : { title, reason: "" };
 
   return {
     subject: config && formatSubject(describeSubject(config)),
-    ...(status === "unknown"
-      ? explainUnknown(verdict)
-      : { title: titles.join(status === "valid" ? ", " : "; "), reason: "" }),
+    ...headline,
     nextStep: findNextStep(verdict),
     expected,
     scorecard: scoreVerdict(verdict),
@@ -76,7 +77,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
   };
 }
 
-/** The situations of these runs together. Null: none of them had faults. */
+/** Sums up the situations of these runs. Returns null if none of them had faults. */
 export const findReached = (runs: readonly Pick<RunVerdict, "verdicts">[]): Reached | null =>
   sumReached(
     runs.map(
@@ -97,13 +98,11 @@ export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): str
   return describeOutcomes(total);
 }
 
-/**
- * The failure that a node has logged, whether it decides the verdict or not. Null: there is none.
- */
+/** The failure that a node has logged, whether it decides the verdict or not, or null. */
 export const describeLogged = ({ verdicts }: RunVerdict): string | null =>
   verdicts.find(({ checker }) => checker === "logs")?.because ?? null;
 
-/** Missing evidence explains why other checks could not decide, unless those have failed. */
+/** Says why a verdict is unknown. Missing evidence is the reason, beside checkers that threw. */
 function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title" | "reason"> {
   const open = verdicts.filter(
     ({ status, checker }) => status === "unknown" && claims.includes(checker),
@@ -115,6 +114,7 @@ function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title"
       reason: capitalize(open[0]?.because ?? ""),
     };
   }
+
   const reasons = [
     ...missing.map(({ because }) => capitalize(because)),
     ...open.filter(hasThrown).map(({ checker, because }) => `${checker}: ${because}`),
@@ -125,6 +125,7 @@ function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title"
 function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   const completion = findDetails(verdicts, "completed") as CompletionDetails | null;
   if (completion === null) return [];
+
   const hasNoFault = (findDetails(verdicts, "not-vacuous") as VacuityDetails | null)?.began === 0;
   const faults = { what: ["faults"], why: "none was injected; see --nemesis" };
   return [...(hasNoFault ? [faults] : []), ...completion.untested];
@@ -132,7 +133,7 @@ function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
 
 export const UNTESTED_LINES_MAX = 4;
 
-/** `a and b`, or `a and 9 more`. */
+/** Shortens a list to `a and b`, or `a and 9 more`. */
 const abbreviateList = (items: readonly string[]): string =>
   items.length <= 2 ? formatList(items) : `${items[0]} and ${formatNumber(items.length - 1)} more`;
 

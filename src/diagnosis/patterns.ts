@@ -1,6 +1,6 @@
 /**
- * The kinds of defects, the most harmful first: each by its name in the field, in everyday words,
- * and defined.
+ * The kinds of defects, the most harmful first. Each has its name in the field, a title in everyday
+ * words, and a definition.
  */
 
 import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
@@ -207,7 +207,7 @@ const PATTERNS = new Map<string, Words>(
   }),
 );
 
-/** For checkers that find one kind of defect. */
+/** The pattern of each checker that finds only one kind of defect. */
 const OF_CHECKER = new Map(
   Object.entries({
     intact: "changed data",
@@ -241,10 +241,12 @@ const OF_CHECKER = new Map(
   }),
 );
 
-/** The name of a checker is that of a user's own, or a limit. */
+/** The one kind of defect that a checker finds. It is null for others, such as those of users. */
 export const findPattern = (checker: string): string | null => OF_CHECKER.get(checker) ?? null;
 
-/** Without a definition, the name says it all. */
+/**
+ * The title and the definition of a pattern. An unknown one is its own title, without definition.
+ */
 export function explainPattern(pattern: string): {
   readonly title: string;
   readonly definition: string | null;
@@ -256,6 +258,7 @@ export function explainPattern(pattern: string): {
       definition: `it requires that ${MODEL_MEANINGS[model]}`,
     };
   }
+
   const [title = pattern, definition = null] = PATTERNS.get(pattern) ?? [];
   return { title, definition };
 }
@@ -266,6 +269,6 @@ export const describeSuspicion = (pattern: string): string =>
 
 export const PATTERN_NAMES = [...PATTERNS.keys()];
 
-/** 0 is the most harmful. */
+/** Ranks a pattern by its harm. The most harmful has rank 0, and unknown ones come last. */
 export const rankHarm = (pattern: string): number =>
   PATTERNS.has(pattern) ? PATTERN_NAMES.indexOf(pattern) : PATTERN_NAMES.length;

@@ -32,7 +32,9 @@ export interface Score {
   readonly detail: string;
   /** Whether the test expects it by name, so that it decides the exit code. */
   readonly isExpected: boolean;
-  /** The number of stale reads or lost writes. Absent for other rows, and if it was not measured. */
+  /**
+   * The number of stale reads or lost writes. Absent for other rows, and if it was not measured.
+   */
   readonly count?: number;
   /** The number of operations among which they were counted, if that is known. */
   readonly total?: number;
@@ -49,7 +51,7 @@ const ANSWERS = { valid: "yes", invalid: "no", unknown: NOT_DECIDED } as const;
 /** The checkers of the four rows that every history of registers has. */
 const STANDARD_CHECKERS = ["linearizable", "fresh", "durable", "converges"];
 
-/** The report has the whole sentence of each checker. */
+/** Details are cut to this many characters. The report has the whole sentence of each checker. */
 const DETAIL_LENGTH_MAX = 300;
 
 /**
@@ -79,6 +81,7 @@ export function scoreVerdict(verdict: RunVerdict): Scorecard {
     ...standard,
     ...verdicts.filter(isAdded).map((one) => scoreCheck(one, verdict)),
   ];
+
   // Two checkers decide linearizability if the test expects it as a model.
   const byName = new Map(rows.map((row) => [row.name, qualify(row, verdict)]));
   return [...byName.values()];
@@ -124,6 +127,7 @@ const markUnmeasured = (name: string, isExpected: boolean, detail = ""): Score =
   isExpected,
 });
 
+/** The row of a checker that answers with yes or no. */
 function scoreCheck(check: Verdict<unknown>, verdict: RunVerdict): Score {
   const { checker, status, because } = check;
   let detail: string | null = null;
@@ -162,12 +166,13 @@ function scoreStaleReads(verdict: RunVerdict): Score {
   ]);
 
   const count = read("stale");
-  const extent = ` (${formatPercent(count / total)}), up to ${formatDuration(read("staleForMs", "max"))} out of date`;
+  const age = formatDuration(read("staleForMs", "max"));
+  const extent = count === 0 ? "" : ` (${formatPercent(count / total)}), up to ${age} out of date`;
   return {
     name: STALE,
     status: check.status,
     answer: formatFound(count),
-    detail: `of ${checked}${count === 0 ? "" : extent}`,
+    detail: `of ${checked}${extent}`,
     isExpected,
     count,
     total,
@@ -183,7 +188,8 @@ function scoreLostWrites(verdict: RunVerdict, hasRegisters: boolean): Score {
   // Other workloads lose elements, of which one operation may write several.
   const total = hasRegisters ? readNumber(verdict, "not-vacuous", "okWrites") : undefined;
   const row = { name: LOST, isExpected, count, total };
-  const missed = `reads missed ${formatCount(possibly, count === 0 ? "write" : "more write")} that may have been lost`;
+  const suspects = formatCount(possibly, count === 0 ? "write" : "more write");
+  const missed = `reads missed ${suspects} that may have been lost`;
 
   if (count === 0 && check?.status === "unknown") {
     return { ...row, status: "unknown", answer: NOT_DECIDED, detail: check.because };
@@ -204,7 +210,10 @@ function scoreLostWrites(verdict: RunVerdict, hasRegisters: boolean): Score {
   };
 }
 
-/** `inTrials`: the writes of the clients, which are those that the figures of latency count. */
+/**
+ * Says how many writes were checked. Those in the trials are named apart, because the figures of
+ * latency count only them.
+ */
 function describeWrites(total: number | undefined, inTrials = total): string {
   if (total === undefined || inTrials === undefined) return "of the acknowledged writes";
 
@@ -226,8 +235,8 @@ function scoreConvergence(verdict: RunVerdict): Score {
   if (check.status !== "valid" || timeMs === undefined) return row;
 
   // A node may pass a read on, so equal answers do not show that the nodes store the same.
-  const isByReads = readField(verdict, "converges", "source") === "reads";
-  const detail = `${isByReads ? "reads" : "replicas"} agreed within ${formatDuration(timeMs)} of the last fault and write`;
+  const subject = readField(verdict, "converges", "source") === "reads" ? "reads" : "replicas";
+  const detail = `${subject} agreed within ${formatDuration(timeMs)} of the last fault and write`;
   return { ...row, detail };
 }
 

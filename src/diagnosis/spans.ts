@@ -1,5 +1,6 @@
 /** Combines the begin and end events of faults in a history. */
 
+import { isObject } from "../../checker/base/json.js";
 import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { nameFaults } from "../../checker/run/fault-names.js";
@@ -10,17 +11,19 @@ export interface RecordedFault {
   /** Such as `the partition "leader isolated"`. */
   readonly name: string;
   readonly begin: FaultEvent;
-  /** null: it never ended. */
+  /** The event that ended the fault, or null if it never ended. */
   readonly end: FaultEvent | null;
-  /** What was done, as recorded at its begin, and the evidence recorded at its end. */
+  /** What was done, as recorded when the fault began. */
   readonly done: Json;
+  /** What shows that the fault took effect, as recorded when it ended. */
   readonly evidence: Json;
 }
 
-/** In the order of their begin events. Ends without a begin are ignored. */
+/** Lists the faults in the order in which they began. An end without a begin is ignored. */
 export const collectFaults = (history: History): readonly RecordedFault[] => {
   const ends = new Map<string, FaultEvent>();
   for (const event of history.faults) if (event.phase === "end") ends.set(event.fault, event);
+
   return history.faults
     .filter((event) => event.phase === "begin")
     .map((begin) => {
@@ -37,18 +40,16 @@ export const collectFaults = (history: History): readonly RecordedFault[] => {
     });
 };
 
-/** Whether the fault was recorded as effective; null if unknown. */
+/** Whether the fault was recorded as effective, or null if the record does not say. */
 export const tookEffect = (span: RecordedFault): boolean | null => {
   for (const record of [span.evidence, span.done]) {
-    if (record !== null && typeof record === "object" && !Array.isArray(record)) {
-      const said = (record as { readonly [name: string]: Json })["effective"];
-      if (typeof said === "boolean") return said;
-    }
+    const isEffective = isObject(record) ? record["effective"] : undefined;
+    if (typeof isEffective === "boolean") return isEffective;
   }
   return null;
 };
 
-/** Time of the last event, ns. */
+/** The time of the last event, in nanoseconds since the start of the run. */
 export const endOfHistory = (history: History): number => {
   let last = 0;
   for (const op of history.operations) last = Math.max(last, op.invokedTime, op.completedTime ?? 0);

@@ -64,36 +64,39 @@ export interface Symptom {
   readonly pattern: string;
   /** Whether the test forbids it. */
   readonly isRequired: boolean;
-  /** At least one. */
+  /** The places where it occurred. There is at least one. */
   readonly occurrences: readonly Occurrence[];
-  /** Whether these are all that the history shows. */
+  /** Whether these are all occurrences that the history shows. */
   readonly isComplete: boolean;
-  /**
-   * The number of all, if the checker counted more than it lists, and what is counted. Default: the
-   * occurrences.
-   */
+  /** The number of all occurrences, if the checker counted more than it lists. */
   readonly total?: number;
+  /** What is counted, such as `read` or `key`. */
   readonly unit?: string;
 }
 
+/** One place in the history at which a symptom shows. */
 export interface Occurrence extends Scene {
   readonly key: string | null;
   /**
-   * An event of the trial that it belongs to, unless a fault is to blame. Null: it concerns the
-   * whole run.
+   * An event of the trial that the occurrence belongs to, unless a fault is to blame. It is null if
+   * the occurrence concerns the whole run.
    */
   readonly at: number | null;
+  /** How many it stands for, such as the reads that missed the same write. */
   readonly count: number;
+  /** The read and the write, if a read missed a write. */
   readonly miss?: Miss;
+  /** Builds the text and the picture, which only the occurrence that is shown needs. */
   readonly show: () => Example;
 }
 
+/** An occurrence as the reader sees it. */
 interface Example {
   readonly what: Sentence;
   readonly why?: Sentence;
   /** Indexes of the invocations that prove it. */
   readonly operations: readonly number[];
-  /** When it became visible, ns since the start of the run. */
+  /** When it became visible, in nanoseconds since the start of the run. */
   readonly time: number;
   readonly picture: Picture;
 }
@@ -127,14 +130,15 @@ export type Picture =
       }[];
     };
 
+/** All that a diagnosis can draw on: the recording, and what the checkers made of it. */
 export interface Evidence extends Recording {
   readonly verdict: RunVerdict;
   readonly details: CheckerDetails;
 }
 
 /**
- * Every refuted claim has one. Stale reads, lost writes and diverged replicas are listed even if
- * they are allowed.
+ * Lists the symptoms of a run. Every refuted claim has one. Stale reads, lost writes and diverged
+ * replicas are listed even if the test allows them.
  */
 export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const { verdict, details } = evidence;
@@ -142,6 +146,8 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const isRefuted = (checker: string): boolean => refuted.some((one) => one.checker === checker);
   const isRequired = (checker: string): boolean =>
     isRefuted(checker) && verdict.claims.includes(checker);
+
+  // Find the reads that missed a write, unless wrong refusals explain what looks like a miss.
   const model = details.linearizable?.model;
   const hasMisses =
     model === undefined
@@ -149,44 +155,51 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
       : isRefuted("linearizable") && /^(cas-)?register$/.test(model);
   const isDueToRefusals = isRequired("linearizable") && correctRefusals(evidence.history) !== null;
   const misses = hasMisses && !isDueToRefusals ? findMisses(evidence.history) : [];
-  const losses = listLosses(misses, evidence);
-  const lostKeys = new Set(losses.map(({ key }) => key));
-  const reader = ["linearizable", "fresh"].find(isRequired);
-  // Only a read that missed it makes a lost write a violation of linearizability.
-  const loser = losses.some(({ miss }) => miss !== undefined) ? reader : undefined;
-  const missing = (f: string, pattern: string, unit: string): Candidate => ({
-    checker: reader ?? "fresh",
+
+  const readChecker = ["linearizable", "fresh"].find(isRequired);
+  const groupMisses = (f: string, pattern: string, unit: string): Candidate => ({
+    checker: readChecker ?? "fresh",
     pattern,
     isComplete: true,
     unit,
     occurrences: misses.filter(({ read }) => read.f === f).map(locateMiss),
   });
-  const found: readonly Symptom[] = [
+
+  // Only a read that missed it makes a lost write a violation of linearizability.
+  const losses = listLosses(misses, evidence);
+  const lossChecker = losses.some(({ miss }) => miss !== undefined) ? readChecker : undefined;
+  const candidates: Candidate[] = [
     {
-      checker: loser ?? "durable",
+      checker: lossChecker ?? "durable",
       pattern: "lost write",
       isComplete: losses.length === verdict.lostWrites?.count,
       unit: "write",
       occurrences: losses,
     },
-    missing("cas", "stale cas", "update"),
-    missing("read", "stale read", "read"),
-    ...(isRefuted("converges")
-      ? listDivergence(
-          misses.filter(({ read }) => !lostKeys.has(read.key)),
-          evidence,
-        )
-      : []),
-    ...(isRequired("linearizable") ? listCounterexamples(misses, evidence) : []),
-    ...(isRequired("isolation") ? listAnomalies(evidence) : []),
-    ...(isRequired("survived") ? listCrashes(evidence) : []),
-    ...(isRequired("logs") ? listForbiddenLines(evidence) : []),
-  ].flatMap((one) => separateUnproven({ ...one, isRequired: isRequired(one.checker) }, verdict));
+    groupMisses("cas", "stale cas", "update"),
+    groupMisses("read", "stale read", "read"),
+  ];
+
+  if (isRefuted("converges")) {
+    const lostKeys = new Set(losses.map(({ key }) => key));
+    const otherMisses = misses.filter(({ read }) => !lostKeys.has(read.key));
+    candidates.push(...listDivergence(otherMisses, evidence));
+  }
+  if (isRequired("linearizable")) candidates.push(...listCounterexamples(misses, evidence));
+  if (isRequired("isolation")) candidates.push(...listAnomalies(evidence));
+  if (isRequired("survived")) candidates.push(...listCrashes(evidence));
+  if (isRequired("logs")) candidates.push(...listForbiddenLines(evidence));
+
+  const found = candidates.flatMap((one) =>
+    separateUnproven({ ...one, isRequired: isRequired(one.checker) }, verdict),
+  );
+
+  // A refuted claim that none of these explains is described in the words of its checker.
   const isExplained = (checker: string): boolean =>
     found.some(
       (one) =>
         one.isRequired &&
-        (one.checker === checker || (one.checker === reader && checker === "fresh")),
+        (one.checker === checker || (one.checker === readChecker && checker === "fresh")),
     );
   const others = refuted.filter(({ checker }) => isRequired(checker) && !isExplained(checker));
   return [...found, ...others.map((one) => describeVerdict(one, evidence))];
@@ -207,6 +220,7 @@ function separateUnproven(symptom: Symptom, { verdicts }: RunVerdict): readonly 
   ].filter(({ occurrences }) => occurrences.length > 0);
 }
 
+/** A symptom before it is known whether the test forbids it. */
 type Candidate = Omit<Symptom, "isRequired">;
 
 function groupByPattern(
@@ -223,7 +237,7 @@ function groupByPattern(
   }));
 }
 
-/** From the first of the operations to the last. */
+/** The scene that reaches from the first of the operations to the last. */
 function locate(
   operations: readonly Pick<
     Operation,
@@ -252,21 +266,21 @@ const drawOperations = (
   what,
   operations: operations.map(({ invoked }) => invoked),
   time: Math.max(0, ...operations.map(({ start }) => start)),
-  picture: { kind: "intervals", operations, omitted, ...(order && { order }) },
+  picture: { kind: "intervals", operations, omitted, order },
 });
 
 /* Registers and other single objects */
 
+/** The scene of a stale read. It begins when the node that was read was last seen to be right. */
 function locateMiss(miss: Miss): Occurrence {
   const { source, write, read, reads, lastRight } = miss;
   const operations = [source ?? [], write, read].flat();
+  const rightAt = lastRight.get(findAnsweringNode(read));
+
   return {
     ...locate([write, read]),
-    from: lastRight.get(findAnsweringNode(read)) ?? write.invoked,
-    gap: {
-      from: lastRight.get(findAnsweringNode(read)) ?? completionOf(write),
-      to: completionOf(read),
-    },
+    from: rightAt ?? write.invoked,
+    gap: { from: rightAt ?? completionOf(write), to: completionOf(read) },
     key: read.key,
     count: reads,
     miss,
@@ -274,40 +288,51 @@ function locateMiss(miss: Miss): Occurrence {
   };
 }
 
-/** One for each lost write. The first read that missed it shows it best. */
-function listLosses(
+/** Lists one occurrence for each lost write. */
+function listLosses(misses: readonly Miss[], evidence: Evidence): readonly Occurrence[] {
+  const atEnd = listLossesAtEnd(misses, evidence);
+  return atEnd.length > 0 ? atEnd : inferLosses(misses, evidence);
+}
+
+/** The scene of a lost write that a read missed. It begins when a node last returned the write. */
+function locateLoss(miss: Miss, why: string): Occurrence {
+  const found = locateMiss(miss);
+  const seen = [...miss.lastRight].filter(([, invoked]) => invoked > endOf(miss.write));
+  const from = Math.max(miss.write.invoked, ...seen.map(([, invoked]) => invoked));
+
+  return {
+    ...found,
+    from,
+    gap: { from: Math.max(from, completionOf(miss.write)), to: found.to },
+    lost: miss.write,
+    seenAt: seen.map(([node]) => node),
+    count: 1,
+    show: () => ({ ...found.show(), why: [why] }),
+  };
+}
+
+/**
+ * The writes that no replica had when they were compared. The first read that missed one shows it.
+ */
+function listLossesAtEnd(
   misses: readonly Miss[],
-  { history, verdict, details, faults }: Evidence,
+  { history, details: { converges } }: Evidence,
 ): readonly Occurrence[] {
   const byKey = new Map<string | null, Miss[]>();
   for (const miss of misses) addTo(byKey, miss.read.key, miss);
-  const locateLoss = (miss: Miss, why: string): Occurrence => {
-    const found = locateMiss(miss);
-    const show = (): Example => ({ ...found.show(), why: [why] });
-    const seen = [...miss.lastRight].filter(([, invoked]) => invoked > endOf(miss.write));
-    const from = Math.max(miss.write.invoked, ...seen.map(([, invoked]) => invoked));
-    const gap = { from: Math.max(from, completionOf(miss.write)), to: found.to };
-    return {
-      ...found,
-      from,
-      gap,
-      lost: miss.write,
-      seenAt: seen.map(([node]) => node),
-      count: 1,
-      show,
-    };
-  };
-  const { converges } = details;
+
   const invocations = converges?.lostAt ?? converges?.lost.map(({ invoked }) => invoked) ?? [];
-  const atEnd = invocations.flatMap((invoked): Occurrence | [] => {
+  return invocations.flatMap((invoked): Occurrence | [] => {
     const write = findOperation(history, invoked);
     if (write === null) return [];
+
     const miss = byKey
       .get(write.key)
       ?.find(({ fate, read }) => fate === "missing" && read.invoked > endOf(write));
     if (miss !== undefined) {
       return locateLoss({ ...miss, write }, "No node returns that write at the end.");
     }
+
     const what = finishSentence([
       clientPhrase(clientOf(write)),
       ` wrote ${formatShort(valueWritten(write))} to `,
@@ -318,40 +343,55 @@ function listLosses(
     const gap = { from: completionOf(write), to: history.events };
     return { ...locate([write]), to: history.events, gap, key: write.key, lost: write, show };
   });
-  if (atEnd.length > 0) return atEnd;
+}
 
+/** The writes whose loss the comparison of the replicas does not show, but the reads suggest. */
+function inferLosses(
+  misses: readonly Miss[],
+  { history, verdict, faults }: Evidence,
+): readonly Occurrence[] {
   const finalReads = [...columnsOf(history).finalReads].flatMap(
     (event) => findOperation(history, event) ?? [],
   );
   const listFinalReads = ({ key, invoked }: Operation): readonly Operation[] =>
     finalReads.filter((op) => op.type === "ok" && op.key === key && op.invoked >= invoked);
-  // Without the final state, several reads must agree. After a crash, a newer write may hide the
-  // loss.
-  const isLost = ({ fate, reads, read, write }: Miss, others: readonly Miss[]): boolean =>
-    (fate === "missing" &&
-      verdict.lostWrites === null &&
-      reads + others.length > 2 &&
-      (readRunRecord(history)?.hasFinalReads ??
-        [read, ...listFinalReads(read)].some((one) => rulesOutLag(history, write, one)))) ||
-    (others.every((other) => other.fate !== "kept") &&
-      [findAnsweringNode(write), ...findLeaders(history, read.invoked, read.invoked)].includes(
-        findAnsweringNode(read),
-      ) &&
-      faults.some(
-        (one) =>
-          hasStopped(one, findAnsweringNode(write)) &&
-          one.begin.index > write.invoked &&
-          one.begin.index < read.invoked,
-      ));
+
+  // Without the final state, several reads must agree that the write is gone.
+  const staysMissing = ({ fate, reads, read, write }: Miss, ofWrite: readonly Miss[]): boolean =>
+    fate === "missing" &&
+    verdict.lostWrites === null &&
+    reads + ofWrite.length > 2 &&
+    (readRunRecord(history)?.hasFinalReads ??
+      [read, ...listFinalReads(read)].some((one) => rulesOutLag(history, write, one)));
+
+  // A newer write may hide a loss. But if the node that acknowledged the write was stopped, and it
+  // or the leader then misses the write, lag is not the likely reason.
+  const isGoneAfterCrash = ({ read, write }: Miss, ofWrite: readonly Miss[]): boolean => {
+    if (ofWrite.some(({ fate }) => fate === "kept")) return false;
+
+    const writer = findAnsweringNode(write);
+    const shouldHaveIt = [writer, ...findLeaders(history, read.invoked, read.invoked)];
+    if (!shouldHaveIt.includes(findAnsweringNode(read))) return false;
+
+    return faults.some(
+      (fault) =>
+        hasStopped(fault, writer) &&
+        fault.begin.index > write.invoked &&
+        fault.begin.index < read.invoked,
+    );
+  };
+
   const byWrite = new Map<number, Miss[]>();
   for (const miss of misses) addTo(byWrite, miss.write.invoked, miss);
-  return [...byWrite.values()].flatMap((own) => {
-    const miss = own.find((one) => isLost(one, own));
+  return [...byWrite.values()].flatMap((ofWrite) => {
+    const miss = ofWrite.find(
+      (one) => staysMissing(one, ofWrite) || isGoneAfterCrash(one, ofWrite),
+    );
     return miss === undefined ? [] : locateLoss(miss, "No later read returned that write.");
   });
 }
 
-/** Those that say more than that a read missed a write. */
+/** The counterexamples to linearizability that say more than that a read missed a write. */
 function listCounterexamples(
   misses: readonly Miss[],
   { history, details }: Evidence,
@@ -363,8 +403,11 @@ function listCounterexamples(
         operations.length > 0 && !(missed.has(key) && pattern.startsWith("stale")),
     )
     .map((example) => addKeeper(addFailedWrite(example, history), history, misses.length > 0));
+
+  // If the history is linearizable once the refusals are corrected, they are the only defect.
   const refusals = examples.filter(({ pattern }) => pattern === "wrong refusal");
   const shown = refusals.length > 0 && correctRefusals(history) !== null ? refusals : examples;
+
   return groupByPattern(
     "linearizable",
     shown.map(({ pattern, key, because, operations, longestOrder }) => [
@@ -381,7 +424,10 @@ function listCounterexamples(
   );
 }
 
-/** The proof needs only the read, but the fault may be at the node that refused the write. */
+/**
+ * Adds the failed write to a counterexample in which a read returned its value. The proof needs
+ * only the read, but the fault may be at the node that refused the write.
+ */
 function addFailedWrite(example: Counterexample, history: History): Counterexample {
   const read = findOperation(history, example.operations.at(-1)!.invoked);
   if (example.pattern !== "read of a failed write" || read === null) return example;
@@ -412,15 +458,16 @@ function quoteRefusal(operations: readonly ShownOperation[], history: History): 
 }
 
 /**
- * A cas from the value that was read to itself changes no correct register, so counterexamples
- * leave it out. In a broken one it may have undone the write, and then the read was not stale.
- * `hasMisses`: other reads were, so this is no evidence of a second defect.
+ * Adds a cas from the value that was read to itself. It changes no correct register, so
+ * counterexamples leave it out. In a broken one it may have undone the write, and then the read was
+ * not stale. If other reads were stale (`hasMisses`), this is no evidence of a second defect.
  */
 function addKeeper(example: Counterexample, history: History, hasMisses: boolean): Counterexample {
   const [write, read] = example.operations
     .slice(-2)
     .map(({ invoked }) => findOperation(history, invoked));
   if (!example.pattern.startsWith("stale") || !write || !read) return example;
+
   const keeper = history.operations.find(
     (op) =>
       op.f === "cas" &&
@@ -433,6 +480,7 @@ function addKeeper(example: Counterexample, history: History, hasMisses: boolean
       sameJson(op.value, [valueRead(read), valueRead(read)]),
   );
   if (keeper === undefined) return example;
+
   const value = formatShort(valueRead(read));
   return {
     key: example.key,
@@ -446,37 +494,13 @@ function addKeeper(example: Counterexample, history: History, hasMisses: boolean
 
 /* Transactions */
 
+/** The anomalies that the isolation checker found, grouped by their pattern. */
 function listAnomalies(evidence: Evidence): readonly Candidate[] {
-  const { history, details, verdict } = evidence;
-  const found = (details.isolation?.anomalies ?? []).map(
-    (anomaly): readonly [string, Occurrence] => {
-      const { transactions } = anomaly;
-      const loss = findLostAppend(anomaly, evidence);
-      const show = (): Example => {
-        const { what, why, edges } = describeAnomaly(anomaly);
-        return {
-          what,
-          why: loss === null ? why : ["No later read returned that write."],
-          operations: transactions.flatMap(({ invoked, completed }) => invoked ?? completed ?? []),
-          time: Math.max(
-            0,
-            ...transactions.map(
-              ({ invokedTime, completedTime }) => invokedTime ?? completedTime ?? 0,
-            ),
-          ),
-          picture: { kind: "transactions", transactions, edges },
-        };
-      };
-      const scene = locate(
-        transactions.flatMap(({ invoked }) => findOperation(history, invoked) ?? []),
-      );
-      return loss === null
-        ? [nameAnomaly(anomaly), { ...scene, key: null, show }]
-        : ["lost write", { ...scene, ...loss, key: null, show }];
-    },
-  );
+  const { details, verdict } = evidence;
   const { anomalies = [], counts = {} } = details.isolation ?? {};
-  /** The checker counts by type, and a type may have examples of several patterns. */
+  const found = anomalies.map((anomaly) => locateAnomaly(anomaly, evidence));
+
+  // The checker counts by type, and a type may have examples of several patterns.
   const countAll = (pattern: string): number => {
     const types = anomalies.filter((_, i) => found[i]![0] === pattern).map(({ type }) => type);
     const isMixed = (type: string): boolean =>
@@ -486,6 +510,7 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
       0,
     );
   };
+
   return groupByPattern("isolation", found).map((one) =>
     one.pattern === "lost write"
       ? { ...one, total: verdict.lostWrites?.count, unit: "write" }
@@ -493,9 +518,36 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
   );
 }
 
+/** The pattern of an anomaly and its scene. A missed append that never returns is a lost write. */
+function locateAnomaly(
+  anomaly: ExplainedAnomaly,
+  evidence: Evidence,
+): readonly [pattern: string, occurrence: Occurrence] {
+  const { transactions } = anomaly;
+  const loss = findLostAppend(anomaly, evidence);
+  const show = (): Example => {
+    const { what, why, edges } = describeAnomaly(anomaly);
+    const times = transactions.map((txn) => txn.invokedTime ?? txn.completedTime ?? 0);
+    return {
+      what,
+      why: loss === null ? why : ["No later read returned that write."],
+      operations: transactions.flatMap(({ invoked, completed }) => invoked ?? completed ?? []),
+      time: Math.max(0, ...times),
+      picture: { kind: "transactions", transactions, edges },
+    };
+  };
+
+  const scene = locate(
+    transactions.flatMap(({ invoked }) => findOperation(evidence.history, invoked) ?? []),
+  );
+  return loss === null
+    ? [nameAnomaly(anomaly), { ...scene, key: null, show }]
+    : ["lost write", { ...scene, ...loss, key: null, show }];
+}
+
 /**
- * The transaction whose append a later one missed, if no read from then on has it. A list keeps its
- * elements.
+ * Finds the transaction whose append a later one missed, if no read from then on has it. A list
+ * keeps its elements, so no other write can have replaced it.
  */
 function findLostAppend(
   anomaly: ExplainedAnomaly,
@@ -509,10 +561,13 @@ function findLostAppend(
   ) {
     return null;
   }
+
   const [read, write] = [edge.from, edge.to].map((name) =>
     findOperation(history, anomaly.transactions.find((txn) => txn.name === name)?.invoked ?? null),
   );
   if (!read || !write) return null;
+
+  // Look at each read of that list that could have seen the append.
   const reads = history.operations
     .filter((op) => op.type === "ok" && endOf(op) > write.invoked && op !== write)
     .flatMap((op) =>
@@ -522,11 +577,13 @@ function findLostAppend(
           : [],
       ),
     );
+
   const later = reads.filter(({ op }) => endOf(op) > read.invoked);
   if (later.length < 2 || later.some(({ hasIt }) => hasIt)) return null;
   const missing = later.map(({ op }) => op).filter(({ invoked }) => invoked > endOf(write));
   if (!missing.some((one) => rulesOutLag(history, write, one))) return null;
 
+  // The append was lost between the last read that had it and the next one.
   const seen = reads
     .filter(({ op, hasIt }) => hasIt && op.invoked < read.invoked)
     .map(({ op }) => op);
@@ -543,34 +600,34 @@ function findLostAppend(
 
 /* Nodes */
 
-const listCrashes = ({ details }: Evidence): readonly Candidate[] =>
-  groupByPattern(
-    "survived",
-    (details.survived?.crashes ?? []).map((exit) => {
-      const { node, state, log, index, time } = exit;
-      const hint = state === "not-ready" ? " To allow more time, set --recovery-timeout." : "";
-      const show = (): Example => ({
-        what: [nodePhrase(node), `${describeExit(exit).slice(node.length)}.`],
-        why: [`Its log ${log.length === 0 ? "has no new line" : `is logs/${node}.log`}.${hint}`],
-        operations: [],
-        time,
-        picture: { kind: "log", node, lines: log },
-      });
-      const occurrence = {
-        from: index,
-        to: index,
-        at: index,
-        nodes: [],
-        key: null,
-        count: 1,
-        show,
-      };
-      return [state === "running" ? "crash" : "no restart", occurrence];
-    }),
-  ).map((one) => ({
-    ...one,
-    isComplete: details.survived?.crashes.length === details.survived?.crashCount,
-  }));
+/** The scene of a single event at a node. It names no node, so that no fault is blamed. */
+const locateEvent = (index: number, show: () => Example): Occurrence => ({
+  from: index,
+  to: index,
+  at: index,
+  nodes: [],
+  key: null,
+  count: 1,
+  show,
+});
+
+function listCrashes({ details: { survived } }: Evidence): readonly Candidate[] {
+  const found = (survived?.crashes ?? []).map((exit): readonly [string, Occurrence] => {
+    const { node, state, log, index, time } = exit;
+    const hint = state === "not-ready" ? " To allow more time, set --recovery-timeout." : "";
+    const show = (): Example => ({
+      what: [nodePhrase(node), `${describeExit(exit).slice(node.length)}.`],
+      why: [`Its log ${log.length === 0 ? "has no new line" : `is logs/${node}.log`}.${hint}`],
+      operations: [],
+      time,
+      picture: { kind: "log", node, lines: log },
+    });
+    return [state === "running" ? "crash" : "no restart", locateEvent(index, show)];
+  });
+
+  const isComplete = survived?.crashes.length === survived?.crashCount;
+  return groupByPattern("survived", found).map((one) => ({ ...one, isComplete }));
+}
 
 function listForbiddenLines({ history }: Evidence): readonly Candidate[] {
   const { logged = [] } = readRunRecord(history) ?? {};
@@ -587,39 +644,39 @@ function listForbiddenLines({ history }: Evidence): readonly Candidate[] {
         picture: { kind: "log", node, lines: [text] },
       });
       // A line that was found only after the run, as on a remote host, belongs to no trial.
-      return {
-        from: index,
-        to: index,
-        at: index < end ? index : null,
-        nodes: [],
-        key: null,
-        count: 1,
-        show,
-      };
+      return { ...locateEvent(index, show), at: index < end ? index : null };
     });
   return [{ checker: "logs", pattern: "logged failure", isComplete: false, occurrences }];
 }
 
 /* Replicas */
 
-/** A longer common beginning of the states is left out. */
+/** A common beginning of the states is left out if it has at least this many characters. */
 const COMMON_MAX = 16;
+/** The state of a replica is shown in this many characters for each value. */
+const VALUE_WIDTH = 24;
 
+/** The keys on which the replicas disagree, and the values in them that nobody wrote. */
 function listDivergence(
   misses: readonly Miss[],
   { history, details: { converges } }: Evidence,
 ): readonly Candidate[] {
   if (converges === null) return [];
+
+  // Find the wait in which the replicas were compared, and the trial that it followed.
   const { disagreements, disagreementCount, phantoms, finalState } = converges;
-  const wait = readRunRecord(history)?.waits.find(({ index }) => index === converges.at) ?? null;
+  const waits = readRunRecord(history)?.waits ?? [];
+  const wait = waits.find(({ index }) => index === converges.at) ?? null;
   const trial = listTrials(history).findLast(({ from }) => from < (wait?.index ?? Infinity));
   const isLast = trial === undefined || trial.to === Infinity;
   const end = isLast ? history.events : trial.to;
+
   // A read that was stale before the replicas last agreed says nothing about why they differ now.
-  const agreedAt =
-    readRunRecord(history)?.waits.findLast(
-      ({ outcome, index }) => outcome === "agreed" && index < (wait?.index ?? 0),
-    )?.index ?? -1;
+  const lastAgreement = waits.findLast(
+    ({ outcome, index }) => outcome === "agreed" && index < (wait?.index ?? 0),
+  );
+  const agreedAt = lastAgreement?.index ?? -1;
+
   const locateKey = (
     key: string,
     describe: (replicas: Replicas) => Sentence,
@@ -635,6 +692,8 @@ function listDivergence(
       time: isLast || wait === null ? endOfHistory(history) : wait.time,
       picture: { kind: "replicas", replicas },
     });
+
+    // A stale read at a replica that still differs shows when it fell behind.
     const isOdd = (node: string | null): boolean =>
       replicas.some((one) => one.node === node && one.differs);
     const miss = misses.findLast(
@@ -646,6 +705,8 @@ function listDivergence(
         isOdd(read.node),
     );
     if (miss !== undefined) return { ...locateMiss(miss), miss: undefined, count: 1, show };
+
+    // Otherwise the last write of the key points to the trial.
     const last = history.operations.findLast(
       (op) => op.key === key && op.invoked < end && op.f !== "read" && op.type !== "fail",
     );
@@ -659,6 +720,7 @@ function listDivergence(
       show,
     };
   };
+
   const diverged = disagreements.map(({ key }) =>
     locateKey(
       key,
@@ -684,6 +746,7 @@ function listDivergence(
       [],
     ),
   );
+
   const isComplete = disagreements.length === disagreementCount;
   // With a value that was never written, the checker does not wait for the replicas.
   const isSettled = phantoms.length === 0 || wait?.outcome === "stalled";
@@ -707,12 +770,14 @@ function listDivergence(
 
 type Replicas = Extract<Picture, { readonly kind: "replicas" }>["replicas"];
 
+/** The value of a key at each replica, in short, and whether it differs from the commonest one. */
 function listReplicas(
   values: NonNullable<CheckerDetails["converges"]>["finalState"][number]["values"],
 ): Replicas {
   const whole = Object.values(values).map(
     (held) => held?.map((one) => JSON.stringify(one)).join(", ") ?? "",
   );
+
   // Long lists differ only after a common beginning, which would hide the difference.
   const same = (whole[0] ?? "")
     .split("")
@@ -721,9 +786,12 @@ function listReplicas(
   const texts = Object.values(values).map((held, i) => {
     if (held === null) return "nothing";
     return from > 0
-      ? `…${truncate(whole[i]!.slice(from), 24)}`
-      : held.map((one) => truncate(one === null ? "nil" : JSON.stringify(one), 24)).join(", ");
+      ? `…${truncate(whole[i]!.slice(from), VALUE_WIDTH)}`
+      : held
+          .map((one) => truncate(one === null ? "nil" : JSON.stringify(one), VALUE_WIDTH))
+          .join(", ");
   });
+
   const counts = countEach(texts);
   const most = Math.max(...counts.values());
   return Object.keys(values).map((node, i) => {
@@ -732,10 +800,11 @@ function listReplicas(
   });
 }
 
-/** `n2 has 392; n1 and n3 have 394`: the rarest value first. */
+/** Says which node has what, the rarest value first: `n2 has 392; n1 and n3 have 394`. */
 function describeValues(replicas: Replicas): Sentence {
   const byValue = new Map<string, string[]>();
   for (const { node, value } of replicas) addTo(byValue, value, node);
+
   return [...byValue]
     .sort(([, a], [, b]) => a.length - b.length)
     .flatMap(([value, names], i) => [
@@ -750,28 +819,33 @@ function describeValues(replicas: Replicas): Sentence {
 
 /* Everything else: the checker's own sentence, and the operations that it is about */
 
+/** At most this many operations of a checker's witness are drawn. */
 const SHOWN_MAX = 8;
 
 /**
- * A node that is allowed to exit may still be the reason why the database does not recover. Null:
- * none exited in that trial.
+ * Shows the exit of a node in the trial from which the database did not recover, or returns null if
+ * none exited. Even an exit that the test allows may be the reason.
  */
 function showExitInRecovery(history: Evidence["history"]): Pick<Example, "why" | "picture"> | null {
   const { exits = [], unrecovered = null } = readRunRecord(history) ?? {};
   if (unrecovered === null) return null;
+
   const trial = listTrials(history).findLast(({ from }) => from < unrecovered.index);
   const exit = exits.findLast(
     ({ index }) => (trial?.from ?? 0) < index && index < unrecovered.index,
   );
   if (exit === undefined) return null;
+
   return {
     why: [`More time may not help, because ${describeExit(exit)}.`],
     picture: { kind: "log", node: exit.node, lines: exit.log },
   };
 }
 
+/** The symptom of a refuted claim, in the words of its checker. */
 function describeVerdict(verdict: Verdict<unknown>, { history, details }: Evidence): Symptom {
   const { checker, witness, example = witness } = verdict;
+
   // Any failed operation is a witness that there was no service, so it explains nothing.
   const events = new Set(isEvidence(verdict) ? [] : example);
   const found = history.operations.filter(
@@ -780,20 +854,12 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   const shown = found.slice(0, SHOWN_MAX);
   const keys = new Set(shown.map(({ key }) => key));
   const [key = null] = keys.size === 1 ? keys : [];
+
   const model = details.consistency?.models.find(
     (one) => one.status === "invalid" && sameJson(one.witness, witness) && one.by === null,
   );
   const because =
     checker === "consistency" && model !== undefined ? model.because : verdict.because;
-  let generalPattern: string;
-  if (checker === "consistency") {
-    generalPattern = `not ${nameViolatedProperty(verdict).split(", ")[0]}`;
-  } else if (verdict.role === "limit") generalPattern = `the limit "${checker}" was missed`;
-  else generalPattern = `the check "${checker}" failed`;
-
-  const { counts } = (verdict.details ?? {}) as Partial<FindingDetails>;
-  const isWrongRefusal = counts?.[WRONGLY_REFUSED] !== undefined;
-  const pattern = isWrongRefusal ? "wrong refusal" : (findPattern(checker) ?? generalPattern);
   const show = (): Example => ({
     ...drawOperations(
       finishSentence([because]),
@@ -802,35 +868,59 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
     ),
     ...(checker === "recovered" && showExitInRecovery(history)),
   });
-  // The operations of the others only illustrate a figure or a state, so they point to no fault.
-  const isProof = checker === "consistency" || WORKLOAD_CHECKERS.some((one) => one === checker);
-  // A proof that spans several trials does not say in which of them it happened.
-  const { from, to: until } = locate(shown);
-  const isLocated =
-    isProof && !listTrials(history).some((trial) => from < trial.from && trial.from < until);
-  const record = readRunRecord(history);
-  // Without an operation, the data came back changed before the first trial.
-  const changedAt = shown[0]?.invoked ?? (record?.trials[0]?.from ?? 0) + 1;
-  const broken =
-    verdict.heldForTrials === undefined ? undefined : record?.trials[verdict.heldForTrials];
-  const brokenAt = broken === undefined ? null : Math.min(broken.to, history.events) - 1;
-  let at: number | null = brokenAt;
-  if (checker === "recovered") at = record?.unrecovered?.index ?? null;
-  else if (checker === "intact") at = changedAt;
 
-  const isBeforeRun =
-    checker === "robust" || (checker === "intact" && (record?.changed ?? []).length > 0);
-  const to = isBeforeRun ? 0 : (at ?? history.events);
-  const scene = isLocated ? locate(shown) : { ...locate([]), from: broken?.from ?? 0, to, at };
+  const scene = locateVerdict(verdict, shown, history);
   return {
     checker,
-    pattern,
+    pattern: choosePattern(verdict),
     isRequired: true,
     isComplete: false,
     occurrences: [{ ...scene, key, show }],
   };
 }
 
+function choosePattern(verdict: Verdict<unknown>): string {
+  const { checker } = verdict;
+  const { counts } = (verdict.details ?? {}) as Partial<FindingDetails>;
+  if (counts?.[WRONGLY_REFUSED] !== undefined) return "wrong refusal";
+
+  const known = findPattern(checker);
+  if (known !== null) return known;
+  if (checker === "consistency") return `not ${nameViolatedProperty(verdict).split(", ")[0]}`;
+  if (verdict.role === "limit") return `the limit "${checker}" was missed`;
+  return `the check "${checker}" failed`;
+}
+
+/** The scene of a refuted claim: that of its proof, or else the trial in which it broke. */
+function locateVerdict(
+  { checker, heldForTrials }: Verdict<unknown>,
+  shown: readonly Operation[],
+  history: History,
+): ReturnType<typeof locate> {
+  // The operations of other checkers only illustrate a figure or a state, so they point to no
+  // fault. A proof that spans several trials does not say in which of them it happened.
+  const isProof = checker === "consistency" || WORKLOAD_CHECKERS.some((one) => one === checker);
+  const proof = locate(shown);
+  const spansTrials = listTrials(history).some(({ from }) => proof.from < from && from < proof.to);
+  if (isProof && !spansTrials) return proof;
+
+  const record = readRunRecord(history);
+  const broken = heldForTrials === undefined ? undefined : record?.trials[heldForTrials];
+  let at = broken === undefined ? null : Math.min(broken.to, history.events) - 1;
+  if (checker === "recovered") {
+    at = record?.unrecovered?.index ?? null;
+  } else if (checker === "intact") {
+    // Without an operation, the data came back changed before the first trial.
+    at = shown[0]?.invoked ?? (record?.trials[0]?.from ?? 0) + 1;
+  }
+
+  const isBeforeRun =
+    checker === "robust" || (checker === "intact" && (record?.changed ?? []).length > 0);
+  const to = isBeforeRun ? 0 : (at ?? history.events);
+  return { ...locate([]), from: broken?.from ?? 0, to, at };
+}
+
+/** An occurrence with the faults and the trial that it is attributed to. */
 export interface Placed extends Occurrence {
   readonly causes: readonly Cause[];
   /** The trial of its cause, or else the one in which it was seen. */

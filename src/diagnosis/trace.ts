@@ -1,14 +1,17 @@
 /** The requests, replies and log lines that belong to a violation. Their text is untrusted. */
 
 /**
- * request: a request or a reply. failure: a stack trace, or a line such as a panic. named: a log
- * line with the key or a value. unusual: one of a form that the nodes did not log without faults.
- * other: any other log line.
+ * The kinds of lines in a trace:
+ * - request: a request or a reply.
+ * - failure: a stack trace, or a line such as a panic.
+ * - named: a log line with the key or a value.
+ * - unusual: a log line of a form that the nodes did not log without faults.
+ * - other: any other log line.
  */
 export const LINE_KINDS = ["request", "failure", "named", "unusual", "other"] as const;
 
 export interface TraceLine {
-  /** ns since the start of the run. For a log line: when kvtest saw it. */
+  /** Nanoseconds since the start of the run. For a log line it is when kvtest saw it. */
   readonly time: number;
   /** Such as `client 3 → n1`, or `n1.log:25` for a line of a log. */
   readonly source: string;
@@ -18,13 +21,13 @@ export interface TraceLine {
 }
 
 export interface Trace {
-  /** Those of its violation. */
+  /** The indexes of the operations that prove the violation. */
   readonly operations: readonly number[];
-  /** As the database knows it, with the prefix of the run. */
+  /** The key as the database knows it, with the prefix of the run. */
   readonly key: string | null;
   /** The values of the operations that the logs were searched for. */
   readonly values: readonly string[];
-  /** In the order of time. */
+  /** The lines in the order of their times. */
   readonly lines: readonly TraceLine[];
   /** The number of further log lines of that time, for which there was no room. */
   readonly omitted: number;

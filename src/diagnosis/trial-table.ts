@@ -20,11 +20,12 @@ import {
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 
 export interface TrialTable {
-  /** `isRequired`: the verdict depends on it. */
+  /** The properties. One is required if the verdict depends on it. */
   readonly columns: readonly { readonly name: string; readonly isRequired: boolean }[];
   readonly rows: readonly {
-    /** The name of the trial, and that name with remarks such as the node that it hit. */
+    /** The name of the trial. */
     readonly name: string;
+    /** That name with remarks, such as the node that the trial hit. */
     readonly trial: string;
     readonly cells: readonly { readonly text: string; readonly status: Validity }[];
     /** Such as `yes` or `writes stop`; empty if that was not measured. */
@@ -32,7 +33,7 @@ export interface TrialTable {
   }[];
 }
 
-/** `converges` in the scorecard says more: the replicas agree, and have lost nothing. */
+/** The column is not named `converges`, which also says that the replicas have lost nothing. */
 const AGREEMENT = "replicas agree";
 
 const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
@@ -62,8 +63,8 @@ const SUSPECTED: Cell = { text: "suspected", status: "invalid" };
 const UNDECIDED: Cell = { text: "?", status: "unknown" };
 
 /**
- * `isAtFollowers`: whether only followers showed these occurrences. Null if kvtest did not record
- * the history.
+ * Builds the table, or returns null if the history has no trials. `isAtFollowers` says whether only
+ * followers showed some occurrences.
  */
 export function tabulateTrials(
   symptoms: readonly PlacedSymptom[],
@@ -73,6 +74,7 @@ export function tabulateTrials(
   const { history, details } = evidence;
   const trials = readRunRecord(history)?.trials.filter(({ name }) => name !== "") ?? [];
   if (trials.length === 0) return null;
+
   // Each shape is reported once, so a column for changed data could not say where it holds.
   const located = symptoms.filter(
     ({ checker, occurrences }) =>
@@ -99,43 +101,42 @@ export function tabulateTrials(
     const isWithin = (index: number): boolean =>
       runs.some(({ from, to }) => from < index && index < to);
     const compared = details.converges?.comparisons?.filter(({ at }) => isWithin(at)) ?? [];
+
     const judgeCell = ({ name: column, status, verdict }: Column): Cell => {
+      // What the run measured after this trial comes first.
       if (column === AGREEMENT && compared.length > 0) return judgeAgreement(compared);
       if (column === LOST && lastSeen !== undefined) {
         const lost = lastSeen.filter(isWithin).length;
         return lost === 0 ? NONE : countLosses(lost);
       }
+
       const all = located.filter((symptom) =>
         [nameColumnOf(symptom, evidence), symptom.checker].includes(column),
       );
       if (column === LOST && all.length === 0 && compared.length > 0) return judgeLosses(compared);
+
+      // Then come the violations that are attributed to this trial.
+      const isCounted = all.every(({ isComplete }) => isComplete);
       const here = all.flatMap(({ occurrences }) =>
         occurrences.filter(({ trial }) => trial?.name === name),
       );
-      if (here.length > 0 && suspected.includes(column)) return SUSPECTED;
-      if (here.length > 0 && column === LOST) return countLosses(here.length);
-      if (here.length > 0 && column === STALE) {
-        const count = here.reduce((sum, occurrence) => sum + occurrence.count, 0);
-        const isCounted = all.every(({ isComplete }) => isComplete);
-        const amount = `${isCounted ? "" : "at least "}${formatNumber(count)}`;
-        return {
-          text: isAtFollowers(here) ? `${amount}, at followers` : amount,
-          status: "invalid",
-        };
+      if (here.length > 0) {
+        if (suspected.includes(column)) return SUSPECTED;
+        if (column === LOST) return countLosses(here.length);
+        return column === STALE ? countStaleReads(here, isCounted, isAtFollowers(here)) : NO;
       }
-      if (here.length > 0) return NO;
+
+      // The property held here if it held throughout, or until a later trial, or if all of its
+      // violations are known to be elsewhere.
       const isEarlier = runs.every(
         (trial) => trials.indexOf(trial) < (verdict?.heldForTrials ?? 0),
       );
-      if (
-        status === "valid" ||
-        isEarlier ||
-        (all.length > 0 && all.every(({ isComplete }) => isComplete))
-      ) {
+      if (status === "valid" || isEarlier || (all.length > 0 && isCounted)) {
         return column === STALE || column === LOST ? NONE : YES;
       }
       return column === LOST && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
     };
+
     const listServices = (kind: OperationKind) =>
       measurePerformance(history)[kind]?.trials.filter((one) => one.name === name) ?? [];
     const own = facts.filter(({ index }) => isWithin(index));
@@ -150,6 +151,7 @@ export function tabulateTrials(
         : "",
     };
   });
+
   // A node may pass a read on to another, so equal answers do not show that their own copies are
   // equal.
   const rename = (name: string): string =>
@@ -160,7 +162,7 @@ export function tabulateTrials(
   };
 }
 
-/** One table for runs that have shared the trials of a test. Null: none of them has a table. */
+/** Joins the tables of runs that have shared the trials of a test. It is null if none has one. */
 export function joinTables(all: readonly (TrialTable | null)[]): TrialTable | null {
   const tables = all.filter((table) => table !== null);
   const columns = [
@@ -177,18 +179,29 @@ export function joinTables(all: readonly (TrialTable | null)[]): TrialTable | nu
   return tables.length === 0 ? null : { columns, rows };
 }
 
-/** Such as `n2` or `leader n2`. */
+/** Names the node that a trial hit, as in `n2` or `leader n2`. */
 function describeCast({ cast }: RecordedTrial): readonly string[] {
   if (cast === undefined) return [];
+
   const { node, role, isConfirmed } = cast;
-  const nodeWithRole = role === undefined ? node : `${role} ${node}`;
-  return [!isConfirmed ? "no leader was found" : nodeWithRole];
+  if (!isConfirmed) return ["no leader was found"];
+  return [role === undefined ? node : `${role} ${node}`];
 }
 
 const countLosses = (count: number): Cell => ({
   text: formatNumber(count),
   status: "invalid",
 });
+
+function countStaleReads(
+  occurrences: PlacedSymptom["occurrences"],
+  isComplete: boolean,
+  isAtFollowers: boolean,
+): Cell {
+  const count = occurrences.reduce((sum, occurrence) => sum + occurrence.count, 0);
+  const amount = `${isComplete ? "" : "at least "}${formatNumber(count)}`;
+  return { text: isAtFollowers ? `${amount}, at followers` : amount, status: "invalid" };
+}
 
 function judgeAgreement(compared: readonly ComparisonResult[]): Cell {
   const status = worstValidity(compared.map(({ agreement }) => ({ status: agreement })));
@@ -218,12 +231,14 @@ function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): rea
   const columns = new Map<string, Column>();
   const add = (column: Column): void =>
     void columns.set(column.name, { ...columns.get(column.name), ...column });
+
   for (const verdict of verdicts) {
     const { checker, status, role } = verdict;
     const isRequired = claims.includes(checker) || (checker === "fresh" && isLinear);
     const isShown = ["fresh", "converges"].includes(checker) && status !== "unknown";
     const isOwn = isRequired && role === undefined && checker !== "intact" && checker !== "robust";
-    // Where reads are fresh, this column would say the same.
+
+    // The column of stale reads stands for linearizability, unless that is undecided.
     if (checker === "linearizable" && isLinear && status !== "unknown") continue;
     if (checker === "converges" && lostWrites !== null) {
       const isKeptRequired = isLinear || claims.includes("durable");
@@ -235,6 +250,7 @@ function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): rea
     }
     if (isShown || isOwn) add({ name: nameColumn(checker, evidence), verdict, status, isRequired });
   }
+
   for (const symptom of located) {
     const name = nameColumnOf(symptom, evidence);
     add({
@@ -263,14 +279,20 @@ export function listTableCells({ columns, rows }: TrialTable): readonly (readonl
   ];
 }
 
-/** Explains the marks that the table has; may be empty. The page shows availability in other columns. */
-export const explainTable = ({ columns, rows }: TrialTable, showsAvailable = true): string =>
-  [
-    ...(columns.some(({ isRequired }) => !isRequired) ? ["* not required"] : []),
-    ...(rows.some(({ cells }) => cells.some(({ text }) => text === UNDECIDED.text))
-      ? ["? not decided for this trial"]
-      : []),
-    ...(showsAvailable && rows.some(({ available }) => available !== "" && available !== "yes")
-      ? ['available: "after 1 s" is the longest outage, and "stop" means until the fault ended']
-      : []),
-  ].join("; ");
+/**
+ * Explains the marks that the table has, if it has any. The page shows availability in columns of
+ * its own, and passes false for `showsAvailable`.
+ */
+export function explainTable({ columns, rows }: TrialTable, showsAvailable = true): string {
+  const notes: string[] = [];
+  if (columns.some(({ isRequired }) => !isRequired)) notes.push("* not required");
+  if (rows.some(({ cells }) => cells.some(({ text }) => text === UNDECIDED.text))) {
+    notes.push("? not decided for this trial");
+  }
+  if (showsAvailable && rows.some(({ available }) => available !== "" && available !== "yes")) {
+    notes.push(
+      'available: "after 1 s" is the longest outage, and "stop" means until the fault ended',
+    );
+  }
+  return notes.join("; ");
+}

@@ -72,27 +72,31 @@ export interface Violation {
   readonly pattern: string;
   /** In everyday words: `reads returned old values`. */
   readonly title: string;
-  /**
-   * The name with its definition, and the property that it violates. May be empty, like the next
-   * two.
-   */
+  /** The name with its definition, and the property that it violates. It may be empty. */
   readonly meaning: string;
-  /** How often it occurred, the weakest condition under which it did, and what followed from it. */
+  /**
+   * How often it occurred, the weakest condition under which it did, and what followed from it. It
+   * may be empty.
+   */
   readonly circumstances: string;
-  /** What holds in spite of it. */
+  /** What holds in spite of the defect. It may be empty. */
   readonly holds: string;
-  /** The rest is about one counterexample. */
+
+  // The remaining fields are about one counterexample.
   readonly key: string | null;
   /** Indexes of the invocations that prove it. */
   readonly operations: readonly number[];
-  /** When it became visible, ns since the start of the run. */
+  /** When it became visible, in nanoseconds since the start of the run. */
   readonly time: number;
+  /** What the operations show. */
   readonly what: Sentence;
   /** Which fault, node or setting explains it; empty if nothing is known. */
   readonly why: Sentence;
-  /** For a single wrong read: what it returned, and the write that it missed. */
+  /** What a single wrong read returned. */
   readonly observed: Access | null;
+  /** The write that this read missed. */
   readonly missed: Access | null;
+  /** The message that should have brought the write to the node that was read. */
   readonly delivery: Delivery | null;
 }
 
@@ -102,9 +106,9 @@ export interface IllustratedViolation {
 }
 
 export interface Diagnosis {
-  /** Of what the test requires, the most harmful first. */
+  /** The violations of what the test requires, the most harmful first. */
   readonly violations: readonly IllustratedViolation[];
-  /** Null unless kvtest recorded the history. */
+  /** The result of each trial, or null if kvtest did not record the history. */
   readonly table: TrialTable | null;
 }
 
@@ -116,8 +120,9 @@ interface DiagnosisInput {
 }
 
 /**
- * Two defects with the same symptom are one finding; the table shows the trials of both.
- * `symptoms`: for each violation its own kind, and then those that it explains.
+ * Diagnoses a history. Two defects with the same symptom are one finding, and the table shows the
+ * trials of both. The result's `symptoms` list, for each violation, its own kind and then the kinds
+ * that it explains.
  */
 export function diagnose({
   history,
@@ -134,6 +139,7 @@ export function diagnose({
     faults,
     details: readCheckerDetails(verdict),
   };
+
   const symptoms = listSymptoms(context)
     .map((symptom) => ({
       ...symptom,
@@ -144,12 +150,14 @@ export function diagnose({
     symptoms.filter(({ isRequired }) => isRequired),
     context,
   );
+
   // What changed data does to its keys says nothing about a trial.
   const isDamaged = markDamagedKeys(context);
   const ofTrials = symptoms.map((one) => ({
     ...one,
     occurrences: one.occurrences.filter((each) => !isDamaged(each)),
   }));
+
   return {
     violations: defects.map((defect) => describeDefect(defect, context)),
     symptoms: defects.map(({ symptom, effects }) => [symptom, ...effects].map(nameKind)),
@@ -161,11 +169,13 @@ interface Context extends Evidence {
   readonly config: RunConfig | null;
 }
 
+/** Attributes an occurrence to the faults that explain it, and to a trial. */
 function place(occurrence: Occurrence, context: Context): Placed {
   const causes = findCauses(occurrence, context);
   const at = causes.at(-1)?.fault.begin.index ?? occurrence.at;
   const trial =
     at === null ? null : (listTrials(context.history).findLast(({ from }) => from < at) ?? null);
+
   // A read-back only samples older keys. If faults of several trials lie between a write and its
   // loss, none of them is to blame.
   const isOpen =
@@ -173,6 +183,7 @@ function place(occurrence: Occurrence, context: Context): Placed {
   return { ...occurrence, causes, ...(isOpen ? { at: null, trial: null } : { trial }) };
 }
 
+/** Returns a test for whether an occurrence is on a key of a shape that the database changes. */
 function markDamagedKeys({ history, details }: Context): (occurrence: Occurrence) => boolean {
   const used = readRunRecord(history)?.shapes ?? [];
   const damaged = details.intact?.shapes ?? [];
@@ -183,10 +194,11 @@ function markDamagedKeys({ history, details }: Context): (occurrence: Occurrence
 
 interface Defect {
   readonly symptom: PlacedSymptom;
+  /** The less harmful symptoms that follow from it. */
   readonly effects: PlacedSymptom[];
 }
 
-/** What lost data and a split cluster lead to, and the ways in which an old value can show. */
+/** For each pattern, whether another symptom can follow from it. */
 const FOLLOWS: { readonly [pattern: string]: (other: Symptom) => boolean } = {
   "lost write": ({ checker }) =>
     ["linearizable", "fresh", "converges", "isolation", "consistency"].includes(checker),
@@ -199,8 +211,8 @@ const FOLLOWS: { readonly [pattern: string]: (other: Symptom) => boolean } = {
 };
 
 /**
- * One history would show an old value and all that is less harmful as one defect. Which of these
- * symptoms a history has is chance, so they are of one kind.
+ * Names the kind of a symptom, by which runs are compared. An old value can show in several ways,
+ * and which of them a history has is chance, so all of them are of the kind "stale read".
  */
 function nameKind(symptom: Symptom): string {
   const { pattern } = symptom;
@@ -209,57 +221,61 @@ function nameKind(symptom: Symptom): string {
 }
 
 /**
- * A symptom is a defect of its own if it has an occurrence that no more harmful one accounts for.
+ * Groups symptoms, which are sorted by harm, into defects. A symptom is a defect of its own if it
+ * has an occurrence that no more harmful one accounts for.
  */
 function groupSymptoms(symptoms: readonly PlacedSymptom[], context: Context): readonly Defect[] {
   const defects: Defect[] = [];
-  const accountsFor = ({ symptom }: Defect, other: Symptom): ((one: Placed) => boolean) => {
-    const { pattern, occurrences } = symptom;
-    if (pattern === "changed data") {
-      return other.pattern === "value never written" ? () => true : markDamagedKeys(context);
-    }
-    if (pattern === other.pattern) return () => true;
-    if (FOLLOWS[pattern]?.(other) !== true || other.pattern === "value never written") {
-      return () => false;
-    }
-    const isLasting = pattern === "lost write" || pattern === "diverged replicas";
-    if (!isLasting && other.pattern !== "stale read") return () => true;
-    const since = occurrences.reduce(
-      (least, one) =>
-        Math.min(
-          least,
-          one.causes[0]?.fault.begin.index ?? Infinity,
-          one.lost?.invoked ?? one.from,
-        ),
-      Infinity,
-    );
-    const kinds = new Set(
-      occurrences.flatMap(({ causes }) => causes.map(({ fault }) => fault.kind)),
-    );
-    // A node that soon catches up has lost nothing. That is another defect, unless the same faults
-    // bring it out.
-    const isBrief = ({ miss, trial }: Placed): boolean =>
-      (miss?.caughtUp ?? Infinity) < (trial?.to ?? Infinity);
-    return (one) =>
-      one.to > since && (!isBrief(one) || one.causes.some(({ fault }) => kinds.has(fault.kind)));
-  };
   for (const symptom of symptoms) {
+    // Each known defect takes the occurrences that it accounts for, until none is left.
     let own = symptom.occurrences;
     const cause = defects.find((defect) => {
-      const isExplained = accountsFor(defect, symptom);
+      const isExplained = accountsFor(defect.symptom, symptom, context);
       own = own.filter((one) => !isExplained(one));
       return own.length === 0;
     });
-    if (cause !== undefined) cause.effects.push(symptom);
-    else if (own.length === symptom.occurrences.length) defects.push({ symptom, effects: [] });
-    else {
-      defects.push({
-        symptom: { ...symptom, occurrences: own, isComplete: false, total: count(symptom) },
-        effects: [],
-      });
+
+    if (cause !== undefined) {
+      cause.effects.push(symptom);
+    } else if (own.length === symptom.occurrences.length) {
+      defects.push({ symptom, effects: [] });
+    } else {
+      const rest = { ...symptom, occurrences: own, isComplete: false, total: count(symptom) };
+      defects.push({ symptom: rest, effects: [] });
     }
   }
   return defects;
+}
+
+/** Returns a test for whether an occurrence of `other` follows from the more harmful symptom. */
+function accountsFor(
+  { pattern, occurrences }: PlacedSymptom,
+  other: Symptom,
+  context: Context,
+): (one: Placed) => boolean {
+  if (pattern === "changed data") {
+    return other.pattern === "value never written" ? () => true : markDamagedKeys(context);
+  }
+  if (pattern === other.pattern) return () => true;
+  if (FOLLOWS[pattern]?.(other) !== true || other.pattern === "value never written") {
+    return () => false;
+  }
+
+  const isLasting = pattern === "lost write" || pattern === "diverged replicas";
+  if (!isLasting && other.pattern !== "stale read") return () => true;
+
+  // Damage accounts only for what happened after it began.
+  const findBeginning = ({ causes, lost, from }: Placed): number =>
+    Math.min(causes[0]?.fault.begin.index ?? Infinity, lost?.invoked ?? from);
+  const since = occurrences.reduce((least, one) => Math.min(least, findBeginning(one)), Infinity);
+
+  // A node that soon catches up has lost nothing. That is another defect, unless the same faults
+  // bring it out.
+  const kinds = new Set(occurrences.flatMap(({ causes }) => causes.map(({ fault }) => fault.kind)));
+  const isBrief = ({ miss, trial }: Placed): boolean =>
+    (miss?.caughtUp ?? Infinity) < (trial?.to ?? Infinity);
+  return (one) =>
+    one.to > since && (!isBrief(one) || one.causes.some(({ fault }) => kinds.has(fault.kind)));
 }
 
 const count = ({ total, occurrences }: Symptom): number =>
@@ -267,124 +283,137 @@ const count = ({ total, occurrences }: Symptom): number =>
 
 /* Words */
 
-/** Searching the messages for each takes long. */
+/**
+ * Only this many occurrences compete to be the example, since each needs a search of the messages.
+ */
 const CANDIDATES_MAX = 30;
 
-function describeDefect({ symptom, effects }: Defect, context: Context): IllustratedViolation {
+/** Puts a defect into words, with the counterexample that is easiest to follow. */
+function describeDefect(defect: Defect, context: Context): IllustratedViolation {
   const { history, verdict, config } = context;
-  const { checker } = symptom;
+  const { symptom } = defect;
   const { condition, simplest } = findCondition(symptom, context);
-  const [chosen] = simplest
-    .slice(0, CANDIDATES_MAX)
-    .map((one) => ({
-      ...one,
-      delivery: one.miss === undefined ? null : findMessage(one.miss, context),
-    }))
-    .sort((a, b) => rateExample(a) - rateExample(b));
-  const { key, miss, causes, delivery, show } = chosen!;
+  const { key, miss, causes, delivery, show } = chooseExample(simplest, context);
   const { what, why = [], operations, time, picture } = show();
+
+  // Name the defect.
   const leaders =
     symptom.pattern === "stale read" && miss !== undefined ? findTwoLeaders(miss, context) : [];
   const pattern = leaders.length > 0 ? "split brain" : symptom.pattern;
   const { title, definition } = explainPattern(pattern);
-  const [level] = verdict.verdicts.filter(
-    (one) =>
-      ["linearizable", "isolation"].includes(one.checker) &&
-      [symptom, ...effects].some((each) => each.checker === one.checker),
-  );
-  const property = level === undefined ? "" : ` (not ${levelName(nameViolatedProperty(level))})`;
+  const property = describeViolatedLevel(defect, verdict);
+
+  // Say how often and where it happened.
   const { place: nodes, holds } = describeNodes(symptom, context);
-  const others = [
-    ...new Set(
-      effects
-        .filter(
-          (one) =>
-            one.pattern !== symptom.pattern && ["converges", "isolation"].includes(one.checker),
-        )
-        .map((one) => explainPattern(one.pattern).title),
-    ),
+  const circumstances = [
+    describeCount(symptom),
+    condition,
+    nodes,
+    describeSharedShape(symptom, history),
+    describeEffects(defect),
+    describeAlias(key, picture, history, config?.database.keyPrefix),
   ];
-  const isOfDeletes =
-    symptom.occurrences.length > 1 &&
-    symptom.occurrences.every(({ lost }) => lost?.f === "write" && lost.value === null);
+
+  // A late message explains the example, unless a fault that did not hold it explains it better.
+  const isDueToMessage =
+    delivery !== null && (delivery.fault !== null || miss?.fate === "kept" || causes.length === 0);
+  const cause = isDueToMessage ? describeDelivery(delivery, miss!.write) : describeCauses(causes);
+
   const violation: Violation = {
-    checker,
+    checker: symptom.checker,
     pattern,
     title: isUncounted(pattern, verdict) ? describeSuspicion(pattern) : title,
     meaning: definition === null ? "" : `${capitalize(pattern)}${property}: ${definition}.`,
-    circumstances: [
-      describeCount(symptom, isOfDeletes),
-      condition,
-      nodes,
-      describeSharedShape(symptom, history),
-      others.length === 0 ? "" : `Along with it, ${formatList(others)}.`,
-      describeAlias(key, picture, history, config?.database.keyPrefix),
-    ]
-      .filter((text) => text !== "")
-      .join(" "),
+    circumstances: circumstances.filter((text) => text !== "").join(" "),
     holds,
     key,
     operations,
     time,
     what,
-    why: joinSentences(
-      leaders,
-      why,
-      delivery !== null && (delivery.fault !== null || miss?.fate === "kept" || causes.length === 0)
-        ? describeDelivery(delivery, miss!.write)
-        : describeCauses(causes),
-    ),
+    why: joinSentences(leaders, why, cause),
     observed: miss === undefined ? null : toAccess(miss.read, valueRead(miss.read)),
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),
     delivery,
   };
-  if (miss === undefined || delivery === null || config?.database.readsLocally !== true) {
-    return { violation, picture };
-  }
-  // This picture has two nodes: one with all the writes, and one that answered from its own state.
-  const { source, write, read } = miss;
-  if (source !== null && (source.node !== write.node || source.f === "read")) {
-    return { violation, picture };
-  }
-  const shown = {
+
+  const hasPath = miss !== undefined && delivery !== null && config?.database.readsLocally === true;
+  return { violation, picture: (hasPath ? drawPath(miss) : null) ?? picture };
+}
+
+/**
+ * The picture of two nodes: one with all the writes, and one that answered from its own state.
+ * Returns null if the operations do not fit that picture.
+ */
+function drawPath({ source, write, read }: Miss): Picture | null {
+  if (source !== null && (source.node !== write.node || source.f === "read")) return null;
+
+  return {
+    kind: "path",
     source: source && toShownOperation(source),
     write: toShownOperation(write),
     read: toShownOperation(read),
   };
-  return { violation, picture: { kind: "path", ...shown } };
+}
+
+type Candidate = Placed & { readonly delivery: Delivery | null };
+
+function chooseExample(occurrences: readonly Placed[], context: Context): Candidate {
+  const candidates = occurrences.slice(0, CANDIDATES_MAX).map((one) => ({
+    ...one,
+    delivery: one.miss === undefined ? null : findMessage(one.miss, context),
+  }));
+  return candidates.sort((a, b) => rateExample(a) - rateExample(b))[0]!;
 }
 
 /**
- * Lower is easier to follow: a message shows the cause, one fault is to blame, and a write precedes
- * the one that was missed.
+ * Rates an example; lower is easier to follow. Each point outweighs all later ones: an acknowledged
+ * write is the source of the old value, a message shows the cause, a fault held that message, and
+ * exactly one fault is to blame.
  */
-const rateExample = ({
-  delivery,
-  causes,
-  miss,
-}: Placed & { readonly delivery: Delivery | null }): number => {
-  let deliveryRank = 0;
-  if (delivery === null) deliveryRank = 4;
-  else if (delivery.fault === null) deliveryRank = 2;
+function rateExample({ delivery, causes, miss }: Candidate): number {
+  let penalty = 0;
+  if (miss?.source?.f === "read" || miss?.source?.type === "info") penalty += 8;
+  if (delivery === null) penalty += 4;
+  else if (delivery.fault === null) penalty += 2;
+  if (causes.length !== 1) penalty += 1;
+  return penalty;
+}
 
-  return (
-    (miss?.source?.f === "read" || miss?.source?.type === "info" ? 8 : 0) +
-    deliveryRank +
-    (causes.length === 1 ? 0 : 1)
+/** Names the level that a defect violates, as in ` (not linearizable)`, if it violates one. */
+function describeViolatedLevel({ symptom, effects }: Defect, { verdicts }: RunVerdict): string {
+  const checkers = [symptom, ...effects].map(({ checker }) => checker);
+  const level = verdicts.find(
+    ({ checker }) => ["linearizable", "isolation"].includes(checker) && checkers.includes(checker),
   );
-};
+  return level === undefined ? "" : ` (not ${levelName(nameViolatedProperty(level))})`;
+}
 
-function describeCount(symptom: Symptom, isOfDeletes: boolean): string {
-  const { isComplete, total, unit } = symptom;
+/** Lists the divergence and the anomalies that came with a defect. */
+function describeEffects({ symptom, effects }: Defect): string {
+  const titles = effects
+    .filter(({ pattern }) => pattern !== symptom.pattern)
+    .filter(({ checker }) => ["converges", "isolation"].includes(checker))
+    .map(({ pattern }) => explainPattern(pattern).title);
+  return titles.length === 0 ? "" : `Along with it, ${formatList([...new Set(titles)])}.`;
+}
+
+/** Says how often a symptom occurred. A single occurrence is mentioned only if it was counted. */
+function describeCount(symptom: Symptom): string {
+  const { isComplete, total, unit, occurrences } = symptom;
   const times = count(symptom);
   const isExact = isComplete || (total !== undefined && unit !== undefined);
   if (times === 1 && (!isExact || unit === undefined)) return "";
+
+  const isOfDeletes =
+    occurrences.length > 1 &&
+    occurrences.every(({ lost }) => lost?.f === "write" && lost.value === null);
   const amount = formatCount(times, isOfDeletes ? "delete" : (unit ?? "time"));
   const verb = unit === undefined && !isOfDeletes ? "happened" : "affects";
   if (isExact) return `It ${verb} ${amount}${isOfDeletes ? ", and no other write" : ""}.`;
   return `It ${verb} at least ${amount}.`;
 }
 
+/** With more later trials than this, they are counted instead of named. */
 const TRIALS_NAMED = 3;
 
 /** The weakest condition under which it occurred, and the occurrences that show this, in order. */
@@ -394,10 +423,12 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
     (a, b) => (a.trial?.from ?? 0) - (b.trial?.from ?? 0) || a.to - b.to,
   );
   const located = occurrences.filter(({ at }) => at !== null);
+
   // Other tools may have injected faults without recording them.
   if (located.length === 0 || (history.run === undefined && faults.length === 0)) {
     return { condition: "", simplest: occurrences };
   }
+
   const controls = listTrialsWithoutFaults(context);
   const withoutFaults = located.filter(
     ({ from, to }) =>
@@ -412,7 +443,7 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
     };
   }
 
-  // Nothing is known about the state in which such an operation left the cluster.
+  // A nemesis of another tool may log operations that kvtest cannot interpret.
   const earlier = faults.filter(({ begin }) => begin.index < located[0]!.to);
   if (earlier.some(({ begin }) => begin.isUninterpreted)) {
     const latestOfKind = new Map(earlier.map((fault) => [fault.kind, fault]));
@@ -429,34 +460,41 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
   if (untouched.length > 0) {
     return { condition: "It needs no fault: none had touched these nodes.", simplest: untouched };
   }
+
+  return findTrials(located, isComplete, context);
+}
+
+/** The trials in which a symptom occurred, and its occurrences in the first of them. */
+function findTrials(located: readonly Placed[], isComplete: boolean, context: Context) {
   const byTrial = new Map<string, Placed[]>();
   for (const one of located) addTo(byTrial, one.trial?.name ?? "", one);
-  const [first, ...later] = [...byTrial.keys()].map((name) => `"${name}"`);
-  // What happens in later trials may be left over from the first.
+
+  // What happens in later trials may be left over from the first, so the example comes from there.
   const [earliest] = byTrial.values();
   const simplest = earliest!.toSorted(
     (a, b) => Number(a.causes.length !== 1) - Number(b.causes.length !== 1),
   );
-  if (listTrials(history).length < 2) return { condition: "", simplest };
+  if (listTrials(context.history).length < 2) return { condition: "", simplest };
+
+  // Some checkers stop at the first violation, and so know nothing about the later trials.
+  const [first, ...later] = [...byTrial.keys()].map((name) => `"${name}"`);
   const more =
     later.length > TRIALS_NAMED ? formatCount(later.length, "other trial") : formatList(later);
-  // Some checkers stop at the first violation, and so know nothing about the later trials.
-  const one = `${isComplete ? "Only" : "Seen"} in the trial ${first}.`;
-  const where = later.length === 0 ? one : `First in the trial ${first}, later in ${more}.`;
-  // That may be a race or the aftermath of a fault, so neither is claimed.
-  const between = located.filter(
-    (each) => each.miss !== undefined && isBetweenFaults(each, context),
-  ).length;
-  const also =
-    between === 0 || between === located.length
-      ? ""
-      : " It also happened while no fault was active.";
+  const where =
+    later.length === 0
+      ? `${isComplete ? "Only" : "Seen"} in the trial ${first}.`
+      : `First in the trial ${first}, later in ${more}.`;
+
+  // A miss between faults may be a race or the aftermath of a fault, so neither is claimed.
+  const between = located.filter((one) => one.miss !== undefined && isBetweenFaults(one, context));
+  const isMixed = between.length > 0 && between.length < located.length;
+  const also = isMixed ? " It also happened while no fault was active." : "";
   return { condition: where + also, simplest };
 }
 
 /**
- * Only as long as the replicas have agreed after each trial, because an earlier fault may have left
- * them damaged.
+ * Lists the trials without faults, up to the first comparison in which the replicas did not agree.
+ * After that, an earlier fault may have left them damaged.
  */
 function listTrialsWithoutFaults({ history, faults, details }: Context): readonly RecordedTrial[] {
   const { at: damagedAt = Infinity } =
@@ -477,6 +515,7 @@ function describeNodes(
 ): { readonly place: string; readonly holds: string } {
   const place = locateReads(symptom, history);
   if (place === null) return { place: "", holds: "" };
+
   const operations = history.operations.filter((op) => op.f !== "read" || place.isTrusted(op));
   const hasReads = operations.some(({ f, type }) => f === "read" && type === "ok");
   const isValid =
@@ -490,8 +529,8 @@ function describeNodes(
 }
 
 /**
- * A leader that was replaced may not know it, so a follower is a node that has not led in that
- * trial.
+ * Whether only followers returned these old values. A leader that was replaced may not know it, so
+ * a follower is a node that has not led in that trial.
  */
 const isAtFollowers = (occurrences: readonly Placed[], history: History): boolean =>
   occurrences.every(({ miss, trial }) => {
@@ -500,17 +539,21 @@ const isAtFollowers = (occurrences: readonly Placed[], history: History): boolea
     return leaders.length > 0 && !leaders.includes(findAnsweringNode(miss!.read)!);
   });
 
-/** Null unless the symptom is stale reads, and some nodes have none. */
+/**
+ * Separates the nodes with stale reads from the rest. It is null for other symptoms, or no rest.
+ */
 function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) {
   const reads = occurrences.flatMap(({ miss }) => miss?.read ?? []);
   if (pattern !== "stale read" || reads.length === 0 || reads.some(({ node }) => node === null)) {
     return null;
   }
+
   if (isAtFollowers(occurrences, history)) {
     const isTrusted = (op: Operation): boolean =>
       findLeaders(history, op.invoked, op.invoked).includes(findAnsweringNode(op)!);
     return { wrong: "followers", right: "the leader", isTrusted };
   }
+
   const wrong = new Set(reads.map((op) => findAnsweringNode(op)!));
   const right = new Set(
     history.operations
@@ -518,6 +561,7 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
       .filter((node) => !wrong.has(node)),
   );
   if (right.size === 0) return null;
+
   return {
     wrong: formatList([...wrong].sort()),
     right: formatList([...right].sort()),
@@ -533,10 +577,12 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
 function findTwoLeaders({ read, write }: Miss, { config, history, faults }: Context): Sentence {
   const isLed = config?.database.onlyLeaderAnswers === true;
   if (!isLed || read.node === null || write.node === null || read.node === write.node) return [];
+
   const answers = history.operations.filter(({ type }) => type === "ok");
   const before = answers.find((op) => op.node === read.node && endOf(op) < write.invoked);
   const after = answers.find((op) => op.node === write.node && op.invoked > endOf(read));
   if (before === undefined || after === undefined) return [];
+
   const wasStopped = faults.some(
     (fault) =>
       hasStopped(fault, write.node) &&
@@ -559,13 +605,14 @@ function describeAlias(
     picture.kind === "transactions" ? picture.edges.filter((each) => each.key !== null) : [];
   const name = key ?? (edge === undefined ? null : formatKey(edge.key));
   if (prefix === undefined || name === null) return "";
+
   const shape = findShape(name, readRunRecord(history)?.shapes ?? []);
   const { pads, isPaddedAtEnd = false }: Shape = shape === null ? {} : SHAPES[shape];
   if (isPaddedAtEnd) return `The database's name for key ${name} is "${prefix}${name}${pads![0]}".`;
   return `The database's name for key ${name} is ${pads === undefined ? "" : "…"}${prefix}${name}.`;
 }
 
-/** The operations do not show the shape that the database got. */
+/** Names the shape that all affected keys share, which the operations themselves do not show. */
 function describeSharedShape({ occurrences }: Symptom, history: History): string {
   const keys = new Set(occurrences.flatMap(({ key }) => key ?? []));
   const [shape = null, ...others] = new Set(
@@ -584,6 +631,7 @@ const toAccess = (op: Operation, value: Json): Access => ({
   value,
 });
 
+/** Spells the name of a level with blanks, as in `snapshot isolation`. */
 export const levelName = (name: string): string => name.replaceAll("-", " ");
 
 /** The operations of a violation with their times, used to select messages. */
@@ -599,6 +647,7 @@ export const proofOf = ({ violation: { key, delivery }, picture }: IllustratedVi
   if (picture.kind === "replicas" || picture.kind === "log") {
     return { key, operations: [], delivery };
   }
+
   const operations = picture.transactions.flatMap((txn): readonly ShownOperation[] => {
     const { invoked, completed, invokedTime, completedTime, process, type, value } = txn;
     // Some histories contain only the completions of transactions.

@@ -12,10 +12,11 @@ import { OMISSION } from "../cluster/log-limit.js";
 import type { Exchange } from "../core/client.js";
 import { listLogs, readLogFrom } from "./node-logs.js";
 
+/** The sizes of the logs are measured this often. */
 const INTERVAL_MS = 20;
-/** Later ones are not kept. */
+/** This bounds the memory of a long run. Later exchanges are not kept. */
 const EXCHANGES_MAX = 200_000;
-/** More than is shown of a reply or of a line. */
+/** Texts are cut to this many characters, which is more than is shown of a reply or of a line. */
 const TEXT_LENGTH = 1000;
 
 export type TimedExchange = Exchange & { readonly operation: number; readonly time: number };
@@ -30,16 +31,16 @@ interface Sighting {
 
 export interface LogLine extends Sighting {
   readonly node: string;
-  /** From 1. */
+  /** The number of the line in its file, from 1. */
   readonly number: number;
   /** Its secrets are not hidden yet. A stack trace counts as one line, and has line breaks. */
   readonly text: string;
 }
 
-/** All times are ns since the start of the history. */
+/** What was recorded. All times are nanoseconds since the start of the history. */
 export interface RecordedActivity {
   readonly exchanges: readonly TimedExchange[];
-  /** The lines of one node after those of the other, up to the end of the history. */
+  /** The lines up to the end of the history, node by node. */
   readonly logs: readonly LogLine[];
 }
 
@@ -47,7 +48,7 @@ type Size = Sighting & { readonly bytes: number };
 
 export class ActivityRecorder {
   readonly #exchanges: TimedExchange[] = [];
-  /** By log: its size whenever it had grown. */
+  /** The size of each log whenever it had changed. */
   readonly #sizes = new Map<ReturnType<typeof listLogs>[number], Size[]>();
   #now: (() => number) | null = null;
 
@@ -55,6 +56,7 @@ export class ActivityRecorder {
     if (operation === undefined || this.#now === null || this.#exchanges.length >= EXCHANGES_MAX) {
       return;
     }
+
     const { request, reply } = exchange;
     this.#exchanges.push({
       ...exchange,
@@ -66,8 +68,8 @@ export class ActivityRecorder {
   };
 
   /**
-   * Records until the result is called. `now`: the time of the history, or -Infinity until that has
-   * begun.
+   * Starts recording, and returns a function that ends it. `now` gives the time of the history, or
+   * -Infinity until that has begun.
    */
   start(dir: string, now: () => number): () => void {
     this.#now = now;
@@ -92,8 +94,8 @@ export class ActivityRecorder {
   }
 
   /**
-   * Call it before anything changes the logs. The result divides them into lines, which only a
-   * violation needs.
+   * Reads the logs, and so must be called before anything changes them. The returned function
+   * divides them into lines, which only a violation needs.
    */
   finish(): () => RecordedActivity {
     const logs = [...this.#sizes].map(([{ node, file }, sizes]) => ({
@@ -110,16 +112,16 @@ export class ActivityRecorder {
   }
 }
 
-/** The filler goes first, so that the fields after a long value stay. */
+/** Cuts a text. Filler is shortened first, so that the fields after a long value stay. */
 function cutText(whole: string): string {
   const text = shortenFiller(whole);
   // A slice would keep the whole text in memory.
   return text.length <= TEXT_LENGTH ? text : structuredClone(text.slice(0, TEXT_LENGTH));
 }
 
-/** Leaves out empty lines. */
+/** Divides a log into lines with their times. Empty lines are left out. */
 function dateLines(node: string, content: Buffer, sizes: readonly Size[]): readonly LogLine[] {
-  // After an omission, the position of a line does not tell its time.
+  // After an omission, the position of a line no longer shows its time.
   const length = content.includes(OMISSION) ? content.indexOf(OMISSION) : content.length;
 
   const lines: LogLine[] = [];
@@ -137,7 +139,9 @@ function dateLines(node: string, content: Buffer, sizes: readonly Size[]): reado
   return lines;
 }
 
-/** A frame as Java, Node.js, Rust, Ruby, Python and Go print it: indented, with a file and a line. */
+/**
+ * A frame as Java, Node.js, Rust, Ruby, Python and Go print it: indented, with a file and a line.
+ */
 const FRAME = /^\s+(?:(?:at|from) .*:\d|File ".*", line \d|\S+\.go:\d)/;
 
 /** Joins the lines of each stack trace of one log, from the line before its first frame on. */

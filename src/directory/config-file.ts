@@ -191,7 +191,7 @@ const runConfig = z.strictObject({
 
 const NUMBER = "a positive number";
 
-/** `names`: the nodes or the roles that its faults may name. */
+/** The schema of a trial whose faults may name these nodes or roles. */
 function describeTrial(names: readonly string[]) {
   const step = z.strictObject({
     faults: z.array(
@@ -215,6 +215,7 @@ function describeTrial(names: readonly string[]) {
     quietFromMs: z.number(NUMBER).nonnegative(NUMBER).exactOptional(),
     waitingClients: z.array(z.int("a client"), "a list of clients").exactOptional(),
   } satisfies FieldsOf<Step>);
+
   return z.strictObject(
     {
       name: z.string("a name").max(10_000, "a short name"),
@@ -240,17 +241,20 @@ export function parseTrials(
 ): ParseResult<readonly Trial[]> {
   const list = isObject(json) ? json["trials"] : undefined;
   if (!Array.isArray(list)) return { ok: false, problems: ["expected { trials: [...] }"] };
+
   const ofRoles = describeTrial(listRoles(nodes.length));
   const ofNodes = describeTrial(nodes);
   const read = list.map((item: unknown, i) =>
     validate<Trial>(isObject(item) && "hasRoles" in item ? ofRoles : ofNodes, item, ["trials", i]),
   );
+
   const problems = read.flatMap((one) => one.problems.map((problem) => problem.text));
   return problems.length > 0
     ? { ok: false, problems }
     : { ok: true, value: read.map(({ value }) => value!) };
 }
 
+/** Validates the content of `config.json`. Each problem names its field. */
 export function parseConfigFile(text: string): ParseResult<RunConfig> {
   let json: unknown;
   try {
@@ -258,6 +262,7 @@ export function parseConfigFile(text: string): ParseResult<RunConfig> {
   } catch (error) {
     return { ok: false, problems: [`invalid JSON: ${errorMessage(error)}`] };
   }
+
   const parsed = runConfig.safeParse(json);
   if (parsed.success) return { ok: true, value: parsed.data };
   return {

@@ -51,6 +51,8 @@ export function createRun(
 ): { dir: string; config: RunConfig } {
   const unique = createDirectory(out, id);
   const dir = join(out, unique);
+
+  // A command that repeats this run ends with --like, whose argument is known only now.
   const complete = (line: string): string =>
     hideInCommand(line.endsWith(" --like") ? `${line} ${quoteArgument(relative(".", dir))}` : line);
   const full: RunConfig = {
@@ -59,15 +61,16 @@ export function createRun(
     like: config.like && complete(config.like),
     id: unique,
   };
+
   try {
-    // Apart from the command and the settings, which are hidden already, they have only what kvtest
-    // has chosen.
+    // The secrets of the command and the settings are hidden already, and kvtest chose the rest.
     writeFileAtomically(join(dir, RUN_FILES.config), formatJson(full));
     writeFileAtomically(join(dir, RUN_FILES.faults), formatJson({ trials: [] }));
   } catch (error) {
     rmSync(dir, { recursive: true, force: true });
     throw error;
   }
+
   updateLatestLink(out, unique);
   return { dir, config: full };
 }
@@ -115,6 +118,7 @@ export const writeMessages = (dir: string, messages: readonly RecordedMessage[])
     messages.map((message) => `${JSON.stringify(message)}\n`).join(""),
   );
 
+/** Points the link `latest` to a run. The link is a convenience, so a failure is ignored. */
 export function updateLatestLink(out: string, id: string): void {
   const link = join(out, "latest");
   const temporary = join(out, `.latest.${randomBytes(6).toString("hex")}`);

@@ -1,4 +1,4 @@
-/** Names of the files in a run directory. Has few imports, so that it loads quickly. */
+/** The names of the files in a run directory. It has few imports, so that it loads quickly. */
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -20,7 +20,10 @@ export function isDirectory(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
 }
 
-/** A run is one input, however little a command reads of it. Only its page can be made again. */
+/**
+ * Protects the files of a run from being overwritten by an output, however few of them a command
+ * reads. The report is left out, because it can be made again.
+ */
 export function recordRunAsInput(dir: string): void {
   recordInput(() => {
     const names = Object.values(RUN_FILES).filter((name) => name !== RUN_FILES.report);

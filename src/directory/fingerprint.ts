@@ -9,7 +9,10 @@ import { errorMessage } from "../../checker/base/text.js";
 
 const CHUNK_BYTES = 1 << 20;
 
-/** @throws when the file cannot be read */
+/**
+ * The SHA-256 hash of a file, in hexadecimal.
+ * @throws when the file cannot be read
+ */
 export function hashFile(file: string): string {
   const hash = createHash("sha256");
   const { fd } = openRegularFile(file);
@@ -25,12 +28,13 @@ export function hashFile(file: string): string {
 }
 
 /**
- * Describes how the history differs from the one that `verdict.json` is about; null: it does not,
- * or there is no verdict.
+ * Describes how the history differs from the one that `verdict.json` is about. Returns null if it
+ * does not differ, or if there is no verdict.
  */
 export function describeChangedHistory(dir: string): string | null {
   const judged = readVerdict(dir)?.history;
   if (judged === undefined) return null;
+
   const file = join(dir, RUN_FILES.history);
   try {
     if (hashFile(file) === judged.sha256) return null;

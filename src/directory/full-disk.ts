@@ -6,8 +6,8 @@ import { statfsSync } from "node:fs";
 const FREE_BYTES_MIN = 2 ** 20;
 
 /**
- * `log`: what a node has printed. It counts too, because a large file that does not fit leaves some
- * space free.
+ * Whether the disk of a directory is full. What a node has printed to its `log` counts too, because
+ * a large file that does not fit leaves some space free.
  */
 export function isDiskFull(dir: string, log: readonly string[]): boolean {
   const { bavail, bsize } = statfsSync(dir);

@@ -20,7 +20,7 @@ export function hideInEvent(event: HistoryEvent): HistoryEvent {
   };
 }
 
-/** For a field of a fault or of a fact about the run. Most have only names and words of kvtest. */
+/** Hides secrets in a field of a fault or of a fact. Most have only names and words of kvtest. */
 function hideInFact(text: string, field: string): string {
   if (field === "error") return hideInError(text);
   if (field === "errors" || field === "log") return hideSecrets(text);

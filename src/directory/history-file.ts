@@ -1,7 +1,4 @@
-/**
- * A history on disk or on standard input, perhaps compressed -> columns, or every problem with its
- * line.
- */
+/** Reads a history from a file or from standard input, and unpacks it if it is compressed. */
 
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { Readable } from "node:stream";
@@ -18,13 +15,14 @@ const GZIP = [0x1f, 0x8b];
 const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
 
 /**
- * `path` "-": standard input. Gzip and zstd are recognised by their first bytes, not by the file
- * name. A folder of Jepsen stands for its history.
+ * Reads the history at a path, where "-" is standard input and a folder of Jepsen stands for its
+ * history. Gzip and zstd are recognised by their first bytes, not by the file name.
  *
  * A file that cannot be read, or is damaged, is a problem like any other, at line 0.
  */
 export async function readHistoryFile(path: string, options: ReadOptions): Promise<ReadResult> {
   recordInput(path === "-" ? "/dev/stdin" : path);
+
   const stored = path === "-" ? null : findStoredTest(path);
   if (stored !== null) {
     const read = await readHistoryFile(stored.file, options);
@@ -33,6 +31,7 @@ export async function readHistoryFile(path: string, options: ReadOptions): Promi
       ? { ...read, notes, test: { ...read.test, ...stored.test } }
       : { ...read, notes };
   }
+
   let reader = new HistoryReader(options);
   try {
     if (path !== "-" && isPlain(path)) {
@@ -57,7 +56,7 @@ const begins = (bytes: Uint8Array, magic: readonly number[]): boolean =>
 export const isRunDirectory = (path: string): boolean =>
   path !== "-" && isDirectory(path) && findStoredTest(path) === null;
 
-/** A regular file that is not compressed. A pipe can be read only once. */
+/** Whether a path is a regular file without compression. A pipe can be read only once. */
 function isPlain(path: string): boolean {
   if (!statSync(path).isFile()) return false;
   const [first = new Uint8Array(0)] = chunksOf(path);
@@ -77,27 +76,34 @@ function* chunksOf(path: string): Generator<Uint8Array> {
   }
 }
 
+/** The chunks of a source, unpacked if its first bytes show that it is compressed. */
 async function* unpacked(
   source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
 ): AsyncIterable<Uint8Array> {
   const size = new UnpackedSize();
   const chunks = copied(source, size);
+
   let head = Buffer.alloc(0);
   while (head.length < ZSTD.length) {
     const { done, value } = await chunks.next();
     if (done === true) break;
     head = Buffer.concat([head, value]);
   }
+
   const whole = prefixed(head, chunks);
-  if (begins(head, ZSTD)) yield* unzstd(whole, size);
-  else if (begins(head, GZIP)) {
+  if (begins(head, ZSTD)) {
+    yield* unzstd(whole, size);
+  } else if (begins(head, GZIP)) {
     for await (const chunk of await gunzipped(Readable.from(whole, { objectMode: false }))) {
       size.addUnpacked(chunk.length);
       yield chunk;
     }
-  } else yield* whole;
+  } else {
+    yield* whole;
+  }
 }
 
+/** Counts the chunks of a source and copies them, because it may reuse its buffer. */
 async function* copied(
   source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   size: UnpackedSize,
@@ -108,7 +114,9 @@ async function* copied(
   }
 }
 
-/** Also ends gunzip if the source fails, unlike `pipe`. */
+/**
+ * Unpacks a stream. An error of the source also ends the result, which `pipe` alone would not do.
+ */
 async function gunzipped(source: Readable): Promise<AsyncIterable<Uint8Array>> {
   const { createGunzip } = await import("node:zlib");
   const gunzip = createGunzip();
@@ -126,6 +134,7 @@ async function* unzstd(
     size.addUnpacked(chunk.length);
     ready.push(chunk);
   });
+
   for await (const chunk of source) {
     decompress.push(chunk);
     yield* ready.splice(0);

@@ -18,9 +18,14 @@ import { UsageError } from "../core/usage-error.js";
 import type { RunEventValues } from "../../checker/run/run-record.js";
 import { hideInEvent } from "./hide-in-event.js";
 
+/** Events are written when this many characters have gathered, or after `FLUSH_MS`. */
 const FLUSH_BYTES = 64 * 1024;
 const FLUSH_MS = 20;
+/** After a write has failed, the next attempt waits this long. */
 const RETRY_MS = 1000;
+
+/** The facts that only measure something, and so do not begin a new epoch. */
+const MEASUREMENTS = ["unsent", "late", "probe", "absence", "failover"];
 
 export interface EventCounts {
   ok: number;
@@ -38,20 +43,23 @@ export interface HistoryWriterOptions {
 }
 
 export class HistoryWriter {
-  /** null: events are only passed to the listener. */
+  /** The open file, or null if events are only passed to the listeners. */
   readonly #fd: number | null;
   readonly #time: Time;
   #startMs: number;
   readonly #listeners: ((event: HistoryEvent) => void)[];
   readonly #onFailure: ((error: unknown) => void) | null;
   readonly #file: string | null;
+
   readonly counts: EventCounts = { ok: 0, fail: 0, info: 0, invoke: 0 };
   /** The highest process that has invoked an operation. */
   lastProcess = -1;
   /** Grows when a fault begins or ends, and with the phases of the run. */
   epoch = 0;
+
   #index = 0;
   #lastTime = 0;
+
   #buffer: string[] = [];
   #bufferLength = 0;
   #timer: NodeJS.Timeout | null = null;
@@ -59,7 +67,10 @@ export class HistoryWriter {
   /** Bytes of completely written events. */
   #written = 0;
   #failure: { readonly error: unknown } | null = null;
+
+  /** The operation that each process is waiting for. */
   readonly #open = new Map<number, Invocation>();
+  /** The processes that ended with an unknown outcome, and so must not invoke anything more. */
   readonly #retired = new Set<number>();
   /** The operations for which `no-result` has been recorded. */
   readonly #withoutResult = new Set<string>();
@@ -76,12 +87,12 @@ export class HistoryWriter {
     this.#startMs = time.nowMs();
   }
 
-  /** The history begins now. Only before its first event. */
+  /** Makes the present the time 0 of the history. It must be called before the first event. */
   startClock(): void {
     this.#startMs = this.#time.nowMs();
   }
 
-  /** The time since the history began, ns. */
+  /** The time since the history began, in nanoseconds. */
   now(): number {
     return Math.round((this.#time.nowMs() - this.#startMs) * 1e6);
   }
@@ -94,6 +105,7 @@ export class HistoryWriter {
     return this.#index;
   }
 
+  /** Records that a process has sent an operation to a node. */
   invoke(op: Invocation, node: string): OpEvent {
     if (this.#open.has(op.process)) {
       throw new Error(`process ${op.process} already has an open operation`);
@@ -103,8 +115,10 @@ export class HistoryWriter {
         `process ${op.process} has ended with an unknown outcome and cannot invoke ${op.f}`,
       );
     }
+
     this.#open.set(op.process, op);
     if (op.process > this.lastProcess && !isDump(op)) this.lastProcess = op.process;
+
     const { process, f, key, value } = op;
     const event: OpEvent = {
       index: this.#index++,
@@ -120,18 +134,22 @@ export class HistoryWriter {
     return event;
   }
 
+  /** Records the outcome of an operation that was invoked. */
   complete(op: Invocation, completion: Completion): OpEvent {
     if (this.#open.get(op.process) !== op) {
       throw new Error(`completion without invocation: process ${op.process}, ${op.f}`);
     }
+
     this.#open.delete(op.process);
     if (completion.type === "info") this.#retired.add(op.process);
+
     const { process, f, key } = op;
     const { type, value, node, redirectedTo, error, siblings, hasNoResult } = completion;
     if (hasNoResult === true && !this.#withoutResult.has(f)) {
       this.#withoutResult.add(f);
       this.record("no-result", f);
     }
+
     // Not built with spread syntax, because this code runs for every operation while latencies are
     // measured.
     const event: OpEvent = {
@@ -150,6 +168,7 @@ export class HistoryWriter {
     return whole;
   }
 
+  /** Records the begin or the end of a fault. */
   fault(event: {
     readonly id: string;
     readonly f: string;
@@ -189,6 +208,7 @@ export class HistoryWriter {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     if (this.#fd === null || this.#buffer.length === 0) return;
+
     const bytes = Buffer.from(this.#buffer.join(""), "utf8");
     this.#bufferLength = 0;
     try {
@@ -196,14 +216,18 @@ export class HistoryWriter {
       this.#written += bytes.length;
       this.#buffer = [];
     } catch (error) {
+      // Remove what was written of the last events, so that the file ends with a whole line.
       ftruncateSync(this.#fd, this.#written);
-      // The current event has not reached all listeners yet.
+      // The failure is reported later, because the current event has not reached all listeners yet.
       if (this.#failure === null) queueMicrotask(() => this.#closed || this.#onFailure?.(error));
       this.#failure = { error };
     }
   }
 
-  /** @throws UsageError if the events can still not be written */
+  /**
+   * Writes the remaining events and closes the file.
+   * @throws UsageError if the events still cannot be written
+   */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -219,13 +243,14 @@ export class HistoryWriter {
   #write(line: string): void {
     this.#buffer.push(line);
     this.#bufferLength += line.length;
-    if (this.#bufferLength >= FLUSH_BYTES) this.flush();
-    else {
+    if (this.#bufferLength >= FLUSH_BYTES) {
+      this.flush();
+    } else {
       this.#timer ??= setTimeout(() => this.flush(), this.#failure === null ? FLUSH_MS : RETRY_MS);
     }
   }
 
-  /** Never decreases, since readers reject histories with decreasing times. */
+  /** The time of the next event. It never decreases, because readers reject such histories. */
   #nextTime(): number {
     this.#lastTime = Math.max(this.#lastTime, this.now());
     return this.#lastTime;
@@ -233,8 +258,10 @@ export class HistoryWriter {
 
   #append(event: HistoryEvent): void {
     if (this.#closed) throw new Error("the history writer is closed");
+
     if (event.process !== "nemesis") this.counts[event.type]++;
-    else if (!["unsent", "late", "probe", "absence", "failover"].includes(event.f)) this.epoch++;
+    else if (!MEASUREMENTS.includes(event.f)) this.epoch++;
+
     if (this.#fd !== null) this.#write(`${lineOf(hideInEvent(event))}\n`);
     for (const listener of this.#listeners) listener(event);
   }

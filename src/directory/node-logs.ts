@@ -8,7 +8,9 @@ import type { NodeLog } from "../report/report-input.js";
 import { writeFileAtomically } from "./create-run.js";
 import { openRegularFile } from "./run-directory.js";
 
+/** The report shows this much of the end of a log. */
 const END_BYTES = 8192;
+/** No more than this is read of a log at once. */
 const SEARCHED_BYTES = 64 * 2 ** 20;
 
 const FAILURES = [
@@ -22,9 +24,7 @@ const FAILURES = [
 export const reportsFailure = (line: string): boolean =>
   FAILURES.some((pattern) => pattern.test(line));
 
-/**
- * Of a Maelstrom test: the latest lines that each node wrote to standard error, if it wrote any.
- */
+/** Reads the latest lines that each node of a Maelstrom test wrote to standard error. */
 export function readNodeLogs(
   dir: string,
   config: Pick<RunConfig, "nodes" | "database"> | null,
@@ -49,8 +49,8 @@ export function hideSecretsInLogs(dir: string): void {
 }
 
 /**
- * A link or a named pipe is no log, and neither is a file behind a link. Default: all nodes, also
- * helpers.
+ * Lists the logs of these nodes, or by default of all nodes and helpers. Links and named pipes are
+ * left out, and so is a folder that is a link.
  */
 export function listLogs(
   dir: string,
@@ -58,12 +58,13 @@ export function listLogs(
 ): readonly { readonly node: string; readonly file: string }[] {
   const readStatus = (path: string) => lstatSync(path, { throwIfNoEntry: false });
   if (readStatus(join(dir, "logs"))?.isDirectory() !== true) return [];
+
   return (nodes ?? readdirSync(join(dir, "logs")).map((name) => name.replace(/\.log$/, "")))
     .map((node) => ({ node, file: join(dir, "logs", `${node}.log`) }))
     .filter(({ file }) => readStatus(file)?.isFile() === true);
 }
 
-/** At most `SEARCHED_BYTES` from the offset on, or from the start if the log has become shorter. */
+/** Reads up to `SEARCHED_BYTES` from an offset, or from the start if the log has become shorter. */
 export function readLogFrom(file: string, offset: number): { start: number; bytes: Buffer } {
   const { fd: descriptor, bytes: size } = openRegularFile(file);
   try {
@@ -78,7 +79,7 @@ export function readLogFrom(file: string, offset: number): { start: number; byte
   }
 }
 
-/** At most the last `bytesMax` bytes, from the start of a line. */
+/** Reads up to the last `bytesMax` bytes of a file, from the start of a line. */
 export function readEnd(file: string, bytesMax: number): Omit<NodeLog, "node"> {
   const { fd: descriptor, bytes: size } = openRegularFile(file);
   try {

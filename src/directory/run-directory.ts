@@ -34,7 +34,7 @@ const BYTES_MAX = {
 /** Identifies the history that a verdict is about, so that a changed file is noticed. */
 interface HistoryFingerprint {
   readonly events: number;
-  /** Hexadecimal, of the bytes of the file. */
+  /** The hash of the bytes of the file, in hexadecimal. */
   readonly sha256: string;
 }
 
@@ -47,7 +47,7 @@ export interface StoredVerdict extends RunVerdict {
   /** The distinct defects, the most harmful first. Absent in files of earlier versions. */
   readonly violations?: readonly Violation[];
   readonly table?: TrialTable | null;
-  /** For other programs. kvtest computes it anew from the verdict that it reads. */
+  /** The scorecard is stored for other programs. kvtest computes it anew from the verdicts. */
   readonly scorecard?: Scorecard;
 }
 
@@ -64,7 +64,9 @@ export function readTrials(
   return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
 }
 
-/** The content of `rate.json`: in how many attempts these trials showed the violation of the run. */
+/**
+ * The content of `rate.json`: in how many attempts these trials showed the violation of the run.
+ */
 export interface MeasuredRate {
   readonly trials: readonly Trial[];
   readonly hits: number;
@@ -77,7 +79,7 @@ const rate = z
   .object({ hits: z.int().positive(), attempts: z.int(), missed: z.int().nonnegative().default(0) })
   .refine(({ hits, attempts }) => hits <= attempts);
 
-/** Null if no rate was measured, or the file is invalid. */
+/** Reads `rate.json`. Returns null if no rate was measured, or the file is invalid. */
 export function readRate(dir: string, { nodes }: Pick<RunConfig, "nodes">): MeasuredRate | null {
   const read = parse(dir, "rate", (text): ParseResult<MeasuredRate> => {
     const json: unknown = JSON.parse(text);
@@ -113,7 +115,7 @@ export function readMessages(dir: string): readonly RecordedMessage[] {
   return read.ok ? read.value : [];
 }
 
-/** Empty if the run has none, or the file is invalid. */
+/** Reads `traces.json`. The result is empty if the run has none, or the file is invalid. */
 export function readTraces(dir: string): readonly Trace[] {
   const read = parse(dir, "traces", (text) => ({
     ok: true,
@@ -162,12 +164,14 @@ function parse<T>(
     ok: false,
     problems: [`${file}: ${problem}`],
   });
+
   try {
     const { fd, bytes } = openRegularFile(file);
     try {
       if (bytes > BYTES_MAX[name]) {
         return fail(`${bytes} bytes (expected at most ${BYTES_MAX[name]})`);
       }
+
       const parsed = parser(readFileSync(fd, "utf8"));
       return parsed.ok
         ? parsed

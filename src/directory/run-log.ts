@@ -18,7 +18,9 @@ export interface RunLog {
   readonly close: () => void;
 }
 
-/** Each line is written at once, so a run that is killed leaves all its lines. */
+/**
+ * Opens the log of a run. Each line is written at once, so a run that is killed leaves them all.
+ */
 export function openRunLog(dir: string): RunLog {
   const file = join(dir, RUN_FILES.log);
   const logger = pino(
@@ -54,19 +56,20 @@ export function openRunLog(dir: string): RunLog {
   };
 }
 
-/** Tools end sooner, and need only the line of their exit. One that hangs must not go unseen. */
+/** A command that runs this long is logged before it exits, so that one that hangs is seen. */
 const RUNNING_MS = 1000;
 
 /**
- * Some commands are polled, and a client program starts again after each timeout. So a line that
- * repeats is only counted, until a line that is not about a command is due.
+ * Logs the commands that kvtest runs. Some are polled, and a client program starts again after each
+ * timeout. So a line that repeats is only counted, until a line that is not about a command is due.
  *
  * A failure is no warning, because kvtest also runs commands to find out whether they work.
  */
 class CommandLog {
   readonly #write: Log;
-  /** By host and process number. */
+  /** The timers of the running commands, by host and process number. */
   readonly #running = new Map<string, NodeJS.Timeout>();
+  /** The lines that were written, and how often each has been repeated since. */
   readonly #written = new Map<string, { readonly facts: object; times: number }>();
 
   constructor(write: Log) {
@@ -99,7 +102,7 @@ class CommandLog {
     this.#written.clear();
   }
 
-  /** `details` may differ between repetitions. */
+  /** Writes a line, or counts it if one with the same `facts` was written. `details` may differ. */
   #writeOnce(message: string, facts: object, details: object): void {
     const identity = JSON.stringify(facts);
     const earlier = this.#written.get(identity);

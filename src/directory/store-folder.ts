@@ -9,13 +9,15 @@ import { type JepsenTest, parseJepsenTest } from "../../checker/history/jepsen.j
 import { recordInput } from "../core/inputs.js";
 import { isDirectory, RUN_FILES } from "./files.js";
 
-/** The most complete first. */
+/** The files that can hold a history, the most complete first. */
 const HISTORIES = ["history.edn", "history.txt", "jepsen.log"].flatMap((name) => [
   name,
   `${name}.gz`,
   `${name}.zst`,
 ]);
-/** Settings are at the beginning of the log. Results can be huge, but name their checker early. */
+/**
+ * This much is read of the log and the results. Both can be huge, and name their settings early.
+ */
 const HEAD_BYTES = 1 << 20;
 
 export interface StoredTest {
@@ -24,29 +26,34 @@ export interface StoredTest {
 }
 
 /**
- * The history in a folder of a test, or in the latest test of a store; null for other paths. The
- * file may be missing.
+ * Finds the history in the folder of a test, or in the latest test of a store. Returns null for
+ * other paths. The file that it names may be missing.
  */
 export function findStoredTest(path: string): StoredTest | null {
   if (!isDirectory(path) || existsSync(join(path, RUN_FILES.config))) return null;
+
   for (const dir of [path, join(path, "latest")]) {
     const files = HISTORIES.map((name) => join(dir, name)).filter(
       (one) => existsSync(one) && !isDirectory(one),
     );
     const file = files.find((one) => statSync(one).size > 0) ?? files[0];
     if (file === undefined) continue;
+
     const [log, results] = ["jepsen.log", "results.edn"].map((name) => readHead(join(dir, name)));
     return {
       file,
       test: parseJepsenTest({ log, results, name: basename(dirname(realpathSync(dir))) }),
     };
   }
+
   return existsSync(join(path, "results.edn"))
     ? { file: join(path, "history.edn"), test: {} }
     : null;
 }
 
-/** Empty if the file cannot be read: a test that crashed has no results. */
+/**
+ * Reads the start of a file. It is empty if that fails, since a test that crashed has no results.
+ */
 function readHead(path: string): string {
   recordInput(path);
   try {

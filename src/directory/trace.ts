@@ -22,13 +22,18 @@ import type { Violation } from "../diagnosis/violations.js";
 import type { LogLine, RecordedActivity, TimedExchange } from "./activity.js";
 import { reportsFailure } from "./node-logs.js";
 
+/** A trace shows the requests of this many operations at most. */
 const OPERATIONS_MAX = 8;
+/** A violation without operations is traced by this many of the last writes of its key. */
 const WRITES_MAX = 3;
-/** The election before the first operation, and the replication after the last one, count too. ns. */
+/**
+ * Log lines count for this many nanoseconds around the operations, to include an election before
+ * them and the replication after them.
+ */
 const MARGIN = 1e9;
-/** What fits on a page. */
+/** This many log lines of each kind fit on a page. */
 const LINES_MAX = { failure: 6, named: 30, unusual: 30, other: 300 };
-/** About three rows of the page. */
+/** A line of this many characters takes about three rows of the page. */
 const LINE_LENGTH = 240;
 
 export interface TraceSource extends RecordedActivity {
@@ -36,11 +41,11 @@ export interface TraceSource extends RecordedActivity {
   readonly keyPrefix: string;
 }
 
-/** A violation without operations gets the last writes of its key. One without a key gets no lines. */
+/** Traces a violation. One without operations gets the last writes of its key, if it has a key. */
 export function traceViolation(violation: Violation, source: TraceSource): Trace {
   const operations = chooseOperations(violation, source.history);
   const key = violation.key === null ? null : source.keyPrefix + violation.key;
-  const values = listTellingValues(operations, source);
+  const values = listDistinctiveValues(operations, source);
   const names = matchNames(key, values);
 
   const requests = operations.flatMap((operation) => listRequests(operation, source.exchanges));
@@ -60,7 +65,9 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
   };
 }
 
-/** Most languages have the cause in the first lines of a stack trace, and Python in the last ones. */
+/**
+ * Most languages have the cause in the first lines of a stack trace, and Python in the last ones.
+ */
 const STACK_LINES = { first: 3, last: 4 };
 
 function shortenText(text: string, names: RegExp): string {
@@ -96,7 +103,9 @@ function chooseOperations(violation: Violation, { operations }: History): readon
     .slice(-WRITES_MAX);
 }
 
-/** As they were sent if the client has recorded that, or else as the history has them. */
+/**
+ * The lines of an operation: as they were sent if the client recorded that, or as in the history.
+ */
 function listRequests(operation: Operation, exchanges: readonly TimedExchange[]): TraceLine[] {
   const client = `client ${clientOf(operation)}`;
   const toLine = (time: number, way: string, text: string): TraceLine => ({
@@ -132,17 +141,17 @@ function listRequests(operation: Operation, exchanges: readonly TimedExchange[])
 
 /**
  * The values of the operations, without those that the logs had before any client used them for
- * that key. Such a number also stands for something else, such as a term. Lines with a key do not
- * count, because other keys get the same values.
+ * that key. Such a number also stands for something else, such as a term. Lines with a key are not
+ * searched, because other keys get the same values.
  */
-function listTellingValues(
+function listDistinctiveValues(
   operations: readonly Operation[],
   { history, logs }: TraceSource,
 ): readonly string[] {
   const listValues = ({ f, value, result }: Operation): readonly Json[] =>
     f === "cas" && isArray(value) ? value : [value, result];
 
-  const telling = operations.flatMap((operation) =>
+  const distinctive = operations.flatMap((operation) =>
     listValues(operation).flatMap((value) => {
       if (typeof value !== "number" && typeof value !== "string") return [];
       const text = String(value);
@@ -159,12 +168,13 @@ function listTellingValues(
       return isAmbiguous ? [] : text;
     }),
   );
-  return [...new Set(telling)];
+  return [...new Set(distinctive)];
 }
 
 /**
- * Failures, named and unusual lines may come from any node, because the one that is at fault need
- * not have answered a client. The others are those of the nodes that did, and of the leaders.
+ * Chooses the log lines of a trace. Failures, named and unusual lines may come from any node,
+ * because the one that is at fault need not have answered a client. Other lines come from the nodes
+ * that did, and from the leaders.
  */
 function chooseLogLines(
   operations: readonly Operation[],
@@ -180,7 +190,7 @@ function chooseLogLines(
       .toSorted((a, b) => a.distance - b.distance)
       .map(({ line }) => line);
 
-  // Another key may have the same value.
+  // Find the lines that name the key, or a value without naming another key that may have it too.
   const keyPattern = matchNames(key, []);
   const valuePattern = matchNames(null, values);
   const isNamed = ({ text }: LogLine): boolean =>
@@ -209,6 +219,7 @@ function chooseLogLines(
   for (const line of failures) addTo(byOrigin, `${line.node} ${findForm(line)}`, line);
   const firstFailures = [...byOrigin.values()].map((lines) => lines[0]!);
 
+  // The remaining room goes to the nodes that took part, or to all if those are not known.
   const leaders = listLeaderships(history).filter(
     ({ fromTime, toTime }) => fromTime <= end && toTime >= start,
   );
@@ -253,8 +264,8 @@ const measureDistance = ({ time }: LogLine, operations: readonly Operation[]): n
   );
 
 /**
- * The candidates of a form that no line of the control has, the most important first. Where a node
- * repeats a form, its first and its last line stand for the rest.
+ * Finds the candidates of a form that no line of the control has, the most important first. Where a
+ * node repeats a form, its first and its last line stand for the rest.
  *
  * The lines that a node writes at once, such as its settings after a restart, are one event. Each
  * event gets a line before any gets another one, so that a long one hides no short one. Among

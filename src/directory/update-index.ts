@@ -13,8 +13,13 @@ import { writeFileAtomically } from "./create-run.js";
 import { RUN_FILES } from "./files.js";
 import { openRegularFile } from "./run-directory.js";
 
-/** The mark of an index follows its style. */
+/**
+ * The mark of an index comes after its style sheet, so this much of the page is searched for it.
+ */
 const MARK_BYTES_MAX = 2 ** 20;
+/**
+ * The index is written at most this often in a row while other runs keep changing the directory.
+ */
 const ROUNDS_MAX = 10;
 
 export const locateIndex = (out: string): string => join(out, "index.html");
@@ -22,11 +27,12 @@ export const locateIndex = (out: string): string => join(out, "index.html");
 const hasIndex = (out: string): boolean =>
   readHead(locateIndex(out), MARK_BYTES_MAX).includes(INDEX_MARK);
 
-/** Never throws: a failure is a warning. */
+/** Writes the index of the runs in `out`. It never throws: a failure is a warning. */
 export function updateIndex(out: string, observer: Pick<RunObserver, "warning">): void {
   const file = locateIndex(out);
   try {
     if (findFile(file) !== null && !hasIndex(out)) throw new Error("another page has this name");
+
     let entries = listEntries(out);
     // There is no lock: this write may replace that of a run that ended meanwhile. So whoever
     // writes looks again afterwards.
@@ -42,15 +48,15 @@ export function updateIndex(out: string, observer: Pick<RunObserver, "warning">)
 }
 
 /**
- * For a directory that the user has named. Its parent may be anything, so it gets no index unless
- * it has one.
+ * Updates the index above a directory that the user has named. The parent may be anything, so it
+ * gets no index unless it has one.
  */
 export function updateIndexAbove(dir: string, observer: Pick<RunObserver, "warning">): void {
   const out = join(dir, "..");
   if (hasIndex(out)) updateIndex(out, observer);
 }
 
-/** Newest first. Links, such as `latest`, are not runs. */
+/** Lists the runs, the newest first. Links, such as `latest`, are not runs. */
 export function listEntries(out: string): readonly IndexEntry[] {
   const order = ({ startedAt, id }: IndexEntry): string => `${startedAt} ${id}`;
   return readdirSync(out, { withFileTypes: true })
@@ -64,6 +70,7 @@ function readEntry(out: string, id: string): IndexEntry | null {
     const summary = readPageSummary(readHead(join(out, id, name), SUMMARY_BYTES_MAX));
     if (summary !== null) return { ...summary, id, hasPage: true };
   }
+
   const config = findFile(join(out, id, RUN_FILES.config));
   if (config === null) return null;
   return {
@@ -82,7 +89,7 @@ function readEntry(out: string, id: string): IndexEntry | null {
   };
 }
 
-/** Null unless it is a regular file. */
+/** The status of a regular file, or null for anything else. */
 function findFile(file: string): Stats | null {
   try {
     const status = lstatSync(file, { throwIfNoEntry: false });
@@ -92,7 +99,7 @@ function findFile(file: string): Stats | null {
   }
 }
 
-/** Empty if the file cannot be read. */
+/** Reads the start of a file. The result is empty if the file cannot be read. */
 function readHead(file: string, bytesMax: number): string {
   try {
     const { fd } = openRegularFile(file);
