@@ -12,7 +12,7 @@ export interface DocumentParts {
   readonly title: string;
   readonly body: Html;
   readonly script?: string;
-  /** For the index of runs. */
+  /** What the index of runs shows of this page. */
   readonly summary?: PageSummary;
 }
 
@@ -20,6 +20,7 @@ export function renderDocument({ title, body, script, summary }: DocumentParts):
   const code = script === undefined ? null : escapeScript(script);
   const scripts = code === null ? "" : `script-src ${hash(code)}; `;
   const policy = `default-src 'none'; ${scripts}style-src ${hash(STYLE)}; img-src data:; base-uri 'none'; form-action 'none'`;
+
   return html`<!doctype html>
 <html lang="en">
 <head>

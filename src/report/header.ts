@@ -2,6 +2,6 @@
 
 import { type Content, html, type Html, EMPTY_HTML } from "./chart/html.js";
 
-/** `actions`: links and buttons at its end. */
+/** Renders the bar. `actions` are the links and buttons at its end. */
 export const renderHeader = (title: Content, actions: Content = EMPTY_HTML): Html =>
   html`<header class="top"><strong>kvtest</strong><span>${title}</span>${actions}</header>`;

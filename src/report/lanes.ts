@@ -27,32 +27,30 @@ interface NodePeriod {
   readonly source: string;
 }
 
-/** `end`: of the time axis. */
+/** Lists the trials and the states of the nodes, on a time axis that ends at `end`. */
 export function describeLanes(history: History, nodes: readonly string[], end: number): Lanes {
   const toSeconds = (ns = Infinity): number => Math.min(end, ns / 1e9);
+
   const isReported = history.run?.some(({ f }) => f === "leader") === true;
-  const periods: readonly NodePeriod[] = [
-    ...listLeaderships(history).map(({ node, fromTime, toTime }): NodePeriod => {
-      const source = isReported ? "as the database reported it" : "it accepted writes";
-      return { node, state: "leader", from: toSeconds(fromTime), to: toSeconds(toTime), source };
-    }),
-    ...collectFaults(history).flatMap((fault) => {
-      const from = toSeconds(fault.begin.time);
-      const to = toSeconds(fault.end?.time);
-      const source = fault.name;
-      return listStates(fault, nodes).map(([node, state]) => ({ node, state, from, to, source }));
-    }),
-    // When such a node runs again is not recorded.
-    ...(readRunRecord(history)?.exits ?? []).map(
-      ({ node, time, status }): NodePeriod => ({
-        node,
-        state: "exited",
-        from: toSeconds(time),
-        to: toSeconds(time),
-        source: status,
-      }),
-    ),
-  ];
+  const leaders = listLeaderships(history).map(({ node, fromTime, toTime }): NodePeriod => {
+    const source = isReported ? "as the database reported it" : "it accepted writes";
+    return { node, state: "leader", from: toSeconds(fromTime), to: toSeconds(toTime), source };
+  });
+
+  const underFaults = collectFaults(history).flatMap((fault) => {
+    const from = toSeconds(fault.begin.time);
+    const to = toSeconds(fault.end?.time);
+    const source = fault.name;
+    return listStates(fault, nodes).map(([node, state]) => ({ node, state, from, to, source }));
+  });
+
+  // An exit has no length, because it is not recorded when the node runs again.
+  const exits = (readRunRecord(history)?.exits ?? []).map(({ node, time, status }): NodePeriod => {
+    const at = toSeconds(time);
+    return { node, state: "exited", from: at, to: at, source: status };
+  });
+
+  const periods = [...leaders, ...underFaults, ...exits];
   return {
     trials: listTrials(history).flatMap(({ name, fromMs, toMs }) =>
       name === "" ? [] : { name, from: toSeconds(fromMs * 1e6), to: toSeconds(toMs * 1e6) },
@@ -62,8 +60,8 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
 }
 
 /**
- * A node is cut off if it can exchange messages with no majority. Links matter only if that is true
- * of none.
+ * The states into which a fault puts nodes. A node is cut off if it can exchange messages with no
+ * majority. Cut links are shown only if no node is cut off.
  */
 function listStates(
   fault: RecordedFault,
@@ -81,13 +79,15 @@ function listStates(
           .filter((node) => countReached(node) < nodes.length)
           .map((node) => [node, "links cut"]);
   }
+
   const kind = FAULT_KINDS.find((one) => one === fault.kind);
   let halts: "paused" | "down" | null = null;
   if (kind === "pause") halts = "paused";
   else if (kind !== undefined && definitionOf(kind).stopsNodes === true) halts = "down";
 
   if (halts === null || !isEffective(fault)) return [];
-  // Such a fault stops and starts its nodes at times that are not recorded.
+
+  // A fault with `downMs` stops and starts its nodes repeatedly, at times that are not recorded.
   const isRepeated = isObject(fault.done) && "downMs" in fault.done;
   return listNodes(fault).map((node) => [node, isRepeated ? "restarting" : halts]);
 }

@@ -7,14 +7,14 @@ import { compile, type TopLevelSpec } from "vega-lite";
 import { OUTCOMES, PERCENTILES, PLOT_HEIGHTS } from "./plot-legend.js";
 
 /**
- * The build puts the result into the script of the page, so that no run spends a third of a second
- * on it.
+ * Compiles the specifications for Vega. The build puts the result into the script of the page, so
+ * that no run spends a third of a second on it.
  */
 export function compilePlots(): { readonly latency: object; readonly throughput: object } {
   return { latency: compile(LATENCY).spec, throughput: compile(THROUGHPUT).spec };
 }
 
-/** Colours are the page's CSS variables; its script replaces them by the values of the theme. */
+/** What both plots share. The page replaces the CSS variables by the colours of its theme. */
 const SHARED = {
   width: 100,
   autosize: "none",

@@ -36,7 +36,7 @@ export const OUTCOME_TYPES = ["ok", "fail", "info"] as const;
 
 export interface PackedOperations {
   readonly operations: number;
-  /** Length of one unit of time, ns. */
+  /** The length of one unit of time, in nanoseconds. */
   readonly unitNs: number;
   /** Bytes per number of each column, in order. */
   readonly widths: readonly number[];
@@ -52,23 +52,23 @@ export interface PackedOperations {
 export interface OperationColumns {
   readonly operations: number;
   readonly unitNs: number;
-  /** Index of the event. */
+  /** The index of the invocation. */
   readonly invoked: Uint32Array;
-  /** Index of the event; `NEVER` if there is none. */
+  /** The index of the completion, or `NO_COMPLETION`. */
   readonly completed: Uint32Array;
-  /** In time units since the start of the run. */
+  /** When the operation began, in units of time since the start of the run. */
   readonly start: Uint32Array;
-  /** In time units; `NEVER` if it did not complete. */
+  /** When it ended, in the same units, or `NO_COMPLETION`. */
   readonly end: Uint32Array;
   readonly process: Uint32Array;
-  /** Index into TYPES. */
+  /** The outcome, as an index into `OUTCOME_TYPES`. */
   readonly type: Uint32Array;
   readonly f: Uint32Array;
   readonly key: Uint32Array;
   readonly node: Uint32Array;
   readonly what: Uint32Array;
   readonly error: Uint32Array;
-  /** As in `Samples`. */
+  // The next four columns are those of `classifyOperations`, from which latency is measured.
   readonly result: Uint32Array;
   readonly isWrite: Uint32Array;
   readonly isRejected: Uint32Array;
@@ -81,18 +81,21 @@ export interface OperationColumns {
 
 export const NO_COMPLETION = 0xffff_ffff;
 
-/** Longer texts are truncated. */
+/** The longest text of each column, in characters. Longer ones are truncated. */
 const TEXT_MAX = { f: 30, key: 80, node: 40, what: 120, error: 160 } as const;
 
+/** Encodes the operations of a history. The page compresses the resulting bytes. */
 export const packOperations = (history: History): PackedOperations => {
   const { result, isWrite, isRejected, unsent } = classifyOperations(history);
   const { operations } = history;
   const size = operations.length;
+
   let last = 0;
   for (const op of operations) last = Math.max(last, op.invokedTime, op.completedTime ?? 0);
-  // One microsecond. Longer for long histories, because twice the last time must fit into 32 bits.
+  // The unit is a microsecond, or more if twice the last time would not fit into 32 bits.
   const unitNs = Math.max(1000, Math.ceil(last / (2 ** 31 - 2)));
   const units = (ns: number): number => Math.max(0, Math.round(ns / unitNs));
+
   const texts = TEXTS.map((name) => new Texts(TEXT_MAX[name]));
   const [f, key, node, what, error] = texts;
   const columns: {
@@ -120,6 +123,7 @@ export const packOperations = (history: History): PackedOperations => {
     unsentReads: (_, __, row) => unsent?.read[row] ?? 0,
     unsentWrites: (_, __, row) => unsent?.write[row] ?? 0,
   };
+
   const planes = COLUMNS.map((name) => {
     const valueOf = columns[name];
     const values = new Uint32Array(size);
@@ -136,8 +140,10 @@ export const packOperations = (history: History): PackedOperations => {
   };
 };
 
+/** Decodes the result of `packOperations`. */
 export const unpackOperations = (packed: PackedOperations): OperationColumns => {
   const { operations: size, bytes, unitNs } = packed;
+
   const found = new Map<ColumnName, Uint32Array>();
   let at = 0;
   for (const [c, name] of COLUMNS.entries()) {
@@ -145,12 +151,15 @@ export const unpackOperations = (packed: PackedOperations): OperationColumns => 
     found.set(name, columnOf(bytes.subarray(at, at + width * size), size));
     at += width * size;
   }
+
   const texts = new Map<TextName, Lines>();
   for (const [t, name] of TEXTS.entries()) {
     const length = packed.texts[t] ?? 0;
     texts.set(name, new Lines(bytes.subarray(at, at + length)));
     at += length;
   }
+
+  // Turn the differences back into indexes and times.
   const of = (name: ColumnName): Uint32Array => found.get(name) ?? new Uint32Array(size);
   const invoked = of("invoked");
   const completed = of("completed");
@@ -162,6 +171,7 @@ export const unpackOperations = (packed: PackedOperations): OperationColumns => 
     completed[i] = completed[i] === 0 ? NO_COMPLETION : (invoked[i] ?? 0) + (completed[i] ?? 0);
     end[i] = end[i] === 0 ? NO_COMPLETION : (start[i] ?? 0) + (end[i] ?? 0) - 1;
   }
+
   return {
     operations: size,
     unitNs,
@@ -196,10 +206,10 @@ class Texts {
 
   numberOf(text: string | null): number {
     if (text === null) return 0;
+
     const short = truncate(text, this.#max);
-    let number = this.#numbers.get(short);
-    if (number === undefined) this.#numbers.set(short, (number = this.#numbers.size + 1));
-    return number;
+    if (!this.#numbers.has(short)) this.#numbers.set(short, this.#numbers.size + 1);
+    return this.#numbers.get(short)!;
   }
 
   bytes(): Uint8Array {
@@ -220,15 +230,16 @@ class Lines {
     this.#bytes = bytes;
   }
 
-  /** Numbers start at 1; 0 means none. */
+  /** The text with this number. Numbers start at 1, and 0 gives the empty text. */
   at(number: number): string {
     if (this.#all !== null) return this.#all[number] ?? "";
+
     this.#ends ??= this.#findEnds();
     const end = this.#ends[number - 1];
     if (end === undefined) return "";
-    return this.#parse(
-      this.#bytes.subarray(number === 1 ? 0 : (this.#ends[number - 2] ?? 0) + 1, end),
-    );
+
+    const start = number === 1 ? 0 : (this.#ends[number - 2] ?? 0) + 1;
+    return this.#parse(this.#bytes.subarray(start, end));
   }
 
   all(): readonly string[] {
@@ -238,19 +249,17 @@ class Lines {
     return this.#all;
   }
 
-  // Written by `Texts` above, so it is a string.
+  /** Decodes a line. `Texts` has written it, so it is known to be a string. */
   #parse(line: Uint8Array): string {
     return JSON.parse(this.#decoder.decode(line)) as string;
   }
 
   #findEnds(): Uint32Array {
     const ends: number[] = [];
-    for (
-      let at = this.#bytes.indexOf(LINE_BREAK);
-      at !== -1;
-      at = this.#bytes.indexOf(LINE_BREAK, at + 1)
-    ) {
+    let at = this.#bytes.indexOf(LINE_BREAK);
+    while (at !== -1) {
       ends.push(at);
+      at = this.#bytes.indexOf(LINE_BREAK, at + 1);
     }
     return Uint32Array.from(this.#bytes.length === 0 ? [] : [...ends, this.#bytes.length]);
   }
@@ -258,18 +267,15 @@ class Lines {
 
 const LINE_BREAK = 10;
 
-/** Times of imported histories may go backwards slightly. */
+/** Maps integers to natural numbers, because the times of imported histories may go backwards. */
 const zigzag = (n: number): number => (n < 0 ? -2 * n - 1 : 2 * n);
 const unzigzag = (n: number): number => (n % 2 === 1 ? -(n + 1) / 2 : n / 2);
 
+/** Splits a column into as many planes of bytes as its largest number needs. */
 const planesOf = (column: Uint32Array): Uint8Array => {
-  let all = 0;
-  for (const n of column) all |= n;
-  let width = 1;
-  if (all >>> 24 !== 0) width = 4;
-  else if (all >>> 16 !== 0) width = 3;
-  else if (all >>> 8 !== 0) width = 2;
-  else if (all === 0) width = 0;
+  let usedBits = 0;
+  for (const n of column) usedBits |= n;
+  const width = Math.ceil((32 - Math.clz32(usedBits)) / 8);
 
   const bytes = new Uint8Array(width * column.length);
   for (let plane = 0; plane < width; plane++) {
@@ -280,6 +286,7 @@ const planesOf = (column: Uint32Array): Uint8Array => {
   return bytes;
 };
 
+/** Joins the planes of bytes of a column with `size` numbers. */
 const columnOf = (bytes: Uint8Array, size: number): Uint32Array => {
   const column = new Uint32Array(size);
   const width = size === 0 ? 0 : bytes.length / size;

@@ -53,21 +53,27 @@ export interface PageContent {
   readonly table: TrialTable | null;
 }
 
+/** Collects everything that the page of a run shows. */
 export const buildPageContent = (input: ReportInput): PageContent => {
   const { config, history, verdict, title } = input;
   const details = readCheckerDetails(verdict);
   const { operations } = history;
   const end = endOfHistory(history);
+
   const packed = packOperations(history);
-  const performance = measurePerformance(history);
   const { bytes: _, ...head } = packed;
+
+  const performance = measurePerformance(history);
   const nodes = config?.nodes ?? [...new Set(operations.flatMap(({ node }) => node ?? []))].sort();
   const faults = collectFaults(history).map((fault) =>
     describeFaultOnPage(fault, { nodes, end, history, performance }),
   );
+
   const diagnosis = input.diagnosis ?? diagnose(input);
   const { violations, table } = diagnosis;
   const format = chooseMessageFormat(config);
+  const isOrderViolated = violations.some(({ violation }) => ORDER_CHECKERS.has(violation.checker));
+
   return {
     packed,
     table,
@@ -90,10 +96,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       ),
       levels: describeLevels(details),
       stale: staleReads(details),
-      weakSettings:
-        config !== null && violations.some(({ violation }) => ORDER_CHECKERS.has(violation.checker))
-          ? (config.database.weakSettings ?? [])
-          : [],
+      weakSettings: isOrderViolated ? (config?.database.weakSettings ?? []) : [],
       situations: groupSituations(findReached([verdict])),
       ...describeCoverage(input, faults),
       setup: config === null ? [["History", title]] : describeSetup(config),
@@ -122,6 +125,7 @@ const COMMON_FAULTS = [
   "disk",
 ] as const satisfies readonly FaultKind[];
 
+/** Says what the run covered, and what a pass says nothing about. */
 function describeCoverage(
   { config, history, verdict }: ReportInput,
   faults: readonly FaultOnPage[],
@@ -144,18 +148,23 @@ function describeCoverage(
   };
 }
 
+/** With more kinds of faults than this, the name of a run counts them instead of listing them. */
+const FAULTS_NAMED = 4;
+
+const summarizeFaults = (faults: readonly string[]): string => {
+  if (faults.length === 0) return "no faults";
+  return faults.length > FAULTS_NAMED ? `${faults.length} kinds of faults` : faults.join(", ");
+};
+
+/** The name of a run in the header of its page. */
 const describeName = (config: RunConfig): string => {
   const { nodes, nemesis, seed, database } = config;
   const { bug } = database.settings;
-  let faultSummary: string;
-  if (nemesis.faults.length === 0) faultSummary = "no faults";
-  else if (nemesis.faults.length > 4) faultSummary = `${nemesis.faults.length} kinds of faults`;
-  else faultSummary = nemesis.faults.join(", ");
 
   return [
     `${config.workload.name} on ${database.name}`,
     formatCount(nodes.length, "node"),
-    faultSummary,
+    summarizeFaults(nemesis.faults),
     ...(bug === undefined ? [] : [`planted bug ${bug}`]),
     `seed ${seed}`,
   ].join(" · ");
@@ -184,7 +193,7 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
     : [["Log of kvtest", "kvtest.log in the directory of the run"] as const]),
 ];
 
-/** The history may have been checked again, with other violations. */
+/** The stored trace of a violation. There may be none if the history has been checked again. */
 const findTrace = (
   { key, operations }: IllustratedViolation["violation"],
   { traces = [], config }: ReportInput,
@@ -195,7 +204,7 @@ const findTrace = (
       trace.key === (key && `${config?.database.keyPrefix}${key}`),
   ) ?? null;
 
-/** Shorter delays are those of an unaffected link. */
+/** A message that took longer than this is shown as late. Unaffected links are faster. */
 const DELAYED_MS = 1;
 
 const describeMessages = (
@@ -205,6 +214,7 @@ const describeMessages = (
 ): readonly MessageOnPage[] => {
   const proof = proofOf(violation);
   if (proof.operations.length === 0 || messages.length === 0) return [];
+
   return (listMessages(proof, messages, format)?.messages ?? []).map(
     ({ message: { sent, arrived, from, to }, of, label }) => {
       const client = of === null ? "clients" : `client ${of.process}`;
@@ -240,10 +250,12 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
   const until = fault.end?.time ?? end;
   const links = cutLinks(fault);
   const affected = new Set(listNodes(fault));
+
   const proof =
     evidence !== null && typeof evidence === "object" && "evidence" in evidence
       ? evidence["evidence"]
       : null;
+
   return {
     id: truncate(id, 12),
     kind: truncate(kind, 14),
@@ -331,8 +343,10 @@ const LEVELS = [
   "read-committed",
 ];
 
+/** Says for each level that databases promise whether the history has it. */
 const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
   if (isolation === null) return [];
+
   const refuted = new Set([...isolation.not, ...isolation.alsoNot]);
   const held = ISOLATION_LEVELS.filter(({ name }) => isolation.strongest.includes(name));
   return ISOLATION_LEVELS.filter(({ name }) => LEVELS.includes(name))
@@ -359,7 +373,7 @@ const staleReads = ({ fresh }: CheckerDetails): StaleReads | null =>
 
 /* Runs without a violation */
 
-/** The title is that of the terminal. The scorecard beside it has the other properties. */
+/** The opening words of the page. The title is the one that the terminal prints. */
 function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summary {
   const { title, reason, nextStep, outcomes } = outlineVerdict({ ...diagnosis, config, verdict });
   if (nextStep !== null) {

@@ -20,7 +20,7 @@ const text = (lengthMax: number) => z.string().transform((whole) => truncate(who
 
 const pageSummary = z.object({
   kind: z.enum(["run", "suite", "sweep", "campaign"]),
-  /** In ISO 8601. */
+  /** The start time in ISO 8601. */
   startedAt: text(30),
   status: z.enum(["valid", "invalid", "unknown"]),
   title: text(150),
@@ -29,7 +29,7 @@ const pageSummary = z.object({
   tested: text(100),
   settings: text(200),
   faults: z.array(text(20)).transform((kinds): readonly string[] => kinds.slice(0, 20)),
-  /** Only the page of a run has it. */
+  /** The answers of the scorecard, which only the page of a run has. */
   scorecard: z
     .array(z.object({ name: text(40), answer: text(20) }))
     .transform((rows): Readonly<typeof rows> => rows.slice(0, 10))
@@ -48,7 +48,7 @@ const START = '<meta name="kvtest-summary" content="';
 export const renderPageSummary = (summary: PageSummary): Html =>
   html`${trusted(START + encodeURIComponent(JSON.stringify(pageSummary.parse(summary))))}">`;
 
-/** `head`: the beginning of any file. Null if it has no valid summary. */
+/** Reads the summary from the beginning of any file. Returns null if it has no valid one. */
 export function readPageSummary(head: string): PageSummary | null {
   const [encoded = ""] = head.split(START, 2)[1]?.split('"', 1) ?? [];
   try {

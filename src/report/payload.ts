@@ -25,15 +25,15 @@ export interface Payload {
   readonly undecided: readonly string[];
   /** For each violation, the messages of its operations, if they were recorded. */
   readonly messages: readonly (readonly MessageOnPage[])[];
-  /** For each violation of an external database. */
+  /** For each violation, its requests and log lines, if the database is an external one. */
   readonly traces: readonly (Trace | null)[];
   /** The cluster was running already, so kvtest has no logs of its nodes. */
   readonly isAttached?: true;
   /** The command that repeats the run; null for imported histories. */
   readonly command: string | null;
-  /** `register · 3 nodes · partition · seed 11` */
+  /** The name of the run, such as `register · 3 nodes · partition · seed 11`. */
   readonly name: string;
-  /** End of the time axis, seconds. */
+  /** The end of the time axis, in seconds. */
   readonly seconds: number;
   readonly nodes: readonly string[];
   readonly lanes: Lanes;
@@ -41,12 +41,12 @@ export interface Payload {
   readonly checks: readonly Check[];
   readonly levels: readonly { readonly name: string; readonly status: Validity }[];
   readonly stale: StaleReads | null;
-  /** Of an invalid run: settings that permit the violation. */
+  /** The settings that permit the violation, if there is one. */
   readonly weakSettings: NonNullable<DatabaseInfo["weakSettings"]>;
   /** Which nodes served clients, and what was read back. */
   readonly coverage: readonly (readonly [name: string, value: string])[];
   readonly untested: readonly Untested[];
-  /** Empty if the run had no faults. */
+  /** The situations that the run aimed at. There are none in a run without faults. */
   readonly situations: readonly SituationGroup[];
   readonly setup: readonly (readonly [name: string, value: string])[];
   /** What the nodes of a Maelstrom test wrote to standard error. */
@@ -60,7 +60,7 @@ export interface Payload {
 }
 
 export interface MessageOnPage {
-  /** ns since the start of the run. */
+  /** When it was sent, in nanoseconds since the start of the run. */
   readonly sent: number;
   readonly from: string;
   readonly to: string;
@@ -88,7 +88,7 @@ export interface FaultOnPage {
   readonly kind: string;
   /** Such as `the partition "leader isolated"`. */
   readonly name: string;
-  /** Seconds. */
+  /** When it began and ended, in seconds since the start of the run. */
   readonly from: number;
   readonly to: number;
   readonly description: string;
@@ -97,7 +97,7 @@ export interface FaultOnPage {
   readonly cuts: readonly Cut[];
   /** Nodes that were affected as a whole. */
   readonly nodes: readonly string[];
-  /** null: not recorded. */
+  /** Whether it took effect, or null if that was not recorded. */
   readonly isEffective: boolean | null;
   readonly evidence: string;
   /** Number of operations in progress meanwhile. */
@@ -107,6 +107,6 @@ export interface FaultOnPage {
 
 export interface StaleReads {
   readonly count: number;
-  /** Index of the invocation, and by how many ms its value was out of date. The most stale ones. */
+  /** The most stale reads: the index of each, and by how many milliseconds it was out of date. */
   readonly worst: readonly (readonly [operation: number, ms: number])[];
 }

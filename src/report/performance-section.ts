@@ -1,4 +1,6 @@
-/** The section on latency and availability: room for the plots, and a table that needs no script. */
+/**
+ * The section on latency and availability: room for the plots, and a table that needs no script.
+ */
 
 import {
   type Figures,
@@ -60,8 +62,8 @@ export function renderPerformance(details: PerformanceDetails): Html {
 }
 
 /**
- * Such as `134/s; p50 4.2 ms, p99 31 ms`. It has no counts, because the figures cover only the
- * trials, and the verdict counts all operations.
+ * Describes speed, as in `134/s; p50 4.2 ms, p99 31 ms`. It has no counts, because the figures
+ * cover only the trials, and the verdict counts all operations.
  */
 function describeSpeed({ throughput, latency }: Figures): string {
   const rate = throughput === null ? "" : `${formatRate(throughput)}; `;

@@ -24,11 +24,14 @@ import type { FaultOnPage, Payload } from "./payload.js";
 import { sentenceText } from "../../checker/sentence.js";
 import type { IllustratedViolation, Picture, Violation } from "../diagnosis/violations.js";
 
+// All positions and sizes in this file are in pixels.
+
 /** Below this width labels are shorter and stand above their rows. */
 const SMALL = 560;
-/** Average width of a character in a label, px. */
+/** The average width of a character in a label. */
 const CHARACTER = 7.2;
 
+/** Draws the picture of a violation, with its sentences as the text for screen readers. */
 export const drawViolation = (
   { violation, picture }: IllustratedViolation,
   faults: Payload["faults"],
@@ -37,13 +40,14 @@ export const drawViolation = (
   if (picture.kind === "log") {
     return html`<pre class="log-end" tabindex="0">${picture.lines.join("\n") || "(no output)"}</pre>`;
   }
-  const order = picture.kind === "intervals" ? picture.order : undefined;
+
   let drawn: Drawing;
   if (picture.kind === "path") drawn = drawPath(picture, { violation, faults, width });
   else if (picture.kind === "intervals") drawn = drawIntervals(picture, violation, width);
   else if (picture.kind === "transactions") drawn = drawTransactions(picture, width);
   else drawn = drawReplicas(picture, width);
 
+  const order = picture.kind === "intervals" ? picture.order : undefined;
   const alternative = `${sentenceText(violation.what)} ${sentenceText(violation.why)}`;
   return html`<svg role="img" aria-label="${alternative}" width="${width}" height="${drawn.height}" viewBox="0 0 ${width} ${drawn.height}">${DEFINITIONS}${drawn.content}</svg>${order === undefined ? null : renderOrder(order)}`;
 };
@@ -53,19 +57,18 @@ interface Drawing {
   readonly content: Content;
 }
 
-const DEFINITIONS = html`<defs><pattern id="hatch" width="6" height="6" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect width="6" height="6" class="hatch"/><path d="M0 0v6" class="hatch-line"/></pattern>${[
-  "write",
-  "bad",
-  "plain",
-].map(
+const ARROW_HEADS = ["write", "bad", "plain"].map(
   (colour) =>
     html`<marker id="arrow-${colour}" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto"><path d="M0 0l8 4-8 4z" class="fill-${colour}"/></marker>`,
-)}</defs>`;
+);
+const DEFINITIONS = html`<defs><pattern id="hatch" width="6" height="6" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect width="6" height="6" class="hatch"/><path d="M0 0v6" class="hatch-line"/></pattern>${ARROW_HEADS}</defs>`;
 
 type Anchor = "start" | "middle" | "end";
 const text = (x: number, y: number, words: string, name = "", anchor: Anchor = "start"): Html =>
   html`<text x="${px(x)}" y="${px(y)}" class="${name}" text-anchor="${anchor}">${words}</text>`;
+/** Rounds a coordinate to a tenth of a pixel, which keeps the page small. */
 const px = (n: number): number => Math.round(n * 10) / 10;
+/** Truncates a text to what fits into a width. */
 const fit = (words: string, room: number): string =>
   truncate(words, Math.max(2, Math.floor(room / CHARACTER)));
 const show = (value: Json, max = 12): string => (value === null ? "nil" : formatJson(value, max));
@@ -87,7 +90,7 @@ const bar = ({ x, y, width, height, words, kind, operation }: Bar): Html =>
 const arrow = (d: string, colour: "write" | "bad" | "plain", dashed = false): Html =>
   html`<path d="${d}" class="arrow ${colour}${dashed ? " dashed" : ""}" marker-end="url(#arrow-${colour})"/>`;
 
-/* Path of a value: the client that wrote it, the nodes that had it, the fault that delayed it, and the reader */
+/* The path of a value */
 
 interface PathContext {
   readonly violation: Violation;
@@ -95,10 +98,15 @@ interface PathContext {
   readonly width: number;
 }
 
+/**
+ * Draws four rows: the clients that wrote, the node that acknowledged the write, the node that had
+ * not received it, and the client that read there. The fault lies between the two nodes.
+ */
 const drawPath = (
   { source, write, read }: Extract<Picture, { readonly kind: "path" }>,
   { violation, faults, width }: PathContext,
 ): Drawing => {
+  // The bars of the old write, the new write and the read begin at x0, x1 and x2.
   const small = width < SMALL;
   const left = small ? 30 : 116;
   const bars = small ? 62 : 118;
@@ -109,37 +117,38 @@ const drawPath = (
   const [x0, x1, x2] =
     source === null ? [left, starts[0]!, starts[1]!] : [starts[0]!, starts[1]!, starts[2]!];
   const confirmed = x1 + bars;
-  const oldValue = show(violation.observed?.value ?? null);
-  const newValue = show(violation.missed?.value ?? null);
-  const { delivery } = violation;
-  const fault = faults.find(({ id }) => id === delivery?.fault?.id);
-  const name = (value: string): string =>
-    small ? value : `${truncate(violation.key ?? "", 12)} = ${value}`;
-  const strip = (from: number, to: number, y: number, words: string, kind = ""): Html =>
-    html`<rect x="${px(from)}" y="${y}" width="${px(to - from - 1)}" height="20" class="strip ${kind}"/>${text(from + 7, y + 14.5, fit(words, to - from - 8), kind === "" ? "" : "red")}`;
+  const writes = [{ op: write, x: x1 }];
+  if (source !== null) writes.unshift({ op: source, x: x0 });
+
+  // The upper edges of the four rows, and the middle between the nodes.
   const top = 19;
   const writer = 62;
   const reader = 116;
   const bottom = 160;
   const middle = (writer + 20 + reader) / 2;
+
+  const oldValue = show(violation.observed?.value ?? null);
+  const newValue = show(violation.missed?.value ?? null);
+  const name = (value: string): string =>
+    small ? value : `${truncate(violation.key ?? "", 12)} = ${value}`;
+  const strip = (from: number, to: number, y: number, words: string, kind = ""): Html =>
+    html`<rect x="${px(from)}" y="${y}" width="${px(to - from - 1)}" height="20" class="strip ${kind}"/>${text(from + 7, y + 14.5, fit(words, to - from - 8), kind === "" ? "" : "red")}`;
+
+  // The name of the fault must not hide the mark of the message that it held.
+  const { delivery } = violation;
+  const fault = faults.find(({ id }) => id === delivery?.fault?.id);
   const cut = fault === undefined ? 0 : cutStart(fault, { source, write, left, x0, x1, bars });
   const held = confirmed - 8;
   const faultName = fault?.kind ?? "";
-
-  // The name must not hide the mark of the held message.
   const faultLeft = cut + faultName.length * CHARACTER + 30 > held ? held + 12 : cut + 4;
-  const late =
-    delivery === null || delivery.arrived === null
-      ? `${newValue} never arrives`
-      : `${newValue} arrives ${fault === undefined ? "too late" : `${formatDuration((delivery.arrived - delivery.sent) / 1e6)} late`}`;
+
+  let late = `${newValue} never arrives`;
+  if (delivery !== null && delivery.arrived !== null) {
+    const delay = formatDuration((delivery.arrived - delivery.sent) / 1e6);
+    late = `${newValue} arrives ${fault === undefined ? "too" : delay} late`;
+  }
   const lateWidth = late.length * CHARACTER + 12;
-  const writes =
-    source === null
-      ? [{ op: write, x: x1 }]
-      : [
-          { op: source, x: x0 },
-          { op: write, x: x1 },
-        ];
+
   return {
     height: 208,
     content: [
@@ -216,11 +225,11 @@ const drawPath = (
 const shorten = ({ f, value }: ShownOperation): string =>
   `${f} ${show(f === "cas" && Array.isArray(value) ? (value[1] as Json) : value, 6)}`;
 
-/** Text on a background of its own, in the vertical middle of `y`. */
+/** Draws a text on a background of its own, centred vertically on `y`. */
 const label = (x: number, y: number, words: string, name: string): Html =>
   html`<rect x="${px(x)}" y="${px(y - 9)}" width="${px(words.length * CHARACTER + 12)}" height="18" rx="4" class="ground"/>${text(x + 6, y + 4.5, words, name)}`;
 
-/** Position of the fault's begin among the operations. */
+/** The x coordinate at which a fault begins, in its order among the operations. */
 const cutStart = (
   fault: FaultOnPage,
   at: {
@@ -247,14 +256,14 @@ const drawIntervals = (
   violation: Violation,
   width: number,
 ): Drawing => {
-  const [steps = [], rejected = []] = [order?.steps, order?.rejected].map((all) =>
-    all?.map((one) => one.operation),
-  );
+  const steps = order?.steps.map(({ operation }) => operation) ?? [];
+  const rejected = order?.rejected.map(({ operation }) => operation) ?? [];
   const operations =
     order === undefined ? proof : [...steps, ...rejected].sort((a, b) => a.invoked - b.invoked);
   if (operations.length === 0) {
     return { height: 24, content: text(0, 16, "The checker names no operations.", "dim") };
   }
+
   const small = width < SMALL;
   const left = small ? 24 : 116;
   const rows = assignRows(operations);
@@ -270,6 +279,7 @@ const drawIntervals = (
     y: rows.findIndex((own) => own.includes(op)) * row + 8,
   });
   const path = traceOrder(steps.map(boxOf), rejected.map(boxOf), order?.earlier ?? 0);
+
   return {
     height: clients.length * row + 6,
     content: [
@@ -343,15 +353,18 @@ function traceOrder(steps: readonly Box[], rejected: readonly Box[], earlier: nu
       mark: String(earlier + i + 1),
     };
   });
+
   const last = points.at(-1);
   const ends = rejected.map(({ x, end, y }) => ({
     x: Math.max((x + end) / 2, Math.min(end, (last?.x ?? 0) + 30)),
     y: y + 29,
   }));
+
   const connect = (all: readonly { x: number; y: number }[], name: string): Html =>
     html`<polyline points="${all.map(({ x, y }) => `${px(x)},${y}`).join(" ")}" class="arrow ${name}"/>`;
   const mark = ({ x, y }: { x: number; y: number }, words: string, name: string): Html =>
     html`<g class="step ${name}"><rect x="${px(x - 4 - words.length * 4)}" y="${y - 8}" width="${8 + words.length * 8}" height="16" rx="8"/>${text(x, y + 4, words, "", "middle")}</g>`;
+
   return {
     lines:
       last === undefined
@@ -372,7 +385,7 @@ const renderOrder = (order: LongestOrder): Html =>
       html`<tr class="${state === null ? "invalid" : ""}"><td>${mark}</td><td>${what}</td><td>${state === null ? REJECTED : html`<code>${state}</code>`}</td></tr>`,
   )}</tbody></table>`;
 
-/** `read → 23`, or `r 23` if there is less room. */
+/** Describes an operation as `read → 23`, or as `r 23` if there is too little room. */
 const describeWithin = (op: ShownOperation, room: number): string => {
   const unknown = op.type === "info" ? " ?" : "";
   const long = formatOperation(op, 60) + unknown;
@@ -384,8 +397,8 @@ const describeWithin = (op: ShownOperation, room: number): string => {
 const isOpen = (op: ShownOperation): boolean => op.completed === null || op.type === "info";
 
 /**
- * Distributes the events between two x coordinates, in order. `weigh`: the relative room between an
- * event and the next one.
+ * Distributes events between two x coordinates in their order, and returns the position of each.
+ * `weigh` gives the relative room between an event and the next one.
  */
 const spread = (
   events: readonly number[],
@@ -429,6 +442,7 @@ const drawTransactions = (
     spans.some(([begin, end]) => begin! <= event && event < end!);
   const at = spread(spans.flat(), left, width, (event) => (isInBox(event) ? 1 : 0.2));
 
+  // Draw a box for each transaction, and note where its steps are, so that arrows can find them.
   const cells = new Map<string, { readonly x: number; readonly y: number }>();
   const boxes = transactions.map((txn, i) => {
     const x = Math.max(left + 1, at(txn.invoked ?? -1));
@@ -459,10 +473,12 @@ const drawTransactions = (
       },
     )}</g>${small ? label(Math.min(x, width - 110), y - 9, `${txn.name}, client ${txn.process}`, "dim") : [text(left - 8, y + 18, txn.name, "", "end"), text(left - 8, y + 34, `client ${txn.process}`, "dim", "end")]}`;
   });
+
   const arrows = edges.flatMap(({ from, to, fromMop, toMop, kind, key, nextValue }, i) => {
     const a = transactions.findIndex(({ name }) => name === from);
     const b = transactions.findIndex(({ name }) => name === to);
     if (a === -1 || b === -1 || a === b) return [];
+
     const down = b > a;
     const edge = (
       index: number,
@@ -478,6 +494,7 @@ const drawTransactions = (
     };
     const start = edge(a, fromMop, true);
     const end = edge(b, toMop, false);
+
     // Both orders of two writes are drawn if each leads to a contradiction. Neither is a fact.
     const isAssumed = edges.some(
       (other) =>
@@ -490,6 +507,7 @@ const drawTransactions = (
     const words = isAssumed
       ? "if it wrote first"
       : (EDGE_WORDS[kind]?.replace("%", show(nextValue, 10)) ?? kind);
+
     // Arrows in opposite directions cross in the middle, so labels are placed near the start of
     // each arrow.
     const share = Math.abs(a - b) > 1 ? 0.18 : 0.24 + (i % 2) * 0.06;
@@ -501,6 +519,7 @@ const drawTransactions = (
       width - words.length * CHARACTER - 12,
       Math.max(0, middle.x - (words.length * CHARACTER + 12) / 2),
     );
+
     const isBad = kind === "rw" || kind === "rwp" || kind === "differs" || kind === "own";
     return [
       arrow(
@@ -511,6 +530,7 @@ const drawTransactions = (
       label(x, middle.y, words, isBad ? "red" : "dim"),
     ];
   });
+
   const omitted = all.length - transactions.length;
   const height = top + (transactions.length - 1) * row + 44;
   const more =
@@ -518,6 +538,7 @@ const drawTransactions = (
   return { height: omitted === 0 ? height : height + 22, content: [boxes, arrows, more] };
 };
 
+/** The label of each kind of edge. The % stands for the value that was missed. */
 const EDGE_WORDS: { readonly [kind: string]: string } = {
   rw: "misses %",
   rwp: "misses the row",
@@ -544,12 +565,14 @@ const chooseCells = (
 const formatMicroOperation = (f: string, key: Json, value: Json, room: number): string => {
   const name = formatKey(key);
   if (f === "w" && value === null) return `delete ${name}`;
+
   if (isPredicateStep(f)) {
     const rows = Object.keys(value ?? {}).length;
     const found = rows === 0 ? "none" : formatCount(rows, "row");
     const long = `${f} ${formatPredicate(f, key)} → ${found}`;
     return long.length <= room ? long : `${f} → ${found}`;
   }
+
   if (f !== "r") {
     let long: string;
     if (f === "append") long = `append ${show(value)} to ${name}`;
@@ -558,14 +581,13 @@ const formatMicroOperation = (f: string, key: Json, value: Json, room: number): 
 
     return long.length <= room ? long : `${name} ${f === "w" ? "=" : "+"} ${show(value)}`;
   }
+
   // The last elements distinguish the versions of a list.
-  const list =
-    Array.isArray(value) && value.length > 2
-      ? `[… ${value
-          .slice(-2)
-          .map((each: Json) => show(each))
-          .join(", ")}]`
-      : show(value, 16);
+  let list = show(value, 16);
+  if (Array.isArray(value) && value.length > 2) {
+    const last = value.slice(-2).map((each: Json) => show(each));
+    list = `[… ${last.join(", ")}]`;
+  }
   const long = `read ${name} → ${list}`;
   return long.length <= room ? long : `${name} → ${list}`;
 };

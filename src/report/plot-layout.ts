@@ -8,7 +8,9 @@ interface Seconds {
   readonly to: number;
 }
 
-/** The part of a range that the figures cover, and its width in px. Null if there is none. */
+/**
+ * The part of a range that the figures cover, and its width in pixels, or null if there is none.
+ */
 export function clipToSpan<View extends Seconds>(
   view: View,
   width: number,
@@ -26,7 +28,7 @@ export interface NamedPeriod extends Seconds {
   readonly name: string;
 }
 
-/** In less room, not even a short word can be read, px. */
+/** In fewer pixels than this, not even a short word can be read. */
 const NAME_MIN = 30;
 
 /**
@@ -55,7 +57,7 @@ export const listFaultBands = (faults: readonly NamedPeriod[], view: Seconds, wi
     }));
 
 interface MeasuredWindow {
-  /** In seconds. */
+  /** The beginning and the end, in seconds. */
   readonly from: number;
   readonly to: number;
   readonly ms: number;
@@ -64,7 +66,7 @@ interface MeasuredWindow {
 /**
  * The segments of one line through windows in the order of time, each from `ms` to `toMs`. The line
  * is level within a window, so that a slow period does not seem to begin early. It takes `slope`
- * seconds on each side of an edge to reach the next window. `isGap`: the segment crosses a time
+ * seconds on each side of an edge to reach the next window. A segment with `isGap` crosses a time
  * without a value.
  */
 export function joinWindows<Window extends MeasuredWindow>(

@@ -3,7 +3,7 @@
  * variables.
  */
 
-/** From the bottom of a bar to its top. */
+/** The outcomes of operations, from the bottom of a bar to its top. */
 export const OUTCOMES = [
   { name: "ok", colour: "write", shape: "circle", symbol: "●" },
   { name: "rejected", colour: "quiet", shape: "square", symbol: "■" },
@@ -12,14 +12,14 @@ export const OUTCOMES = [
   { name: "not sent", colour: "unsent", shape: "square", symbol: "█" },
 ] as const;
 
-/** `perWindow`: a window of time should have this many operations. */
+/** The percentiles that are drawn. Each needs `perWindow` operations in a window of time. */
 export const PERCENTILES = [
   { name: "p50", colour: "ink", perWindow: 20 },
   { name: "p95", colour: "good", perWindow: 50 },
   { name: "p99", colour: "tail", perWindow: 160 },
 ] as const;
 
-/** What a node was. Each period is labelled too, if it has room. */
+/** How each state of a node is drawn. A period is labelled too, if it has room. */
 export const NODE_STATES = {
   leader: { colour: "good", isFilled: true },
   down: { colour: "ink", isFilled: true },
@@ -31,5 +31,5 @@ export const NODE_STATES = {
 } as const;
 export type NodeState = keyof typeof NODE_STATES;
 
-/** Without the axes, px. */
+/** The heights of the plots without their axes, in pixels. */
 export const PLOT_HEIGHTS = { latency: 116, throughput: 34 } as const;

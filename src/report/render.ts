@@ -1,4 +1,4 @@
-/** Renders the body and the data of a report page. Pure. */
+/** Renders the body and the data of a report page. */
 
 import { formatCount } from "../../checker/base/text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
@@ -102,12 +102,13 @@ const renderFirstExample = (payload: Payload, [title, note]: readonly [string, s
 const renderSubject = ({ database, version, nodes, simulated, settings }: Subject): Html =>
   html`<p id="subject"><b>${database}${version === null ? "" : ` ${version}`}</b> ${[formatCount(nodes, "node"), ...(simulated ? ["simulated"] : []), ...settings].join(" · ")}</p>`;
 
-/** Of the timeline. Has only the states that a node had. */
+/** The legend of the timeline. It has only the states that some node had. */
 function renderLegend({ lanes, stale }: Payload): Html {
   const item = (name: string, colour: string, shape = "box"): Html =>
     html`<li><span class="swatch ${shape} ${colour}"></span>${name}</li>`;
   const group = (name: string, items: readonly Html[]): Html | null =>
     items.length === 0 ? null : html`<ul class="legend"><li><b>${name}</b></li>${items}</ul>`;
+
   const states = Object.entries(NODE_STATES).filter(([name]) =>
     lanes.states.some(({ state }) => state === name),
   );

@@ -10,7 +10,7 @@ import type { Diagnosis } from "../diagnosis/violations.js";
 export type { RunVerdict };
 
 export interface ReportInput {
-  /** null for imported histories. */
+  /** The test that was run, or null for an imported history. */
   readonly config: RunConfig | null;
   readonly history: History;
   readonly verdict: RunVerdict;
@@ -18,11 +18,9 @@ export interface ReportInput {
   readonly diagnosis?: Diagnosis;
   /** Messages recorded on the links. Absent if none were recorded. */
   readonly messages?: readonly RecordedMessage[];
-  /**
-   * Maelstrom tests: standard error of the nodes.
-   */
+  /** What the nodes of a Maelstrom test wrote to standard error. */
   readonly logs?: readonly NodeLog[];
-  /** External databases: requests, replies and log lines around the violations. */
+  /** The requests, replies and log lines around the violations of an external database. */
   readonly traces?: readonly Trace[];
   /** What was assumed when an imported history was read. */
   readonly notes?: readonly string[];
@@ -33,6 +31,6 @@ export interface ReportInput {
 export interface NodeLog {
   readonly node: string;
   readonly text: string;
-  /** False: the text is only a part of the log. */
+  /** Whether the text is the whole log. */
   readonly isComplete: boolean;
 }

@@ -33,6 +33,7 @@ export const renderReport = async (input: ReportInput): Promise<string> => {
   const { body, payload, packed } = renderReportParts(input);
   const script = await readFile(packageFile("dist/src/report/page.bundle.js"), "utf8");
   const columns = await promisify(deflateRaw)(packed.bytes);
+
   const subject = payload.violations[0]?.violation.title ?? payload.summary.title;
   return renderDocument({
     title: `${payload.status}: ${subject}, ${truncate(payload.name, 100)} (kvtest)`,
@@ -50,6 +51,7 @@ function summarizeRun(payload: Payload, config: RunConfig, verdict: RunVerdict):
   const defects = violations.map(({ violation }) =>
     violations.length === 1 ? describeExample(violation) : `${capitalize(violation.title)}.`,
   );
+
   return {
     kind: "run",
     startedAt: config.startedAt,

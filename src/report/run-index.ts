@@ -17,7 +17,7 @@ export interface IndexEntry extends PageSummary {
   readonly hasPage: boolean;
 }
 
-/** Tells an index from any other page of that name. */
+/** Distinguishes an index from any other page of that name. */
 export const INDEX_MARK = 'id="kvtest-runs"';
 
 const SCRIPT = `

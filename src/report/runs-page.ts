@@ -7,7 +7,7 @@ import { renderDocument } from "./document.js";
 import { renderHeader } from "./header.js";
 import type { PageSummary } from "./page-summary.js";
 
-/** `title` is the result in a few words, and `because` its reason. */
+/** The content of a page. Its `title` is the result in a few words, and `because` the reason. */
 export interface ExperimentPage extends PageSummary {
   /** Paragraphs after the reason. */
   readonly more?: readonly string[];
@@ -30,7 +30,7 @@ ${sections}
   return renderDocument({ title: `${tested} (kvtest ${kind})`, body, summary: page });
 }
 
-/** `id`: unique within the page. */
+/** Renders a section. Its `id` must be unique within the page. */
 export const renderSection = (id: string, title: string, note: Content, content: Content): Html =>
   html`<section aria-labelledby="${id}"><h2 id="${id}">${title}</h2>
 ${note === null ? null : html`<p class="note">${note}</p>`}
@@ -58,8 +58,8 @@ export const renderScores = (scorecard: PageSummary["scorecard"] = []): Content 
       );
 
 /**
- * The first cell of each row names it. Columns without any value are left out. On narrow screens
- * each row becomes a card.
+ * Renders a table in which the first cell of each row names it. Columns without any value are left
+ * out. On narrow screens each row becomes a card.
  */
 export const renderExperimentTable = (
   label: string,
@@ -72,6 +72,7 @@ export const renderExperimentTable = (
   const rows = allRows.map((row) => row.filter(isUsed));
   const classOf = ({ isNumber }: Column): Html | null =>
     isNumber === true ? html` class="number"` : null;
+
   return html`<div class="scroll" tabindex="0" role="region" aria-label="${label}"><table class="cards">
 <thead><tr>${columns.map((column) => html`<th scope="col"${classOf(column)}>${column.title}</th>`)}</tr></thead>
 <tbody>${rows.map(

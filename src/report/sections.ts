@@ -4,6 +4,8 @@
  */
 
 import type { Json } from "../../checker/base/json.js";
+import type { ShownTransaction } from "../../checker/isolation/details.js";
+import type { ShownOperation } from "../../checker/linearizability/details.js";
 import type { FaultImpact } from "../../checker/run/performance-details.js";
 import { NOT_MEASURED } from "../../checker/run/performance-text.js";
 import { isPredicateStep } from "../../checker/model/signatures.js";
@@ -22,7 +24,7 @@ import type { Check, FaultOnPage, Payload, Summary } from "./payload.js";
 import { drawViolation } from "./picture.js";
 import { drawCut, drawNodes } from "./reach.js";
 import { answeringNodePhrase, type Phrase, type Sentence } from "../../checker/sentence.js";
-import type { Picture } from "../diagnosis/violations.js";
+import type { Picture, Violation } from "../diagnosis/violations.js";
 import { renderTrace } from "./trace-section.js";
 
 /**
@@ -172,69 +174,81 @@ const client = (process: number): Phrase => ({
   text: `Client ${process}`,
 });
 
+/** An event behind a violation. Events at the same time are ordered by their index. */
+interface Step {
+  readonly time: number;
+  readonly event?: number;
+  readonly sentence: Sentence;
+}
+
 /** The events behind a violation in their order. */
 const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   const drawn = violations[chosen];
   if (drawn === undefined) return EMPTY_HTML;
-  const { violation, picture } = drawn;
-  const steps: { readonly time: number; readonly event?: number; readonly sentence: Sentence }[] =
-    [];
-  if (picture.kind === "path" || (picture.kind === "intervals" && picture.order === undefined)) {
-    const operations =
-      picture.kind === "intervals"
-        ? picture.operations
-        : [picture.source, picture.write, picture.read].flatMap((op) => op ?? []);
-    for (const op of operations) {
-      const at: Sentence =
-        op.node === null ? [] : [op.f === "read" ? " from " : " on ", answeringNodePhrase(op)!];
-      let outcome: string;
-      if (op.type === "ok") outcome = "";
-      else if (op.type === "fail") outcome = " It fails.";
-      else outcome = " Its outcome is unknown.";
 
-      steps.push({
-        time: op.start,
-        event: op.invoked,
-        sentence: [client(op.process), ` ${describeStep(op)}`, ...at, `.${outcome}`],
-      });
-    }
-  }
-  if (picture.kind === "transactions") {
-    for (const {
-      name,
-      process,
-      invoked,
-      completed,
-      invokedTime,
-      completedTime,
-      type,
-      value,
-    } of picture.transactions) {
-      const work = value
-        .slice(0, 4)
-        .map(describeMicroOp)
-        .concat(value.length > 4 ? [`${value.length - 4} more`] : []);
-      if (invokedTime !== null) {
-        steps.push({
-          time: invokedTime,
-          event: invoked ?? 0,
-          sentence: [client(process), ` begins ${name}: ${formatList(work)}.`],
-        });
-      }
-      if (completedTime !== null) {
-        let ending = "ends with an unknown outcome";
-        if (type === "ok") ending = "commits";
-        else if (type === "fail") ending = "aborts";
+  const steps = [...listSteps(drawn.picture), ...listDeliverySteps(drawn.violation, faults)];
+  if (steps.length === 0) return EMPTY_HTML;
 
-        steps.push({
-          time: completedTime,
-          event: completed ?? 0,
-          sentence: [`${name} ${ending}.`],
-        });
-      }
-    }
+  // In a history without times, all are 0.
+  const hasTimes = steps.some(({ time }) => time !== 0);
+  const items = steps
+    .toSorted((a, b) => a.time - b.time || (a.event ?? 0) - (b.event ?? 0))
+    .map(
+      ({ time, event, sentence }) =>
+        html`<li><time>${hasTimes ? formatTime(time) : `#${event}`}</time><span>${renderSentence(sentence)}</span></li>`,
+    );
+  return html`<h2>How it happened</h2><ol class="steps">${items}</ol>`;
+};
+
+/** The steps that a picture shows. One with a legal order has a table of its own instead. */
+function listSteps(picture: Picture): readonly Step[] {
+  if (picture.kind === "transactions") return picture.transactions.flatMap(listTransactionSteps);
+  if (picture.kind === "path") {
+    return [picture.source, picture.write, picture.read].flatMap((op) => op ?? []).map(toStep);
   }
-  const { delivery } = violation;
+  const isPlain = picture.kind === "intervals" && picture.order === undefined;
+  return isPlain ? picture.operations.map(toStep) : [];
+}
+
+function toStep(op: ShownOperation): Step {
+  const at: Sentence =
+    op.node === null ? [] : [op.f === "read" ? " from " : " on ", answeringNodePhrase(op)!];
+  const outcome = { ok: "", fail: " It fails.", info: " Its outcome is unknown." }[op.type];
+
+  return {
+    time: op.start,
+    event: op.invoked,
+    sentence: [client(op.process), ` ${describeStep(op)}`, ...at, `.${outcome}`],
+  };
+}
+
+/** The sentence about a transaction names this many of its micro-operations. */
+const MICRO_OPS_MAX = 4;
+
+/** The beginning and the end of a transaction, as far as they were recorded. */
+function listTransactionSteps(transaction: ShownTransaction): readonly Step[] {
+  const { name, process, invoked, completed, invokedTime, completedTime, type, value } =
+    transaction;
+  const steps: Step[] = [];
+
+  if (invokedTime !== null) {
+    const work = value.slice(0, MICRO_OPS_MAX).map(describeMicroOp);
+    if (value.length > MICRO_OPS_MAX) work.push(`${value.length - MICRO_OPS_MAX} more`);
+    const sentence = [client(process), ` begins ${name}: ${formatList(work)}.`];
+    steps.push({ time: invokedTime, event: invoked ?? 0, sentence });
+  }
+
+  if (completedTime !== null) {
+    const ending = { ok: "commits", fail: "aborts", info: "ends with an unknown outcome" }[type];
+    steps.push({ time: completedTime, event: completed ?? 0, sentence: [`${name} ${ending}.`] });
+  }
+  return steps;
+}
+
+/** When the fault began that held the missed write, and when that write arrived. */
+function listDeliverySteps({ delivery }: Violation, faults: Payload["faults"]): readonly Step[] {
+  const steps: Step[] = [];
+
   const fault = faults.find(({ id }) => id === delivery?.fault?.id);
   if (fault !== undefined) {
     steps.push({
@@ -242,25 +256,20 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
       sentence: [{ kind: "fault", id: fault.id, text: capitalize(fault.name) }, " begins."],
     });
   }
+
   if (delivery !== null && delivery.arrived !== null) {
+    const delayMs = (delivery.arrived - delivery.sent) / 1e6;
+    const delay = delayMs < 1 ? "" : `, ${formatDuration(delayMs)} after it was sent`;
     steps.push({
       time: delivery.arrived,
       sentence: [
         { kind: "node", id: delivery.to, text: delivery.to },
-        ` receives the write${delivery.arrived - delivery.sent < 1e6 ? "" : `, ${formatDuration((delivery.arrived - delivery.sent) / 1e6)} after it was sent`}.`,
+        ` receives the write${delay}.`,
       ],
     });
   }
-  if (steps.length === 0) return EMPTY_HTML;
-  // In a history without times, all are 0.
-  const hasTimes = steps.some(({ time }) => time !== 0);
-  return html`<h2>How it happened</h2><ol class="steps">${steps
-    .toSorted((a, b) => a.time - b.time || (a.event ?? 0) - (b.event ?? 0))
-    .map(
-      ({ time, event, sentence }) =>
-        html`<li><time>${hasTimes ? formatTime(time) : `#${event}`}</time><span>${renderSentence(sentence)}</span></li>`,
-    )}</ol>`;
-};
+  return steps;
+}
 
 const describeMicroOp = ([f, key, argument]: readonly [string, Json, Json]): string => {
   if (isPredicateStep(f)) return `${f === "scan" ? "scans" : "selects"} ${formatPredicate(f, key)}`;
@@ -269,19 +278,10 @@ const describeMicroOp = ([f, key, argument]: readonly [string, Json, Json]): str
   return `writes ${JSON.stringify(argument)?.slice(0, 20)} to ${formatKey(key)}`;
 };
 
-const describeStep = ({
-  f,
-  type,
-  key,
-  value,
-}: {
-  readonly type: string;
-  readonly f: string;
-  readonly key: string | null;
-  readonly value: unknown;
-}): string => {
+const describeStep = ({ f, type, key, value }: ShownOperation): string => {
   const text = value === null ? "nil" : JSON.stringify(value).slice(0, 60);
   const on = key === null ? "" : `${key} `;
+
   if (f === "read") return type === "ok" ? `reads ${on}= ${text}` : `reads ${key ?? "the object"}`;
   if (f === "write") return `writes ${text} to ${key ?? "the object"}`;
   if (f === "cas" && Array.isArray(value)) {

@@ -10,7 +10,7 @@ const LIGHT = `
 --bad:#c0320c;--bad-soft:#fdece6;--good:#0b7557;--warn:#8a5a00;--on:#fff;
 --unsure:#d98a00;--unsent:#e9b9a8;--tail:#b0248f;--write:#2463c4;--quiet:#7a8695;--fault:#71559c;--fault-soft:#efeaf6;--focus:#2463c4;`;
 
-/** For standalone pictures. */
+/** The colours of the light theme by name, for pictures that stand outside a page. */
 export const COLOURS_OF_LIGHT: ReadonlyMap<string, string> = new Map(
   [...LIGHT.matchAll(/--([a-z-]+):([^;]+);/g)].map(([, name = "", colour = ""]) => [name, colour]),
 );

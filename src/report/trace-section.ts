@@ -11,14 +11,14 @@ import type { Payload } from "./payload.js";
 import { drawCut } from "./reach.js";
 
 interface Row {
-  /** ns since the start of the run. */
+  /** Nanoseconds since the start of the run. */
   readonly time: number;
   readonly kind: string;
   readonly source: string;
   readonly content: Content;
 }
 
-/** Seconds. */
+/** A period in seconds since the start of the run. */
 interface Period {
   readonly from: number;
   readonly to: number;
@@ -48,7 +48,7 @@ export function renderTrace(trace: Trace | null, surroundings: Surroundings): Ht
 <div tabindex="0" role="region" aria-label="Requests, replies and logs"><table>${rows.toSorted((a, b) => a.time - b.time).map(renderRow)}</table></div></div>`;
 }
 
-/** The style sheet shows the other lines while the box is checked, so that needs no script. */
+/** Says which log lines are shown. The style sheet unfolds the others, so that needs no script. */
 function renderNotes({ lines, omitted }: Trace, isAttached: boolean): Html {
   if (isAttached) {
     return html`<p class="note">kvtest did not start these nodes, so it has none of their log lines.</p>`;
@@ -78,7 +78,7 @@ function renderNotes({ lines, omitted }: Trace, isAttached: boolean): Html {
 ${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(folded, "other line")} of that time${rest}</label>`}`;
 }
 
-/** If no leader is known at the beginning, the one before is the best hint. */
+/** Who led during a period. If none is known at its beginning, the one before is the best hint. */
 function listLeaders({ states }: Payload["lanes"], period: Period): readonly Row[] {
   const leaders = states.filter(({ state }) => state === "leader");
   const latest = leaders.findLast(({ from }) => from <= period.from);

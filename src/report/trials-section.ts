@@ -22,7 +22,10 @@ import { drawFault, formatRecovery } from "./sections.js";
 const PICTURES_MAX = 2;
 const FAULT_ROWS_MAX = 12;
 
-/** `table` is null if kvtest did not record the history. Its faults are listed all the same. */
+/**
+ * Renders the trials. If kvtest did not record the history, `table` is null and the faults are
+ * listed.
+ */
 export function renderTrials(
   table: TrialTable | null,
   faults: readonly FaultOnPage[],
@@ -105,13 +108,13 @@ function formatOutage(ms: number | undefined): string {
   return ms === 0 ? "none" : formatDuration(ms);
 }
 
-/** Undefined if no operation asked for service. */
+/** The longest outage, or undefined if no operation asked for service. */
 const findLongestOutage = (services: readonly Service[]): number | undefined =>
   services.flatMap(({ longestOutageMs }) => longestOutageMs ?? []).sort((a, b) => b - a)[0];
 
 /**
- * The longest outage in the trials of this name. If the database as a whole had none, the nodes that
- * had one are named.
+ * The longest outage in the trials of this name. If the database as a whole had none, the nodes
+ * that had one are named.
  */
 function describeOutage(name: string, kind: OperationKind, details: PerformanceDetails): Content {
   const turns = details[kind]?.trials.filter((trial) => trial.name === name) ?? [];
@@ -119,8 +122,9 @@ function describeOutage(name: string, kind: OperationKind, details: PerformanceD
   const nodes = turns.flatMap((turn) => turn.nodes).filter((node) => node.longestOutageMs);
 
   let remark = "";
-  if (turns.some(({ hasStopped }) => hasStopped)) remark = "whole fault";
-  else if (longestMs === 0 && nodes.length > 0) {
+  if (turns.some(({ hasStopped }) => hasStopped)) {
+    remark = "whole fault";
+  } else if (longestMs === 0 && nodes.length > 0) {
     const names = [...new Set(nodes.map((node) => node.name))].join(", ");
     remark = `${formatOutage(findLongestOutage(nodes))} at ${truncate(names, 40)}`;
   }

@@ -8,6 +8,7 @@
 
 import { escapeInvisible } from "../../diagnosis/format.js";
 
+/** Markup that is safe to put into a page. */
 export class Html {
   readonly markup: string;
   constructor(markup: string) {
@@ -50,7 +51,7 @@ const ENTITIES: { readonly [character: string]: string } = {
   "'": "&#39;",
 };
 
-/** Safe between tags and inside quoted attributes. */
+/** Escapes a text so that it is safe between tags and inside quoted attributes. */
 export const escapeText = (text: string): string =>
   escapeInvisible(text).replace(/[&<>"']/g, (character) => ENTITIES[character] ?? "");
 

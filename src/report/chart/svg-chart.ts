@@ -8,6 +8,7 @@ import type { TopLevelSpec } from "vega-lite";
 import { COLOURS_OF_LIGHT } from "../style.js";
 import { html, type Html, trusted } from "./html.js";
 
+/** The width of the plot area in a file of its own, in pixels. */
 const FILE_PX = 640;
 
 export const CHART_CONFIG = {
@@ -45,23 +46,27 @@ export const CHART_COLOURS = [
   "var(--tail)",
 ];
 
-/** A chart specification for any width of the plot area, px. */
+/** A chart that can be drawn at any width. */
 export interface Chart {
-  /** Unique within a page. */
+  /** A name that is unique within the page. */
   readonly id: string;
   /** The content of the chart as text, for screen readers. */
   readonly label: string;
+  /** The specification for a plot area of this many pixels. */
   readonly spec: (width: number) => TopLevelSpec;
 }
 
+/** Renders both sizes of a chart. The style sheet shows the one that fits. */
 export async function renderChart(
   chart: Chart,
   widths = { wide: 940, narrow: 250 },
 ): Promise<Html> {
   const { id, label } = chart;
+  // Vega numbers the clip paths of every chart from 0, so they are renamed to be unique in the
+  // page.
   const svg = async (width: number): Promise<string> =>
-    // Vega numbers the clip paths of every chart from 0.
     (await renderSvg(chart, width)).replaceAll(/\bclip(\d+)\b/g, `${id}-${width}-clip$1`);
+
   const wide = await svg(widths.wide);
   const narrow = await svg(widths.narrow);
   return html`<div class="picture wide" role="img" aria-label="${label}">${trusted(wide)}</div><div class="picture narrow" role="img" aria-label="${label}">${trusted(narrow)}</div>`;
@@ -76,6 +81,7 @@ export async function renderSvgFile(chart: Chart): Promise<string> {
     /var\(--([a-z\d-]+)\)/g,
     (_, name: string) => COLOURS_OF_LIGHT.get(name) ?? "#000",
   );
+
   const end = svg.indexOf(">") + 1;
   const background = COLOURS_OF_LIGHT.get("bg") ?? "#fff";
   const title = html`<title>${chart.label}</title>`.markup;
@@ -88,6 +94,7 @@ async function renderSvg({ spec }: Chart, width: number): Promise<string> {
   const view = new View(parse(compile(spec(width)).spec), { renderer: "none" });
   const text = await view.toSVG();
   view.finalize();
+
   // Remove the roles of single marks: the whole chart has one label.
   return text.replaceAll(/ (role="graphics-[a-z]+"|aria-[a-z]+="[^"]*")/g, "");
 }

@@ -9,7 +9,7 @@ export interface PageData {
 }
 
 export const readPageData = async (): Promise<PageData> => {
-  // Written into this file by the same version of kvtest, so it needs no validation.
+  // The same version of kvtest wrote the payload into this page, so it needs no validation.
   const payload = JSON.parse(textOf("payload")) as Payload;
   const bytes = await inflate(
     Uint8Array.from(atob(textOf("columns")), (character) => character.charCodeAt(0)),

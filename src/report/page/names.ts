@@ -4,7 +4,7 @@ import { escapeInvisible } from "../../diagnosis/format.js";
 import { listNames, type NamedPeriod } from "../plot-layout.js";
 import type { View } from "./view.js";
 
-/** `width`: that of the time axis, px. The browser breaks each name into lines that fit. */
+/** Writes the names along a time axis of `width` pixels. The browser breaks them into lines. */
 export function writeNames(
   container: HTMLElement,
   periods: readonly NamedPeriod[],
@@ -12,7 +12,8 @@ export function writeNames(
 ): void {
   const labels = listNames(periods, view, width).map(({ name, left, room }) => {
     const label = document.createElement("span");
-    label.textContent = label.title = escapeInvisible(name);
+    label.textContent = escapeInvisible(name);
+    label.title = label.textContent;
     Object.assign(label.style, { marginLeft: `${left}px`, width: `${room}px` });
     return label;
   });

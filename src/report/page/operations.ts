@@ -13,14 +13,17 @@ import { countBelow } from "../../../checker/base/lists.js";
 export const OK = 0;
 export const FAILED = 1;
 
+/** The operations as columns. An operation is known by its position, which is the same in each. */
 export interface Operations
   extends Pick<OperationColumns, "result" | "isWrite" | "isRejected" | "unsent"> {
   readonly count: number;
-  /** Index of the invocation. Ascending. */
+  /** The indexes of the invocations, in ascending order. */
   readonly invoked: Uint32Array;
-  /** Seconds. An operation that never completed lasts until the end of the run. */
+  /** When each operation began, in seconds. */
   readonly start: Float64Array;
+  /** Its duration in seconds. One that never completed lasts until the end of the run. */
   readonly duration: Float64Array;
+  /** The longest of the durations. */
   readonly longest: number;
   readonly latency: LatencyColumns;
   /** The number of the client. */
@@ -29,22 +32,22 @@ export interface Operations
   readonly thread: Uint32Array;
   /** The numbers of all clients, ascending. */
   readonly threads: readonly number[];
-  /** 0 ok, 1 failed, 2 unknown outcome. */
+  /** The outcome: 0 for ok, 1 for failed, 2 for unknown. */
   readonly outcome: Uint32Array;
   readonly node: Uint32Array;
   readonly key: Uint32Array;
-  /** How many ms the returned value was out of date; 0: not stale. */
+  /** For how many milliseconds the returned value was out of date, or 0 if it was not stale. */
   readonly staleMs: Float32Array;
-  /** 1: returned a wrong result, or belongs to a violation without a single wrong operation. */
+  /** 1 for a wrong result, and for all operations of a violation that has no single wrong one. */
   readonly isProof: Uint8Array;
-  /** 1: reads only. */
+  /** 1 for a read. */
   readonly isRead: Uint8Array;
   readonly nodes: readonly string[];
   readonly keys: readonly string[];
-  /** `write 7` */
+  /** The operation in words, such as `write 7`. */
   readonly text: (operation: number) => string;
   readonly error: (operation: number) => string;
-  /** Position of the operation to which an event belongs; null: none. */
+  /** The position of the operation to which an event belongs, or null if there is none. */
   readonly find: (event: number) => number | null;
   /** Position of the first operation that starts at or after a time. */
   readonly firstFrom: (seconds: number) => number;
@@ -52,6 +55,7 @@ export interface Operations
 
 export const readOperations = (table: OperationColumns, payload: Payload): Operations => {
   const { operations: count, result, isWrite, isRejected, unsent } = table;
+
   const unit = table.unitNs / 1e9;
   const start = Float64Array.from(table.start, (time) => time * unit);
   const duration = new Float64Array(count);
@@ -61,6 +65,7 @@ export const readOperations = (table: OperationColumns, payload: Payload): Opera
     duration[i] = Math.max(0, end - start[i]!);
     longest = Math.max(longest, duration[i]!);
   }
+
   const [threads, thread] = assignThreads(table.process);
   const find = (event: number): number | null => {
     const at = countBelow(table.invoked, event);
@@ -68,18 +73,22 @@ export const readOperations = (table: OperationColumns, payload: Payload): Opera
     const completed = table.completed.indexOf(event);
     return completed === -1 ? null : completed;
   };
+
+  // Mark what the verdict found.
   const staleMs = new Float32Array(count);
   for (const [event, ms] of payload.stale?.worst ?? []) {
     const at = find(event);
     if (at !== null) staleMs[at] = Math.max(ms, 0.001);
   }
   const isProof = new Uint8Array(count);
-  for (const event of payload.violations.flatMap(({ violation: { observed, operations } }) =>
+  const proofs = payload.violations.flatMap(({ violation: { observed, operations } }) =>
     observed === null ? operations : [observed.operation],
-  )) {
+  );
+  for (const event of proofs) {
     const at = find(event);
     if (at !== null) isProof[at] = 1;
   }
+
   const reads = table.textsOf("f").map((f) => f === "read");
   return {
     count,
@@ -116,12 +125,16 @@ export const readOperations = (table: OperationColumns, payload: Payload): Opera
   };
 };
 
+/** The distinct clients in order, and for each operation the position of its client among them. */
 const assignThreads = (process: Uint32Array): readonly [readonly number[], Uint32Array] => {
   const known = [...new Set(process)].sort((a, b) => a - b);
   const places = new Map(known.map((each, i) => [each, i]));
   return [known, process.map((each) => places.get(each)!)];
 };
 
+/**
+ * Returns a test for whether an operation has the client, node and key that the view is limited to.
+ */
 export const createFilter = (
   operations: Operations,
   { only }: Pick<View, "only">,
@@ -130,15 +143,18 @@ export const createFilter = (
   const wantedClient = only.client === undefined ? null : Number(only.client);
   const wantedNode = only.node === undefined ? null : nodes.indexOf(only.node);
   const wantedKey = only.key === undefined ? null : keys.indexOf(only.key);
-  const name = only.key ?? "";
+
+  // A transaction has no key itself. It matches the keys that its text names.
+  const hasKey = (i: number): boolean => {
+    if (wantedKey === null) return true;
+    if (wantedKey > 0) return key[i] === wantedKey;
+    return text(i)
+      .split(/[\s,]+/)
+      .includes(only.key ?? "");
+  };
+
   return (i) =>
     (wantedClient === null || process[i] === wantedClient) &&
     (wantedNode === null || node[i] === wantedNode) &&
-    // A transaction has no key itself. It matches the keys of its operations.
-    (wantedKey === null ||
-      (wantedKey > 0
-        ? key[i] === wantedKey
-        : text(i)
-            .split(/[\s,]+/)
-            .includes(name)));
+    hasKey(i);
 };

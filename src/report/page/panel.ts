@@ -13,7 +13,7 @@ import {
   renderSetup,
   renderWhy,
 } from "../sections.js";
-import { createFilter, OK, type Operations } from "./operations.js";
+import { createFilter, FAILED, OK, type Operations } from "./operations.js";
 import { type Tab, TABS, type View } from "./view.js";
 
 export interface PanelData {
@@ -48,16 +48,22 @@ const BACK = html`<button type="button" data-back>← Back</button>`;
 const fact = (name: string, value: Content): Html => html`<dt>${name}</dt><dd>${value}</dd>`;
 const OUTCOMES = ["succeeded", "failed", "unknown: it may or may not have taken effect"];
 
+/** The details of an operation list this many earlier writes to its key. */
+const WRITES_MAX = 4;
+
 const renderOperation = (i: number, { operations }: PanelData): Html => {
   const { keys, key, nodes, node, start, duration, process, outcome, staleMs, invoked } =
     operations;
   const keyName = keys[key[i]!] ?? "";
   const nodeName = nodes[node[i]!] ?? "";
-  const writes: number[] = [];
-  for (let j = i - 1; j >= 0 && writes.length < 4 && key[i]! > 0; j--) {
-    if (key[j] === key[i] && operations.isRead[j] === 0 && outcome[j] !== 1) writes.unshift(j);
-  }
   const error = operations.error(i);
+
+  const writes: number[] = [];
+  for (let j = i - 1; j >= 0 && writes.length < WRITES_MAX && key[i]! > 0; j--) {
+    const mayHaveWritten = operations.isRead[j] === 0 && outcome[j] !== FAILED;
+    if (key[j] === key[i] && mayHaveWritten) writes.unshift(j);
+  }
+
   return html`${BACK}<h2>${keyName === "" ? "" : `${keyName}: `}${operations.text(i)}</h2>
 <dl>${fact("Client", html`<button type="button" class="name" data-client="${process[i]!}">${process[i]!}</button>`)}
 ${nodeName === "" ? EMPTY_HTML : fact("Node", html`<button type="button" class="name" data-node="${nodeName}">${nodeName}</button>`)}
@@ -76,10 +82,12 @@ ${
 const renderFault = (id: string, { payload, operations }: PanelData): Html => {
   const fault = payload.faults.find((each) => each.id === id);
   if (fault === undefined) return BACK;
+
   let stale = 0;
   for (let i = operations.firstFrom(fault.from); i < operations.firstFrom(fault.to); i++) {
     if (operations.staleMs[i]! > 0) stale++;
   }
+
   const yesOrNo = fault.isEffective ? "yes" : "no";
   return html`${BACK}<h2>${capitalize(fault.name)}</h2>${drawFault(fault)}<dl>${fact("What", fault.description)}${fact("In the files", html`<code>${fault.id}</code>`)}${fact("From", formatTime(fault.from * 1e9))}${fact("Lasted", formatDuration((fault.to - fault.from) * 1000))}
 ${fact("Took effect", fault.isEffective === null ? "not recorded" : yesOrNo)}${fault.evidence === "" ? EMPTY_HTML : fact("Evidence", fault.evidence)}
@@ -102,6 +110,7 @@ const LISTED_MAX = 200;
 const renderList = (view: View, { operations }: PanelData): Html => {
   const { start, duration, process, outcome, staleMs, invoked, keys, key } = operations;
   const passes = createFilter(operations, view);
+
   const listed: number[] = [];
   let count = 0;
   for (let i = operations.firstFrom(view.from); i < operations.firstFrom(view.to); i++) {
@@ -109,17 +118,21 @@ const renderList = (view: View, { operations }: PanelData): Html => {
     count++;
     if (listed.length < LISTED_MAX) listed.push(i);
   }
-  return html`<h2>${countText(count, "operation")} in view</h2><p class="note">${count > LISTED_MAX ? `The first ${LISTED_MAX}. Zoom in or filter to narrow them down.` : "Zoom or filter the timeline to change this list."}</p>
-<table><thead><tr><th>Start</th><th>Client</th><th>Operation</th><th>Took</th></tr></thead><tbody>${listed.map(
-    (i) => {
-      let shownOutcome: string;
-      if (outcome[i] === 1) shownOutcome = "failed";
-      else if (outcome[i] === 2) shownOutcome = "unknown";
-      else shownOutcome = formatDuration(duration[i]! * 1000);
 
-      return html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keys[key[i]!] ?? ""} ${operations.text(i)}</td><td>${shownOutcome}</td></tr>`;
-    },
-  )}</tbody></table>`;
+  const renderRow = (i: number): Html => {
+    let took = "unknown";
+    if (outcome[i] === OK) took = formatDuration(duration[i]! * 1000);
+    else if (outcome[i] === FAILED) took = "failed";
+
+    return html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keys[key[i]!] ?? ""} ${operations.text(i)}</td><td>${took}</td></tr>`;
+  };
+  const note =
+    count > LISTED_MAX
+      ? `The first ${LISTED_MAX}. Zoom in or filter to narrow them down.`
+      : "Zoom or filter the timeline to change this list.";
+
+  return html`<h2>${countText(count, "operation")} in view</h2><p class="note">${note}</p>
+<table><thead><tr><th>Start</th><th>Client</th><th>Operation</th><th>Took</th></tr></thead><tbody>${listed.map(renderRow)}</tbody></table>`;
 };
 
 /** What stale reads have in common, compared with all reads in view. */
@@ -127,7 +140,8 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
   const { staleMs, isRead, outcome, start, node, nodes } = operations;
   const names = payload.nodes.length <= 9 ? payload.nodes : [];
   const passes = createFilter(operations, view);
-  // Row 0 counts the operations during a fault.
+
+  // Count the reads in rows. Row 0 has those during a fault, and each later row those of one node.
   const rowOfNode = nodes.map((name) => names.indexOf(name) + 1);
   const stale = new Uint32Array(names.length + 1);
   const all = new Uint32Array(names.length + 1);
@@ -135,6 +149,7 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
   let count = 0;
   for (let i = operations.firstFrom(view.from); i < operations.firstFrom(view.to); i++) {
     if (isRead[i] === 0 || outcome[i] !== OK || !passes(i)) continue;
+
     const isStale = staleMs[i]! > 0 ? 1 : 0;
     const isDuring = payload.faults.some(({ from, to }) => from <= start[i]! && start[i]! <= to);
     count++;
@@ -143,12 +158,14 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
       all[0]!++;
       stale[0]! += isStale;
     }
+
     const row = rowOfNode[node[i]!]!;
     if (row === 0) continue;
     all[row]!++;
     stale[row]! += isStale;
   }
   if (staleCount === 0) return EMPTY_HTML;
+
   const isSample = payload.stale !== null && payload.stale.count > payload.stale.worst.length;
   const rows = [
     ...(payload.faults.length > 0 ? [{ row: 0, name: "during a fault" }] : []),

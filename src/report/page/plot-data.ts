@@ -16,11 +16,12 @@ import type { View } from "./view.js";
 
 type Range = Pick<View, "from" | "to" | "only">;
 
-/** Index into OUTCOMES. */
+/** The outcome of an operation, as an index into `OUTCOMES`. */
 const outcomeOf = ({ outcome, isRejected }: Operations, i: number): number => {
   if (outcome[i] === 0) return 0;
   return isRejected[i] === 1 ? 1 : outcome[i]! + 1;
 };
+/** The index in `OUTCOMES` of operations that were due, but could not be sent. */
 const NOT_SENT = 4;
 
 /** Calls `visit` for the measured operations that pass the filter and may overlap the range. */
@@ -60,11 +61,13 @@ function countOutcomes(
   const counts = new Float64Array(bins * OUTCOMES.length);
   const perSecond = bins / (view.to - view.from);
   const wanted = Number(kind === "write");
+
   visitOperations(operations, view, (i) => {
     const from = (start[i]! - view.from) * perSecond;
     if (isWrite[i] === wanted && from >= 0) {
       counts[Math.min(bins - 1, Math.floor(from)) * OUTCOMES.length + outcomeOf(operations, i)]!++;
     }
+
     const blocked = unsent[kind][i]!;
     if (blocked === 0) return;
     const to = from + Math.max(1e-6, duration[i]! * perSecond);
@@ -80,6 +83,7 @@ const BAR_PX = 10;
 /** Fewer operations per bar would show only noise. */
 const PER_BAR = 15;
 
+/** The bars of the throughput plot: for each bin of time, a stack of the rates of the outcomes. */
 export function listRates(
   operations: Operations,
   view: Range,
@@ -89,6 +93,7 @@ export function listRates(
   const bins = Math.round(Math.max(10, Math.min(size.width / BAR_PX, size.count / PER_BAR)));
   const seconds = (view.to - view.from) / bins;
   const counts = countOutcomes(operations, view, kind, bins);
+
   return Array.from({ length: bins }, (_, bin) => {
     const from = view.from + bin * seconds;
     let high = 0;
@@ -104,17 +109,17 @@ export function listRates(
 }
 
 export interface PlotSize {
-  /** Of the plot, px. */
+  /** The width of the plot, in pixels. */
   readonly width: number;
-  /** Number of operations in it. */
+  /** The number of operations in it. */
   readonly count: number;
 }
 
 const CELL_PX = 3;
 
 /**
- * One point for all operations with the same outcome in a cell of a few pixels. More of them make
- * it darker.
+ * The points of the latency plot. One point stands for all operations with the same outcome in a
+ * cell of a few pixels, and is darker the more there are.
  */
 export function listPoints(
   operations: Operations,
@@ -128,6 +133,7 @@ export function listPoints(
   const { start, duration } = operations;
   const columns = Math.ceil(width / CELL_PX);
   const lines = Math.ceil(PLOT_HEIGHTS.latency / CELL_PX);
+
   const cells = new Map<
     number,
     { readonly at: number; readonly ms: number; readonly outcome: number; count: number }
@@ -143,6 +149,7 @@ export function listPoints(
     if (cell === undefined) cells.set(id, { at, ms, outcome, count: 1 });
     else cell.count++;
   }
+
   const most = [...cells.values()].reduce((found, { count }) => Math.max(found, count), 2);
   const isSparse = rows.length < width;
   // Failures are drawn last and larger, so that successes do not cover them.
@@ -160,11 +167,13 @@ export function listPoints(
     });
 }
 
+/** The narrowest window in which percentiles are measured, in pixels. */
 const WINDOW_PX = 14;
 
 /**
- * No window spans the beginning or end of a fault, unless they are too close for that. A percentile
- * with too few samples is left out, unless it falls among timeouts.
+ * The lines of the percentiles. No window spans the beginning or end of a fault, unless those are
+ * too close together. A percentile with too few samples is left out, unless it falls among
+ * timeouts.
  */
 export function listPercentiles(
   operations: Operations,
@@ -178,6 +187,7 @@ export function listPercentiles(
   const shortest = ((view.to - view.from) * WINDOW_PX) / width;
   const findRow = (seconds: number): number =>
     countWhile(rows.length, (i) => operations.start[rows[i]!]! < seconds);
+
   // Operations that a fault caught in progress belong to it.
   const widen = (from: number): number => {
     const caught = rows
@@ -185,6 +195,8 @@ export function listPercentiles(
       .find((i) => operations.latency.endMs[i]! > from * 1000);
     return caught === undefined ? from : operations.start[caught]!;
   };
+
+  // Divide the range into periods at the edges of the faults.
   const edges = [view.from];
   for (const edge of faults.flatMap(({ from, to }) => [widen(from), to]).sort((a, b) => a - b)) {
     if (edge - edges.at(-1)! >= shortest && view.to - edge >= shortest) edges.push(edge);
@@ -193,6 +205,7 @@ export function listPercentiles(
     const to = edges[i + 1] ?? view.to;
     return { fromMs: from * 1000, toMs: to * 1000, own: rows.slice(findRow(from), findRow(to)) };
   });
+
   return PERCENTILES.toReversed().flatMap(({ name, perWindow }) => {
     const windows = periods
       .flatMap(({ own, ...period }) => {

@@ -18,14 +18,11 @@ import type { View } from "./view.js";
 /** The build defines it. */
 declare const PLOTS: ReturnType<typeof compilePlots>;
 
-/** Room for the axes, px. */
+/** The room for the axes, in pixels. */
 const PADDING = { left: 48, right: 12, top: 7 };
-/**
- * They are drawn when the range has not changed for this long, so that they do not slow down the
- * timeline.
- */
+/** The plots are drawn when the range has rested this long, so that the timeline stays fast. */
 const REST_MS = 120;
-/** A pointer that moved less than this has selected no range, px. */
+/** A pointer that moved fewer pixels than this has selected no range. */
 const DRAG_MIN = 4;
 
 export interface PlotOptions {
@@ -42,7 +39,7 @@ export function showPlots(options: PlotOptions): () => void {
   if (box === null) return () => {};
   const drawn = new Map<Element, { readonly theme: string; readonly plot: VegaView }>();
 
-  // The name of a single trial would not tell its faults apart.
+  // If one trial has several faults, the bands are named after the faults instead.
   const { faults, lanes } = payload;
   const isByTrial = lanes.trials.length > 1 || lanes.trials.length >= faults.length;
   const named = isByTrial ? lanes.trials : faults.map((one) => ({ ...one, name: one.kind }));
@@ -59,16 +56,19 @@ export function showPlots(options: PlotOptions): () => void {
     let found = drawn.get(container);
     if (found?.theme !== theme) {
       found?.plot.finalize();
-      // The interpreter evaluates expressions without `eval`, which the page's policy forbids.
-      const runtime = parse(JSON.parse(theme) as Spec, {}, { ast: true }); // compiled by the same version of kvtest
+      // The same version of kvtest compiled the specification. The interpreter evaluates its
+      // expressions without `eval`, which the page's policy forbids.
+      const runtime = parse(JSON.parse(theme) as Spec, {}, { ast: true });
       const plot = new VegaView(runtime, {
         renderer: "canvas",
         container,
         hover: false,
         expr: expressionInterpreter,
       });
-      drawn.set(container, (found = { theme, plot }));
+      found = { theme, plot };
+      drawn.set(container, found);
     }
+
     const { plot } = found;
     plot.width(measureWidth()).padding({ ...PADDING, bottom: spec === PLOTS.latency ? 7 : 22 });
     for (const [name, value] of Object.entries(input.signals)) plot.signal(name, value);
@@ -84,12 +84,13 @@ export function showPlots(options: PlotOptions): () => void {
     // Vega marks the rows that it is given, so each plot gets its own.
     const listFaults = () => listFaultBands(payload.faults, now, width);
     if (names !== null) writeNames(names, named, { view: now, width });
+
     const main = clipToSpan(now, width, payload.span);
     for (const kind of OPERATION_KINDS) {
-      const [latency, throughput] = ["latency", "throughput"].map((name) =>
-        document.getElementById(`${kind}-${name}`),
-      );
+      const latency = document.getElementById(`${kind}-latency`);
+      const throughput = document.getElementById(`${kind}-throughput`);
       if (!latency || !throughput) continue;
+
       const rows = listRows(operations, now, kind);
       const points = listPoints(operations, rows, { view: now, width, extent });
       const percentiles =
@@ -98,6 +99,7 @@ export function showPlots(options: PlotOptions): () => void {
         data: { faults: listFaults(), points, percentiles },
         signals: { range, extent, ticks },
       });
+
       const rates =
         main === null
           ? []
@@ -107,6 +109,7 @@ export function showPlots(options: PlotOptions): () => void {
         signals: { range, extent: [0, Math.max(1, ...rates.map(({ high }) => high))] },
       });
     }
+
     box.dataset["range"] = range.join(" ");
   };
 
@@ -115,11 +118,13 @@ export function showPlots(options: PlotOptions): () => void {
   listenToDrag(box, options, measureWidth);
   return () => {
     clearTimeout(timer);
-    timer = setTimeout(() => void (drawing = drawing.then(draw)), REST_MS);
+    timer = setTimeout(() => {
+      drawing = drawing.then(draw);
+    }, REST_MS);
   };
 }
 
-/** The same for reads and writes and for every range, so that they can be compared. */
+/** The axis of latency. It is the same for reads, writes and every range, so that they compare. */
 function chooseLatencyScale({ count, duration, result }: Operations) {
   let least = Number.POSITIVE_INFINITY;
   let most = 0.1;
@@ -128,8 +133,9 @@ function chooseLatencyScale({ count, duration, result }: Operations) {
     least = Math.min(least, Math.max(0.01, duration[i]! * 1000));
     most = Math.max(most, duration[i]! * 1000);
   }
+
+  // The axis begins at a power of ten, and leaves 4 % of room above the slowest operation.
   const low = Math.floor(Math.log10(Math.min(least, most)));
-  // With some room above the slowest operation.
   const extent = [10 ** low, Math.max(10 ** (low + 1), most) * (most / 10 ** low) ** 0.04] as const;
   const ticks = Array.from({ length: Math.floor(Math.log10(extent[1])) - low + 1 }, (_, i) =>
     Number(`1e${low + i}`),
@@ -137,6 +143,7 @@ function chooseLatencyScale({ count, duration, result }: Operations) {
   return { extent, ticks };
 }
 
+/** Lets a drag select the range to zoom to, and a double click show the whole run. */
 function listenToDrag(
   box: HTMLElement,
   { payload, view, zoomTo }: PlotOptions,
@@ -147,6 +154,7 @@ function listenToDrag(
     clientX - box.getBoundingClientRect().left;
   const timeAt = (x: number): number =>
     view().from + ((x - PADDING.left) / width()) * (view().to - view().from);
+
   let from: number | null = null;
   const follow = (event: PointerEvent): void => {
     const x = positionOf(event);
@@ -155,23 +163,24 @@ function listenToDrag(
       zoomTo(timeAt(Math.min(x, from)), timeAt(Math.max(x, from)));
     }
     if (event.type !== "pointerdown" && event.type !== "pointermove") from = null;
+
     cursor.hidden = from === null;
     cursor.style.left = `${Math.min(x, from ?? x)}px`;
     cursor.style.width = `${Math.abs(x - (from ?? x))}px`;
   };
-  for (const type of [
+
+  const types = [
     "pointerdown",
     "pointermove",
     "pointerup",
     "pointercancel",
     "pointerleave",
-  ] as const) {
-    box.addEventListener(type, follow);
-  }
+  ] as const;
+  for (const type of types) box.addEventListener(type, follow);
   box.addEventListener("dblclick", () => zoomTo(0, payload.seconds));
 }
 
-/** Returns JSON. */
+/** Returns a specification as JSON, with the colours of the current theme for its CSS variables. */
 function useThemeColours(spec: object): string {
   const style = getComputedStyle(document.documentElement);
   return JSON.stringify(spec).replace(/var\((--[\w-]+)\)/g, (_, name: string) =>

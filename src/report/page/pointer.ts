@@ -12,21 +12,24 @@ export interface PointerOptions {
   readonly view: () => View;
   readonly zoomTo: (from: number, to: number) => void;
   readonly zoom: (factor: number, around: number) => void;
-  /** Seconds. */
+  /** Moves the range by this many seconds. */
   readonly pan: (by: number) => void;
   readonly choose: (hit: Hit) => void;
   readonly describe: (hit: Hit) => string | null;
 }
 
-/** A pointer that moved less than this is a click, px. */
+/** A pointer that moved fewer pixels than this has clicked. */
 const CLICK = 4;
+/** The zoom for each pixel that the wheel turns, as the logarithm of its factor. */
+const ZOOM_PER_PIXEL = 0.002;
 
 export const listenToPointer = (options: PointerOptions): void => {
   const { timeline, view } = options;
   const plot = document.getElementById("plot") as HTMLCanvasElement;
   const tip = document.getElementById("tip") as HTMLElement;
   let drag: { readonly kind: "zoom" | "pan"; readonly from: number; last: number } | null = null;
-  // A separate element, because redrawing the timeline for every move would be slow.
+
+  // The cursor is an element of its own, because redrawing the timeline for every move is slow.
   const cursor = document.getElementById("cursor") as HTMLElement;
   const showCursor = (x: number | null, dragFrom: number | null): void => {
     cursor.hidden = x === null;
@@ -44,6 +47,7 @@ export const listenToPointer = (options: PointerOptions): void => {
     plot.setPointerCapture(event.pointerId);
     tip.hidden = true;
   });
+
   plot.addEventListener("pointermove", (event) => {
     const { offsetX: x, offsetY: y } = event;
     if (drag?.kind === "pan") {
@@ -51,25 +55,32 @@ export const listenToPointer = (options: PointerOptions): void => {
       drag.last = x;
     }
     showCursor(event.pointerType === "touch" ? null : x, drag?.kind === "zoom" ? drag.from : null);
+
     const text = drag === null ? options.describe(timeline.hit(view(), x, y)) : null;
     tip.hidden = text === null;
     if (text === null) return;
+
     tip.textContent = text;
+    // The tip is to the right of the pointer if there is room, and otherwise to its left.
     const left = plot.offsetLeft + x + 14;
-    const room = (tip.parentElement?.clientWidth ?? 0) - 8;
-    tip.style.left = `${left + tip.offsetWidth > room ? Math.max(0, left - tip.offsetWidth - 26) : left}px`;
+    const fits = left + tip.offsetWidth <= (tip.parentElement?.clientWidth ?? 0) - 8;
+    tip.style.left = `${fits ? left : Math.max(0, left - tip.offsetWidth - 26)}px`;
     tip.style.top = `${Math.min(plot.offsetTop + plot.clientHeight - tip.offsetHeight, y + 44)}px`;
   });
+
   plot.addEventListener("pointerup", ({ offsetX: x, offsetY: y }) => {
     const ended = drag;
     drag = null;
     if (ended === null) return;
+
     showCursor(x, null);
-    if (Math.abs(x - ended.from) < CLICK) options.choose(timeline.hit(view(), x, y));
-    else if (ended.kind === "zoom") {
+    if (Math.abs(x - ended.from) < CLICK) {
+      options.choose(timeline.hit(view(), x, y));
+    } else if (ended.kind === "zoom") {
       options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
     }
   });
+
   const leave = (): void => {
     drag = null;
     tip.hidden = true;
@@ -78,19 +89,22 @@ export const listenToPointer = (options: PointerOptions): void => {
   plot.addEventListener("pointercancel", leave);
   plot.addEventListener("pointerleave", leave);
   plot.addEventListener("dblclick", () => options.zoomTo(0, options.seconds));
-  plot.addEventListener(
-    "wheel",
-    (event) => {
-      const scrolls = document.documentElement.scrollHeight > innerHeight + 2;
-      if (scrolls && !event.ctrlKey) return;
-      event.preventDefault();
-      const isSideways = Math.abs(event.deltaX) > Math.abs(event.deltaY) || event.shiftKey;
-      if (isSideways) {
-        options.pan(((event.deltaX || event.deltaY) / timeline.width) * (view().to - view().from));
-      } else options.zoom(Math.exp(event.deltaY * 0.002), timeAt(event.offsetX));
-    },
-    { passive: false },
-  );
+
+  const onWheel = (event: WheelEvent): void => {
+    // On a page that scrolls, the wheel belongs to the page unless Ctrl is held.
+    const scrolls = document.documentElement.scrollHeight > innerHeight + 2;
+    if (scrolls && !event.ctrlKey) return;
+
+    event.preventDefault();
+    const isSideways = Math.abs(event.deltaX) > Math.abs(event.deltaY) || event.shiftKey;
+    if (isSideways) {
+      options.pan(((event.deltaX || event.deltaY) / timeline.width) * (view().to - view().from));
+    } else {
+      options.zoom(Math.exp(event.deltaY * ZOOM_PER_PIXEL), timeAt(event.offsetX));
+    }
+  };
+  plot.addEventListener("wheel", onWheel, { passive: false });
+
   listenToOverview(options);
 };
 
@@ -100,19 +114,24 @@ const listenToOverview = ({ seconds, view, zoomTo, pan }: PointerOptions): void 
   const timeAt = (x: number): number => (x / overview.clientWidth) * seconds;
   let handle: "from" | "to" | "window" | null = null;
   let last = 0;
+
   overview.addEventListener("pointerdown", ({ offsetX, pointerId }) => {
     overview.setPointerCapture(pointerId);
     const { from, to } = view();
     const time = timeAt(offsetX);
     const near = timeAt(10);
+
     if (Math.abs(time - from) < near) handle = "from";
     else if (Math.abs(time - to) < near) handle = "to";
     else handle = "window";
+
     last = time;
     if (handle === "window" && (time < from || time > to)) pan(time - (from + to) / 2);
   });
+
   overview.addEventListener("pointermove", ({ offsetX }) => {
     if (handle === null) return;
+
     const { from, to } = view();
     const time = timeAt(offsetX);
     if (handle === "from") zoomTo(Math.min(time, to), to);
@@ -120,7 +139,10 @@ const listenToOverview = ({ seconds, view, zoomTo, pan }: PointerOptions): void 
     else pan(time - last);
     last = time;
   });
-  const release = (): void => void (handle = null);
+
+  const release = (): void => {
+    handle = null;
+  };
   overview.addEventListener("pointerup", release);
   overview.addEventListener("pointercancel", release);
 };

@@ -4,11 +4,11 @@ import { html, type Html } from "../chart/html.js";
 import { formatDuration, formatTime, escapeInvisible } from "../../diagnosis/format.js";
 import { describeExample, renderExample, renderVerdict } from "../sections.js";
 import type { PageData } from "./data.js";
-import { readOperations } from "./operations.js";
+import { type Operations, readOperations } from "./operations.js";
 import { renderPanel, renderTabs } from "./panel.js";
 import { showPlots } from "./plots.js";
 import { listenToPointer } from "./pointer.js";
-import { Timeline } from "./timeline.js";
+import { type Hit, Timeline } from "./timeline.js";
 import {
   type Bounds,
   clampRange,
@@ -37,12 +37,18 @@ const ROWS: readonly (readonly [RowKind, string])[] = [
   ["node", "Nodes"],
   ["key", "Keys"],
 ];
+/** Rows by node or key are offered only if there are at most this many. */
 const ROWS_MAX = 40;
+/** The panel is filled when the range has rested this long, so that panning stays fast. */
+const PANEL_REST_MS = 160;
+/** A violation or fault is shown with this share of its length on either side. */
+const MARGIN = 0.15;
 
 const element = (id: string): HTMLElement => document.getElementById(id) as HTMLElement;
-/** The content is already escaped, see html.ts. */
+/** Replaces the content of an element. An `Html` is escaped already. */
 const fill = (id: string, content: Html): void => void (element(id).innerHTML = content.markup);
 
+/** Draws the page, and connects its controls, keys and address to the view. */
 export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   const operations = readOperations(table, payload);
   const bounds: Bounds = {
@@ -75,11 +81,13 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     const width = Math.floor(element("picture").clientWidth);
     if (width > 0) fill("picture", renderExample(payload, view.violation, width));
   };
+
   const fillPanel = (): void => {
     element("report").classList.toggle("selected", view.selected !== null);
     fill("tabs", renderTabs(view, payload));
     fill("details", renderPanel(view, { payload, operations }));
   };
+
   const fillControls = (): void => {
     const count = payload.violations.length;
     if (count > 1) {
@@ -88,17 +96,18 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
         html`<button type="button" data-step="-1" aria-label="Previous violation">‹</button>${view.violation + 1} of ${count}<button type="button" data-step="1" aria-label="Next violation">›</button>`,
       );
     }
-    const groups = ROWS.filter(([kind]) => {
-      let names: readonly string[] | null = null;
-      if (kind === "node") names = operations.nodes;
-      else if (kind === "key") names = operations.keys;
 
-      return names === null || (names.length > 2 && names.length <= ROWS_MAX);
+    // The first name of a column stands for none, so a choice needs more than two.
+    const groups = ROWS.filter(([kind]) => {
+      if (kind === "client") return true;
+      const names = kind === "node" ? operations.nodes : operations.keys;
+      return names.length > 2 && names.length <= ROWS_MAX;
     });
     fill(
       "rows",
       html`${groups.map(([kind, name]) => html`<button type="button" data-rows="${kind}" aria-pressed="${String(kind === view.rows)}">${name}</button>`)}`,
     );
+
     const zoomButtons = html`<button type="button" data-zoom="0 ${payload.seconds}">Whole run</button><button type="button" data-scale="2" aria-label="Zoom out">−</button><button type="button" data-scale="0.5" aria-label="Zoom in">+</button>`;
     fill(
       "zoom",
@@ -108,10 +117,12 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       "filters",
       html`${Object.entries(view.only).map(([kind, value]) => html`<button type="button" data-${kind}="${value}" aria-label="Remove the filter ${kind} ${value}">${kind === "client" ? `client ${value}` : value} ×</button>`)}`,
     );
+
     const isWhole = view.from <= 0 && view.to >= payload.seconds;
     element("range").textContent = isWhole
       ? `whole run, ${formatTime(payload.seconds * 1e9, 1)}`
       : `${formatTime(view.from * 1e9)} to ${formatTime(view.to * 1e9)} (${formatDuration((view.to - view.from) * 1000)})`;
+
     if (payload.span === null) return;
     const filters = Object.entries(view.only).map(
       ([kind, value]) => `, only ${kind} ${escapeInvisible(value)}`,
@@ -127,23 +138,26 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     view = { ...next, ...clampRange(next.from, next.to, payload.seconds) };
     const isSame = (...names: readonly (keyof View)[]): boolean =>
       names.every((name) => view[name] === before[name]);
+
     if (!isSame("rows")) timeline.layOut(view);
     if (!isSame("violation")) {
       fill("verdict", renderVerdict(payload, view.violation));
       fillPicture();
     }
     fillControls();
-    if (!isSame("tab", "selected", "violation")) fillPanel();
-    else if (
-      !isSame("from", "to", "only") &&
-      (view.tab === "operations" || (view.tab === "why" && view.selected === null))
-    ) {
-      // The list is updated when the range has not changed for a moment.
+
+    const dependsOnRange =
+      view.tab === "operations" || (view.tab === "why" && view.selected === null);
+    if (!isSame("tab", "selected", "violation")) {
+      fillPanel();
+    } else if (dependsOnRange && !isSame("from", "to", "only")) {
       clearTimeout(panelTimer);
-      panelTimer = setTimeout(fillPanel, 160);
+      panelTimer = setTimeout(fillPanel, PANEL_REST_MS);
     }
+
     redraw();
     if (!isSame("from", "to", "only")) redrawPlots();
+
     try {
       history.replaceState(null, "", `#${writeAddress(view, bounds)}`);
     } catch {
@@ -153,6 +167,7 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
 
   const select = (position: number | null): void => {
     if (position === null) return change({ selected: null });
+
     const start = operations.start[position]!;
     const width = view.to - view.from;
     const isOutside = start < view.from || start > view.to;
@@ -164,9 +179,11 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     element("announce").textContent =
       `Client ${operations.process[position]!}, ${operations.text(position)}, ${formatTime(start * 1e9)}`;
   };
+
   const goToViolation = (position: number): void => {
     const count = payload.violations.length;
     if (count === 0) return;
+
     const chosen = (position + count) % count;
     const { violation } = payload.violations[chosen]!;
     const found = violation.operations.flatMap((event) => operations.find(event) ?? []);
@@ -175,22 +192,26 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       violation.time / 1e9,
       ...found.map((i) => operations.start[i]! + operations.duration[i]!),
     );
-    const margin = Math.max(0.0005, (to - from) * 0.15);
+    const margin = Math.max(0.0005, (to - from) * MARGIN);
     change({ violation: chosen, selected: null, tab: "why", from: from - margin, to: to + margin });
   };
+
   const toggleFilter = (kind: RowKind, value: string): void => {
     const { [kind]: old, ...others } = view.only;
     change({ only: old === value ? others : { ...others, [kind]: value } });
   };
+
   const zoom = (factor: number, around = (view.from + view.to) / 2): void =>
     change({
       from: around - (around - view.from) * factor,
       to: around + (view.to - around) * factor,
     });
+
   const selectFault = (id: string): void => {
     const fault = payload.faults.find((each) => each.id === id);
     if (fault === undefined) return;
-    const margin = (fault.to - fault.from) * 0.15;
+
+    const margin = (fault.to - fault.from) * MARGIN;
     change({
       selected: { kind: "fault", id },
       tab: "why",
@@ -219,6 +240,7 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     copy: (what, target) =>
       void copy(what === "link" ? location.href : (payload.command ?? ""), target),
   };
+
   const ACTION_SELECTOR = Object.keys(actions)
     .map((name) => `[data-${name}]`)
     .join(",");
@@ -239,12 +261,10 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   element("help").addEventListener("click", () => help.showModal());
 
   const plot = element("plot") as HTMLCanvasElement;
+  /** Selects the next or previous operation in the same row. */
   const stepFrom = (position: number, direction: number): void => {
-    let column: Uint32Array;
-    if (view.rows === "client") column = operations.thread;
-    else if (view.rows === "node") column = operations.node;
-    else column = operations.key;
-
+    const columns = { client: operations.thread, node: operations.node, key: operations.key };
+    const column = columns[view.rows];
     for (let i = position + direction; i >= 0 && i < operations.count; i += direction) {
       if (column[i] === column[position]) return select(i);
     }
@@ -257,6 +277,7 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     view.selected?.kind === "operation"
       ? stepFrom(view.selected.position, direction)
       : pan(direction * 0.2);
+
   const shortcuts: { readonly [key: string]: () => void } = {
     ArrowLeft: () => move(-1),
     ArrowRight: () => move(1),
@@ -273,23 +294,26 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       select(Math.min(operations.count - 1, operations.firstFrom((view.from + view.to) / 2))),
     "?": () => help.showModal(),
   };
+
   plot.addEventListener("keydown", (event) => {
     const act = event.ctrlKey || event.metaKey || event.altKey ? undefined : shortcuts[event.key];
     if (act === undefined) return;
     event.preventDefault();
     act();
   });
+
   addEventListener("keydown", ({ key }) => {
     if (key !== "Escape" || help.open) return;
     change(view.selected === null ? { only: {} } : { selected: null });
   });
+
   element("tabs").addEventListener("keydown", (event) => {
     const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
     if (direction === undefined) return;
+
     const tabs = [...element("tabs").querySelectorAll<HTMLElement>("[role=tab]")];
-    const next =
-      (tabs.findIndex((tab) => tab.dataset["tab"] === view.tab) + direction + tabs.length) %
-      tabs.length;
+    const current = tabs.findIndex((tab) => tab.dataset["tab"] === view.tab);
+    const next = (current + direction + tabs.length) % tabs.length;
     change({
       tab: TABS.find((each) => each === tabs[next]?.dataset["tab"]) ?? "why",
       selected: null,
@@ -308,25 +332,7 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       if (hit === null || "text" in hit) return select(null);
       return "fault" in hit ? selectFault(hit.fault.id) : select(hit.operation);
     },
-    describe: (hit) => {
-      if (hit === null) return null;
-      if ("text" in hit) return hit.text.split("\n").map(escapeInvisible).join("\n");
-      if ("fault" in hit) {
-        return escapeInvisible(
-          `${hit.fault.name}, for ${formatDuration((hit.fault.to - hit.fault.from) * 1000)}\n${hit.fault.description}`,
-        );
-      }
-      const i = hit.operation;
-      const stale = operations.staleMs[i]!;
-      const outcome = ["", " (failed)", " (unknown outcome)"][operations.outcome[i]!] ?? "";
-      return escapeInvisible(
-        [
-          `client ${operations.process[i]!}: ${operations.keys[operations.key[i]!] ?? ""} ${operations.text(i)}${outcome}`,
-          `${operations.nodes[operations.node[i]!] ?? ""} at ${formatTime(operations.start[i]! * 1e9, 4)}, took ${formatDuration(operations.duration[i]! * 1000)}`,
-          ...(stale > 0 ? [`stale: overwritten ${formatDuration(stale)} earlier`] : []),
-        ].join("\n"),
-      );
-    },
+    describe: (hit) => describeHit(hit, operations),
   });
 
   const showAll = (): void => {
@@ -339,14 +345,16 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   };
   if (view.violation > 0) fill("verdict", renderVerdict(payload, view.violation));
   showAll();
+
   const followSize = new ResizeObserver(() => {
     timeline.layOut(view);
     fillPicture();
     draw();
     redrawPlots();
   });
-  // It has the width of the lanes and no height, which `layOut` changes.
+  // This element has the width of the lanes but no height, so `layOut` does not trigger it again.
   followSize.observe(element("heads"));
+
   const followAddress = (): void => {
     view = readAddress(location.hash, bounds);
     fill("verdict", renderVerdict(payload, view.violation));
@@ -354,7 +362,8 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   };
   addEventListener("hashchange", followAddress);
   matchMedia("(prefers-color-scheme: dark)").addEventListener("change", showAll);
-  // Prints with the light theme.
+
+  // The page is printed in the light theme.
   const root = document.documentElement;
   const print = (isPrinting: boolean): void => {
     if (isPrinting) root.dataset["theme"] = "light";
@@ -363,9 +372,35 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   };
   addEventListener("beforeprint", () => print(true));
   addEventListener("afterprint", () => print(false));
+
   root.dataset["timeline"] = "drawn";
 };
 
+/** The tip for what is under the pointer. */
+function describeHit(hit: Hit, operations: Operations): string | null {
+  if (hit === null) return null;
+  if ("text" in hit) return hit.text.split("\n").map(escapeInvisible).join("\n");
+  if ("fault" in hit) {
+    const { name, from, to, description } = hit.fault;
+    return escapeInvisible(`${name}, for ${formatDuration((to - from) * 1000)}\n${description}`);
+  }
+
+  const i = hit.operation;
+  const key = operations.keys[operations.key[i]!] ?? "";
+  const node = operations.nodes[operations.node[i]!] ?? "";
+  const outcome = ["", " (failed)", " (unknown outcome)"][operations.outcome[i]!] ?? "";
+  const start = formatTime(operations.start[i]! * 1e9, 4);
+  const lines = [
+    `client ${operations.process[i]!}: ${key} ${operations.text(i)}${outcome}`,
+    `${node} at ${start}, took ${formatDuration(operations.duration[i]! * 1000)}`,
+  ];
+
+  const staleMs = operations.staleMs[i]!;
+  if (staleMs > 0) lines.push(`stale: overwritten ${formatDuration(staleMs)} earlier`);
+  return escapeInvisible(lines.join("\n"));
+}
+
+/** Copies a text, and shows the result on its button for a moment. */
 const copy = async (text: string, button: HTMLElement): Promise<void> => {
   const before = button.textContent;
   try {
@@ -389,10 +424,12 @@ const markNames = (report: HTMLElement): void => {
         : null;
     const kind = kinds.find((each) => target?.dataset[each] !== undefined);
     if (target === null || kind === undefined) return;
+
     for (const each of report.querySelectorAll<HTMLElement>(`[data-${kind}]`)) {
       if (each.dataset[kind] === target.dataset[kind]) each.classList.toggle("marked", isMarked);
     }
   };
+
   report.addEventListener("pointerover", (event) => mark(event, true));
   report.addEventListener("pointerout", (event) => mark(event, false));
 };

@@ -52,6 +52,7 @@ interface Period {
   readonly labels: readonly string[];
 }
 
+/** What is at a position of the timeline. */
 export type Hit =
   | { readonly operation: number }
   | { readonly fault: FaultOnPage }
@@ -60,22 +61,30 @@ export type Hit =
 
 /** Concurrent operations of one node or key are packed into at most this many tracks. */
 const TRACKS = 4;
-/** Height of the time axis, and width of a bin of stale reads, px. */
+
+// All sizes are in pixels.
+
+/** The height of the time axis. */
 const AXIS = 22;
+/** The width of a bin of stale reads. */
 const BIN = 4;
-/**
- * Height of a labelled period of a node, and of a row of operations by client or with
- * tracks, px.
- */
+/** The height of a labelled period of a node. */
 const PERIOD = 14;
+/** The height of a track of faults. */
+const FAULT_TRACK = 20;
+/** The height of a row of operations. Rows of nodes and keys have several tracks. */
 const ROW = { client: 14, node: 44, key: 44 } as const;
-/** Limits of the height of all operations, px. */
+/** The limits of the height of all rows of operations together. */
 const OPERATIONS_MIN = 42;
 const OPERATIONS_MAX = 280;
-/** More nodes get no lanes. */
+/** An operation that is at least this wide gets a bar of its own. */
+const WIDE = 3;
+/** A page that is narrower than this gets the small layout. */
+const SMALL_PAGE = 620;
+/** With more nodes than this, there is no lane of nodes. */
 const NODES_MAX = 16;
 
-/** How remarkable an operation is: the highest one decides the colour of a pixel. */
+// How remarkable an operation is. The highest level in a pixel decides its colour.
 const FILTERED = 1;
 const UNREMARKABLE = 2;
 const WRITTEN = 3;
@@ -124,49 +133,26 @@ export class Timeline {
       COLOURS.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]),
     );
     this.#assignRows(view);
+
     const { clientWidth } = this.#box;
-    this.#isSmall = clientWidth < 620;
+    this.#isSmall = clientWidth < SMALL_PAGE;
     this.#left = this.#isSmall ? 44 : 168;
     this.#width = Math.max(50, clientWidth - this.#left - (this.#isSmall ? 12 : 20));
     // On a narrow page the overview is a scrubber at the lower edge.
     this.#top = this.#isSmall ? 0 : 32;
-    const { faults, stale, violations, nodes, lanes } = this.#payload;
-    const hasStaleReads = (stale?.count ?? 0) > 0;
-    const hasNodes =
-      nodes.length > 0 &&
-      nodes.length <= NODES_MAX &&
-      lanes.states.length + (stale?.count ?? 0) > 0;
-    // A leader may be cut off, so leading has a track of its own.
-    const nodeHeight = PERIOD * (lanes.states.some(({ state }) => state === "leader") ? 2 : 1) + 4;
-    const rowsHeight = Math.min(
-      OPERATIONS_MAX,
-      Math.max(OPERATIONS_MIN, this.#rowNames.length * ROW[view.rows]),
-    );
-    const wanted: (readonly [id: string, name: string, height: number])[] = [
-      ...(lanes.trials.length > 0
-        ? [["trials", "Trials", (this.#isSmall ? 4 : 3) * 12] as const]
-        : []),
-      ...(faults.length > 0
-        ? [["faults", "Faults", Math.max(...this.#faultTracks) * 20 + 20] as const]
-        : []),
-      ...(hasNodes ? [["nodes", "Nodes", nodes.length * nodeHeight] as const] : []),
-      ...(hasStaleReads ? [["stale", "Stale reads", 56] as const] : []),
-      ...(violations.length > 0 && !hasStaleReads
-        ? [["violations", "Violations", 27] as const]
-        : []),
-      ["operations", "Operations", rowsHeight],
-    ];
-    // On a narrow page the names stand above their lanes.
+
+    // Stack the lanes. On a narrow page their names stand above them.
     const above = this.#isSmall ? 16 : 0;
     let y = AXIS;
     this.#lanes = new Map();
-    for (const [id, name, height] of wanted) {
+    for (const [id, name, height] of this.#listLanes(view)) {
       y += above;
       this.#lanes.set(id, { name, y, height });
       y += height + 7;
     }
     this.#height = y;
     this.#box.style.height = `${this.#top + y}px`;
+
     place(this.#plot, {
       left: this.#left,
       top: this.#top,
@@ -183,6 +169,36 @@ export class Timeline {
     this.#nameLanes();
   }
 
+  /** The lanes that have something to show, from top to bottom. */
+  #listLanes(view: View): readonly (readonly [id: string, name: string, height: number])[] {
+    const { faults, stale, violations, nodes, lanes } = this.#payload;
+    const hasStaleReads = (stale?.count ?? 0) > 0;
+    const wanted: [string, string, number][] = [];
+
+    if (lanes.trials.length > 0) wanted.push(["trials", "Trials", (this.#isSmall ? 4 : 3) * 12]);
+    if (faults.length > 0) {
+      wanted.push(["faults", "Faults", (Math.max(...this.#faultTracks) + 1) * FAULT_TRACK]);
+    }
+
+    if (
+      nodes.length > 0 &&
+      nodes.length <= NODES_MAX &&
+      (lanes.states.length > 0 || hasStaleReads)
+    ) {
+      // A leader may be cut off, so leading has a track of its own.
+      const tracks = lanes.states.some(({ state }) => state === "leader") ? 2 : 1;
+      wanted.push(["nodes", "Nodes", nodes.length * (PERIOD * tracks + 4)]);
+    }
+
+    if (hasStaleReads) wanted.push(["stale", "Stale reads", 56]);
+    else if (violations.length > 0) wanted.push(["violations", "Violations", 27]);
+
+    const rowsHeight = Math.max(OPERATIONS_MIN, this.#rowNames.length * ROW[view.rows]);
+    wanted.push(["operations", "Operations", Math.min(OPERATIONS_MAX, rowsHeight)]);
+    return wanted;
+  }
+
+  /** Gives each operation its row, and its track within that row. */
   #assignRows({ rows }: View): void {
     const { count, thread, threads, node, nodes, key, keys, start, duration } = this.#operations;
     let grouping: [Uint32Array, string[]];
@@ -197,6 +213,8 @@ export class Timeline {
     this.#tracks = new Uint8Array(count);
     this.#trackCount = rows === "client" ? 1 : TRACKS;
     if (rows === "client") return;
+
+    // An operation takes the first track that is free when it begins, or else the last one.
     const free = new Float64Array(names.length * TRACKS);
     for (let i = 0; i < count; i++) {
       const row = this.#rowOf[i]!;
@@ -229,10 +247,12 @@ export class Timeline {
     ): readonly HTMLElement[] => {
       const lane = this.#lanes.get(laneId);
       if (lane === undefined || names.length === 0) return [];
+
       const height = lane.height / names.length;
       const every = Math.ceil(ROW.client / height);
       return names.flatMap((name, i) => {
         if (i % every !== 0) return [];
+
         const button = Object.assign(document.createElement("button"), {
           type: "button",
           textContent: escapeInvisible(
@@ -245,6 +265,7 @@ export class Timeline {
         return [button];
       });
     };
+
     let kind: "client" | "node" | "key" = "key";
     if (this.#rowOf === this.#operations.thread) kind = "client";
     else if (this.#rowNames[0] === this.#operations.nodes[1]) kind = "node";
@@ -266,11 +287,13 @@ export class Timeline {
   draw(view: View): void {
     const context = this.#plot.getContext("2d");
     if (context === null) return;
+
     const ratio = devicePixelRatio || 1;
     context.setTransform(ratio, 0, 0, ratio, 0, 0);
     context.clearRect(0, 0, this.#width, this.#height);
     context.font = `11px ${this.#colour("font")}`;
     context.textBaseline = "middle";
+
     const x = (seconds: number): number =>
       ((seconds - view.from) / (view.to - view.from)) * this.#width;
     this.#shadeFaults(context, x);
@@ -313,7 +336,7 @@ export class Timeline {
 
   #drawFaults(context: CanvasRenderingContext2D, x: (seconds: number) => number): void {
     for (const [i, { name, kind, from, to }] of this.#payload.faults.entries()) {
-      const y = this.#lanes.get("faults")!.y + this.#faultTracks[i]! * 20;
+      const y = this.#lanes.get("faults")!.y + this.#faultTracks[i]! * FAULT_TRACK;
       const labels = [name, kind];
       this.#drawPeriod(context, [x(from), x(to)], {
         y,
@@ -325,7 +348,7 @@ export class Timeline {
     }
   }
 
-  /** A bar between two positions. */
+  /** Draws a bar between two positions. */
   #drawPeriod(
     context: CanvasRenderingContext2D,
     [from, to]: readonly [number, number],
@@ -335,6 +358,7 @@ export class Timeline {
     const left = Math.max(-1, from);
     const right = Math.min(this.#width + 1, Math.max(from + 3, to));
     if (right <= left) return;
+
     context.fillStyle = this.#colour(colour);
     context.fillRect(left, y, right - left, height);
     context.fillStyle = this.#colour("bg");
@@ -348,12 +372,15 @@ export class Timeline {
     { from, to }: View,
     x: (seconds: number) => number,
   ): void {
+    // Labels are at least 76 pixels apart.
     const step = chooseStep(((to - from) / this.#width) * 76);
     const digits = Math.max(0, -Math.floor(Math.log10(step) + 1e-9));
+
     for (let i = Math.ceil(from / step); i * step <= to; i++) {
       const at = Math.round(x(i * step)) + 0.5;
       context.fillStyle = this.#colour("line");
       context.fillRect(at - 0.5, AXIS - 6, 1, this.#height);
+
       context.fillStyle = this.#colour("dim");
       if (at < 16) context.textAlign = "left";
       else if (at > this.#width - 24) context.textAlign = "right";
@@ -377,6 +404,9 @@ export class Timeline {
     const tracks = this.#trackCount;
     const rowHeight = lane.height / Math.max(1, rows);
     const trackHeight = (rowHeight - (tracks === 1 ? 1 : 3)) / tracks;
+
+    // Sort the visible operations: narrow ones into bins of a pixel, and wide ones into a flat list
+    // of positions and levels.
     const bins = new Uint8Array(pixels * rows * tracks);
     const wide: number[] = [];
     const summary = createSummary(Math.ceil(this.#width / BIN), operations.nodes.length);
@@ -387,6 +417,7 @@ export class Timeline {
       const begin = start[i]!;
       const length = duration[i]!;
       if (begin + length < view.from) continue;
+
       const at = x(begin);
       const isIn = passes(i);
       const stale = staleMs[i]!;
@@ -398,6 +429,7 @@ export class Timeline {
           summary.staleByNode[bin * operations.nodes.length + node[i]!]!++;
         }
       }
+
       const row = this.#rowOf[i]!;
       if (row >= rows) continue;
       let level: number = WRITTEN;
@@ -406,14 +438,16 @@ export class Timeline {
       else if (outcome[i] === 2) level = UNKNOWN;
       else if (isRead[i] === 1 || outcome[i] === FAILED) level = UNREMARKABLE;
 
-      if (length * perSecond >= 3) wide.push(i, level);
-      else {
+      if (length * perSecond >= WIDE) {
+        wide.push(i, level);
+      } else {
         const pixel =
           (row * tracks + this.#tracks[i]!) * pixels +
           Math.max(0, Math.min(pixels - 1, Math.floor(at)));
         if (bins[pixel]! < level) bins[pixel] = level;
       }
     }
+
     const top = (row: number, track: number): number =>
       lane.y + row * rowHeight + track * trackHeight;
     // Ordinary operations are short and grey, remarkable ones tall and coloured.
@@ -426,14 +460,17 @@ export class Timeline {
         const level = bins[track * pixels + pixel]!;
         // Adjacent pixels of the same kind are drawn as one rectangle, because the number of canvas
         // calls dominates the time.
-        for (next = pixel + 1; next < pixels && bins[track * pixels + next] === level; ) next++;
+        next = pixel + 1;
+        while (next < pixels && bins[track * pixels + next] === level) next++;
         if (level === 0) continue;
+
         const height = level >= UNKNOWN ? Math.max(1, trackHeight - 1) : ordinary;
         context.fillStyle = levelColours[level]!;
         const y = top(Math.floor(track / tracks), track % tracks);
         context.fillRect(pixel, y + (trackHeight - height) / 2, next - pixel + 0.3, height);
       }
     }
+
     for (let j = 0; j < wide.length; j += 2) {
       const i = wide[j]!;
       const left = Math.max(-2, x(start[i]!));
@@ -448,6 +485,7 @@ export class Timeline {
         height: trackHeight,
       });
     }
+
     if (view.selected?.kind === "operation") {
       const i = view.selected.position;
       context.strokeStyle = this.#colour("ink");
@@ -464,6 +502,7 @@ export class Timeline {
     return summary;
   }
 
+  /** Draws the bar of one operation, with as much of its text as fits. */
   #drawWide(
     context: CanvasRenderingContext2D,
     bar: {
@@ -498,6 +537,7 @@ export class Timeline {
     context.fill();
     context.strokeStyle = colour;
     if (!isFilled) context.stroke();
+
     const space = left + width - Math.max(left, 0) - 9;
     if (height < 10 || space < 12) return;
     const { keys, key, outcome } = this.#operations;
@@ -512,7 +552,7 @@ export class Timeline {
     if (fitting !== undefined) context.fillText(fitting, Math.max(left, 0) + 5, y + room / 2 + 0.5);
   }
 
-  /** What each node was, and below that when it returned stale values. */
+  /** Draws what each node was, and below that when it returned stale values. */
   #drawNodes(
     context: CanvasRenderingContext2D,
     summary: Summary,
@@ -520,6 +560,7 @@ export class Timeline {
   ): void {
     const lane = this.#lanes.get("nodes");
     if (lane === undefined) return;
+
     const { nodes, lanes } = this.#payload;
     const rowHeight = lane.height / nodes.length;
     for (const { node, state, from, to } of lanes.states) {
@@ -534,6 +575,7 @@ export class Timeline {
         labels: [state],
       });
     }
+
     const known = this.#operations.nodes;
     for (const [row, name] of nodes.entries()) {
       const bottom = lane.y + (row + 1) * rowHeight;
@@ -556,6 +598,7 @@ export class Timeline {
   ): void {
     const lane = this.#lanes.get("stale");
     if (lane === undefined) return;
+
     const { staleMs, isProof, start } = this.#operations;
     const most = stale.reduce((found, i) => Math.max(found, staleMs[i]!), 1) * 1.08;
     context.fillStyle = this.#colour("bad");
@@ -567,7 +610,7 @@ export class Timeline {
         lane.y + lane.height - (staleMs[i]! / most) * lane.height,
         radius,
         0,
-        7,
+        2 * Math.PI,
       );
       context.fill();
     }
@@ -575,6 +618,7 @@ export class Timeline {
     context.fillRect(0, lane.y + lane.height, this.#width, 1);
   }
 
+  /** Marks each violation in its lane, and the chosen one with a line through all lanes. */
   #drawViolations(
     context: CanvasRenderingContext2D,
     view: View,
@@ -588,6 +632,7 @@ export class Timeline {
       if (lane !== undefined) {
         context.fillRect(at - 2, lane.y + (isChosen ? 2 : 7), 4, isChosen ? 20 : 10);
       }
+
       if (!isChosen || at < 0 || at > this.#width) continue;
       context.fillRect(Math.round(at), AXIS - 6, 1, this.#height);
       context.beginPath();
@@ -621,34 +666,43 @@ export class Timeline {
     );
   }
 
+  /** Draws the whole run with its faults and violations, and a frame around the visible range. */
   #drawOverview({ from, to }: View): void {
     const context = this.#overview.getContext("2d");
     if (context === null) return;
+
     const ratio = devicePixelRatio || 1;
     const width = this.#overview.width / ratio;
     const height = this.#overview.height / ratio;
     const { seconds, faults, violations, stale } = this.#payload;
     const x = (time: number): number => (time / seconds) * width;
+
     context.setTransform(ratio, 0, 0, ratio, 0, 0);
     context.fillStyle = this.#colour("soft");
     context.fillRect(0, 0, width, height);
+
     context.fillStyle = this.#colour("fault");
     context.globalAlpha = 0.28;
     for (const fault of faults) {
       context.fillRect(x(fault.from), 0, Math.max(1, x(fault.to) - x(fault.from)), height);
     }
     context.globalAlpha = 1;
+
+    // A bar for every two pixels shows the stale reads there, or else the violations.
     const counts = new Uint16Array(Math.ceil(width / 2) + 1);
     const count = (time: number): void => void counts[Math.floor(x(time) / 2)]!++;
     if (stale !== null && stale.count > 0) {
       for (const [event] of stale.worst) {
         count(this.#operations.start[this.#operations.find(event) ?? 0]!);
       }
-    } else for (const { violation } of violations) count(violation.time / 1e9);
+    } else {
+      for (const { violation } of violations) count(violation.time / 1e9);
+    }
     context.fillStyle = this.#colour("bad");
     for (const [i, found] of counts.entries()) {
       if (found > 0) context.fillRect(i * 2, height, 1.5, -Math.min(height - 4, 5 + found * 2.5));
     }
+
     const left = x(from);
     const right = x(to);
     context.fillStyle = this.#colour("bg");
@@ -660,7 +714,7 @@ export class Timeline {
     context.strokeRect(left + 0.5, 0.5, Math.max(3, right - left - 1), height - 1);
   }
 
-  /** Finds what is at a position of the plot, px. */
+  /** Finds what is at a position of the plot, which is given in pixels. */
   hit(view: View, at: number, y: number): Hit {
     const time = view.from + (at / this.#width) * (view.to - view.from);
     const slack = (4 / this.#width) * (view.to - view.from);
@@ -668,14 +722,16 @@ export class Timeline {
       const lane = this.#lanes.get(id);
       return lane !== undefined && y >= lane.y - 3 && y <= lane.y + lane.height + 3;
     };
+
     if (isIn("faults")) {
-      const track = Math.floor((y - this.#lanes.get("faults")!.y) / 20);
+      const track = Math.floor((y - this.#lanes.get("faults")!.y) / FAULT_TRACK);
       const fault = this.#payload.faults.find(
         ({ from, to }, i) =>
           this.#faultTracks[i] === track && from <= time + slack && time - slack <= to,
       );
       return fault === undefined ? null : { fault };
     }
+
     const { nodes, lanes } = this.#payload;
     const isNow = ({ from, to }: { from: number; to: number }): boolean =>
       from <= time + slack && time - slack <= to;
@@ -686,6 +742,7 @@ export class Timeline {
           trial === undefined ? "waiting for recovery, and reading back" : `trial: ${trial.name}`,
       };
     }
+
     if (isIn("nodes")) {
       const { y: top, height } = this.#lanes.get("nodes")!;
       const name = nodes[Math.floor(((y - top) / height) * nodes.length)];
@@ -697,36 +754,43 @@ export class Timeline {
         });
       return lines.length === 0 ? null : { text: lines.join("\n") };
     }
+
     const operations = this.#operations;
     const lane = this.#lanes.get("operations")!;
     const place = ((y - lane.y) / lane.height) * this.#rowNames.length;
     const isStaleLane = isIn("stale");
     if (!isStaleLane && place < 0) return null;
+
+    // Find the nearest stale read, or the nearest operation in the track under the pointer.
     const track = Math.min(this.#trackCount - 1, Math.floor((place % 1) * this.#trackCount));
     let best = -1;
     let least = slack;
     const end = operations.firstFrom(time + slack);
     for (let i = operations.firstFrom(time - operations.longest - slack); i < end; i++) {
+      const isCandidate = isStaleLane
+        ? operations.staleMs[i] !== 0
+        : this.#rowOf[i] === Math.floor(place) && this.#tracks[i] === track;
+      if (!isCandidate) continue;
+
       const start = operations.start[i]!;
-      if (
-        isStaleLane
-          ? operations.staleMs[i] === 0
-          : this.#rowOf[i] !== Math.floor(place) || this.#tracks[i] !== track
-      ) {
-        continue;
-      }
       const last = isStaleLane ? start : start + operations.duration[i]!;
       const distance = time < start ? start - time : Math.max(0, time - last);
-      if (distance <= least) [best, least] = [i, distance];
+      if (distance <= least) {
+        best = i;
+        least = distance;
+      }
     }
     return best === -1 ? null : { operation: best };
   }
 }
 
+/** What is counted of the operations that begin in the visible range and pass the filter. */
 interface Summary {
   count: number;
   readonly bins: number;
+  /** The positions of the stale reads. */
   readonly stale: number[];
+  /** Their number, at `bin * nodes + node`. */
   readonly staleByNode: Uint32Array;
 }
 
@@ -763,6 +827,7 @@ const writeHead = (lane: string, text: string): void => {
 
 const FAULT_TRACKS = 3;
 
+/** Gives each fault the first track that is free when it begins, or else the last one. */
 const packFaults = (faults: readonly FaultOnPage[]): readonly number[] => {
   const free = Array.from({ length: FAULT_TRACKS }, () => 0);
   return faults.map(({ from, to }) => {
@@ -773,11 +838,13 @@ const packFaults = (faults: readonly FaultOnPage[]): readonly number[] => {
   });
 };
 
+/** The smallest round step, 1, 2 or 5 times a power of ten, that is not below `least`. */
 const chooseStep = (least: number): number => {
   const power = 10 ** Math.floor(Math.log10(least));
   return power * ([1, 2, 5, 10].find((factor) => factor * power >= least) ?? 10);
 };
 
+/** Positions a canvas, and gives it as many pixels as the screen has there. */
 const place = (
   canvas: HTMLCanvasElement,
   at: {

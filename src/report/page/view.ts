@@ -13,7 +13,7 @@ type Selection =
   | null;
 
 export interface View {
-  /** Seconds. */
+  /** The visible range, in seconds since the start of the run. */
   readonly from: number;
   readonly to: number;
   readonly rows: RowKind;
@@ -33,6 +33,7 @@ export interface Bounds {
   readonly eventOf: (position: number) => number;
 }
 
+/** The shortest range that can be shown, in seconds. */
 const SHORTEST = 2e-5;
 
 /** Keeps a range within the run. */
@@ -46,10 +47,12 @@ export const clampRange = (
   return { from: start, to: start + width };
 };
 
+/** Reads the view from the fragment of the address. Whatever is invalid there gets its default. */
 export const readAddress = (hash: string, { seconds, violations, find }: Bounds): View => {
   const text = hash.replace(/^#/, "");
   // Sentences and other tools use the form `#op-573`.
   const values = new URLSearchParams(text.replace(/^op-(\d+)$/, "op=$1"));
+
   const [from = 0, to = 0] = (values.get("t") ?? "").split("-").map(Number);
   const operation = values.has("op") ? find(Number(values.get("op"))) : null;
   const fault = values.get("fault");
@@ -61,6 +64,7 @@ export const readAddress = (hash: string, { seconds, violations, find }: Bounds)
     ),
   );
   const selectedFault: Selection = fault === null ? null : { kind: "fault", id: fault };
+
   return {
     ...(to > from ? clampRange(from, to, seconds) : { from: 0, to: seconds }),
     rows: rows === "node" || rows === "key" ? rows : "client",
@@ -71,15 +75,18 @@ export const readAddress = (hash: string, { seconds, violations, find }: Bounds)
   };
 };
 
+/** Writes the view as the fragment of the address, without the parts that have their default. */
 export const writeAddress = (view: View, { seconds, eventOf }: Bounds): string => {
   const values = new URLSearchParams();
   if (view.from > 0 || view.to < seconds) {
     values.set("t", `${view.from.toFixed(5)}-${view.to.toFixed(5)}`);
   }
   for (const [kind, value] of Object.entries(view.only)) values.set(kind, value);
+
   if (view.rows !== "client") values.set("rows", view.rows);
   if (view.violation > 0) values.set("violation", String(view.violation + 1));
   if (view.tab !== "why") values.set("tab", view.tab);
+
   if (view.selected?.kind === "operation") {
     values.set("op", String(eventOf(view.selected.position)));
   }
