@@ -3,6 +3,7 @@
 import { emulatedClockSkew } from "./hardware.js";
 import type { Now } from "./protocol/protocol.js";
 
+/** The wall clock minus the monotonic clock, as last corrected by `wallClock`. */
 let offsetMs = 0;
 
 export function now(): Now {
@@ -25,6 +26,7 @@ function skewed(trueMs: number): number {
 function wallClock(nowMs: number, dateMs: number): number {
   const estimateMs = nowMs + offsetMs;
   if (estimateMs >= dateMs && estimateMs < dateMs + 1) return estimateMs;
+
   const correctedMs = estimateMs < dateMs ? dateMs : dateMs + 0.999;
   offsetMs = correctedMs - nowMs;
   return correctedMs;

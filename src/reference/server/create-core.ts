@@ -14,8 +14,9 @@ import { SequencerCore } from "./protocol/sequencer.js";
 import { vectorClock, vectorClocks } from "./protocol/vector-clock.js";
 
 export function createCore(config: ProtocolConfig, given: Members): Core {
-  // It is for the checkers to find a planted bug.
+  // A core with a planted bug asserts no invariants, because the checkers must find the bug.
   const members = given.bug === undefined ? given : { ...given, invariants: undefined };
+
   switch (config.mode) {
     case "leader": {
       const { failover } = config;

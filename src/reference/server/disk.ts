@@ -7,7 +7,7 @@ import { type EmulatedDiskFault, emulatedDiskFault } from "./hardware.js";
 
 export interface Disk {
   read(file: string): Buffer;
-  /** Appends, and returns the number of bytes written. */
+  /** Appends `bytes` from the offset `at` on, and returns the number of bytes written. */
   write(fd: number, bytes: Buffer, at: number): number;
   /** `beforeDone` runs once everything is durable, before `done` is called. */
   sync(fd: number, beforeDone: () => Error | null, done: (error: Error | null) => void): void;
@@ -16,7 +16,7 @@ export interface Disk {
 export const SYSTEM_DISK: Disk = {
   read: (file) => fs.readFileSync(file),
   write: (fd, bytes, at) => fs.writeSync(fd, bytes, at),
-  sync: (fd, takePlace, done) => fs.fdatasync(fd, (error) => done(error ?? takePlace())),
+  sync: (fd, beforeDone, done) => fs.fdatasync(fd, (error) => done(error ?? beforeDone())),
 };
 
 /**
@@ -27,7 +27,9 @@ export const SYSTEM_DISK: Disk = {
 export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
   let hits = 0;
   let calls = seed;
+
   const draw = (): number => fraction(++calls);
+
   const faultFor = (on: "read" | "write" | "fsync"): EmulatedDiskFault | null => {
     const fault = emulatedDiskFault();
     const isHit = fault !== null && affectsCall(fault, on, draw);
@@ -36,13 +38,16 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
     fs.writeFileSync(`${hardwareFile}.hits`, String(hits));
     return fault;
   };
+
   const recordSynced = (bytes: number): void =>
     fs.writeFileSync(`${hardwareFile}.synced`, String(bytes));
+
   try {
     hits = Number(fs.readFileSync(`${hardwareFile}.hits`, "utf8"));
   } catch {
     // The first start of this node.
   }
+
   return {
     read(file) {
       if (faultFor("read") !== null) throw systemError("EIO", "read");
@@ -55,23 +60,27 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
     write(fd, bytes, at) {
       const fault = faultFor("write");
       if (fault?.kind === "slow") {
+        // Blocks the whole process, as a slow synchronous write does.
         Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, fault.delayMs);
-      } else if (fault !== null) throw systemError(CODES[fault.kind], "write");
+      } else if (fault !== null) {
+        throw systemError(CODES[fault.kind], "write");
+      }
       return SYSTEM_DISK.write(fd, bytes, at);
     },
-    sync(fd, takePlace, done) {
+    sync(fd, beforeDone, done) {
       const fault = faultFor("fsync");
       if (fault !== null && fault.kind !== "slow") {
         setImmediate(() => done(systemError("EIO", "fdatasync")));
         return;
       }
+
       const { size } = fs.fstatSync(fd);
       const synced = (error: Error | null): void => {
         if (error === null) recordSynced(size);
         done(error);
       };
-      if (fault === null) SYSTEM_DISK.sync(fd, takePlace, synced);
-      else setTimeout(() => SYSTEM_DISK.sync(fd, takePlace, synced), fault.delayMs);
+      if (fault === null) SYSTEM_DISK.sync(fd, beforeDone, synced);
+      else setTimeout(() => SYSTEM_DISK.sync(fd, beforeDone, synced), fault.delayMs);
     },
   };
 }

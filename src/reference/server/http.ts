@@ -55,29 +55,36 @@ function route(
   response: http.ServerResponse,
 ): void {
   const [path = "", query = ""] = (request.url ?? "").split("?", 2);
-  const known = Object.hasOwn(ROUTES, path) ? ROUTES[path] : undefined;
   if (path === "/clock" && request.method === "GET") {
     reloadHardwareFile();
     send(response, 200, { ok: true, value: now().clockMs });
-  } else if (known === undefined) {
-    send(
-      response,
-      404,
-      badRequest(`${path} is unknown, expected one of ${Object.keys(ROUTES).join(" ")}`),
-    );
-  } else if (request.method !== known.method) {
+    return;
+  }
+
+  const known = Object.hasOwn(ROUTES, path) ? ROUTES[path] : undefined;
+  if (known === undefined) {
+    const paths = Object.keys(ROUTES).join(" ");
+    send(response, 404, badRequest(`${path} is unknown, expected one of ${paths}`));
+    return;
+  }
+  if (request.method !== known.method) {
     response.setHeader("allow", known.method);
     send(response, 405, badRequest(`${path} answers ${known.method} only`));
-  } else if (known.method === "GET") {
-    ask(node, { ...Object.fromEntries(new URLSearchParams(query)), op: known.op }, response);
-  } else {
-    readBody(request, (body) => {
-      if (body === null) {
-        response.setHeader("connection", "close");
-        send(response, 413, badRequest(`the body is longer than ${BODY_BYTES_MAX} bytes`));
-      } else askBody(node, known.op, body, response);
-    });
+    return;
   }
+
+  if (known.method === "GET") {
+    ask(node, { ...Object.fromEntries(new URLSearchParams(query)), op: known.op }, response);
+    return;
+  }
+  readBody(request, (body) => {
+    if (body === null) {
+      response.setHeader("connection", "close");
+      send(response, 413, badRequest(`the body is longer than ${BODY_BYTES_MAX} bytes`));
+      return;
+    }
+    askBody(node, known.op, body, response);
+  });
 }
 
 function askBody(node: ReplicaNode, op: string, body: string, response: http.ServerResponse): void {
@@ -94,10 +101,11 @@ function askBody(node: ReplicaNode, op: string, body: string, response: http.Ser
 
 function ask(node: ReplicaNode, json: Json, response: http.ServerResponse): void {
   const request = parseRequest(json);
-  if (typeof request === "string") send(response, 400, badRequest(request));
-  else {
-    node.request(request, (reply) => send(response, reply.ok ? 200 : STATUS[reply.error], reply));
+  if (typeof request === "string") {
+    send(response, 400, badRequest(request));
+    return;
   }
+  node.request(request, (reply) => send(response, reply.ok ? 200 : STATUS[reply.error], reply));
 }
 
 /** Calls back with null if the body is too long. Does not call back if the client disconnects. */

@@ -7,9 +7,9 @@ import type { Socket } from "node:net";
 
 export interface LineEvents {
   readonly onLine: (line: string) => void;
-  /** Called once. Later input is discarded. */
+  /** Called once if a line exceeds `lineMax`. Later input is discarded. */
   readonly onTooLong: () => void;
-  /** Maximum characters of a line. Called for every chunk. */
+  /** Returns the maximum number of characters in a line. It is asked again for every chunk. */
   readonly lineMax: () => number;
 }
 
@@ -24,6 +24,7 @@ export function readLines(socket: Socket, { onLine, onTooLong, lineMax }: LineEv
       from = end + 1;
       if (line.length > 0) onLine(line);
     }
+
     rest += chunk.slice(from);
     if (rest.length <= lineMax()) return;
     rest = "";

@@ -23,6 +23,7 @@ import { type Disk, SYSTEM_DISK } from "./disk.js";
 import { isCount, isObject, type JsonObject } from "../../../checker/base/json.js";
 import type { Json } from "./protocol/wire.js";
 
+/** The length and the checksum of a record: eight digits and a space each. */
 const HEADER_BYTES = 18;
 const NEWLINE = 0x0a;
 const FILE_KIND = "kvtest replica log";
@@ -31,8 +32,8 @@ export interface LogOptions {
   /** The format of the entries. A log with another format does not open. */
   readonly format: string;
   /**
-   * false: an entry counts as durable once the operating system has it. It survives SIGKILL, but
-   * not a power failure.
+   * If false, an entry counts as durable once the operating system has it. It then survives
+   * SIGKILL, but not a power failure.
    */
   readonly fsync: boolean;
   /** Default: the operating system's file functions. */
@@ -54,6 +55,7 @@ export class Log {
   readonly #format: string;
   readonly #fsync: boolean;
   #fd: number;
+  /** The encoded records for the next `write`. */
   #pending: string[] = [];
   /** Whether `#pending` is the content of a compacted log. */
   #compacts = false;
@@ -65,6 +67,7 @@ export class Log {
     this.#disk = options.disk ?? SYSTEM_DISK;
     this.#file = file;
     this.#format = options.format;
+
     fs.rmSync(nextOf(file), { force: true });
     const bytes = fs.existsSync(file) ? this.#disk.read(file) : Buffer.alloc(0);
     const { entries, wholeBytes } = recover(bytes, file);
@@ -73,12 +76,14 @@ export class Log {
     this.entries = rest;
     this.cutBytes = bytes.length - wholeBytes;
     this.#fsync = options.fsync;
+
     this.#fd = fs.openSync(file, "a");
     if (this.cutBytes > 0) fs.ftruncateSync(this.#fd, wholeBytes);
     if (head === undefined) {
       this.append(headOf(options.format));
       this.write();
     }
+
     if (options.fsync) {
       fs.fsyncSync(this.#fd);
       syncFolder(path.dirname(file));
@@ -113,13 +118,13 @@ export class Log {
    */
   sync(done: (error: Error | null) => void): void {
     const nextFd = this.#nextFd;
-    const takePlace = (): Error | null => (nextFd === null ? null : this.#takePlace(nextFd));
-    if (this.#fsync) this.#disk.sync(nextFd ?? this.#fd, takePlace, done);
-    else done(takePlace());
+    const replaceLog = (): Error | null => (nextFd === null ? null : this.#replaceLog(nextFd));
+    if (this.#fsync) this.#disk.sync(nextFd ?? this.#fd, replaceLog, done);
+    else done(replaceLog());
   }
 
   /** Renames the compacted log over the old one. */
-  #takePlace(nextFd: number): Error | null {
+  #replaceLog(nextFd: number): Error | null {
     try {
       fs.renameSync(nextOf(this.#file), this.#file);
       fs.closeSync(this.#fd);
@@ -137,10 +142,12 @@ export class Log {
   }
 }
 
+/** The first record of a log. */
 function headOf(format: string): JsonObject {
   return { log: FILE_KIND, format };
 }
 
+/** The file to which a compacted log is written before the rename. */
 function nextOf(file: string): string {
   return `${file}.next`;
 }
@@ -170,6 +177,7 @@ function recover(
     entries.push(entryOf(bytes, at, end));
     at = end;
   }
+
   const next = at < bytes.length ? nextWhole(bytes, at) : null;
   if (next !== null) {
     throw new DamagedLogError(
@@ -204,11 +212,13 @@ function entryOf(bytes: Buffer, at: number, end: number): Json {
 
 /** The start of the first valid record after the damage; null if there is none. */
 function nextWhole(bytes: Buffer, damaged: number): number | null {
+  // The damage may have hit the line break, so first look where the header says the record ends.
   const length = claimedLength(bytes, damaged);
   if (length !== null) {
     const next = damaged + HEADER_BYTES + length + 1;
     if (next < bytes.length && recordEnd(bytes, next) !== null) return next;
   }
+
   for (let at = bytes.indexOf(NEWLINE, damaged) + 1; at > 0; at = bytes.indexOf(NEWLINE, at) + 1) {
     if (recordEnd(bytes, at) !== null) return at;
   }

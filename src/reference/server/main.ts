@@ -28,6 +28,9 @@ import type { NodeConfig, ReadyLine } from "./protocol/wire.js";
 
 const EXIT = { stopped: 0, logDamaged: 65, noPort: 69, diskFailure: 74, bug: 255 } as const;
 
+/** The length of the queue of connections that are not accepted yet. It is Node's default. */
+const BACKLOG = 511;
+
 // Only kvtest starts this program, see above.
 run(JSON.parse(process.argv[2]!) as NodeConfig);
 
@@ -37,11 +40,13 @@ function run(config: NodeConfig): void {
   destination.on("error", () => undefined);
   process.stdout.on("error", () => undefined);
   const logger = pino({ base: { node: config.name } }, destination);
+
   const stop = (code: number, why: string, error?: unknown): never => {
     if (code === EXIT.stopped) logger.info(why);
     else logger.fatal({ err: error }, why);
     process.exit(code);
   };
+
   process.on("uncaughtException", (error) =>
     stop(EXIT.bug, "internal error of the replica", error),
   );
@@ -54,13 +59,14 @@ function run(config: NodeConfig): void {
 
   const { hardwareFile } = config;
   if (hardwareFile !== undefined) watchHardwareFile(hardwareFile);
+
   let log: Log;
   try {
     fs.mkdirSync(config.dataDir, { recursive: true });
     log = new Log(path.join(config.dataDir, "log"), {
       format: logFormat(config.protocol),
       fsync: config.fsync,
-      ...(hardwareFile === undefined ? {} : { disk: createFaultyDisk(hardwareFile, config.seed) }),
+      disk: hardwareFile === undefined ? undefined : createFaultyDisk(hardwareFile, config.seed),
     });
   } catch (error) {
     if (error instanceof DamagedLogError) return stop(EXIT.logDamaged, error.message);
@@ -110,14 +116,17 @@ async function listen(
   const peers = new Set(config.peers.map((peer) => peer.name));
   const tcp = createTcpServer(node, peers);
   const http = createHttpServer(node);
+
   const listeners: [Server, ListenOptions][] = [
-    [tcp, { port, host, backlog: 511 }],
+    [tcp, { port, host, backlog: BACKLOG }],
     [http, { port: httpPort, host }],
   ];
+  // A path that starts with a NUL is an abstract socket, which leaves no file behind.
   const socket = unixSocket ? { path: `\0kvtest-node-${randomUUID()}` } : {};
   if (socket.path !== undefined) {
-    listeners.push([createTcpServer(node, peers), { path: socket.path, backlog: 511 }]);
+    listeners.push([createTcpServer(node, peers), { path: socket.path, backlog: BACKLOG }]);
   }
+
   await Promise.all(
     listeners.map(
       ([listener, where]) =>

@@ -34,11 +34,13 @@ export class ReplicaNode {
   #nextId = 0;
   /** Injected by the `delay` request: delays every reply and message of this node. */
   #delayMs = 0;
-  /** Entries were appended that are not being written yet, and the effects that wait for them. */
+  /** Whether entries were appended that are not being written yet. */
   #dirty = false;
+  /** The effects that wait for the entries that are not being written yet. */
   #heldForNextSync: OutgoingEffect[] = [];
-  /** A write is in progress, and the effects that wait for it. */
+  /** Whether a write is in progress. */
   #syncing = false;
+  /** The effects that wait for the write in progress. */
   #heldForSync: OutgoingEffect[] = [];
 
   constructor({ core, log, send, onDiskFailure }: ReplicaNodeOptions) {
@@ -58,6 +60,7 @@ export class ReplicaNode {
       answer({ ok: true, value: null });
       return;
     }
+
     const id = this.#nextId++;
     if (request.op === "promote") {
       if (this.#core.promote === undefined) {
@@ -68,6 +71,7 @@ export class ReplicaNode {
       this.#apply(this.#core.promote(id, now()));
       return;
     }
+
     this.#pendingRequests.set(id, answer);
     this.#apply(this.#core.step({ kind: "request", id, request, ...now() }));
   }
@@ -103,17 +107,20 @@ export class ReplicaNode {
     }
   }
 
+  /** Writes and syncs all appended entries. */
   #commit(): void {
     this.#dirty = false;
     this.#syncing = true;
     this.#heldForSync = this.#heldForNextSync;
     this.#heldForNextSync = [];
+
     try {
       this.#log.write();
     } catch (error) {
       this.#onDiskFailure(error as Error); // fs only throws instances of Error
       return;
     }
+
     this.#log.sync((error) => {
       // After a failed fsync the state of the disk is unknown, and a second fsync may wrongly
       // succeed. So the node stops.
@@ -122,6 +129,7 @@ export class ReplicaNode {
     });
   }
 
+  /** Emits the effects whose entries have become durable, and starts the next write. */
   #release(): void {
     const durable = this.#heldForSync;
     this.#heldForSync = [];
@@ -142,7 +150,9 @@ export class ReplicaNode {
       answer?.(effect.reply);
     } else if (effect.delayMs === undefined || effect.delayMs < DELAY_MIN_MS) {
       this.#send(effect.to, effect.message);
-    } else setTimeout(() => this.#send(effect.to, effect.message), effect.delayMs);
+    } else {
+      setTimeout(() => this.#send(effect.to, effect.message), effect.delayMs);
+    }
   }
 
   #setTimer(name: string, afterMs: number): void {

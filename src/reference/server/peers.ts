@@ -6,6 +6,7 @@
 import net from "node:net";
 import type { Json, NodeConfig, NodeName, PeerHello } from "./protocol/wire.js";
 
+/** The wait before the next attempt to connect doubles from the minimum to the maximum. */
 const BACKOFF_MIN_MS = 20;
 const BACKOFF_MAX_MS = 200;
 const CONNECT_TIMEOUT_MS = 1000;
@@ -19,6 +20,7 @@ const QUEUE_MESSAGES_MAX = 4096;
 
 export interface PeerEvents {
   readonly onConnected: (peer: NodeName) => void;
+  /** `dropped` counts the messages that did not fit into the queue since the previous call. */
   readonly onLost: (peer: NodeName, why: string, dropped: number) => void;
 }
 
@@ -66,6 +68,7 @@ class PeerLink {
   #head = 0;
   #dropped = 0;
   #scheduled = false;
+  /** Whether the socket's buffer is full, so that writing waits for its "drain" event. */
   #blocked = false;
   #backoffMs = BACKOFF_MIN_MS;
 
@@ -86,6 +89,7 @@ class PeerLink {
     this.#dialled = socket;
     let why = "closed by the peer";
     let connectedAtMs = Number.POSITIVE_INFINITY;
+
     socket.setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error("no connection in time")));
     socket.on("error", (error) => (why = error.message));
     socket.on("connect", () => {
@@ -102,6 +106,7 @@ class PeerLink {
       this.#blocked = false;
       this.#schedule();
     });
+
     socket.on("close", () => {
       if (this.#closed) return;
       if (this.#socket === socket) {
@@ -113,6 +118,7 @@ class PeerLink {
       this.#redial = setTimeout(() => this.dial(), this.#backoffMs);
       this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MAX_MS);
     });
+
     // The peer sends nothing here, but only a socket that is being read reports that the other end
     // closed.
     socket.resume();

@@ -3,15 +3,17 @@
 import { isArray, isCount, isObject, type JsonObject } from "../../../checker/base/json.js";
 import type { Json, MicroOp, NodeRequest, Quorums, Request, Session } from "./protocol/wire.js";
 
-/** Characters. */
+/** The most characters in a key. */
 const KEY_MAX = 1024;
-/** Micro-operations of one transaction. */
+/** The most micro-operations in one transaction. */
 const OPS_MAX = 1024;
+/** The most characters of a value that an error message quotes. */
+const QUOTED_MAX = 80;
 
 /** The requests without arguments. */
 const PLAIN_OPS = ["dump", "health", "promote"] as const;
 
-/** Returns a string if the request is invalid: what is wrong with it. */
+/** Returns the request or, if it is invalid, a string that says what is wrong with it. */
 export function parseRequest(json: Json): Request | NodeRequest | string {
   if (!isObject(json)) return "a request is a JSON object";
   const op = json["op"];
@@ -20,17 +22,20 @@ export function parseRequest(json: Json): Request | NodeRequest | string {
   if (plain !== undefined) return { op: plain };
   if (op === "voters") return parseVoters(json);
   if (op === "delay") return parseDelay(json["ms"]);
+
   const session = parseSession(json["session"]);
   if (typeof session === "string") return session;
   if (op === "txn") return withSession(parseTxn(json["ops"]), session);
   if (op !== "read" && op !== "write" && op !== "delete" && op !== "cas") {
     return `op is ${formatValue(op)}, expected read, write, delete, cas, txn, voters, promote, delay, dump or health`;
   }
+
   const key = json["key"];
   if (!isKey(key)) return `key ${keyProblem(key)}`;
   const quorums = parseQuorums(json);
   if (typeof quorums === "string") return quorums;
   if (op === "read") return { op, key, ...quorums };
+
   const parsed =
     op === "cas"
       ? parseCas(key, json)
@@ -52,7 +57,7 @@ function parseSession(session: Json | undefined): Session | null | string {
   return `session is ${formatValue(session)}, expected {"client": name, "seq": 0, 1, 2 ...}`;
 }
 
-/** Longer than any client waits. */
+/** The longest injected delay, which is longer than any client waits. */
 const DELAY_MAX_MS = 600_000;
 
 function parseDelay(ms: Json | undefined): NodeRequest | string {
@@ -93,6 +98,7 @@ function parseWrite(key: string, json: JsonObject): Request | string {
     return `value is ${formatValue(value)}, expected null or absent for a delete`;
   }
   if (value === undefined && !deletes) return "value is missing";
+
   return {
     op: "write",
     key,
@@ -130,6 +136,7 @@ function microOpProblem(op: readonly Json[]): string | null {
   const known = typeof f === "string" && Object.hasOwn(MICRO_OPS, f);
   if (!known) return `is ${formatValue(op)}, expected one of ${Object.values(MICRO_OPS).join(" ")}`;
   if (!isKey(key)) return `has a key that ${keyProblem(key)}`;
+
   switch (f) {
     case "r":
       return expect(MICRO_OPS.r, op.length === 3 && value === null);
@@ -171,5 +178,5 @@ function keyProblem(key: Json | undefined): string {
 
 function formatValue(json: Json | undefined): string {
   const text = json === undefined ? "missing" : JSON.stringify(json);
-  return text.length <= 80 ? text : `${text.slice(0, 80)}...`;
+  return text.length <= QUOTED_MAX ? text : `${text.slice(0, QUOTED_MAX)}...`;
 }

@@ -13,11 +13,11 @@ import type { Json, NodeName, Reply } from "./protocol/wire.js";
 /** The id of a reply to a line without an id. */
 const NO_ID = -1;
 
-/** Characters. A longer line from a client closes its connection. */
+/** The most characters in a client's line. A longer one closes its connection. */
 const CLIENT_LINE_MAX = 1024 * 1024;
 /**
- * Characters. Larger than for clients, because a peer may put several entries or siblings into one
- * line.
+ * The most characters in a peer's line. It is more than for clients, because a peer may put several
+ * entries or siblings into one line.
  */
 const PEER_LINE_MAX = 256 * 1024 * 1024;
 /** How long a refused connection stays open, so that the other end can read the reason. */
@@ -69,10 +69,14 @@ class Connection {
       this.#answer(NO_ID, badRequest("the line is not valid JSON"));
       return;
     }
-    if (typeof this.#other === "object") this.#node.message(this.#other.peer, json);
-    else if (this.#other === "unknown" && isObject(json) && json["peer"] !== undefined) {
+
+    if (typeof this.#other === "object") {
+      this.#node.message(this.#other.peer, json);
+    } else if (this.#other === "unknown" && isObject(json) && json["peer"] !== undefined) {
       this.#hello(json["peer"]);
-    } else this.#request(json);
+    } else {
+      this.#request(json);
+    }
   }
 
   #hello(name: Json): void {
@@ -87,11 +91,13 @@ class Connection {
       this.#answer(NO_ID, badRequest("id is missing or not a number"));
       return;
     }
+
     const request = parseRequest(json);
     if (typeof request === "string") {
       this.#answer(id, badRequest(request));
       return;
     }
+
     this.#unanswered++;
     this.#node.request(request, (reply) => {
       this.#unanswered--;

@@ -23,12 +23,13 @@ import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 
 /** Ordered by count, then by node name. No two writes share a version. */
 type Version = readonly [count: number, node: NodeName];
+/** What a replica holds for one key. */
 type Held = { readonly version: Version; readonly value: Json };
 
 type Message =
   | { readonly kind: "fetch"; readonly op: number; readonly key: string }
   | { readonly kind: "fetched"; readonly op: number; readonly held: Held | null }
-  /** `op` null: no reply is expected. */
+  /** If `op` is null, no reply is expected. */
   | {
       readonly kind: "store";
       readonly op: number | null;
@@ -45,13 +46,14 @@ interface QueryPhase {
   readonly write: { readonly value: Json } | null;
   /** The version that each replica is known to hold. */
   readonly held: Map<NodeName, Held | null>;
-  /** A read continues after its reply, to update replicas that lag behind. */
+  /** Whether the client has its reply. A read continues after it, to update lagging replicas. */
   answered: boolean;
 }
 
 interface StorePhase {
   readonly kind: "storing";
   readonly id: number;
+  /** Whether the operation is a write. A read stores the value that it found. */
   readonly write: boolean;
   readonly key: string;
   readonly held: Held;
@@ -149,17 +151,21 @@ export class AbdCore implements Core {
     const query: QueryPhase = { kind: "asking", ...ask, held, answered: false };
     const op = this.#incarnation.nextOp();
     this.#open.add(op, query, now.nowMs, effects);
+
     if (ask.write !== null && this.#members.bug === "abd-no-query") {
       this.#store(op, query, now, effects);
       return;
     }
+
     for (const to of this.#members.peers) this.#send(to, { kind: "fetch", op, key }, effects);
     this.#progress(op, query, now, effects);
   }
 
+  /** Once a majority has answered, replies to a read or starts the second phase. */
   #progress(op: number, query: QueryPhase, now: Now, effects: Effect[]): void {
     if (query.held.size < this.#majority) return;
     const writesBack = this.#members.bug !== "abd-no-write-back";
+
     if (!query.answered) {
       const best = greatest(query.held.values());
       const agreed = [...query.held.values()].filter((held) => same(held, best)).length;
@@ -176,6 +182,7 @@ export class AbdCore implements Core {
         reply: { ok: true, value: best?.value ?? null },
       });
     }
+
     if (writesBack) this.#repair(query, effects);
     if (query.held.size > this.#members.peers.length) this.#open.delete(op);
   }
@@ -191,6 +198,7 @@ export class AbdCore implements Core {
         ? best
         : { version: [(best?.version[0] ?? 0) + 1, this.#members.self], value: write.value };
     if (held === null) return;
+
     const { invariants, peers } = this.#members;
     invariants?.assert(
       2 * query.held.size > peers.length + 1,
@@ -202,6 +210,7 @@ export class AbdCore implements Core {
       ),
       "a write stores a new version, and a read the greatest that it found",
     );
+
     this.#keep(key, held, effects);
     const reply: Reply = { ok: true, value: write === null ? held.value : null };
     const store: StorePhase = {
@@ -213,12 +222,14 @@ export class AbdCore implements Core {
       reply,
       storedBy: new Set([this.#members.self]),
     };
+
     this.#open.add(op, store, now.nowMs, effects);
     const message: Message = { kind: "store", op, key, held };
     for (const peer of this.#members.peers) effects.push(this.#delay.send(peer, message));
     this.#stored(op, store, effects);
   }
 
+  /** Replies to the client once a majority has stored the version. */
   #stored(op: number, store: StorePhase, effects: Effect[]): void {
     if (store.storedBy.size < this.#majority) return;
     this.#open.delete(op);
@@ -294,7 +305,7 @@ export class AbdCore implements Core {
     }
   }
 
-  /** P5 never-older. */
+  /** Stores a version unless this replica has the same or a later one (P5 never-older). */
   #keep(key: string, held: Held, effects: Effect[]): void {
     const mine = this.#state.get(key) ?? null;
     if (!isGreater(held, mine)) return;

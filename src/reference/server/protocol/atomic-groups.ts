@@ -10,7 +10,7 @@
 
 import type { VersionedValue } from "./version-store.js";
 
-/** Key -> its unacknowledged version. */
+/** Maps each key of a group to its unacknowledged version. */
 type AtomicGroup = Map<string, number>;
 
 /**
@@ -58,19 +58,21 @@ export class AtomicGroups {
   }
 }
 
-/** Merges connected groups. Of each key the greatest version is kept. */
+/** Merges groups that share a key, and keeps the greatest version of each key. */
 function mergeConnected(groups: readonly AtomicGroup[]): AtomicGroup[] {
-  const of = new Map<string, AtomicGroup>();
+  const groupOf = new Map<string, AtomicGroup>();
   for (const group of groups) {
-    const own: AtomicGroup = new Map();
+    const merged: AtomicGroup = new Map();
     const join = (other: AtomicGroup): void => {
-      for (const [key, version] of other) own.set(key, Math.max(version, own.get(key) ?? 0));
+      for (const [key, version] of other) merged.set(key, Math.max(version, merged.get(key) ?? 0));
     };
+
     join(group);
-    for (const other of new Set([...group.keys()].map((key) => of.get(key)))) {
+    const connected = new Set([...group.keys()].map((key) => groupOf.get(key)));
+    for (const other of connected) {
       if (other !== undefined) join(other);
     }
-    for (const key of own.keys()) of.set(key, own);
+    for (const key of merged.keys()) groupOf.set(key, merged);
   }
-  return [...new Set(of.values())];
+  return [...new Set(groupOf.values())];
 }

@@ -7,7 +7,7 @@ import type { Effect } from "./protocol.js";
  * timer is enough, and it is not changed when an operation completes in time.
  */
 export class Deadlines<T> {
-  /** The name of its timer. */
+  /** The name of the timer. When it fires, the owner must call `expire`. */
   readonly timer: string;
   readonly #timeoutMs: number;
   readonly #waiting = new Map<number, { readonly item: T; readonly atMs: number }>();
@@ -24,11 +24,12 @@ export class Deadlines<T> {
 
   /** Adding another item under the same number keeps the original deadline. */
   add(op: number, item: T, nowMs: number, effects: Effect[]): void {
-    this.#waiting.set(op, { item, atMs: this.#waiting.get(op)?.atMs ?? nowMs + this.#timeoutMs });
+    const atMs = this.#waiting.get(op)?.atMs ?? nowMs + this.#timeoutMs;
+    this.#waiting.set(op, { item, atMs });
     if (!this.#armed) this.#arm(this.#timeoutMs, effects);
   }
 
-  /** Oldest first. Operations may be deleted during the iteration. */
+  /** Yields the operations, oldest first. They may be deleted during the iteration. */
   *entries(): IterableIterator<readonly [op: number, item: T]> {
     for (const [op, { item }] of this.#waiting) yield [op, item];
   }

@@ -9,7 +9,7 @@ export class ReplicationDelay {
   readonly #members: Members;
   #draws = 0;
 
-  /** Uniform between the bounds, ms; null: no delay. */
+  /** Each delay is drawn uniformly between the `bounds`, in ms. With null there is no delay. */
   constructor(bounds: readonly [number, number] | null, members: Members) {
     this.#bounds = bounds;
     this.#members = members;
@@ -22,9 +22,8 @@ export class ReplicationDelay {
   send(to: NodeName, message: Json): Effect {
     if (this.#bounds === null) return { kind: "send", to, message };
     const [lowMs, highMs] = this.#bounds;
-    const delayMs =
-      lowMs +
-      (highMs - lowMs) * draw(this.#members.seed, this.#draws++, `delay ${this.#members.self}`);
+    const fraction = draw(this.#members.seed, this.#draws++, `delay ${this.#members.self}`);
+    const delayMs = lowMs + (highMs - lowMs) * fraction;
     return { kind: "send", to, message, delayMs };
   }
 }

@@ -23,7 +23,7 @@ import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { listVersions, type Versioning } from "./versioning.js";
 
 type Message<State extends Json> =
-  /** `op` null: no reply is expected. */
+  /** If `op` is null, no reply is expected. */
   | {
       readonly kind: "update";
       readonly op: number | null;
@@ -38,10 +38,12 @@ type Message<State extends Json> =
 
 type Assignment = { readonly key: string; readonly value: Json; readonly context?: Json };
 
+/** A write with strong propagation that waits for acknowledgements. */
 interface Write<State> {
   readonly id: number;
   readonly key: string;
   readonly state: State;
+  /** The peers that have acknowledged the write. */
   readonly heldBy: Set<NodeName>;
 }
 
@@ -55,7 +57,9 @@ export class GossipCore<State extends Json> implements Core {
   readonly #incarnation: Incarnation;
   readonly #state = new Map<string, State>();
   readonly #open: Deadlines<Write<State>>;
+  /** The number of this node's latest write. */
   #sequence = 0;
+  /** The rounds of anti-entropy so far. Each draws its peer with its own number. */
   #rounds = 0;
 
   constructor(config: GossipConfig, members: Members, versioning: Versioning<State>) {
@@ -83,7 +87,7 @@ export class GossipCore<State extends Json> implements Core {
       }
       case "timer":
         if (input.name === this.#open.timer) this.#expire(input.nowMs, effects);
-        if (input.name === ANTI_ENTROPY) this.#compare(effects);
+        if (input.name === ANTI_ENTROPY) this.#sendDigests(effects);
         break;
       case "connected":
         break;
@@ -93,19 +97,18 @@ export class GossipCore<State extends Json> implements Core {
 
   #start(entries: readonly Json[], effects: Effect[]): void {
     for (const entry of entries) {
-      if (isBootEntry(entry)) this.#incarnation.recover(entry);
-      else if (
-        isObject(entry) &&
-        typeof entry["key"] === "string" &&
-        this.#versioning.isState(entry["state"])
-      ) {
-        this.#state.set(entry["key"], entry["state"]);
-        this.#sequence = Math.max(
-          this.#sequence,
-          this.#versioning.sequence(entry["state"], this.#name),
-        );
+      if (isBootEntry(entry)) {
+        this.#incarnation.recover(entry);
+        continue;
       }
+      if (!isObject(entry)) continue;
+
+      const { key, state } = entry;
+      if (typeof key !== "string" || !this.#versioning.isState(state)) continue;
+      this.#state.set(key, state);
+      this.#sequence = Math.max(this.#sequence, this.#versioning.sequence(state, this.#name));
     }
+
     this.#incarnation.start(effects);
     this.#nextRound(effects);
   }
@@ -171,13 +174,7 @@ export class GossipCore<State extends Json> implements Core {
       effects.push({ kind: "reply", id, reply: { ok: false, error: "mismatch", message } });
       return;
     }
-    const { context } = found;
-    this.#write(
-      id,
-      { key: cas.key, value: cas.to, ...(context === undefined ? {} : { context }) },
-      now,
-      effects,
-    );
+    this.#write(id, { key: cas.key, value: cas.to, context: found.context }, now, effects);
   }
 
   #write(id: number, write: Assignment, now: Now, effects: Effect[]): void {
@@ -185,6 +182,7 @@ export class GossipCore<State extends Json> implements Core {
     const stamp = { node: this.#name, clockMs: now.clockMs, sequence: ++this.#sequence };
     const state = this.#versioning.write(this.#state.get(key) ?? null, write, stamp);
     this.#set(key, state, effects);
+
     const waits = this.#config.propagation === "strong" && this.#members.peers.length > 0;
     const op = waits ? this.#incarnation.nextOp() : null;
     const message: Message<State> = { kind: "update", op, key, state };
@@ -204,6 +202,7 @@ export class GossipCore<State extends Json> implements Core {
         if (write === undefined) break;
         write.heldBy.add(from);
         if (write.heldBy.size < this.#members.peers.length) break;
+
         const { invariants } = this.#members;
         invariants?.assert(
           invariants
@@ -219,7 +218,7 @@ export class GossipCore<State extends Json> implements Core {
         this.#answerDigests(from, message.digests, effects);
         break;
       case "want":
-        for (const key of message.keys) this.#show(from, key, effects);
+        for (const key of message.keys) this.#sendState(from, key, effects);
         break;
     }
   }
@@ -238,12 +237,13 @@ export class GossipCore<State extends Json> implements Core {
       .filter(([key, digest]) => digest !== this.#digest(key))
       .map(([key]) => key);
     if (keys.length > 0) this.#send(from, { kind: "want", keys }, effects);
+
     for (const key of this.#state.keys()) {
-      if (theirs.get(key) !== this.#digest(key)) this.#show(from, key, effects);
+      if (theirs.get(key) !== this.#digest(key)) this.#sendState(from, key, effects);
     }
   }
 
-  #show(to: NodeName, key: string, effects: Effect[]): void {
+  #sendState(to: NodeName, key: string, effects: Effect[]): void {
     const state = this.#state.get(key);
     if (state !== undefined) {
       effects.push(this.#delay.send(to, { kind: "update", op: null, key, state }));
@@ -256,10 +256,10 @@ export class GossipCore<State extends Json> implements Core {
   }
 
   /** Starts a round of anti-entropy: sends the digests of all keys to a random peer. */
-  #compare(effects: Effect[]): void {
+  #sendDigests(effects: Effect[]): void {
     const { peers, seed, self } = this.#members;
-    const peer =
-      peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
+    const fraction = draw(seed, this.#rounds++, `anti-entropy ${self}`);
+    const peer = peers[Math.floor(peers.length * fraction)];
     if (peer !== undefined) {
       const digests = Object.fromEntries(
         [...this.#state].map(([key, state]) => [key, hashJson(state)]),
@@ -289,8 +289,8 @@ export class GossipCore<State extends Json> implements Core {
 
   #merge(key: string, state: State, effects: Effect[]): void {
     const held = this.#state.get(key) ?? null;
-    const takesIt = held === null || this.#members.bug === "gossip-last-arrival-wins";
-    const merged = takesIt ? state : this.#versioning.merge(held, state);
+    const overwrites = held === null || this.#members.bug === "gossip-last-arrival-wins";
+    const merged = overwrites ? state : this.#versioning.merge(held, state);
     if (merged !== held && (held === null || !sameJson(merged, held))) {
       this.#set(key, merged, effects);
     }
@@ -300,7 +300,7 @@ export class GossipCore<State extends Json> implements Core {
     );
   }
 
-  /** Whether this replica already includes the state. Undecidable without versions. */
+  /** Whether this replica already includes the state. Without versions it is assumed to. */
   #includes(key: string, state: State): boolean {
     if (this.#config.versioning === "none") return true;
     const held = this.#state.get(key);

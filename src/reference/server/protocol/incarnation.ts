@@ -4,11 +4,13 @@ import type { Json, NodeName } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
 import type { Effect } from "./protocol.js";
 
-/**
- * Log entry at the beginning of each incarnation. `disk`: the first incarnation on this disk;
- * absent: 1.
- */
-export type BootEntry = { readonly boot: number; readonly disk?: number };
+/** The log entry at the beginning of each incarnation. */
+export type BootEntry = {
+  /** The number of the incarnation. */
+  readonly boot: number;
+  /** The first incarnation that used this disk. Absent if that is 1. */
+  readonly disk?: number;
+};
 
 export function isBootEntry(json: Json): json is BootEntry {
   return (
@@ -16,8 +18,8 @@ export function isBootEntry(json: Json): json is BootEntry {
   );
 }
 
-/** incarnations * operations per incarnation stays below 2^53. */
-const OPS_PER_LIFE = 2 ** 32;
+/** Each incarnation has this many operation numbers. 2^21 incarnations stay below 2^53. */
+const OPS_PER_INCARNATION = 2 ** 32;
 
 /**
  * Counts the starts of a node. P4 own-answers-only: replies to requests from before a restart must
@@ -28,14 +30,14 @@ const OPS_PER_LIFE = 2 ** 32;
  * starts. If that is not zero and the disk is empty, the disk is a new one.
  */
 export class Incarnation {
-  readonly #before: number;
+  readonly #previousStarts: number;
   #boot = 0;
   #disk = 1;
   #ops = 0;
 
-  /** `previousStarts`: counted by whoever starts the node. */
-  constructor(before = 0) {
-    this.#before = before;
+  /** `previousStarts` is counted by whoever starts the node. */
+  constructor(previousStarts = 0) {
+    this.#previousStarts = previousStarts;
   }
 
   recover(entry: BootEntry): void {
@@ -44,8 +46,9 @@ export class Incarnation {
   }
 
   start(effects: Effect[]): void {
-    if (this.#boot === 0) this.#disk = this.#before + 1;
-    this.#boot = Math.max(this.#boot, this.#before) + 1;
+    const isDiskEmpty = this.#boot === 0;
+    if (isDiskEmpty) this.#disk = this.#previousStarts + 1;
+    this.#boot = Math.max(this.#boot, this.#previousStarts) + 1;
     effects.push({ kind: "persist", entry: this.entry() });
   }
 
@@ -69,6 +72,6 @@ export class Incarnation {
   }
 
   nextOp(): number {
-    return this.#boot * OPS_PER_LIFE + this.#ops++;
+    return this.#boot * OPS_PER_INCARNATION + this.#ops++;
   }
 }

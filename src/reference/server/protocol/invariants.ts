@@ -8,7 +8,7 @@
  */
 
 export interface Invariants {
-  /** @throws unless it holds */
+  /** @throws an error that names the invariant, unless `holds` is true */
   assert(holds: boolean, invariant: string): void;
   /**
    * The cores of this class on the other nodes that run. What they have in memory may not be

@@ -14,17 +14,17 @@ export type LeaderMessage =
   | { readonly kind: "replicate"; readonly entries: readonly VersionedValue[] }
   /** Versions that must be applied atomically, and only after the versions in `after`. */
   | { readonly kind: "together"; readonly entries: readonly OrderedVersion[] }
-  /** [key, version]: the sender holds this version of the key or a later one. */
+  /** For each key, the sender holds this version or a later one. */
   | { readonly kind: "ack"; readonly acks: readonly Ack[] }
   /** From the leader: the follower has acknowledged everything up to this version. */
   | { readonly kind: "set-synced"; readonly upTo: number }
-  /**
-   * From a restarted leader, which asks for the version of the last `set-synced`, and the reply.
-   */
+  /** From a restarted leader, which asks for the version of the last `set-synced`. */
   | { readonly kind: "get-synced" }
+  /** The reply to `get-synced`. */
   | { readonly kind: "synced"; readonly upTo: number }
   /** Heartbeat with naive failover: the sender is the leader. */
   | { readonly kind: "lead" }
+  /** From the coordinator of a quorum read, which asks for the receiver's version of the key. */
   | { readonly kind: "read"; readonly op: number; readonly key: string }
   | QuorumReadReply;
 

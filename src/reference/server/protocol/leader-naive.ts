@@ -10,6 +10,7 @@ import { draw } from "../../../../checker/base/random.js";
 import type { Effect, Members } from "./protocol.js";
 
 const HEARTBEAT_MS = 50;
+/** Each node draws its timeout between these bounds once, when it starts. */
 const ELECTION_TIMEOUT_MS = [300, 600] as const;
 
 export class NaiveFailover {
@@ -61,10 +62,11 @@ export class NaiveFailover {
   receiveHeartbeat(from: NodeName, nowMs: number): boolean {
     const { self } = this.#members;
     if (this.#leader === self && self < from) return false;
-    const led = this.#leader === self;
+
+    const wasLeader = this.#leader === self;
     this.#leader = from;
     this.#heardMs = nowMs;
-    return led;
+    return wasLeader;
   }
 
   #sendHeartbeats(effects: Effect[]): void {

@@ -45,12 +45,9 @@ export class QuorumReads {
       effects.push({ kind: "reply", id, reply: { ok: true, value: own.value } });
       return;
     }
-    this.#reads.add(
-      op,
-      { id, answeredBy: new Set([this.#members.self]), best: own },
-      nowMs,
-      effects,
-    );
+
+    const read: PendingRead = { id, answeredBy: new Set([this.#members.self]), best: own };
+    this.#reads.add(op, read, nowMs, effects);
     const message: LeaderMessage = { kind: "read", op, key };
     for (const to of this.#members.peers) effects.push({ kind: "send", to, message });
   }
@@ -58,9 +55,11 @@ export class QuorumReads {
   receiveReply(from: NodeName, answer: QuorumReadReply, effects: Effect[]): void {
     const read = this.#reads.get(answer.op);
     if (read === undefined) return;
+
     read.answeredBy.add(from);
     if (answer.version > read.best.version) read.best = answer;
     if (read.answeredBy.size < this.#quorum) return;
+
     this.#reads.delete(answer.op);
     effects.push({ kind: "reply", id: read.id, reply: { ok: true, value: read.best.value } });
   }

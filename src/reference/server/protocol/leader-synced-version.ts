@@ -10,7 +10,7 @@ import type { Effect } from "./protocol.js";
 export class SyncedVersion {
   #upTo = 0;
 
-  /** Every key whose latest version is not greater is held in that version. */
+  /** The follower has the latest version of every key whose latest version is at most this. */
   get upTo(): number {
     return this.#upTo;
   }

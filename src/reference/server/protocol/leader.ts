@@ -34,6 +34,7 @@ import {
   isAtomicGroupEntry,
   isVersionedValue,
   persistVersions,
+  type VersionedValue,
   VersionStore,
 } from "./version-store.js";
 import { addTo } from "../../../../checker/base/lists.js";
@@ -142,13 +143,16 @@ export class LeaderCore implements Core {
     let reply: Reply = { ok: true, value: { leader: this.#members.self } };
     if (this.#naive === null) {
       reply = { ok: false, error: "unsupported", message: `${this.#config.leader} leads for ever` };
-    } else if (this.#naive.takeOver(effects)) this.#resendAll(effects);
+    } else if (this.#naive.takeOver(effects)) {
+      this.#resendAll(effects);
+    }
     effects.push({ kind: "reply", id, reply });
     return effects;
   }
 
   /**
-   * Naive takeover: sends everything that this node has; the others keep their greater versions.
+   * After a naive takeover, sends everything that this node has. The others keep their greater
+   * versions.
    */
   #resendAll(effects: Effect[]): void {
     this.#isLeader = true;
@@ -158,14 +162,19 @@ export class LeaderCore implements Core {
   #start(entries: readonly Json[], nowMs: number, effects: Effect[]): void {
     this.#entries = entries.length;
     for (const entry of entries) {
-      if (isVersionedValue(entry)) this.#versions.store(entry);
-      else if (isAtomicGroupEntry(entry)) {
+      if (isVersionedValue(entry)) {
+        this.#versions.store(entry);
+      } else if (isAtomicGroupEntry(entry)) {
         for (const each of entry.together) this.#versions.store(each);
         this.#progress.restoreGroup(entry.together);
-      } else if (isBootEntry(entry)) this.#incarnation.recover(entry);
-      else this.#syncedVersion.recover(entry);
+      } else if (isBootEntry(entry)) {
+        this.#incarnation.recover(entry);
+      } else {
+        this.#syncedVersion.recover(entry);
+      }
     }
     this.#incarnation.start(effects);
+
     // Acknowledgements are not in the log. After a restart the leader asks its followers, and
     // resends what they may lack.
     if (this.#isLeader) {
@@ -181,15 +190,7 @@ export class LeaderCore implements Core {
     const answer = (reply: Reply): void => void effects.push({ kind: "reply", id, reply });
     switch (request.op) {
       case "read":
-        if (this.#config.readFrom === "leader" && !this.#isLeader) answer(this.#notLeader());
-        else if (this.#config.readFrom === "quorum") {
-          const own = this.#versions.get(request.key) ?? NOTHING;
-          this.#reads.start(
-            { id, op: this.#incarnation.nextOp(), key: request.key, own },
-            nowMs,
-            effects,
-          );
-        } else answer({ ok: true, value: this.#versions.valueOf(request.key) });
+        this.#read(id, request.key, nowMs, effects);
         break;
       case "write":
         if (!this.#isLeader) answer(this.#notLeader());
@@ -197,16 +198,22 @@ export class LeaderCore implements Core {
         break;
       case "cas":
         // Compared and written in one step of the leader, which orders all writes.
-        if (!this.#isLeader) answer(this.#notLeader());
-        else if (!sameJson(this.#versions.valueOf(request.key), request.from)) {
+        if (!this.#isLeader) {
+          answer(this.#notLeader());
+        } else if (!sameJson(this.#versions.valueOf(request.key), request.from)) {
           answer(mismatch(this.#versions.valueOf(request.key)));
-        } else this.#write(id, request.key, request.to, nowMs, effects);
+        } else {
+          this.#write(id, request.key, request.to, nowMs, effects);
+        }
         break;
       case "txn":
-        if (this.#isLeader) this.#transactions.start(id, request.ops, nowMs, effects);
-        else if (this.#config.readFrom === "any" && isReadOnlyTxn(request.ops)) {
+        if (this.#isLeader) {
+          this.#transactions.start(id, request.ops, nowMs, effects);
+        } else if (this.#config.readFrom === "any" && isReadOnlyTxn(request.ops)) {
           answer(this.#readLocally(request.ops));
-        } else answer(this.#notLeader());
+        } else {
+          answer(this.#notLeader());
+        }
         break;
       case "voters":
         answer({
@@ -225,6 +232,18 @@ export class LeaderCore implements Core {
       case "health":
         answer({ ok: true, value: this.#health() });
         break;
+    }
+  }
+
+  #read(id: number, key: string, nowMs: number, effects: Effect[]): void {
+    const { readFrom } = this.#config;
+    if (readFrom === "leader" && !this.#isLeader) {
+      effects.push({ kind: "reply", id, reply: this.#notLeader() });
+    } else if (readFrom === "quorum") {
+      const own = this.#versions.get(key) ?? NOTHING;
+      this.#reads.start({ id, op: this.#incarnation.nextOp(), key, own }, nowMs, effects);
+    } else {
+      effects.push({ kind: "reply", id, reply: { ok: true, value: this.#versions.valueOf(key) } });
     }
   }
 
@@ -253,6 +272,7 @@ export class LeaderCore implements Core {
       writes.every(({ key }) => version > this.#versions.versionOf(key)),
       "a write has a greater version than the one that it replaces",
     );
+
     const versions: OrderedVersion[] = [];
     for (const { key, value } of writes) {
       versions.push({ key, version, value, after: this.#versions.versionOf(key) });
@@ -264,11 +284,14 @@ export class LeaderCore implements Core {
       effects,
     );
     this.#progress.replicate(versions, nowMs, effects);
+
     const [first] = writes;
     if (this.#config.writeQuorum === 0 || first === undefined) {
       effects.push({ kind: "reply", id, reply });
       return;
     }
+
+    // The reply waits for the write quorum.
     const write: WaitingWrite = {
       kind: "write",
       id,
@@ -283,25 +306,10 @@ export class LeaderCore implements Core {
 
   #message(from: NodeName, message: LeaderMessage, nowMs: number, effects: Effect[]): void {
     switch (message.kind) {
-      case "replicate": {
-        const acks: Ack[] = message.entries.map((entry) => {
-          // P5 never-older: an old version is dropped but still acknowledged, because the newer one
-          // replaces it.
-          const before = this.#versions.versionOf(entry.key);
-          if (this.#versions.store(entry, this.#members.bug === "leader-no-version-check")) {
-            effects.push({ kind: "persist", entry });
-          }
-          this.#members.invariants?.assert(
-            this.#versions.versionOf(entry.key) === Math.max(before, entry.version),
-            "a follower keeps the greater version (P5)",
-          );
-          return [entry.key, entry.version];
-        });
-        const answer: LeaderMessage = { kind: "ack", acks };
-        effects.push({ kind: "send", to: from, message: answer });
+      case "replicate":
+        this.#storeVersions(from, message.entries, effects);
         this.#storeReadyGroups(from, effects);
         break;
-      }
       case "together":
         this.#storeGroup(from, message.entries, effects);
         this.#storeReadyGroups(from, effects);
@@ -337,6 +345,26 @@ export class LeaderCore implements Core {
     }
   }
 
+  /** Stores independent versions from the leader, and acknowledges all of them. */
+  #storeVersions(from: NodeName, entries: readonly VersionedValue[], effects: Effect[]): void {
+    const ignoresVersions = this.#members.bug === "leader-no-version-check";
+    const acks: Ack[] = [];
+    for (const entry of entries) {
+      // P5 never-older: an old version is dropped but still acknowledged, because the newer one
+      // replaces it.
+      const before = this.#versions.versionOf(entry.key);
+      if (this.#versions.store(entry, ignoresVersions)) effects.push({ kind: "persist", entry });
+      this.#members.invariants?.assert(
+        this.#versions.versionOf(entry.key) === Math.max(before, entry.version),
+        "a follower keeps the greater version (P5)",
+      );
+      acks.push([entry.key, entry.version]);
+    }
+
+    const answer: LeaderMessage = { kind: "ack", acks };
+    effects.push({ kind: "send", to: from, message: answer });
+  }
+
   #storeGroup(from: NodeName, entries: readonly OrderedVersion[], effects: Effect[]): void {
     const kept = this.#versions.storeGroup(entries);
     // Versions that arrive too early are not acknowledged. So they are sent again if the missing
@@ -346,6 +374,7 @@ export class LeaderCore implements Core {
       entries.every(({ key, version }) => this.#versions.versionOf(key) >= version),
       "a follower has all keys of a transaction (P7)",
     );
+
     persistVersions(kept, effects);
     const answer: LeaderMessage = {
       kind: "ack",
@@ -354,13 +383,12 @@ export class LeaderCore implements Core {
     effects.push({ kind: "send", to: from, message: answer });
   }
 
+  /** Stores the groups that arrived early, and whose preceding versions are now here. */
   #storeReadyGroups(from: NodeName, effects: Effect[]): void {
-    for (
-      let late = this.#versions.takeReadyGroup();
-      late !== null;
-      late = this.#versions.takeReadyGroup()
-    ) {
-      this.#storeGroup(from, late, effects);
+    let group = this.#versions.takeReadyGroup();
+    while (group !== null) {
+      this.#storeGroup(from, group, effects);
+      group = this.#versions.takeReadyGroup();
     }
   }
 
@@ -368,23 +396,29 @@ export class LeaderCore implements Core {
     this.#progress.acknowledge(from, key, version);
     const writes = this.#writesByKey.get(key);
     if (writes === undefined) return;
+
     // A follower with a later version of the key needs no earlier one, so it also counts for those
     // writes.
     for (const write of writes) {
       if (write.version > version) continue;
       write.ackedBy.add(from);
       if (write.ackedBy.size < this.#config.writeQuorum) continue;
-      const { invariants, peers } = this.#members;
-      invariants?.assert(
-        invariants
-          .listPeers(LeaderCore)
-          .filter((peer) => peer.#versions.versionOf(key) < write.version).length <=
-          peers.length - this.#config.writeQuorum,
-        "a write quorum has an acknowledged write, or a later one",
-      );
+
+      this.#assertOnQuorum(write);
       this.#forget(write);
       effects.push({ kind: "reply", id: write.id, reply: write.reply });
     }
+  }
+
+  #assertOnQuorum({ key, version }: WaitingWrite): void {
+    const { invariants, peers } = this.#members;
+    if (invariants === undefined) return;
+    const followers = invariants.listPeers(LeaderCore);
+    const lacking = followers.filter((peer) => peer.#versions.versionOf(key) < version);
+    invariants.assert(
+      lacking.length <= peers.length - this.#config.writeQuorum,
+      "a write quorum has an acknowledged write, or a later one",
+    );
   }
 
   #stepDown(effects: Effect[]): void {
@@ -396,15 +430,7 @@ export class LeaderCore implements Core {
 
   #timer(name: string, nowMs: number, effects: Effect[]): void {
     if (name === this.#writes.timer) {
-      for (const write of this.#writes.expire(nowMs, effects)) {
-        this.#forget(write);
-        const message = `stored at the leader and at ${write.ackedBy.size} of ${this.#config.writeQuorum} followers in time`;
-        effects.push({
-          kind: "reply",
-          id: write.id,
-          reply: { ok: false, error: "partial", message },
-        });
-      }
+      this.#expireWrites(nowMs, effects);
     } else if (name === this.#reads.timer) {
       this.#reads.expire(nowMs, effects);
     } else if (name === this.#progress.timer) {
@@ -412,7 +438,19 @@ export class LeaderCore implements Core {
       else this.#progress.stop();
     } else if (name === this.#naive?.timer) {
       if (this.#naive.tick(nowMs, effects)) this.#resendAll(effects);
-    } else if (name === this.#transactions.timer) this.#transactions.runDueSteps(nowMs, effects);
+    } else if (name === this.#transactions.timer) {
+      this.#transactions.runDueSteps(nowMs, effects);
+    }
+  }
+
+  #expireWrites(nowMs: number, effects: Effect[]): void {
+    for (const write of this.#writes.expire(nowMs, effects)) {
+      this.#forget(write);
+      const { id, ackedBy } = write;
+      const followers = `${ackedBy.size} of ${this.#config.writeQuorum} followers`;
+      const message = `stored at the leader and at ${followers} in time`;
+      effects.push({ kind: "reply", id, reply: { ok: false, error: "partial", message } });
+    }
   }
 
   #forget(write: WaitingWrite): void {

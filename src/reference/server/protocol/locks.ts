@@ -10,7 +10,7 @@
  */
 
 export interface LockOwner {
-  /** Smaller is older. Unique. */
+  /** The owner's place in the order of arrival: an older owner has a smaller, unique number. */
   readonly age: number;
 }
 
@@ -21,7 +21,7 @@ interface Claim<T> {
 
 interface Queue<T> {
   readonly holders: Claim<T>[];
-  /** Oldest first. */
+  /** The requests that are not granted yet, oldest owner first. */
   readonly waiting: Claim<T>[];
 }
 
@@ -51,10 +51,12 @@ export class Locks<T extends LockOwner> {
     if (queue.holders.some((claim) => claim.owner === owner)) {
       return { granted: true, wounded: [], woken: [] };
     }
+
     const claim = { owner, exclusive };
     const place = queue.waiting.findIndex((other) => other.owner.age > owner.age);
     queue.waiting.splice(place === -1 ? queue.waiting.length : place, 0, claim);
     this.#keysOf(owner).add(key);
+
     const inTheWay = queue.holders.filter(
       (other) => conflict(claim, other) && other.owner.age > owner.age,
     );
@@ -106,6 +108,7 @@ export class Locks<T extends LockOwner> {
   #grant(key: string): T[] {
     const queue = this.#queues.get(key);
     if (queue === undefined) return [];
+
     const granted: T[] = [];
     for (let at = 0; at < queue.waiting.length; ) {
       const claim = queue.waiting[at]!;
@@ -118,6 +121,7 @@ export class Locks<T extends LockOwner> {
       queue.holders.push(claim);
       granted.push(claim.owner);
     }
+
     if (queue.holders.length === 0 && queue.waiting.length === 0) this.#queues.delete(key);
     return granted;
   }

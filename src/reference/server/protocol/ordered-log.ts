@@ -23,7 +23,9 @@ export type OrderedEntry = {
  */
 export class OrderedLog {
   readonly #entries: OrderedEntry[] = [];
+  /** The operation number and origin of every entry. */
   readonly #known = new Set<string>();
+  /** The value of each key, and the position of the entry that wrote it. */
   readonly #held = new Map<string, { readonly value: Json; readonly position: number }>();
 
   /** Number of applied entries. */
@@ -59,7 +61,7 @@ export class OrderedLog {
     return this.#held.get(key)?.value ?? null;
   }
 
-  /** The position of the latest write of the key; 0: never written. */
+  /** The position of the latest write of the key, or 0 if it was never written. */
   positionOf(key: string): number {
     return this.#held.get(key)?.position ?? 0;
   }

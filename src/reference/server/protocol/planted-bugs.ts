@@ -9,14 +9,15 @@
 
 export interface PlantedBug {
   readonly name: string;
-  /** As for `--mode`. */
+  /** The mode that can have the bug, as for `--mode`. */
   readonly mode: string;
   /** The violated property, named after the checker that detects it. */
   readonly breaks: "linearizable" | "regular" | "fresh" | "converges";
   /** One line that explains the mistake. */
   readonly description: string;
-  /** The `--workload` and `--nemesis` that reveal it. */
+  /** The `--workload` that reveals the bug. */
   readonly workload: string;
+  /** The `--nemesis` that reveals the bug. */
   readonly nemesis: string;
   /** Further flags that are needed to reveal it. */
   readonly flags?: string;
@@ -134,7 +135,7 @@ export const PLANTED_BUGS = [
 
 export type BugName = (typeof PLANTED_BUGS)[number]["name"];
 
-/** null: there is no bug of this name. */
+/** Returns the bug of this name, or null if there is none. */
 export function findPlantedBug(name: string): (PlantedBug & { readonly name: BugName }) | null {
   return PLANTED_BUGS.find((bug) => bug.name === name) ?? null;
 }

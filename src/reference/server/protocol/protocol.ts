@@ -48,7 +48,7 @@ export type Effect =
   | { readonly kind: "persist"; readonly entry: Json }
   /** Replaces the whole log by these entries. */
   | { readonly kind: "compact"; readonly entries: readonly Json[] }
-  /** May be lost. `delayMs` holds back this one message (the injected delay). */
+  /** A message to a peer, which may be lost. `delayMs`, the injected delay, holds it back. */
   | {
       readonly kind: "send";
       readonly to: NodeName;
@@ -75,8 +75,8 @@ export interface Members {
   readonly seed: number;
   /** How often this node was started before, counted by whoever starts it. Absent: not counted. */
   readonly previousStarts?: number;
-  /** The planted bug of this node; absent: none. */
+  /** The planted bug of this node, if it has one. */
   readonly bug?: BugName;
-  /** Absent: they are not checked. */
+  /** Lets the core assert its invariants. If absent, they are not checked. */
   readonly invariants?: Invariants;
 }

@@ -12,8 +12,9 @@ const RESEND_AFTER_MS = 200;
 const BACKOFF_MAX = 4;
 /** Interval of the resend timer. */
 const RESEND_INTERVAL_MS = 50;
-/** Limits per follower and timer, so that a follower that was down for long is not flooded. */
+/** The limit for one follower and one firing of the timer, which avoids flooding the follower. */
 const ENTRIES_PER_RESEND_MAX = 1024;
+/** Independent versions are sent again in messages of at most this many. */
 const ENTRIES_PER_MESSAGE_MAX = 16;
 
 /** A follower learns up to which version it is in sync after every so many versions. */
@@ -27,9 +28,10 @@ interface Unacked {
 
 interface Follower {
   readonly name: NodeName;
-  /** By key, ordered by the time of sending, oldest first. */
+  /** The unacknowledged keys, ordered by the time of sending, oldest first. */
   readonly unacked: Map<string, Unacked>;
   readonly atomicGroups: AtomicGroups;
+  /** The factor by which the time until the next resend is stretched. */
   backoff: number;
   /**
    * Whether it has reported its synced version since the leader's restart. Until then all keys
@@ -62,19 +64,7 @@ export class ReplicationProgress {
     this.#delay = delay;
     this.#versions = versions;
     this.#resendAfterMs = RESEND_AFTER_MS + 2 * delay.maxMs;
-    this.#followers = new Map(
-      followers.map((name) => [
-        name,
-        {
-          name,
-          unacked: new Map(),
-          atomicGroups: new AtomicGroups(),
-          backoff: 1,
-          hasReported: true,
-          syncedVersion: 0,
-        },
-      ]),
-    );
+    this.#followers = new Map(followers.map((name) => [name, createFollower(name)]));
   }
 
   /** Sends the versions of one write or transaction to all followers. */
@@ -83,6 +73,7 @@ export class ReplicationProgress {
       entries.map(({ key, version, value }) => ({ key, version, value })),
     );
     const group: Json = { kind: "together", entries };
+
     for (const { name, unacked, atomicGroups } of this.#followers.values()) {
       const isGroup = entries.length > 1 || entries.some(({ key }) => atomicGroups.has(key));
       atomicGroups.add(entries);
@@ -112,9 +103,9 @@ export class ReplicationProgress {
   }
 
   /**
-   * Marks all keys as unacknowledged by every follower. `askedMs`: when the followers are asked for
-   * their synced version before anything is sent again; null: they are not asked, and everything is
-   * sent at once.
+   * Marks all keys as unacknowledged by every follower. If `askedMs` is the current time, the
+   * followers are first asked for their synced version. If it is null, they are not asked, and
+   * everything is due at once.
    */
   markAllUnacknowledged(keys: Iterable<string>, askedMs: number | null, effects: Effect[]): void {
     for (const key of keys) {
@@ -122,6 +113,7 @@ export class ReplicationProgress {
       const sentMs = askedMs ?? Number.NEGATIVE_INFINITY;
       for (const { unacked } of this.#followers.values()) unacked.set(key, { version, sentMs });
     }
+
     for (const follower of this.#followers.values()) {
       follower.hasReported = askedMs === null || follower.unacked.size === 0;
       if (!follower.hasReported) {
@@ -135,6 +127,7 @@ export class ReplicationProgress {
   receiveSyncedVersion(from: NodeName, upTo: number, nowMs: number, effects: Effect[]): void {
     const follower = this.#followers.get(from);
     if (follower === undefined || follower.hasReported) return;
+
     follower.hasReported = true;
     follower.backoff = 1;
     follower.syncedVersion = upTo;
@@ -170,6 +163,7 @@ export class ReplicationProgress {
     this.#armed = false;
   }
 
+  /** Must be called when the timer fires. */
   resend(nowMs: number, effects: Effect[]): void {
     this.#armed = false;
     for (const follower of this.#followers.values()) {
@@ -202,18 +196,16 @@ export class ReplicationProgress {
   #resendDue(follower: Follower, nowMs: number, effects: Effect[]): void {
     const due = this.#due(follower, nowMs);
     if (due.length === 0) return;
+
     follower.backoff = Math.min(2 * follower.backoff, BACKOFF_MAX);
     for (const { key, version } of due.flat()) {
       markSent(follower.unacked, key, { version, sentMs: nowMs });
     }
+
     const single = due.filter(({ length }) => length === 1).flat();
     for (let at = 0; at < single.length; at += ENTRIES_PER_MESSAGE_MAX) {
-      effects.push(
-        this.#delay.send(
-          follower.name,
-          createReplicateMessage(single.slice(at, at + ENTRIES_PER_MESSAGE_MAX)),
-        ),
-      );
+      const batch = single.slice(at, at + ENTRIES_PER_MESSAGE_MAX);
+      effects.push(this.#delay.send(follower.name, createReplicateMessage(batch)));
     }
     for (const entries of due.filter(({ length }) => length > 1)) {
       effects.push(this.#delay.send(follower.name, { kind: "together", entries }));
@@ -226,10 +218,10 @@ export class ReplicationProgress {
     const taken = new Set<string>();
     let groupByKey: ReturnType<AtomicGroups["groupByKey"]> | null = null;
     for (const [key, { sentMs }] of unacked) {
-      if (taken.size >= ENTRIES_PER_RESEND_MAX || sentMs + this.#resendAfterMs * backoff > nowMs) {
-        break;
-      }
+      const isTooRecent = sentMs + this.#resendAfterMs * backoff > nowMs;
+      if (taken.size >= ENTRIES_PER_RESEND_MAX || isTooRecent) break;
       if (taken.has(key)) continue;
+
       groupByKey ??= atomicGroups.groupByKey();
       // Keys whose latest version is acknowledged need not be sent again.
       const keys = [...(groupByKey.get(key) ?? [key])].filter((each) => unacked.has(each));
@@ -240,18 +232,28 @@ export class ReplicationProgress {
   }
 
   #arm(effects: Effect[]): void {
-    if (this.#armed || [...this.#followers.values()].every(({ unacked }) => unacked.size === 0)) {
-      return;
-    }
+    if (this.#armed) return;
+    if ([...this.#followers.values()].every(({ unacked }) => unacked.size === 0)) return;
     this.#armed = true;
     effects.push({ kind: "timer", name: this.timer, afterMs: RESEND_INTERVAL_MS });
   }
 }
 
+function createFollower(name: NodeName): Follower {
+  return {
+    name,
+    unacked: new Map(),
+    atomicGroups: new AtomicGroups(),
+    backoff: 1,
+    hasReported: true,
+    syncedVersion: 0,
+  };
+}
+
 /** Moves the key to the end, because the map is ordered by the time of sending. */
-function markSent(unacked: Map<string, Unacked>, key: string, now: Unacked): void {
+function markSent(unacked: Map<string, Unacked>, key: string, sent: Unacked): void {
   unacked.delete(key);
-  unacked.set(key, now);
+  unacked.set(key, sent);
 }
 
 function createReplicateMessage(entries: readonly VersionedValue[]): Json {

@@ -22,14 +22,18 @@ import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { isOrderedWrite, type OrderedWrite, type OrderedEntry, OrderedLog } from "./ordered-log.js";
 
 type Message =
+  /** To the sequencer: assign this write a position. */
   | { readonly kind: "order"; readonly op: number; readonly change: OrderedWrite }
+  /** From the sequencer: the entries that follow the position `from`. */
   | { readonly kind: "ordered"; readonly from: number; readonly entries: readonly OrderedEntry[] }
-  /** To the node that received the client's request. */
+  /** To the node that received the client's request: the sender has stored the write. */
   | { readonly kind: "stored"; readonly op: number }
   /** To the sequencer: send the entries after this position. */
   | { readonly kind: "have"; readonly applied: number }
+  /** To the sequencer: report the latest position. `so-far` is the reply. */
   | { readonly kind: "how-far"; readonly op: number }
   | { readonly kind: "so-far"; readonly op: number; readonly position: number }
+  /** To every peer, for a read quorum: report the value of the key. `fetched` is the reply. */
   | { readonly kind: "fetch"; readonly op: number; readonly key: string }
   | {
       readonly kind: "fetched";
@@ -52,10 +56,11 @@ interface PendingRead {
   readonly id: number;
   readonly key: string;
   readonly answeredBy: Set<NodeName>;
-  /** The position that this replica must reach; null: not known yet. */
+  /** The position that this replica must reach, or null until the sequencer has reported it. */
   awaited: number | null;
-  /** The newest answer. */
+  /** The position of the newest answer so far. */
   position: number;
+  /** The value of the newest answer so far. */
   value: Json;
 }
 
@@ -163,20 +168,11 @@ export class SequencerCore implements Core {
 
   #change(id: number, change: OrderedWrite, now: Now, effects: Effect[]): void {
     const op = this.#incarnation.nextOp();
-    this.#open.add(
-      op,
-      { kind: "writing", id, change, storedBy: new Set(), result: null },
-      now.nowMs,
-      effects,
-    );
+    const write: PendingWrite = { kind: "writing", id, change, storedBy: new Set(), result: null };
+    this.#open.add(op, write, now.nowMs, effects);
+
     if (this.#isSequencer) this.#order(this.#members.self, op, change, effects);
-    else {
-      effects.push({
-        kind: "send",
-        to: this.#config.sequencer,
-        message: { kind: "order", op, change },
-      });
-    }
+    else this.#send(this.#config.sequencer, { kind: "order", op, change }, effects);
   }
 
   /** On the sequencer: assigns the next position. Ignores duplicates. */
@@ -202,26 +198,29 @@ export class SequencerCore implements Core {
       }),
       "all replicas apply the sequencer's order",
     );
+
     effects.push({ kind: "persist", entry });
     const result = this.#log.append(entry);
+
     const { origin, op } = entry;
     const { self } = this.#members;
     if (origin !== self) {
-      effects.push({ kind: "send", to: origin, message: { kind: "stored", op } });
-    } else {
-      const write = this.#open.get(op);
-      if (write?.kind === "writing") {
-        write.result = result;
-        this.#stored(self, op, effects);
-      }
+      this.#send(origin, { kind: "stored", op }, effects);
+      return;
     }
+    const write = this.#open.get(op);
+    if (write?.kind !== "writing") return;
+    write.result = result;
+    this.#stored(self, op, effects);
   }
 
+  /** Counts a replica that has the write, and replies once this node and a quorum have it. */
   #stored(by: NodeName, op: number, effects: Effect[]): void {
     const write = this.#open.get(op);
     if (write?.kind !== "writing") return;
     write.storedBy.add(by);
     if (write.result === null || write.storedBy.size < this.#config.writeQuorum) return;
+
     this.#open.delete(op);
     const { invariants, self, peers } = this.#members;
     invariants?.assert(
@@ -241,25 +240,19 @@ export class SequencerCore implements Core {
       effects.push({ kind: "reply", id, reply: { ok: true, value } });
       return;
     }
+
     const op = this.#incarnation.nextOp();
     const own = { answeredBy: new Set([self]), position: this.#log.positionOf(key), value };
-    this.#open.add(
-      op,
-      { kind: "reading", id, key, awaited: waits ? null : 0, ...own },
-      now.nowMs,
-      effects,
-    );
-    if (waits) effects.push({ kind: "send", to: sequencer, message: { kind: "how-far", op } });
+    const read: PendingRead = { kind: "reading", id, key, awaited: waits ? null : 0, ...own };
+    this.#open.add(op, read, now.nowMs, effects);
+
+    if (waits) this.#send(sequencer, { kind: "how-far", op }, effects);
     if (readQuorum > 1) {
-      for (const to of peers) {
-        effects.push({ kind: "send", to, message: { kind: "fetch", op, key } });
-      }
+      for (const to of peers) this.#send(to, { kind: "fetch", op, key }, effects);
     }
   }
 
   #message(from: NodeName, message: Message, effects: Effect[]): void {
-    const tell = (answer: Message): void =>
-      void effects.push({ kind: "send", to: from, message: answer });
     switch (message.kind) {
       case "order":
         if (this.#isSequencer) this.#order(from, message.op, message.change, effects);
@@ -279,7 +272,11 @@ export class SequencerCore implements Core {
       }
       case "how-far":
         if (this.#isSequencer) {
-          tell({ kind: "so-far", op: message.op, position: this.#log.applied });
+          this.#send(
+            from,
+            { kind: "so-far", op: message.op, position: this.#log.applied },
+            effects,
+          );
         }
         break;
       case "so-far": {
@@ -292,12 +289,9 @@ export class SequencerCore implements Core {
       }
       case "fetch": {
         const { op, key } = message;
-        tell({
-          kind: "fetched",
-          op,
-          position: this.#log.positionOf(key),
-          value: this.#log.valueOf(key),
-        });
+        const position = this.#log.positionOf(key);
+        const value = this.#log.valueOf(key);
+        this.#send(from, { kind: "fetched", op, position, value }, effects);
         break;
       }
       case "fetched":
@@ -306,37 +300,39 @@ export class SequencerCore implements Core {
     }
   }
 
-  /** Drops entries that start after a gap, and requests the missing ones. */
+  /** Applies the sequencer's entries. After a gap, it drops them and requests the missing ones. */
   #follow(from: number, entries: readonly OrderedEntry[], effects: Effect[]): void {
     const { applied } = this.#log;
     if (from > applied) {
       this.#requestMissing(effects);
       return;
     }
+
     for (const entry of entries.slice(Math.max(0, applied - from))) this.#apply(entry, effects);
     this.#answerReads(effects);
+    // After a full batch the sequencer may have more.
     if (entries.length === BATCH_MAX) this.#requestMissing(effects);
   }
 
   #requestMissing(effects: Effect[]): void {
-    const { sequencer } = this.#config;
     if (this.#isSequencer) return;
-    effects.push({
-      kind: "send",
-      to: sequencer,
-      message: { kind: "have", applied: this.#log.applied },
-    });
+    this.#send(this.#config.sequencer, { kind: "have", applied: this.#log.applied }, effects);
   }
 
+  #send(to: NodeName, message: Message, effects: Effect[]): void {
+    effects.push({ kind: "send", to, message });
+  }
+
+  /** Answers the reads that have their quorum, and whose position this replica has reached. */
   #answerReads(effects: Effect[]): void {
     for (const [op, open] of this.#open.entries()) {
-      if (open.kind !== "reading" || open.awaited === null || open.awaited > this.#log.applied) {
-        continue;
-      }
-      if (open.answeredBy.size < this.#config.readQuorum) continue;
+      if (open.kind !== "reading") continue;
+      const isBehind = open.awaited === null || open.awaited > this.#log.applied;
+      if (isBehind || open.answeredBy.size < this.#config.readQuorum) continue;
+
       this.#open.delete(op);
-      const value =
-        this.#log.positionOf(open.key) > open.position ? this.#log.valueOf(open.key) : open.value;
+      const isOwnNewer = this.#log.positionOf(open.key) > open.position;
+      const value = isOwnNewer ? this.#log.valueOf(open.key) : open.value;
       effects.push({ kind: "reply", id: open.id, reply: { ok: true, value } });
     }
   }
@@ -368,6 +364,7 @@ export class SequencerCore implements Core {
         });
         continue;
       }
+
       const message =
         open.answeredBy.size < readQuorum
           ? `${open.answeredBy.size} of ${readQuorum} replicas answered in time; nothing was done`

@@ -26,8 +26,9 @@ export interface SimulationOptions {
   readonly latencyMs: RangeMs;
   /** Additional latency of a message between two nodes, ms. `draw` returns numbers in [0, 1). */
   readonly distanceMs?: (from: NodeName, to: NodeName, draw: () => number) => number;
-  /** Probabilities, 0 to 1, that a message between nodes is lost or arrives twice. */
+  /** The probability, 0 to 1, that a message between nodes is lost. */
   readonly lossRate: number;
+  /** The probability, 0 to 1, that a message between nodes arrives twice. */
   readonly duplicateRate: number;
   /** Time until an entry is durable. */
   readonly diskMs: RangeMs;
@@ -42,6 +43,7 @@ export interface SimulationOptions {
 /** The name under which `links` knows the clients. Never the name of a node. */
 const CLIENTS = "clients";
 
+/** What a wall clock without skew shows when the simulation starts, ms since 1970. */
 const EPOCH_MS = 1_700_000_000_000;
 /**
  * Probability that a message on a cut link is held until the link heals, as TCP does, rather than
@@ -71,7 +73,7 @@ interface SimulatedNode {
   readonly rate: number;
   /** Number of starts. Events of an earlier incarnation are ignored. */
   incarnation: number;
-  /** null while the node is down. */
+  /** The node's core, or null while the node is down. */
   core: Core | null;
   paused: boolean;
   /** Events that arrived while the node was paused. */
@@ -81,11 +83,13 @@ interface SimulatedNode {
   /** Remaining effects in order. If `writing`, the first one is a persist in progress. */
   effects: Effect[];
   writing: boolean;
-  /** Added to the time of each write, and the number of writes that it has delayed. */
+  /** Added to the time of each write. */
   diskDelayMs: number;
+  /** The number of writes that `diskDelayMs` has delayed. */
   delayedWrites: number;
+  /** For each timer, the token of its latest request. Earlier requests do not fire. */
   timers: Map<string, number>;
-  /** Number of effects after which the node crashes; null: it does not. */
+  /** The number of further effects after which the node crashes, or null for no crash. */
   crashAfter: number | null;
 }
 
@@ -98,6 +102,7 @@ export class Simulation {
   readonly #pendingRequests = new Map<number, PendingRequest>();
   #losesMessages = true;
   #hasWipedDisk = false;
+  /** The latest result of `#bytesOf`. */
   #measured: { readonly message: Json; readonly bytes: number } = { message: null, bytes: 4 };
   #nowMs = 0;
   #draws = 0;
@@ -143,9 +148,10 @@ export class Simulation {
   }
 
   /**
-   * If the node crashes, there may never be a reply. `from`: the node from whose data centre the
-   * client asks. Its messages then share the links of that node. Default: a client next to the
-   * asked node.
+   * Sends a client's request to a node. If the node crashes, there may never be a reply.
+   *
+   * `from` is the node from whose data centre the client asks. Its messages then share the links of
+   * that node. By default the client is next to the asked node.
    */
   request(
     to: NodeName,
@@ -176,6 +182,7 @@ export class Simulation {
   start(name: NodeName): void {
     const node = this.#node(name);
     if (node.core !== null) return;
+
     const others = this.#options.nodes.filter((other) => other !== name);
     const { createCore, seed } = this.#options;
     const invariants = this.#createInvariants(name, others);
@@ -187,6 +194,8 @@ export class Simulation {
       invariants,
     });
     this.#step(node, { kind: "start", entries: node.durable.map(parse), ...this.#now(node) });
+
+    // Both ends of each new connection learn of it after one latency.
     const { incarnation } = node;
     for (const peer of others) {
       const other = this.#node(peer);
@@ -207,7 +216,10 @@ export class Simulation {
     if (node.core === null) return;
     this.#trace(node, "crashes");
     const [first] = node.effects;
-    if (node.writing && first !== undefined && this.#draw("kept") < KEPT_RATE) keep(node, first);
+    if (node.writing && first !== undefined && this.#draw("kept") < KEPT_RATE) {
+      writeToDisk(node, first);
+    }
+
     node.core = null;
     node.paused = false;
     node.crashAfter = null;
@@ -379,7 +391,7 @@ export class Simulation {
         node.inbox.push(done);
         return;
       }
-      keep(node, effect);
+      writeToDisk(node, effect);
       node.writing = false;
       node.effects.shift();
       this.#trace(node, "has persisted", effect);
@@ -401,14 +413,14 @@ export class Simulation {
       const { incarnation } = node;
       const { to, message } = effect;
       const transmit = (): void => this.#transmit(node.name, to, message, this.#bytesOf(message));
-      if (effect.delayMs === undefined) transmit();
-      // A delayed message waits inside its sender, and is lost if the sender crashes.
-      else {
-        this.after(
-          effect.delayMs,
-          () => node.incarnation === incarnation && node.core !== null && transmit(),
-        );
+      if (effect.delayMs === undefined) {
+        transmit();
+        return;
       }
+      // A delayed message waits inside its sender, and is lost if the sender crashes.
+      this.after(effect.delayMs, () => {
+        if (node.incarnation === incarnation && node.core !== null) transmit();
+      });
     }
   }
 
@@ -425,33 +437,28 @@ export class Simulation {
     for (let copy = 0; copy < copies; copy++) {
       if (this.#draw("loss") < this.#options.lossRate && this.#losesMessages) continue;
       for (const lateMs of this.links.drawDelays(from, to, bytes, (label) => this.#draw(label))) {
-        this.after(
-          this.#drawMs("latency", this.#options.latencyMs) + this.#distanceMs(from, to) + lateMs,
-          () => this.#arrive(from, to, message, bytes),
-        );
+        const afterMs = this.#drawLatencyMs("latency", from, to) + lateMs;
+        this.after(afterMs, () => this.#arrive(from, to, message, bytes));
       }
     }
   }
 
   #arrive(from: NodeName, to: NodeName, message: Json, bytes: number): void {
-    if (!this.links.isCut(from, to)) {
-      const node = this.#node(to);
-      this.links.countPassed(from, to, bytes);
-      this.#deliver(node, node.incarnation, { kind: "message", from, message });
-    } else {
+    if (this.links.isCut(from, to)) {
       const isHeld = this.#draw("held") < HELD_RATE;
-      this.links.hold(
-        from,
-        to,
-        bytes,
-        isHeld ? () => this.#arrive(from, to, message, bytes) : null,
-      );
+      const deliver = isHeld ? () => this.#arrive(from, to, message, bytes) : null;
+      this.links.hold(from, to, bytes, deliver);
+      return;
     }
+
+    const node = this.#node(to);
+    this.links.countPassed(from, to, bytes);
+    this.#deliver(node, node.incarnation, { kind: "message", from, message });
   }
 
   /**
-   * Between a client and a node: delayed, and held while the link is cut, but never lost or
-   * duplicated.
+   * Sends a message between a client and a node. It is delayed, and held while the link is cut, but
+   * never lost or duplicated.
    */
   #sendOnConnection(
     from: NodeName,
@@ -462,20 +469,21 @@ export class Simulation {
   ): void {
     const [lateMs = 0] = this.links.drawDelays(from, to, bytes, (what) => this.#draw(what));
     const arrive = (): void => {
-      if (this.links.isCut(from, to)) this.links.hold(from, to, bytes, arrive);
-      else {
-        this.links.countPassed(from, to, bytes);
-        deliver();
+      if (this.links.isCut(from, to)) {
+        this.links.hold(from, to, bytes, arrive);
+        return;
       }
+      this.links.countPassed(from, to, bytes);
+      deliver();
     };
-    this.after(
-      this.#drawMs(label, this.#options.latencyMs) + this.#distanceMs(from, to) + lateMs,
-      arrive,
-    );
+    this.after(this.#drawLatencyMs(label, from, to) + lateMs, arrive);
   }
 
-  #distanceMs(from: NodeName, to: NodeName): number {
-    return this.#options.distanceMs?.(from, to, () => this.#draw("distance")) ?? 0;
+  /** Draws the time that a message takes on a link without faults. */
+  #drawLatencyMs(label: string, from: NodeName, to: NodeName): number {
+    const latencyMs = this.#drawMs(label, this.#options.latencyMs);
+    const distanceMs = this.#options.distanceMs?.(from, to, () => this.#draw("distance")) ?? 0;
+    return latencyMs + distanceMs;
   }
 
   #setTimer(node: SimulatedNode, name: string, afterMs: number): void {
@@ -505,7 +513,12 @@ export class Simulation {
 }
 
 function newNode(name: NodeName, skewMs: number, rate: number): SimulatedNode {
-  const empty = {
+  return {
+    name,
+    skewMs,
+    rate,
+    incarnation: 0,
+    core: null,
     paused: false,
     inbox: [],
     durable: [],
@@ -516,13 +529,13 @@ function newNode(name: NodeName, skewMs: number, rate: number): SimulatedNode {
     timers: new Map(),
     crashAfter: null,
   };
-  return { name, skewMs, rate, incarnation: 0, core: null, ...empty };
 }
 
 /** Applies a persist or compact effect to the disk. */
-function keep(node: SimulatedNode, effect: Effect): void {
-  if (effect.kind === "persist") node.durable.push(JSON.stringify(effect.entry));
-  else if (effect.kind === "compact") {
+function writeToDisk(node: SimulatedNode, effect: Effect): void {
+  if (effect.kind === "persist") {
+    node.durable.push(JSON.stringify(effect.entry));
+  } else if (effect.kind === "compact") {
     node.durable = effect.entries.map((entry) => JSON.stringify(entry));
   }
 }

@@ -45,7 +45,7 @@ interface Link {
 const REORDER_MS = 30;
 
 export class SimulatedLinks {
-  /** By sender, then by receiver. */
+  /** The links by sender, then by receiver. */
   readonly #links = new Map<NodeName, Map<NodeName, Link>>();
   #held = 0;
 
@@ -89,6 +89,7 @@ export class SimulatedLinks {
   ): readonly number[] {
     const { faults, counts } = this.#link(from, to);
     if (faults.size === 0) return ON_TIME;
+
     let copies = 1;
     let lateMs = 0;
     for (const { loss = 0, duplicate = 0, reorder = 0, extraMs } of faults.values()) {
@@ -117,8 +118,8 @@ export class SimulatedLinks {
   }
 
   /**
-   * Registers a message on a cut link. `deliver` is called after the link heals; null: the message
-   * is lost.
+   * Registers a message on a cut link. `deliver` is called after the link heals. If it is null, the
+   * message is lost.
    */
   hold(from: NodeName, to: NodeName, bytes: number, deliver: (() => void) | null): void {
     const { counts, held } = this.#link(from, to);
@@ -130,6 +131,7 @@ export class SimulatedLinks {
   #link(from: NodeName, to: NodeName): Link {
     const known = this.#links.get(from)?.get(to);
     if (known !== undefined) return known;
+
     const made: Link = {
       cut: false,
       held: [],

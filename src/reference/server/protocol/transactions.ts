@@ -59,6 +59,7 @@ const LEVELS: { readonly [isolation in Isolation]: Level } = {
   "read-uncommitted": { sees: "uncommitted", locks: "writes" },
 };
 
+/** The bounds of the pause between two steps of a transaction, unless it is configured. */
 const STEP_DELAY_MS = [0.2, 2] as const;
 
 interface Transaction {
@@ -70,7 +71,9 @@ interface Transaction {
    * on.
    */
   readonly writes: ReadonlySet<string>;
+  /** The results of the operations that it has executed so far. */
   readonly done: DoneMicroOp[];
+  /** Its buffered writes. */
   readonly written: Map<string, Json>;
   /** For each of its scans, whether that protects a key. */
   readonly scanned: ((key: string) => boolean)[];
@@ -83,7 +86,7 @@ interface Transaction {
    * reads.
    */
   readonly expected: Map<string, Json>;
-  /** When its next step is due. Undefined while it waits for a lock. */
+  /** When its next step is due. Meaningless while it waits for a lock. */
   dueMs: number;
 }
 
@@ -116,7 +119,7 @@ export interface TransactionsOptions {
   readonly read: (key: string) => Json;
   /** Lists that together have all keys with a committed value. */
   readonly keys: () => readonly Iterable<string>[];
-  /** Commits atomically. Must call `replacing` for each key. */
+  /** Commits atomically. Must call `beforeReplace` for each key. */
   readonly commit: (commit: TransactionCommit, nowMs: number, effects: Effect[]) => void;
 }
 
@@ -154,6 +157,7 @@ export class Transactions {
     if (this.#options.isolation === "snapshot-isolation") {
       for (const [, key] of ops) this.#expect(txn, key);
     }
+
     this.#active.add(txn);
     this.#step(txn, { nowMs, effects });
     this.#arm({ nowMs, effects });
@@ -173,12 +177,10 @@ export class Transactions {
 
   /** Called before a single write. It does not wait: transactions that hold the key are aborted. */
   seize(key: string, nowMs: number, effects: Effect[]): void {
-    this.#applyLockChanges(this.#locks.seize(key), `a single write needed ${key}`, {
-      nowMs,
-      effects,
-    });
-    this.#abortScanners(key, { nowMs, effects });
-    this.#arm({ nowMs, effects });
+    const step = { nowMs, effects };
+    this.#applyLockChanges(this.#locks.seize(key), `a single write needed ${key}`, step);
+    this.#abortScanners(key, step);
+    this.#arm(step);
   }
 
   /** Aborts all transactions because this node no longer leads. */
@@ -197,11 +199,13 @@ export class Transactions {
     for (const { replaced } of this.#active) if (!replaced.has(key)) replaced.set(key, value);
   }
 
+  /** Runs the next micro-operation of a transaction, or commits it if there is none left. */
   #step(txn: Transaction, step: Step): void {
     this.#options.members.invariants?.assert(
       this.#active.has(txn),
       "a transaction takes no step after its end",
     );
+
     const op = txn.ops[txn.done.length];
     if (op === undefined) {
       this.#commit(txn, step);
@@ -212,6 +216,7 @@ export class Transactions {
       this.#schedule(txn, step);
       return;
     }
+
     const [, key] = op;
     // An operation that reads and then writes takes two steps at every level. Others may run in
     // between unless locks prevent it.
@@ -223,12 +228,14 @@ export class Transactions {
       this.#schedule(txn, step);
       return;
     }
+
     const seen = txn.found === null ? this.#read(txn, key) : txn.found.value;
     txn.found = null;
     this.#options.members.invariants?.assert(
       txn.written.has(key) || !txn.expected.has(key) || sameJson(seen, txn.expected.get(key)!),
       "a transaction sees one committed value of a key",
     );
+
     const ran = runMicroOp(op, seen);
     if (!ran.ok) {
       this.#end(txn, refusal("mismatch", ran.why), step);
@@ -256,6 +263,7 @@ export class Transactions {
     this.#applyLockChanges({ wounded, woken: [] }, `${key} was written after a scan`, step);
   }
 
+  /** Records, for the assertions only, the committed value that the transaction must see. */
   #expect({ expected }: Transaction, key: string): void {
     const { members, hasRivalLeaders = false, read } = this.#options;
     if (members.invariants !== undefined && !hasRivalLeaders && !expected.has(key)) {
@@ -276,8 +284,10 @@ export class Transactions {
     const { sees } = this.#level;
     const own = txn.written.get(key);
     if (own !== undefined) return own;
+
     const before = txn.replaced.get(key);
     if (before !== undefined) return before;
+
     const uncommitted =
       sees === "uncommitted" ? this.#locks.exclusiveHolder(key)?.written.get(key) : undefined;
     return uncommitted === undefined ? this.#options.read(key) : uncommitted;
@@ -290,6 +300,7 @@ export class Transactions {
       this.#end(txn, refusal("conflict", `${taken} was written since the transaction began`), step);
       return;
     }
+
     const { members, isolation, read } = this.#options;
     members.invariants?.assert(
       [...txn.expected].every(
@@ -304,14 +315,17 @@ export class Transactions {
         [...txn.written.keys()].every((key) => this.#locks.exclusiveHolder(key) === txn),
       "a transaction holds the locks of its writes until it commits",
     );
+
     const reply: Reply = { ok: true, value: txn.done };
-    if (txn.written.size === 0) this.#end(txn, reply, step);
-    else {
-      const writes = [...txn.written].map(([key, value]) => ({ key, value }));
-      this.#release(txn, step);
-      for (const { key } of writes) this.#abortScanners(key, step);
-      this.#options.commit({ id: txn.id, writes, reply }, step.nowMs, step.effects);
+    if (txn.written.size === 0) {
+      this.#end(txn, reply, step);
+      return;
     }
+
+    const writes = [...txn.written].map(([key, value]) => ({ key, value }));
+    this.#release(txn, step);
+    for (const { key } of writes) this.#abortScanners(key, step);
+    this.#options.commit({ id: txn.id, writes, reply }, step.nowMs, step.effects);
   }
 
   #end(txn: Transaction, reply: Reply, step: Step): void {
@@ -334,10 +348,12 @@ export class Transactions {
     for (const txn of woken) this.#schedule(txn, step);
   }
 
+  /** Draws the time of the transaction's next step, and inserts it into `#due`. */
   #schedule(txn: Transaction, { nowMs }: Step): void {
     const [lowMs, highMs] = this.#options.stepDelayMs ?? STEP_DELAY_MS;
     const { seed, self } = this.#options.members;
     txn.dueMs = nowMs + lowMs + (highMs - lowMs) * draw(seed, this.#draws++, `txn ${self}`);
+
     let at = this.#due.length;
     while (at > 0 && this.#due[at - 1]!.dueMs > txn.dueMs) at--;
     this.#due.splice(at, 0, txn);

@@ -22,7 +22,7 @@ type Vector = { readonly [node: NodeName]: number };
 type Sibling = {
   readonly node: NodeName;
   readonly counter: number;
-  /** The context of the write: node -> greatest counter seen. */
+  /** The context of the write: the greatest counter of each node that its client had seen. */
   readonly seen: Vector;
   readonly value: Json;
   /** Only for tombstones, whose value is null: the coordinator's clock, ms since 1970. */
@@ -37,8 +37,8 @@ type Sibling = {
 };
 
 /**
- * Never empty. Ordered by counter, then by node name, descending, so that all replicas agree on the
- * first one.
+ * The siblings of a key, at least one. They are ordered by counter, then by node name, descending,
+ * so that all replicas agree on the first one.
  */
 type State = readonly Sibling[];
 
@@ -58,7 +58,7 @@ export interface VectorClockOptions {
 }
 
 export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Versioning<State> {
-  const dated = siblings === "lww" || entriesMax !== null;
+  const needsWriteTimes = siblings === "lww" || entriesMax !== null;
   return {
     isState(json): json is State {
       return isArray(json) && json.length > 0 && json.every(isSibling);
@@ -68,19 +68,21 @@ export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Vers
     write(state, { value, context, delete: deleted }, { node, clockMs, sequence }) {
       const known = contextOf(state ?? []);
       const given = context !== undefined && isVector(context) ? context : known;
+
       // A pruned vector may lack this node's own count, and a reused dot would be taken for a
       // replaced one.
       const counted = entriesMax === null ? 0 : sequence - 1;
       const counter = Math.max(countOf(known, node), countOf(given, node), counted) + 1;
-      const seen = entriesMax === null ? given : newest(given, agesOf(state ?? []), entriesMax);
+
+      const seen = entriesMax === null ? given : prune(given, agesOf(state ?? []), entriesMax);
       const written: Sibling = {
         node,
         counter,
         seen,
         value,
         ...(deleted === true ? { deletedMs: clockMs } : {}),
-        ...(dated ? { writtenMs: clockMs } : {}),
-        ...(entriesMax === null ? {} : { seenMs: only(agesOf(state ?? []), seen) }),
+        ...(needsWriteTimes ? { writtenMs: clockMs } : {}),
+        ...(entriesMax === null ? {} : { seenMs: selectAges(agesOf(state ?? []), seen) }),
       };
       return state === null ? [written] : merge(state, [written]);
     },
@@ -91,6 +93,7 @@ export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Vers
       const values = live.map(({ value }) => value);
       const value = values[0] ?? null;
       if (values.length < 2) return { ok: true, value, context };
+
       if (siblings === "merge") return { ok: true, value: mergeValues(values), context };
       if (siblings === "lww") return { ok: true, value: live.reduce(latest).value, context };
       return { ok: true, value, siblings: values, context };
@@ -140,10 +143,13 @@ function contextOf(state: State): Vector {
 function formatClock(sibling: Sibling): string {
   const { node, counter, seen } = sibling;
   const counts = Object.entries(contextOf([sibling])).map(([name, count]) => `${name}:${count}`);
-  const first = countOf(seen, node) + 1;
-  const last = counter - 1;
-  const missed = first > last ? "" : ` without ${node}:${first}${first < last ? `..${last}` : ""}`;
-  return counts.sort().join(" ") + missed;
+  const clock = counts.sort().join(" ");
+
+  const firstMissed = countOf(seen, node) + 1;
+  const lastMissed = counter - 1;
+  if (firstMissed > lastMissed) return clock;
+  const missed = firstMissed < lastMissed ? `${firstMissed}..${lastMissed}` : firstMissed;
+  return `${clock} without ${node}:${missed}`;
 }
 
 /** When each node wrote last, according to these siblings. */
@@ -158,15 +164,16 @@ function agesOf(state: State): ReadonlyMap<NodeName, number> {
   return ages;
 }
 
-function newest(vector: Vector, ages: ReadonlyMap<NodeName, number>, entriesMax: number): Vector {
+/** Keeps the entries of the `entriesMax` nodes that wrote last. */
+function prune(vector: Vector, ages: ReadonlyMap<NodeName, number>, entriesMax: number): Vector {
   const byAge = Object.entries(vector).sort(
     ([a], [b]) => (ages.get(b) ?? 0) - (ages.get(a) ?? 0) || (a < b ? -1 : 1),
   );
   return Object.fromEntries(byAge.slice(0, entriesMax));
 }
 
-/** The entries of the nodes in the vector. */
-function only(ages: ReadonlyMap<NodeName, number>, vector: Vector): Vector {
+/** Returns the ages of the nodes that are in the vector. */
+function selectAges(ages: ReadonlyMap<NodeName, number>, vector: Vector): Vector {
   return Object.fromEntries([...ages].filter(([node]) => Object.hasOwn(vector, node)));
 }
 
@@ -221,19 +228,20 @@ function isSibling(json: Json): json is Sibling {
  */
 function mergeValues(values: readonly Json[]): Json {
   const [first = null, ...others] = values;
-  return others.reduce(both, first);
+  return others.reduce(mergeTwo, first);
 }
 
-function both(a: Json, b: Json): Json {
+function mergeTwo(a: Json, b: Json): Json {
   if (isArray(a) && isArray(b)) {
     return [...a, ...b.filter((item) => !a.some((other) => sameJson(item, other)))];
   }
   if (typeof a === "number" && typeof b === "number") return Math.max(a, b);
   if (!isObject(a) || !isObject(b)) return a;
+
   const names = [...new Set([...Object.keys(a), ...Object.keys(b)])];
   const field = (name: string): Json => {
     if (!Object.hasOwn(a, name)) return b[name]!;
-    return Object.hasOwn(b, name) ? both(a[name]!, b[name]!) : a[name]!;
+    return Object.hasOwn(b, name) ? mergeTwo(a[name]!, b[name]!) : a[name]!;
   };
   return Object.fromEntries(names.map((name) => [name, field(name)]));
 }

@@ -17,7 +17,7 @@ export type VersionedValue = {
 /** The log entry for several versions that are applied atomically. */
 export type AtomicGroupEntry = { readonly together: readonly VersionedValue[] };
 
-/** `after`: the version that this one replaces. If absent, it may replace any smaller one. */
+/** A version with `after`, the one that it replaces. Without that it replaces any smaller one. */
 export type OrderedVersion = VersionedValue & { readonly after?: number };
 
 /**
@@ -80,10 +80,11 @@ export class VersionStore {
   /** The entries for a compacted log. Each of the `groups` becomes a single entry. */
   entries(groups: readonly ReadonlySet<string>[]): Json[] {
     const grouped = new Set(groups.flatMap((keys) => [...keys]));
-    const group = groups.map((keys) => ({
+    const groupEntries = groups.map((keys) => ({
       together: [...keys].map((key) => this.#state.get(key)).filter((entry) => entry !== undefined),
     }));
-    return [...group, ...[...this.#state.values()].filter(({ key }) => !grouped.has(key))];
+    const singleEntries = [...this.#state.values()].filter(({ key }) => !grouped.has(key));
+    return [...groupEntries, ...singleEntries];
   }
 
   /** Returns the next version. Only the leader may call this. */
@@ -103,8 +104,8 @@ export class VersionStore {
   }
 
   /**
-   * Stores all versions that are greater than the current ones and returns them. null: the group is
-   * early and must wait.
+   * Stores all versions that are greater than the current ones and returns them. Returns null if
+   * the group is early and must wait.
    */
   storeGroup(entries: readonly OrderedVersion[]): readonly VersionedValue[] | null {
     if (this.#isEarly(entries)) {

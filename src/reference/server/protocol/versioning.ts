@@ -37,7 +37,7 @@ export interface Versioning<State extends Json> {
   isContext(json: Json): boolean;
   /** The join of both states. Returns `a` itself if `b` adds nothing. */
   merge(a: State, b: State): State;
-  /** null: the key was never written. */
+  /** The reply to a read. `state` is null if the key was never written. */
   read(state: State | null): ReadReply;
   /** All values that a reader can see. Empty for a deleted key. */
   values(state: State): readonly Json[];

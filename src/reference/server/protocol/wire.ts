@@ -44,9 +44,10 @@ export type Request =
   | { readonly op: "health" };
 
 /**
- * Requests to the node itself, in every mode. promote: become the leader, if leaders can change
- * (`LeaderConfig.failover`). delay: delay every reply and message by so much from now on; 0 turns
- * it off.
+ * Requests to the node itself, in every mode.
+ *
+ * - promote: become the leader, if leaders can change (`LeaderConfig.failover`).
+ * - delay: delay every reply and message by `ms` from now on. 0 turns the delay off.
  */
 export type NodeRequest =
   { readonly op: "promote" } | { readonly op: "delay"; readonly ms: number };
@@ -54,17 +55,23 @@ export type NodeRequest =
 /** Identifies a request, so that a retry is not executed twice (raft; ignored by other modes). */
 type Retried = { readonly session?: Session };
 
-/** `client`: a unique name. `seq`: grows with every request of the client; a retry repeats it. */
-export type Session = { readonly client: string; readonly seq: number };
+export type Session = {
+  /** A name that is unique to the client. */
+  readonly client: string;
+  /** Grows with every request of the client. A retry repeats it. */
+  readonly seq: number;
+};
 
 /**
  * Quorum sizes for a single request in quorum mode (ignored by other modes); absent: those of the
  * configuration.
  */
 export type Quorums = {
-  /** Replicas of the key, of which `r` must answer a read, and `w` must store a write. */
+  /** The number of replicas of the key. */
   readonly n?: number;
+  /** How many replicas must answer a read. */
   readonly r?: number;
+  /** How many replicas must store a write. */
   readonly w?: number;
 };
 
@@ -73,14 +80,14 @@ export type Reply =
   | {
       readonly ok: true;
       /**
-       * read: the value (of several siblings, the winner). txn: DoneMicroOp[]. dump: key -> sibling
-       * values. health: anything.
+       * For a read, the value (of several siblings, the winner). For a txn, `DoneMicroOp[]`. For a
+       * dump, the sibling values of each key. For health, anything.
        */
       readonly value: Json;
-      /** read: all siblings, when more than one. */
+      /** All siblings that a read found, if there is more than one. */
       readonly siblings?: readonly Json[];
       readonly context?: Json;
-      /** dump, if it asked for them: key -> the version of each sibling, as text for people. */
+      /** For a dump that asked for them: the version of each sibling of each key, as text. */
       readonly versions?: { readonly [key: string]: readonly string[] };
     }
   | {
@@ -91,10 +98,12 @@ export type Reply =
     };
 
 /**
- * not-leader: no effect. mismatch: a cas or txn found another value than expected; no effect.
- * conflict: a txn was aborted because of a concurrent one; no effect. partial: stored on some
- * replicas but not on a quorum, so the outcome is unknown. no-quorum: a read, or the read of a cas,
- * got too few answers; no effect. bad-request, unsupported: no effect.
+ * Why a request did not succeed. After every error but `partial`, it has had no effect.
+ *
+ * - mismatch: a cas or txn found another value than expected.
+ * - conflict: a txn was aborted because of a concurrent one.
+ * - partial: the write is stored on some replicas but not on a quorum, so its outcome is unknown.
+ * - no-quorum: a read, or the read of a cas, got too few answers.
  */
 export type ReplicaError =
   "not-leader" | "mismatch" | "conflict" | "partial" | "no-quorum" | "bad-request" | "unsupported";
@@ -136,7 +145,7 @@ export interface NodeConfig {
   readonly bug?: BugName;
   /** File with emulated clock and disk faults, see `hardware.ts`; absent: none. */
   readonly hardwareFile?: string;
-  /** Also listen on a Unix socket in Linux's abstract namespace, with a random name. Absent: no. */
+  /** Whether to listen also on a Unix socket with a random name in Linux's abstract namespace. */
   readonly unixSocket?: boolean;
 }
 
@@ -148,7 +157,7 @@ export interface LeaderConfig {
   readonly leader: NodeName;
   /** Number of followers that must acknowledge a write: 0 (asynchronous) to all. */
   readonly writeQuorum: number;
-  /** any: every node answers reads and read-only transactions from its own state. */
+  /** Who answers reads. With any, every node answers reads and read-only transactions alone. */
   readonly readFrom: "leader" | "any" | "quorum";
   /**
    * Replicas, including the asked one, that must answer a read if `readFrom` is "quorum". All are
@@ -159,12 +168,14 @@ export interface LeaderConfig {
   readonly replicationDelayMs: readonly [number, number] | null;
   /** Timeout of a read or write that waits for its quorum. */
   readonly quorumTimeoutMs: number;
-  /** Absent: serializable. */
+  /** The isolation level of transactions; absent: serializable. */
   readonly isolation?: Isolation;
   /**
-   * What happens when the leader fails. Absent: nothing, the leader is fixed. manual: `promote`
-   * makes a node the leader if a majority votes for it. fenced: like manual, and automatic. naive:
-   * a node that hears no leader takes over without a vote; known to be unsafe.
+   * What happens when the leader fails. If absent, nothing does: the leader is fixed.
+   *
+   * - manual: `promote` makes a node the leader if a majority votes for it.
+   * - fenced: like manual, and also automatic.
+   * - naive: a node that hears no leader takes over without a vote. Known to be unsafe.
    */
   readonly failover?: Failover;
   /** Log entries, in addition to a few per key, before the log is compacted; absent: 4096. */

@@ -12,7 +12,7 @@ import { type ReplicaContext, sendMessage } from "./context.js";
 import { MERKLE_DEPTH, differingPrefixes, MerkleTree } from "./merkle.js";
 import type { QuorumMessage } from "./message.js";
 
-type Heard<State extends Json> = Extract<
+type AntiEntropyMessage<State extends Json> = Extract<
   QuorumMessage<State>,
   { readonly kind: "tree" | "leaf" | "want" }
 >;
@@ -45,12 +45,13 @@ export class AntiEntropy<State extends Json> {
   }
 
   /**
-   * The state of a key has changed. null: the key was dropped, or its tombstone is too old to be
-   * propagated.
+   * Must be called when the state of a key has changed. `state` is null if the key was dropped, or
+   * if its tombstone is too old to be propagated.
    */
   update(key: string, state: State | null): void {
     const { members, placement } = this.#context;
     if (this.#trees.size === 0) return;
+
     const digest = state === null ? null : hashJson({ key, state });
     const mine = placement.isReplica(members.self, key);
     for (const [peer, tree] of this.#trees) {
@@ -61,19 +62,16 @@ export class AntiEntropy<State extends Json> {
   /** Starts a comparison with a random peer. */
   round(effects: Effect[]): void {
     const { peers, seed, self } = this.#context.members;
-    const peer =
-      peers[Math.floor(peers.length * draw(seed, this.#rounds++, `anti-entropy ${self}`))];
+    const fraction = draw(seed, this.#rounds++, `anti-entropy ${self}`);
+    const peer = peers[Math.floor(peers.length * fraction)];
     if (peer !== undefined) {
-      sendMessage(
-        peer,
-        { kind: "tree", prefix: "", hashes: this.#treeOf(peer).hashesBelow("") },
-        effects,
-      );
+      const hashes = this.#treeOf(peer).hashesBelow("");
+      sendMessage(peer, { kind: "tree", prefix: "", hashes }, effects);
     }
     this.start(effects);
   }
 
-  receive(from: NodeName, message: Heard<State>, effects: Effect[]): void {
+  receive(from: NodeName, message: AntiEntropyMessage<State>, effects: Effect[]): void {
     const tree = this.#treeOf(from);
     switch (message.kind) {
       case "tree": {
@@ -83,29 +81,24 @@ export class AntiEntropy<State extends Json> {
         for (const part of parts) this.#descend(from, tree, part, effects);
         break;
       }
-      case "leaf":
-        this.#compare(
-          from,
-          tree.digestsOf(message.prefix),
-          new Map(Object.entries(message.digests)),
-          effects,
-        );
+      case "leaf": {
+        const theirs = new Map(Object.entries(message.digests));
+        this.#compare(from, tree.digestsOf(message.prefix), theirs, effects);
         break;
+      }
       case "want":
         for (const key of message.keys) this.#sendState(from, key, effects);
         break;
     }
   }
 
+  /** Sends the next level below a prefix that differs: hashes, or at a leaf the keys' digests. */
   #descend(to: NodeName, tree: MerkleTree, prefix: string, effects: Effect[]): void {
     if (prefix.length < MERKLE_DEPTH) {
       sendMessage(to, { kind: "tree", prefix, hashes: tree.hashesBelow(prefix) }, effects);
     } else {
-      sendMessage(
-        to,
-        { kind: "leaf", prefix, digests: Object.fromEntries(tree.digestsOf(prefix)) },
-        effects,
-      );
+      const digests = Object.fromEntries(tree.digestsOf(prefix));
+      sendMessage(to, { kind: "leaf", prefix, digests }, effects);
     }
   }
 
@@ -123,11 +116,9 @@ export class AntiEntropy<State extends Json> {
       .filter(([key, digest]) => mine.get(key) !== digest)
       .map(([key]) => key);
     if (keys.length > 0) sendMessage(from, { kind: "want", keys }, effects);
-    const shown = new Set([
-      ...keys,
-      ...[...mine.keys()].filter((key) => theirs.get(key) !== mine.get(key)),
-    ]);
-    for (const key of shown) this.#sendState(from, key, effects);
+
+    const differing = [...mine.keys()].filter((key) => theirs.get(key) !== mine.get(key));
+    for (const key of new Set([...keys, ...differing])) this.#sendState(from, key, effects);
   }
 
   #sendState(to: NodeName, key: string, effects: Effect[]): void {

@@ -80,6 +80,7 @@ export class Coordinator<State extends Json> {
       sendReply(requester, { ok: false, error: "bad-request", message: problem }, effects);
       return;
     }
+
     if (request.op === "read") return this.#read(request, null, requester, now, effects);
     const replicas = placement.replicasOf(request.key, request.n);
     if (!replicas.includes(members.self)) {
@@ -90,9 +91,12 @@ export class Coordinator<State extends Json> {
         return this.#forward(request, requester, to ?? replicas[0]!, now, effects);
       }
     }
+
     if (request.op === "cas" || this.#mustReadFirst(request)) {
       this.#read(request, request, requester, now, effects);
-    } else this.#write(this.#context.incarnation.nextOp(), request, requester, now, effects);
+    } else {
+      this.#write(this.#context.incarnation.nextOp(), request, requester, now, effects);
+    }
   }
 
   /** Returns what is wrong with the request, or null. */
@@ -102,6 +106,7 @@ export class Coordinator<State extends Json> {
     if (context !== undefined && !versioning.isContext(context)) {
       return `context is ${JSON.stringify(context)}, not what a read returned`;
     }
+
     const nodes = placement.nodeCount;
     const replicas = request.n ?? placement.replicaCount;
     if (replicas > nodes) return `n is ${replicas}, and there are ${nodes} nodes`;
@@ -109,6 +114,7 @@ export class Coordinator<State extends Json> {
     const w = request.w ?? config.writeQuorum;
     const reads = request.op !== "write" || this.#mustReadFirst(request);
     if (reads && r > replicas) return `r is ${r}, and a key has ${replicas} replicas`;
+
     if (request.op !== "read" && w > replicas) {
       return `w is ${w}, and a key has ${replicas} replicas`;
     }
@@ -144,9 +150,11 @@ export class Coordinator<State extends Json> {
     const { key } = write;
     const groups = placement.writersOf(key, write.n);
     const replicas = uniteGroups(groups);
+
+    // The coordinator stores the write first. If it is no replica, it stands in for the first one.
     const standIn = replicas.includes(members.self) ? null : replicas[0]!;
-    const state =
-      config.tombstones === false && write.delete === true ? null : this.#next(write, now, effects);
+    const removesKey = config.tombstones === false && write.delete === true;
+    const state = removesKey ? null : this.#stampWrite(write, now, effects);
     const before = this.#context.store.getWithHints(key);
     this.#keep(key, state, standIn, effects);
     members.invariants?.assert(
@@ -154,6 +162,7 @@ export class Coordinator<State extends Json> {
         [before, state].every((one) => this.#includes(this.#context.store.getWithHints(key), one)),
       "a coordinator keeps its write and loses nothing by it (P5)",
     );
+
     const open: PendingWrite<State> = {
       kind: "write",
       requester,
@@ -166,6 +175,7 @@ export class Coordinator<State extends Json> {
       standIns: new Map(standIn === null ? [] : [[members.self, standIn]]),
       answered: false,
     };
+
     const message: QuorumMessage<State> =
       state === null ? { kind: "remove", op, key } : { kind: "store", op, key, state };
     for (const to of replicas) if (to !== members.self) effects.push(delay.send(to, message));
@@ -174,7 +184,10 @@ export class Coordinator<State extends Json> {
     this.#stored(op, open, effects);
   }
 
-  /** `asked`: the quorum that the request names. */
+  /**
+   * The quorums that an operation needs. `asked` is the size that the request names. It overrides
+   * both the `configured` size and the scope of data centres.
+   */
   #quorumsOf(
     replicas: readonly NodeName[],
     asked: number | undefined,
@@ -192,7 +205,8 @@ export class Coordinator<State extends Json> {
       .map((nodes) => ({ nodes, needed: majorityOf(nodes.length) }));
   }
 
-  #next({ key, ...write }: Assignment, now: Now, effects: Effect[]): State {
+  /** Numbers the write, and returns the state of the key after it. */
+  #stampWrite({ key, ...write }: Assignment, now: Now, effects: Effect[]): State {
     const { config, members, store, versioning } = this.#context;
     const node =
       config.versioning === "vector-clock" ? store.currentWriterName(effects) : members.self;
@@ -204,12 +218,16 @@ export class Coordinator<State extends Json> {
 
   #keep(key: string, state: State | null, standIn: NodeName | null, effects: Effect[]): void {
     const { store, config } = this.#context;
-    if (state === null) store.drop(key, effects);
-    else if (standIn !== null && config.sloppyQuorum === true) {
+    if (state === null) {
+      store.drop(key, effects);
+    } else if (standIn !== null && config.sloppyQuorum === true) {
       store.storeHint(standIn, key, state, effects);
-    } else store.merge(key, state, effects);
+    } else {
+      store.merge(key, state, effects);
+    }
   }
 
+  /** Replies once every write quorum has stored the write. */
   #stored(op: number, write: PendingWrite<State>, effects: Effect[]): void {
     if (!isReached(write.quorums, write.storedFor)) return;
     this.#assertQuorums(write, write.storedFor);
@@ -232,6 +250,7 @@ export class Coordinator<State extends Json> {
     const replicas = placement.readersOf(key, request.n);
     const isReplica = replicas.includes(members.self);
     const own = isReplica ? store.getWithHints(key) : null;
+
     const read: PendingRead<State> = {
       kind: "read",
       requester,
@@ -246,6 +265,7 @@ export class Coordinator<State extends Json> {
       merged: own,
       answered: false,
     };
+
     const op = this.#context.incarnation.nextOp();
     if (!isReached(read.quorums, read.answeredFor) || config.readRepair) {
       this.#pending.add(op, read, now.nowMs, effects);
@@ -271,6 +291,7 @@ export class Coordinator<State extends Json> {
         "a read merges all answers (P6)",
       );
       read.answered = true;
+
       const { next } = read;
       const found = versioning.read(read.merged);
       if (next !== null && (next.op === "write" || sameJson(found.value, next.from))) {
@@ -282,6 +303,7 @@ export class Coordinator<State extends Json> {
       }
       sendReply(read.requester, next === null ? found : mismatchReply(found.value), effects);
     }
+
     if (config.readRepair) this.#repair(read, effects);
     if (!config.readRepair || read.replicas.every((node) => read.states.has(node))) {
       this.#pending.delete(op);
@@ -305,7 +327,7 @@ export class Coordinator<State extends Json> {
     );
   }
 
-  /** Whether `whole` includes `part`. Undecidable for pruned vector clocks. */
+  /** Whether `whole` includes `part`. With pruned vector clocks it is assumed to. */
   #includes(whole: State | null, part: State | null): boolean {
     const { config, store } = this.#context;
     return typeof config.versionsMax === "number" || sameJson(store.join(whole, part), whole);
@@ -335,6 +357,7 @@ export class Coordinator<State extends Json> {
     const { store, members } = this.#context;
     const open = this.#pending.get(message.op);
     if (open === undefined) return;
+
     if (message.kind === "stored" && open.kind === "write") {
       const replica = this.#replicaFor(open, from);
       if (replica === undefined) return;
@@ -363,6 +386,7 @@ export class Coordinator<State extends Json> {
     return open.replicas.includes(node) ? node : open.standIns.get(node);
   }
 
+  /** With a sloppy quorum, assigns stand-ins for suspected replicas, and later for slow ones. */
   #replaceFailed(
     op: number,
     open: PendingRead<State> | PendingWrite<State>,
@@ -390,20 +414,17 @@ export class Coordinator<State extends Json> {
     if (done.has(down) || [...standIns.values()].includes(down)) return;
     const to = placement.standInsOf(key, replicas).find((node) => !standIns.has(node));
     if (to === undefined) return;
+
     standIns.set(to, down);
     if (open.kind === "read" && to === members.self) {
       open.states.set(to, store.getWithHints(key));
       open.answeredFor.add(down);
       open.merged = store.join(open.merged, store.getWithHints(key));
-    } else if (open.kind === "read") sendMessage(to, { kind: "fetch", op, key }, effects);
-    else if (open.state !== null) {
-      const message: QuorumMessage<State> = {
-        kind: "store",
-        op,
-        key,
-        state: open.state,
-        for: down,
-      };
+    } else if (open.kind === "read") {
+      sendMessage(to, { kind: "fetch", op, key }, effects);
+    } else if (open.state !== null) {
+      const { state } = open;
+      const message: QuorumMessage<State> = { kind: "store", op, key, state, for: down };
       effects.push(delay.send(to, message));
     }
   }
@@ -417,11 +438,13 @@ export class Coordinator<State extends Json> {
     }
   }
 
+  /** Suspects the nodes that have not answered yet, and assigns stand-ins for them. */
   #replaceSlow(op: number, now: Now, effects: Effect[]): void {
     const { members, placement } = this.#context;
     const open = this.#pending.get(op);
     if (open === undefined) return;
     if (open.kind === "forward") return placement.suspect(open.to);
+
     for (const node of open.replicas) {
       const hasAnswered = open.kind === "write" ? open.storedFor.has(node) : open.states.has(node);
       if (hasAnswered || node === members.self) continue;

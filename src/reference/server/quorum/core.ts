@@ -104,6 +104,7 @@ export class QuorumCore<State extends Json> implements Core {
       else this.#coordinator.restoreSequence(store.recover(entry));
     }
     incarnation.start(effects);
+
     this.#antiEntropy.rebuild();
     const { self } = this.#context.members;
     store.onChange = (key, _, state) => {
@@ -111,6 +112,7 @@ export class QuorumCore<State extends Json> implements Core {
       if (state !== null) this.#rangeTransfer.onStored(key, self);
     };
     store.onHint = (to, key) => this.#rangeTransfer.onStored(key, to);
+
     this.#rangeTransfer.restartIfChanged();
     for (const part of [this.#hintedHandoff, this.#antiEntropy]) part.start(effects);
     for (const part of [this.#tombstoneGc, this.#gossipMembership]) part.start(now, effects);
@@ -163,7 +165,7 @@ export class QuorumCore<State extends Json> implements Core {
     }
   }
 
-  /** Omits deleted keys. */
+  /** The sibling values of each key that is not deleted. */
   #dump(): Json {
     const { store, versioning } = this.#context;
     const values = [...store.entries()].map(
@@ -175,18 +177,30 @@ export class QuorumCore<State extends Json> implements Core {
   #health(): Json {
     const { config, members, store, placement } = this.#context;
     const { mode, versioning } = config;
-    const health = { name: members.self, mode, role: "replica", versioning, keys: store.size };
-    const hints = Object.fromEntries([...store.hints].map(([node, states]) => [node, states.size]));
-    return {
-      ...health,
-      ...(placement.isFull ? {} : { replicas: placement.replicaCount, ring: placement.view.nodes }),
-      ...(placement.view.next === null
-        ? {}
-        : { nextRing: placement.view.next, step: placement.view.step }),
-      ...(config.sloppyQuorum === true || config.hintedHandoffMs !== undefined ? { hints } : {}),
-      ...(placement.suspects.length === 0 ? {} : { away: placement.suspects }),
-      ...(store.tombstones.size === 0 ? {} : { tombstones: store.tombstones.size }),
+    const health: { [field: string]: Json } = {
+      name: members.self,
+      mode,
+      role: "replica",
+      versioning,
+      keys: store.size,
     };
+
+    const { view, suspects } = placement;
+    if (!placement.isFull) {
+      health["replicas"] = placement.replicaCount;
+      health["ring"] = view.nodes;
+    }
+    if (view.next !== null) {
+      health["nextRing"] = view.next;
+      health["step"] = view.step;
+    }
+    if (config.sloppyQuorum === true || config.hintedHandoffMs !== undefined) {
+      const counts = [...store.hints].map(([node, states]) => [node, states.size] as const);
+      health["hints"] = Object.fromEntries(counts);
+    }
+    if (suspects.length > 0) health["away"] = suspects;
+    if (store.tombstones.size > 0) health["tombstones"] = store.tombstones.size;
+    return health;
   }
 
   #message(from: NodeName, message: QuorumMessage<State>, now: Now, effects: Effect[]): void {
@@ -199,14 +213,13 @@ export class QuorumCore<State extends Json> implements Core {
         store.drop(message.key, effects);
         sendMessage(from, { kind: "stored", op: message.op }, effects);
         break;
-      case "fetch":
-        sendMessage(
-          from,
-          { kind: "fetched", op: message.op, state: store.getWithHints(message.key) },
-          effects,
-        );
+      case "fetch": {
+        const state = store.getWithHints(message.key);
+        sendMessage(from, { kind: "fetched", op: message.op, state }, effects);
         break;
+      }
       case "stored":
+        // Operation numbers are unique, so at most one of these parts knows this one.
         this.#coordinator.receive(from, message, now, effects);
         this.#onHintDelivered(this.#hintedHandoff.acknowledge(message.op, effects));
         this.#rangeTransfer.acknowledge(from, message.op, now, effects);
@@ -263,10 +276,13 @@ export class QuorumCore<State extends Json> implements Core {
     const { store, members } = this.#context;
     const { op, key, state, for: to } = message;
     const isRepair = op === null;
-    if (to !== undefined) store.storeHint(to, key, state, effects);
-    else if (isRepair && members.bug === "quorum-read-repair-overwrites") {
+    if (to !== undefined) {
+      store.storeHint(to, key, state, effects);
+    } else if (isRepair && members.bug === "quorum-read-repair-overwrites") {
       store.replace(key, state, effects);
-    } else store.merge(key, state, effects);
+    } else {
+      store.merge(key, state, effects);
+    }
     if (!isRepair) sendMessage(from, { kind: "stored", op }, effects);
   }
 }

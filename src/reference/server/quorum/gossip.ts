@@ -39,43 +39,41 @@ export class GossipMembership<State extends Json> {
     const { members, incarnation } = this.#context;
     this.#incarnation = incarnation.number;
     for (const peer of members.peers) this.#lastGrowthMs.set(peer, now.nowMs);
-    this.#next(effects);
+    this.#arm(effects);
   }
 
   round(now: Now, effects: Effect[]): void {
     const { members, placement, config } = this.#context;
     const { self, seed, peers } = members;
     this.#heartbeats.set(self, [this.#incarnation, ++this.#rounds]);
-    const peer =
-      peers[
-        Math.floor(peers.length * draw(seed, this.#rounds, `gossip ${self} ${this.#incarnation}`))
-      ];
+    const fraction = draw(seed, this.#rounds, `gossip ${self} ${this.#incarnation}`);
+    const peer = peers[Math.floor(peers.length * fraction)];
     if (peer !== undefined) {
       sendMessage(peer, { kind: "gossip", beats: Object.fromEntries(this.#heartbeats) }, effects);
     }
+
     const silentMs = SILENT_ROUNDS * (config.membershipMs ?? 0);
     placement.gossipedDown = new Set(
       peers.filter((each) => now.nowMs - (this.#lastGrowthMs.get(each) ?? 0) > silentMs),
     );
-    this.#next(effects);
+    this.#arm(effects);
   }
 
   receive(heartbeats: { readonly [node: NodeName]: Heartbeat }, now: Now): void {
     for (const [node, [incarnation, heartbeat]] of Object.entries(heartbeats)) {
       const [knownIncarnation, knownHeartbeat] = this.#heartbeats.get(node) ?? [-1, -1];
-      if (
+      const isOld =
         incarnation < knownIncarnation ||
-        (incarnation === knownIncarnation && heartbeat <= knownHeartbeat)
-      ) {
-        continue;
-      }
+        (incarnation === knownIncarnation && heartbeat <= knownHeartbeat);
+      if (isOld) continue;
+
       this.#heartbeats.set(node, [incarnation, heartbeat]);
       this.#lastGrowthMs.set(node, now.nowMs);
       this.#context.placement.clearSuspicion(node);
     }
   }
 
-  #next(effects: Effect[]): void {
+  #arm(effects: Effect[]): void {
     const { membershipMs } = this.#context.config;
     if (membershipMs !== undefined) {
       effects.push({ kind: "timer", name: this.timer, afterMs: membershipMs });

@@ -60,38 +60,41 @@ export class HintedHandoff<State extends Json> {
   /** Removes deliveries whose hint is gone, for example because a ring change moved it. */
   #dropObsolete(): void {
     const { hints } = this.#context.store;
-    for (const [to, offers] of this.#latest) {
-      for (const [key, { op }] of offers) {
+    for (const [to, deliveries] of this.#latest) {
+      for (const [key, { op }] of deliveries) {
         if (hints.get(to)?.has(key) === true) continue;
-        offers.delete(key);
+        deliveries.delete(key);
         this.#deliveries.delete(op);
       }
     }
   }
 
   /**
-   * At most one delivery per hint: an acknowledgement of an older state does not cover a hint that
-   * has grown since.
+   * Returns the delivery of this hint. A hint that has grown gets a new one in place of the old,
+   * because an acknowledgement of the older state does not cover it.
    */
   #deliveryOf(to: NodeName, key: string, state: State): HintDelivery<State> {
-    const offers = this.#latest.get(to) ?? new Map<string, HintDelivery<State>>();
-    this.#latest.set(to, offers);
-    const before = offers.get(key);
+    const latest = this.#latest.get(to) ?? new Map<string, HintDelivery<State>>();
+    this.#latest.set(to, latest);
+    const before = latest.get(key);
     if (before?.state === state) return before;
+
     if (before !== undefined) this.#deliveries.delete(before.op);
-    const offer = { op: this.#context.incarnation.nextOp(), to, key, state };
-    offers.set(key, offer);
-    this.#deliveries.set(offer.op, offer);
-    return offer;
+    const delivery = { op: this.#context.incarnation.nextOp(), to, key, state };
+    latest.set(key, delivery);
+    this.#deliveries.set(delivery.op, delivery);
+    return delivery;
   }
 
   /** The replica has stored the hint. Returns its key, or null if `op` is no delivery of a hint. */
   acknowledge(op: number, effects: Effect[]): string | null {
-    const offer = this.#deliveries.get(op);
-    if (offer === undefined) return null;
+    const delivery = this.#deliveries.get(op);
+    if (delivery === undefined) return null;
+
+    const { to, key, state } = delivery;
     this.#deliveries.delete(op);
-    this.#latest.get(offer.to)?.delete(offer.key);
-    this.#context.store.removeHint(offer.to, offer.key, offer.state, effects);
-    return offer.key;
+    this.#latest.get(to)?.delete(key);
+    this.#context.store.removeHint(to, key, state, effects);
+    return key;
   }
 }

@@ -116,6 +116,7 @@ export class KeyPlacement {
     return new Ring(nodes, this.#config.virtualNodes);
   }
 
+  /** The first `count` nodes on the ring from the position of the key. */
   #first(ring: Ring, key: string, count: number): readonly NodeName[] {
     if (count === ring.nodes.length) return this.#names.filter((node) => ring.nodes.includes(node));
     return ring.walk(key).slice(0, count);

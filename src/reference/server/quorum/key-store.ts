@@ -23,8 +23,11 @@ export class KeyStore<State extends Json> {
   readonly #states = new Map<string, State>();
   readonly #tombstones = new Set<string>();
   readonly #hints = new Map<NodeName, Map<string, State>>();
+  /** The latest forwarded requests of each node. All up to `floor` count as seen too. */
   readonly #seenRequests = new Map<NodeName, { readonly ops: Set<number>; floor: number }>();
+  /** How often this node has changed its writer name, see `currentWriterName`. */
   #writerGeneration = 0;
+  /** Whether the next write needs a new writer name. */
   #lostSequence = false;
   /** Called for every change of a key that this replica holds. */
   onChange: KeyChangeListener<State> = () => undefined;
@@ -46,25 +49,25 @@ export class KeyStore<State extends Json> {
    */
   recover(entry: Json): State | null {
     if (!isObject(entry)) return null;
-    const {
-      key,
-      for: to,
-      state,
-      asked,
-      op,
-    } = entry as { readonly [field: string]: Json | undefined };
-    if (isCount(entry["epoch"])) {
-      this.#writerGeneration = entry["epoch"];
+    const { key, for: to, state, asked, op, epoch } = entry;
+    if (isCount(epoch)) {
+      this.#writerGeneration = epoch;
       this.#lostSequence = false;
-    } else if (typeof asked === "string" && isCount(op)) this.#remember(asked, op);
-    else if (typeof key !== "string") return null;
-    else if (!this.#versioning.isState(state)) this.#recoverRemoval(entry, key);
-    else {
-      if (typeof to === "string") this.#hintsFor(to).set(key, state);
-      else this.#put(key, state);
-      return state;
+      return null;
     }
-    return null;
+    if (typeof asked === "string" && isCount(op)) {
+      this.#remember(asked, op);
+      return null;
+    }
+
+    if (typeof key !== "string") return null;
+    if (!this.#versioning.isState(state)) {
+      this.#recoverRemoval(entry, key);
+      return null;
+    }
+    if (typeof to === "string") this.#hintsFor(to).set(key, state);
+    else this.#put(key, state);
+    return state;
   }
 
   #recoverRemoval({ for: to, gone }: JsonObject, key: string): void {
@@ -73,6 +76,7 @@ export class KeyStore<State extends Json> {
     else this.#removeKey(key);
   }
 
+  /** The number of keys that are not deleted. */
   get size(): number {
     return this.#states.size - this.#tombstones.size;
   }
@@ -211,8 +215,8 @@ export class KeyStore<State extends Json> {
   }
 
   /**
-   * Whether the lost state was the only one with the latest numbers of this node's writes for the
-   * key.
+   * Sets `#lostSequence` if the lost state was the only one with the latest numbers of this node's
+   * writes for the key.
    */
   #checkLostSequence(key: string, lost: State | null): void {
     if (this.#ownCount(lost) > this.#ownCount(this.getWithHints(key))) this.#lostSequence = true;

@@ -16,19 +16,22 @@ export const MERKLE_DEPTH = 2;
 const DIGITS = Array.from({ length: FAN_OUT }, (_, digit) => digit.toString(16));
 
 export class MerkleTree {
-  /** By prefix: 64 bits as two 32-bit halves. */
+  /** The hash of each node by its prefix: 64 bits as two 32-bit halves. */
   readonly #hashes = new Map<string, readonly [number, number]>();
+  /** For each leaf, the digests of its keys. */
   readonly #leaves = new Map<string, Map<string, string>>();
 
-  /** `digest`: 16 hexadecimal digits; null removes the key. */
+  /** Sets the digest of a key, which has 16 hexadecimal digits. Null removes the key. */
   set(key: string, digest: string | null): void {
     const leaf = leafOf(key);
     const digests = this.#leaves.get(leaf) ?? new Map<string, string>();
     this.#leaves.set(leaf, digests);
+
     const before = digests.get(key);
     if (before !== undefined) this.#toggle(leaf, before);
-    if (digest === null) digests.delete(key);
-    else {
+    if (digest === null) {
+      digests.delete(key);
+    } else {
       digests.set(key, digest);
       this.#toggle(leaf, digest);
     }
@@ -42,11 +45,12 @@ export class MerkleTree {
     });
   }
 
-  /** Key -> digest, for all keys of a leaf. */
+  /** The digest of each key of a leaf. */
   digestsOf(leaf: string): ReadonlyMap<string, string> {
     return this.#leaves.get(leaf) ?? new Map<string, string>();
   }
 
+  /** Adds a digest to the hashes of a leaf and its parents, or removes it if they include it. */
   #toggle(leaf: string, digest: string): void {
     const high = Number.parseInt(digest.slice(0, 8), 16);
     const low = Number.parseInt(digest.slice(8), 16);

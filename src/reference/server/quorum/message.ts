@@ -11,8 +11,8 @@ export type RingChange = { readonly change: "add" | "remove"; readonly node: Nod
 
 export type QuorumMessage<State extends Json> =
   /**
-   * Merge this state. `op` null: no reply is expected (read repair, anti-entropy). `for`: store it
-   * as a hint for that replica, which seems to be down.
+   * Merge this state. If `op` is null (read repair, anti-entropy), no reply is expected. With
+   * `for`, store the state as a hint for that replica, which seems to be down.
    */
   | {
       readonly kind: "store";
@@ -46,6 +46,7 @@ export type QuorumMessage<State extends Json> =
    * deletes?
    */
   | { readonly kind: "tombstones"; readonly op: number; readonly keys: readonly string[] }
+  /** The reply to `tombstones`: the keys for which the sender may still hold such a value. */
   | { readonly kind: "alive"; readonly op: number; readonly keys: readonly string[] }
   /** The greatest heartbeat that the sender knows of each node. */
   | { readonly kind: "gossip"; readonly beats: { readonly [node: NodeName]: Heartbeat } }
@@ -113,7 +114,8 @@ export function decodeMessage<State extends Json>(
   if (!isObject(json)) return null;
   const { kind } = json;
   if (typeof kind !== "string" || !Object.hasOwn(GUARDS, kind)) return null;
-  const guard = GUARDS[kind as QuorumMessage<Json>["kind"]]; // `kind` is one of its keys, as checked above
+  // `kind` is one of the keys of `GUARDS`, as checked above.
+  const guard = GUARDS[kind as QuorumMessage<Json>["kind"]];
   // The guard checked every field of this kind of message.
   return guard(json, isState) ? (json as unknown as QuorumMessage<State>) : null;
 }

@@ -23,7 +23,7 @@ const countAnswers = ({ nodes }: Quorum, answered: ReadonlySet<NodeName>): numbe
 export const isReached = (quorums: readonly Quorum[], answered: ReadonlySet<NodeName>): boolean =>
   quorums.every((quorum) => countAnswers(quorum, answered) >= quorum.needed);
 
-/** `2 of 3`, for the quorum that misses most. */
+/** Returns text like `2 of 3` for the quorum that lacks the most answers. */
 function describeProgress(quorums: readonly Quorum[], answered: ReadonlySet<NodeName>): string {
   const progress = quorums.map((quorum) => ({
     count: countAnswers(quorum, answered),
@@ -37,7 +37,7 @@ export interface PendingWrite<State> {
   readonly kind: "write";
   readonly requester: Requester;
   readonly key: string;
-  /** null: the key is removed without a tombstone. */
+  /** The state to store, or null if the key is removed without a tombstone. */
   readonly state: State | null;
   readonly replicas: readonly NodeName[];
   /** During a ring change, the old and the new replicas each have a quorum. */
@@ -46,8 +46,9 @@ export interface PendingWrite<State> {
   readonly version: number;
   /** Replicas that have stored the write, or whose stand-in has. */
   readonly storedFor: Set<NodeName>;
-  /** Stand-in -> the replica that it stands in for. */
+  /** For each stand-in, the replica that it stands in for. */
   readonly standIns: Map<NodeName, NodeName>;
+  /** Whether the requester has its reply. */
   answered: boolean;
 }
 
@@ -59,13 +60,17 @@ export interface PendingRead<State> {
   readonly next: Exclude<CoordinatedRequest, { readonly op: "read" }> | null;
   readonly replicas: readonly NodeName[];
   readonly quorums: readonly Quorum[];
+  /** The ring view in which the operation began. */
   readonly version: number;
   /** The state that each node returned. */
   readonly states: Map<NodeName, State | null>;
   /** Replicas that answered, or whose stand-in did. */
   readonly answeredFor: Set<NodeName>;
+  /** For each stand-in, the replica that it stands in for. */
   readonly standIns: Map<NodeName, NodeName>;
+  /** The merge of all states so far. */
   merged: State | null;
+  /** Whether the read quorum was reached. Read repair continues after that. */
   answered: boolean;
 }
 
@@ -102,6 +107,7 @@ export function timeoutReply<State extends Json>(open: PendingOperation<State>):
     const message = `stored at ${describeProgress(open.quorums, open.storedFor)} replicas in time`;
     return { ok: false, error: "partial", message };
   }
-  const message = `${describeProgress(open.quorums, open.answeredFor)} replicas answered in time; nothing was done`;
+  const progress = describeProgress(open.quorums, open.answeredFor);
+  const message = `${progress} replicas answered in time; nothing was done`;
   return { ok: false, error: "no-quorum", message };
 }

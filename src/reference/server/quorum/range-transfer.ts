@@ -38,12 +38,12 @@ export class RangeTransfer<State extends Json> {
   #examinedView = 0;
   /** Keys still to be examined. */
   #keys = new Set<string>();
-  /** Key -> the state that its future replicas have. */
+  /** For each transferred key, the state that its future replicas have. */
   #transferred = new Map<string, State>();
 
-  constructor(context: ReplicaContext<State>, dropped: (key: string) => void) {
+  constructor(context: ReplicaContext<State>, onDropped: (key: string) => void) {
     this.#context = context;
-    this.#onDropped = dropped;
+    this.#onDropped = onDropped;
   }
 
   get isDone(): boolean {
@@ -55,10 +55,12 @@ export class RangeTransfer<State extends Json> {
     const { placement, store } = this.#context;
     const { at: version, step } = placement.view;
     if (version === this.#examinedView) return;
+
     this.#examinedView = version;
     this.#open = new Map();
     this.#keys = new Set();
     if (step === "spread") this.#transferred = new Map();
+
     if (step === "spread" || step === "turn") return;
     for (const [key] of store.entries()) this.#keys.add(key);
     for (const hints of store.hints.values()) for (const key of hints.keys()) this.#keys.add(key);
@@ -102,27 +104,31 @@ export class RangeTransfer<State extends Json> {
     if (this.isDone && this.#context.placement.view.step === "stable") this.#transferred.clear();
   }
 
+  /** Starts the transfers that a key needs: of this node's copy, and of its hints. */
   #examine(key: string, nowMs: number, effects: Effect[]): void {
     const { store, placement, members } = this.#context;
     const futureReplicas = placement.futureReplicasOf(key);
     const isStable = placement.view.step === "stable";
-    const held = store.get(key);
-    // The other current replicas transfer their own copies.
-    const [now = []] = placement.writersOf(key);
-    const isOwn = now.includes(members.self);
-    const to = futureReplicas.filter(
-      (node) => node !== members.self && (isStable || !isOwn || !now.includes(node)),
-    );
     const stays = futureReplicas.includes(members.self);
+
+    // The other current replicas transfer their own copies.
+    const [currentReplicas = []] = placement.writersOf(key);
+    const isOwn = currentReplicas.includes(members.self);
+    const to = futureReplicas.filter(
+      (node) => node !== members.self && (isStable || !isOwn || !currentReplicas.includes(node)),
+    );
+
+    const held = store.get(key);
     if (held !== null && !(isStable && stays)) {
-      if (isStable && this.#transferred.get(key) === held) this.#drop(key, effects);
-      else {
-        this.#startTransfer(
-          { key, hintFor: null, state: held, to: new Set(to), sentMs: nowMs },
-          effects,
-        );
+      if (isStable && this.#transferred.get(key) === held) {
+        this.#drop(key, effects);
+      } else {
+        const transfer = { key, hintFor: null, state: held, to: new Set(to), sentMs: nowMs };
+        this.#startTransfer(transfer, effects);
       }
     }
+
+    // A hint for a node that is no future replica goes to all that are.
     for (const [hintFor, hints] of store.hints) {
       const state = hints.get(key);
       if (state === undefined || futureReplicas.includes(hintFor)) continue;
@@ -154,9 +160,14 @@ export class RangeTransfer<State extends Json> {
       store.removeHint(hintFor, key, state, effects);
       this.#onDropped(key);
       if (store.hints.get(hintFor)?.has(key) === true) this.#keys.add(key);
-    } else if (placement.view.step !== "stable") this.#transferred.set(key, state);
-    else if (store.get(key) === state) this.#drop(key, effects);
-    else if (store.get(key) !== null) this.#keys.add(key);
+    } else if (placement.view.step !== "stable") {
+      this.#transferred.set(key, state);
+    } else if (store.get(key) === state) {
+      this.#drop(key, effects);
+    } else if (store.get(key) !== null) {
+      // The key has changed during the transfer.
+      this.#keys.add(key);
+    }
   }
 
   #drop(key: string, effects: Effect[]): void {

@@ -41,7 +41,7 @@ export interface RingCoordinatorOptions<State extends Json> {
   readonly onNewView: () => void;
 }
 
-type Heard<State extends Json> = Extract<
+type RingMessage<State extends Json> = Extract<
   QuorumMessage<State>,
   { readonly kind: "view" | "viewed" | "change" | "changed" }
 >;
@@ -79,13 +79,16 @@ export class RingCoordinator<State extends Json> {
     sendMessage(this.#coordinator, { kind: "change", op, change }, effects);
   }
 
-  receive(from: NodeName, message: Heard<State>, now: Now, effects: Effect[]): void {
+  receive(from: NodeName, message: RingMessage<State>, now: Now, effects: Effect[]): void {
     const { view } = this.#context.placement;
     switch (message.kind) {
       case "view":
-        if (message.view.at > view.at) this.#adopt(message.view, effects);
-        // The sender lost its disk: a node that was only restarted still has its latest view.
-        else if (message.view.at < view.at) sendMessage(from, { kind: "view", view }, effects);
+        if (message.view.at > view.at) {
+          this.#adopt(message.view, effects);
+        } else if (message.view.at < view.at) {
+          // The sender lost its disk: a node that was only restarted still has its latest view.
+          sendMessage(from, { kind: "view", view }, effects);
+        }
         this.#hasReported = false;
         break;
       case "viewed":
@@ -157,33 +160,40 @@ export class RingCoordinator<State extends Json> {
   #change(requester: Requester, change: RingChange, now: Now, effects: Effect[]): void {
     const refusal = this.#refusal(change);
     if (refusal !== null) return answer(requester, refusal, effects);
+
     const { view } = this.#context.placement;
-    const isOn = (view.next ?? view.nodes).includes(change.node);
+    const isOnRing = (view.next ?? view.nodes).includes(change.node);
     this.#open.add(this.#context.incarnation.nextOp(), requester, now.nowMs, effects);
-    if (isOn !== (change.change === "add")) {
-      this.#adopt(startChange(view, changed(view.nodes, change)), effects);
+    if (isOnRing !== (change.change === "add")) {
+      this.#adopt(startChange(view, applyChange(view.nodes, change)), effects);
     }
+
+    // Nodes do not report the first view as completed, so nothing else would reply.
     if (view.at === 0 && view === this.#context.placement.view) this.#answerAll(effects);
   }
 
-  /** null: the change is allowed, or is already done or in progress. */
+  /** Why the change is refused. Null if it is allowed, or is already done or in progress. */
   #refusal({ change, node }: RingChange): Reply | null {
     const { members, placement } = this.#context;
     const { view, replicaCount } = placement;
     if (node !== members.self && !members.peers.includes(node)) {
-      return bad(`${node} is not a node of this cluster`);
+      return badRequest(`${node} is not a node of this cluster`);
     }
+
     if ((view.next ?? view.nodes).includes(node) === (change === "add")) return null;
     if (view.next !== null || (view.at > 0 && !this.#allHaveCompleted)) {
       return {
         ok: false,
         error: "conflict",
-        message: `another change of the ring is under way (${this.#progress()})`,
+        message: `another change of the ring is under way (${this.#describeProgress()})`,
       };
     }
+
     const left = view.nodes.length - 1;
     if (change === "add" || left >= replicaCount) return null;
-    return bad(`a key has ${replicaCount} replicas, and without ${node} there are ${left} nodes`);
+    return badRequest(
+      `a key has ${replicaCount} replicas, and without ${node} there are ${left} nodes`,
+    );
   }
 
   #advance(effects: Effect[]): void {
@@ -235,10 +245,11 @@ export class RingCoordinator<State extends Json> {
       const message = `${this.#coordinator}, which coordinates changes of the ring, did not report the end of the change in time`;
       return { ok: false, error: "partial", message };
     }
-    return { ok: false, error: "partial", message: `the change goes on: ${this.#progress()}` };
+    const message = `the change goes on: ${this.#describeProgress()}`;
+    return { ok: false, error: "partial", message };
   }
 
-  #progress(): string {
+  #describeProgress(): string {
     const { members, placement } = this.#context;
     const missing = [members.self, ...members.peers].filter((node) => !this.#completedBy.has(node));
     return `step ${placement.view.step}, waiting for ${missing.join(", ")}`;
@@ -250,8 +261,11 @@ function answer(requester: Requester, reply: Reply, effects: Effect[]): void {
   else sendMessage(requester.node, { kind: "changed", op: requester.op, reply }, effects);
 }
 
-const bad = (message: string): Reply => ({ ok: false, error: "bad-request", message });
+const badRequest = (message: string): Reply => ({ ok: false, error: "bad-request", message });
 
-function changed(nodes: readonly NodeName[], { change, node }: RingChange): readonly NodeName[] {
+function applyChange(
+  nodes: readonly NodeName[],
+  { change, node }: RingChange,
+): readonly NodeName[] {
   return change === "add" ? [...nodes, node] : nodes.filter((other) => other !== node);
 }

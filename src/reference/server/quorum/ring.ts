@@ -12,6 +12,7 @@ import type { NodeName } from "../protocol/wire.js";
 import { draw } from "../../../../checker/base/random.js";
 import { countWhile } from "../../../../checker/base/lists.js";
 
+/** The positions of each node on the ring, unless the configuration sets them. */
 const VIRTUAL_NODES = 16;
 
 interface VirtualNode {
@@ -40,6 +41,7 @@ export class Ring {
     const virtualNodes = this.#virtualNodes;
     const position = draw(0, 0, `key ${key}`);
     const from = countWhile(virtualNodes.length, (i) => virtualNodes[i]!.position < position);
+
     const met = new Set<NodeName>();
     for (let i = 0; i < virtualNodes.length && met.size < this.nodes.length; i++) {
       const virtualNode = virtualNodes[(from + i) % virtualNodes.length];

@@ -13,20 +13,22 @@ import type { Json, NodeName } from "../protocol/wire.js";
 import type { Effect, Now } from "../protocol/protocol.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
 
-/** Tombstones per round. */
+/** The most tombstones that one round collects or asks about. */
 const KEYS_MAX = 256;
-/** There are ten rounds per `tombstoneGcMs`, but at most one per this interval, ms. */
+/** There are this many rounds per `tombstoneGcMs`, but at most one per `ROUND_MS_MIN`. */
+const ROUNDS_PER_AGE = 10;
 const ROUND_MS_MIN = 10;
 
 /** A tombstone that this node holds. */
 interface Tombstone<State> {
   readonly state: State;
-  /** By the monotonic clock. */
+  /** Since when this node has held it, by the monotonic clock. */
   readonly sinceMs: number;
   /** Whether it is older than `tombstoneGcMs` and no longer part of the Merkle trees. */
   expired: boolean;
 }
 
+/** The question to all peers whether they hold a value that one of these tombstones deletes. */
 interface GcRequest<State> {
   readonly op: number;
   readonly askedMs: number;
@@ -47,28 +49,30 @@ export class TombstoneGc<State extends Json> {
   #startedMs = 0;
   #request: GcRequest<State> | null = null;
 
-  constructor(context: ReplicaContext<State>, expired: (key: string) => void) {
+  constructor(context: ReplicaContext<State>, onExpired: (key: string) => void) {
     this.#context = context;
-    this.#onExpired = expired;
+    this.#onExpired = onExpired;
   }
 
   start(now: Now, effects: Effect[]): void {
     this.#startedMs = now.nowMs;
-    this.#next(effects);
+    this.#arm(effects);
   }
 
   round(now: Now, effects: Effect[]): void {
     const { members, config } = this.#context;
     this.#updateTombstones(now);
+
     const keepMs = this.#keepMs;
     for (const [key, deliveredMs] of this.#delivered) {
       if (deliveredMs === null) this.#delivered.set(key, now.nowMs);
       else if (deliveredMs + 2 * keepMs <= now.nowMs) this.#delivered.delete(key);
     }
+
     const alone = members.peers.length === 0 || config.tombstoneConfirm === false;
     if (alone) this.#collect(this.#due(now), effects);
     else this.#askPeers(now, effects);
-    this.#next(effects);
+    this.#arm(effects);
   }
 
   /** Updates the list of tombstones and removes old ones from the Merkle trees. */
@@ -77,6 +81,7 @@ export class TombstoneGc<State extends Json> {
     for (const key of this.#tombstones.keys()) {
       if (!store.tombstones.has(key)) this.#tombstones.delete(key);
     }
+
     for (const key of store.tombstones) {
       const state = store.get(key);
       if (state === null) continue;
@@ -85,9 +90,10 @@ export class TombstoneGc<State extends Json> {
         tombstone = { state, sinceMs: nowMs, expired: false };
         this.#tombstones.set(key, tombstone);
       }
-      if (tombstone.expired || (versioning.deletedMs(state) ?? clockMs) + this.#keepMs > clockMs) {
-        continue;
-      }
+
+      if (tombstone.expired) continue;
+      const deletedMs = versioning.deletedMs(state) ?? clockMs;
+      if (deletedMs + this.#keepMs > clockMs) continue;
       tombstone.expired = true;
       this.#onExpired(key);
     }
@@ -122,6 +128,7 @@ export class TombstoneGc<State extends Json> {
       this.#request = tombstones.size === 0 ? null : request;
       for (const key of tombstones.keys()) this.#moveBack(key);
     }
+
     const { op, tombstones, answeredBy } = request;
     if (tombstones.size === 0) return;
     const keys = [...tombstones.keys()];
@@ -130,6 +137,7 @@ export class TombstoneGc<State extends Json> {
     }
   }
 
+  /** Moves a tombstone to the end of the order, so that the next request begins with others. */
   #moveBack(key: string): void {
     const tombstone = this.#tombstones.get(key);
     if (tombstone === undefined) return;
@@ -161,6 +169,7 @@ export class TombstoneGc<State extends Json> {
     // while.
     const hasRestarted =
       config.hintedHandoffMs !== undefined && nowMs < this.#startedMs + 2 * this.#keepMs;
+
     const stillHeld = keys.filter((key) => {
       if (hasRestarted || this.#delivered.has(key)) return true;
       const kept = [...store.hints.values()].map((hints) => hints.get(key) ?? null);
@@ -177,11 +186,10 @@ export class TombstoneGc<State extends Json> {
     request.answeredBy.add(from);
     for (const key of keys) request.stillHeld.add(key);
     if (request.answeredBy.size < this.#context.members.peers.length) return;
+
     this.#request = null;
-    this.#collect(
-      new Map([...request.tombstones].filter(([key]) => !request.stillHeld.has(key))),
-      effects,
-    );
+    const unneeded = [...request.tombstones].filter(([key]) => !request.stillHeld.has(key));
+    this.#collect(new Map(unneeded), effects);
   }
 
   /** Minimum age of a tombstone. */
@@ -195,13 +203,10 @@ export class TombstoneGc<State extends Json> {
     for (const [key, state] of tombstones) if (store.get(key) === state) store.drop(key, effects);
   }
 
-  #next(effects: Effect[]): void {
+  #arm(effects: Effect[]): void {
     const { tombstoneGcMs } = this.#context.config;
     if (tombstoneGcMs === undefined) return;
-    effects.push({
-      kind: "timer",
-      name: this.timer,
-      afterMs: Math.max(ROUND_MS_MIN, tombstoneGcMs / 10),
-    });
+    const afterMs = Math.max(ROUND_MS_MIN, tombstoneGcMs / ROUNDS_PER_AGE);
+    effects.push({ kind: "timer", name: this.timer, afterMs });
   }
 }

@@ -31,6 +31,7 @@ export function assertSafety(
     "the log continues the snapshot",
   );
   invariants.assert(entries.lastTerm <= term, "no entry is from a future term");
+
   if (node.leadership !== null) {
     invariants.assert(vote === node.name, "a leader has voted for itself in its term");
     invariants.assert(
@@ -38,6 +39,7 @@ export function assertSafety(
       "a leader's log ends with an entry of its term (R4)",
     );
   }
+
   for (const peer of peers) {
     const other = peer.state;
     const committed = Math.min(commit, other.commit);
@@ -45,6 +47,7 @@ export function assertSafety(
       agree(entries, other.entries, committed),
       "all nodes commit the same entry at an index",
     );
+
     const shared = Math.min(entries.lastIndex, other.entries.lastIndex);
     if (entries.termOf(shared) === other.entries.termOf(shared)) {
       invariants.assert(
@@ -52,6 +55,7 @@ export function assertSafety(
         "logs with the same entry agree before it",
       );
     }
+
     assertLeadership(node, peer, invariants);
     assertLeadership(peer, node, invariants);
   }
@@ -76,8 +80,8 @@ function assertLeadership(
 }
 
 /**
- * Whether both logs reach the index and have the same entry there, as far as compaction lets one
- * tell.
+ * Whether both logs reach the index and have the same entry there. An entry that one of them has
+ * compacted counts as the same.
  */
 const agree = (a: RaftLog, b: RaftLog, index: number): boolean =>
   index <= Math.min(a.lastIndex, b.lastIndex) &&

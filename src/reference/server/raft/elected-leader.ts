@@ -22,7 +22,10 @@ import { type RaftLeader, type StepContext } from "./leader.js";
 import { RaftCore } from "./raft.js";
 import type { RaftState } from "./raft-state.js";
 
+/** The committed entries between two snapshots, unless the configuration sets `compactAfter`. */
 const COMPACT_AFTER = 4096;
+const ELECTION_TIMEOUT_MS = [300, 600] as const;
+const HEARTBEAT_MS = 50;
 
 type ElectedLeaderConfig = LeaderConfig & { readonly failover: "fenced" | "manual" };
 
@@ -46,17 +49,19 @@ export class ElectedLeaderCore implements Core {
       quorumTimeoutMs,
     } = config;
     this.#promotions = new Deadlines("promotion", quorumTimeoutMs);
+
     const outer = members.invariants;
-    // The peers of its Raft core are the Raft cores in its peers.
+    // The Raft core's assertions need the Raft cores inside the peers.
     const invariants: Invariants | undefined = outer && {
       ...outer,
       listPeers: <T>() => outer.listPeers(ElectedLeaderCore).map((peer) => peer.#raft as T),
     };
+
     this.#raft = new RaftCore(
       {
         mode: "raft",
-        electionTimeoutMs: [300, 600],
-        heartbeatMs: 50,
+        electionTimeoutMs: ELECTION_TIMEOUT_MS,
+        heartbeatMs: HEARTBEAT_MS,
         preVote: true,
         read: "index",
         leaseClockBound: null,
@@ -72,12 +77,15 @@ export class ElectedLeaderCore implements Core {
   step(input: Input): readonly Effect[] {
     const effects: Effect[] = [];
     const context: StepContext = { nowMs: input.nowMs, clockMs: input.clockMs, effects };
-    if (input.kind === "request") this.#request(input, context);
-    else if (input.kind === "timer" && input.name === this.#promotions.timer) {
+    if (input.kind === "request") {
+      this.#request(input, context);
+    } else if (input.kind === "timer" && input.name === this.#promotions.timer) {
       this.#expirePromotions(context);
     } else if (input.kind === "timer" && input.name === this.#executor?.timer) {
       this.#executor.runDueSteps(context);
-    } else effects.push(...this.#raft.step(input));
+    } else {
+      effects.push(...this.#raft.step(input));
+    }
     this.#observeLeader(context);
     return effects;
   }
@@ -93,8 +101,6 @@ export class ElectedLeaderCore implements Core {
   #request(input: Input & { readonly kind: "request" }, context: StepContext): void {
     const { id, request } = input;
     const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
-    const { stateMachine } = this.#raft.state;
-    const isLocal = this.#config.readFrom === "any";
     switch (request.op) {
       case "dump":
         return void context.effects.push(...this.#raft.step(input));
@@ -112,12 +118,18 @@ export class ElectedLeaderCore implements Core {
       case "txn":
         break;
     }
-    if (isLocal && request.op === "read") {
+
+    const { stateMachine } = this.#raft.state;
+    const readsLocally = this.#config.readFrom === "any";
+    if (readsLocally && request.op === "read") {
       answer({ ok: true, value: stateMachine.valueOf(request.key) });
-    } else if (this.#executor !== null) this.#executor.execute(id, request, context);
-    else if (isLocal && request.op === "txn" && isReadOnlyTxn(request.ops)) {
+    } else if (this.#executor !== null) {
+      this.#executor.execute(id, request, context);
+    } else if (readsLocally && request.op === "txn" && isReadOnlyTxn(request.ops)) {
       answer(stateMachine.run(request.ops).reply);
-    } else answer(this.#raft.notLeader());
+    } else {
+      answer(this.#raft.notLeader());
+    }
   }
 
   /** Reacts to the beginning or end of this node's leadership, and of another node's. */
@@ -130,6 +142,8 @@ export class ElectedLeaderCore implements Core {
           ? null
           : new Executor(this.#config, this.#members, this.#raft, leadership, context);
     }
+
+    // Pending promotions are decided as soon as any leader is known.
     if (leader === null) return;
     const reply: Reply =
       leadership === null
@@ -179,12 +193,15 @@ class Executor {
     this.leadership = leadership;
     this.#state = raft.state;
     this.#context = context;
+
+    // Entries of earlier leaders that are not committed yet are part of the latest values.
     for (const { index, command } of this.#state.entries.from(this.#state.commit + 1)) {
       if (command.op !== "txn") continue;
       for (const op of command.ops) {
         if (op[0] === "w") this.#latest.set(op[1], { value: op[2], index });
       }
     }
+
     this.#transactions = new Transactions({
       isolation: config.isolation ?? "serializable",
       stepDelayMs: config.txnStepDelayMs,
@@ -205,18 +222,18 @@ class Executor {
       this.#run((effects) => this.#transactions.start(id, request.ops, context.nowMs, effects));
       return;
     }
+
     const { key } = request;
     const value = this.#valueOf(key);
-    if (request.op === "read") this.#hold(id, { ok: true, value }, this.#indexOf(key));
-    else if (request.op === "write") this.#write(id, key, request.value);
-    else if (sameJson(value, request.from)) this.#write(id, key, request.to);
-    else {
-      const reply: Reply = {
-        ok: false,
-        error: "mismatch",
-        message: `found ${JSON.stringify(value)}`,
-      };
-      this.#hold(id, reply, this.#indexOf(key));
+    if (request.op === "read") {
+      this.#hold(id, { ok: true, value }, this.#indexOf(key));
+    } else if (request.op === "write") {
+      this.#write(id, key, request.value);
+    } else if (sameJson(value, request.from)) {
+      this.#write(id, key, request.to);
+    } else {
+      const message = `found ${JSON.stringify(value)}`;
+      this.#hold(id, { ok: false, error: "mismatch", message }, this.#indexOf(key));
     }
   }
 
@@ -225,7 +242,7 @@ class Executor {
     this.#run((effects) => this.#transactions.runDueSteps(context.nowMs, effects));
   }
 
-  /** This node no longer leads. */
+  /** Aborts all transactions with this reply, because this node no longer leads. */
   end(reply: Reply, { effects }: StepContext): void {
     this.#transactions.abortAll((id) => effects.push({ kind: "reply", id, reply }));
   }
@@ -236,8 +253,8 @@ class Executor {
   }
 
   /**
-   * The entry that must be committed before the value of this key may be returned; 0: it is
-   * committed.
+   * The entry that must be committed before the value of this key may be returned, or 0 if there is
+   * none.
    */
   #indexOf(key: string): number {
     return this.#latest.get(key)?.index ?? 0;
@@ -262,10 +279,13 @@ class Executor {
     for (const effect of effects) {
       if (effect.kind === "reply") {
         this.#hold(effect.id, effect.reply, this.#state.entries.lastIndex);
-      } else this.#context.effects.push(effect);
+      } else {
+        this.#context.effects.push(effect);
+      }
     }
   }
 
+  /** Sends the reply once the entry at `index` is committed and the leadership is confirmed. */
   #hold(id: number, reply: Reply, index: number): void {
     this.leadership.read(id, { reply: () => reply, index }, this.#context);
   }

@@ -17,7 +17,7 @@ export interface Follower {
    * that time.
    */
   resent: { readonly from: number; readonly round: number };
-  /** When a snapshot was sent that is still unanswered; null: none. */
+  /** When the unanswered snapshot was sent, or null if there is none. */
   snapshotMs: number | null;
 }
 
@@ -32,23 +32,16 @@ export class Followers {
   ) {
     this.#self = self;
     const { next, nowMs } = start;
-    this.#all = new Map(
-      peers.map((peer) => {
-        const unacked = { from: next, sinceMs: Number.NEGATIVE_INFINITY };
-        return [
-          peer,
-          {
-            next,
-            match: 0,
-            round: 0,
-            heardMs: nowMs,
-            unacked,
-            resent: { from: 0, round: 0 },
-            snapshotMs: null,
-          },
-        ] as const;
-      }),
-    );
+    const createFollower = (): Follower => ({
+      next,
+      match: 0,
+      round: 0,
+      heardMs: nowMs,
+      unacked: { from: next, sinceMs: Number.NEGATIVE_INFINITY },
+      resent: { from: 0, round: 0 },
+      snapshotMs: null,
+    });
+    this.#all = new Map(peers.map((peer) => [peer, createFollower()]));
   }
 
   get names(): Iterable<NodeName> {
@@ -75,9 +68,7 @@ export class Followers {
     own: number,
     of: (follower: Follower) => number,
   ): number {
-    const values = voters.map((name) => {
-      return name === this.#self ? own : of(this.#all.get(name)!);
-    });
+    const values = voters.map((name) => (name === this.#self ? own : of(this.#all.get(name)!)));
     values.sort((a, b) => b - a);
     return values[Math.floor(values.length / 2)]!;
   }

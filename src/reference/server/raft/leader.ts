@@ -24,7 +24,7 @@ export type VoterChange = { readonly kind: "add" | "remove"; readonly node: Node
 
 /** A request that was not answered yet. */
 type Pending =
-  /** `reply`: the reply when the entry is committed. null: what the state machine returns. */
+  /** `reply` is sent when the entry is committed. If it is null, the state machine's reply is. */
   | {
       readonly kind: "write";
       readonly id: number;
@@ -52,7 +52,7 @@ export interface RaftLeaderOptions {
   readonly writeQuorum: number | null;
 }
 
-/** A reply that proves what it says once this node is known to lead and `index` is committed. */
+/** A read, whose reply is sent once this node is known to lead and `index` is committed. */
 export interface RaftRead {
   readonly reply: () => Reply;
   readonly index: number;
@@ -70,13 +70,15 @@ export class RaftLeader {
   readonly #lease: Lease;
   readonly #pending: Deadlines<Pending>;
   #nextKey = 0;
-  /** Index in the log -> key in `#pending`. */
+  /** The key in `#pending` of each write, by the index of its entry. */
   readonly #writes = new Map<number, number>();
-  /** Keys in `#pending`. */
+  /** The keys in `#pending` of the reads. */
   readonly #reads = new Set<number>();
+  /** The key in `#pending` of the change of voters that is not in the log yet, if any. */
   #change: number | null = null;
-  /** Number of the latest heartbeat round, and the latest one that a majority has answered. */
+  /** The number of the latest heartbeat round. */
   #round = 0;
+  /** The latest heartbeat round that a majority has answered. */
   #confirmed = 0;
 
   constructor(options: RaftLeaderOptions, context: StepContext) {
@@ -87,6 +89,7 @@ export class RaftLeader {
     this.#followers = new Followers(members.self, members.peers, start);
     this.#lease = new Lease(config.electionTimeoutMs[0], config.leaseClockBound);
     this.#pending = new Deadlines(DEADLINE_TIMER, config.quorumTimeoutMs);
+
     // R4 own-term-first: a leader knows what is committed once an entry of its own term is (Ongaro
     // 2014, 6.4).
     state.append({ op: "noop" }, context.effects);
@@ -152,34 +155,30 @@ export class RaftLeader {
       context.effects.push({ kind: "reply", id, reply: read.reply() });
       return;
     }
+
     const isIdle = this.#confirmed === this.#round;
     this.#reads.add(this.#addPending({ kind: "read", id, read, round: this.#round + 1 }, context));
-    // Otherwise wait for the current round. All reads that arrive meanwhile share the next one.
+    // If a round is in progress, all reads that arrive meanwhile wait for it and share the next.
     if (isIdle) this.sendHeartbeats(context);
   }
 
   changeVoters(id: number, change: VoterChange, context: StepContext): void {
     const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
     const { voters } = this.#state.entries;
-    const votes = voters.includes(change.node);
-    if (votes === (change.kind === "add")) answer({ ok: true, value: voters });
-    else if (votes && voters.length === 1) {
-      answer({
-        ok: false,
-        error: "bad-request",
-        message: `${change.node} is the only voter and cannot be removed`,
-      });
-    } else if (this.#change !== null) {
-      answer({
-        ok: false,
-        error: "conflict",
-        message: "another change of the voters is in progress",
-      });
-    } else {
-      const from = this.#state.entries.lastIndex;
-      this.#change = this.#addPending({ kind: "change", id, change, from }, context);
-      this.#advance(context);
+    const isVoter = voters.includes(change.node);
+    if (isVoter === (change.kind === "add")) return answer({ ok: true, value: voters });
+    if (isVoter && voters.length === 1) {
+      const message = `${change.node} is the only voter and cannot be removed`;
+      return answer({ ok: false, error: "bad-request", message });
     }
+    if (this.#change !== null) {
+      const message = "another change of the voters is in progress";
+      return answer({ ok: false, error: "conflict", message });
+    }
+
+    const from = this.#state.entries.lastIndex;
+    this.#change = this.#addPending({ kind: "change", id, change, from }, context);
+    this.#advance(context);
   }
 
   receiveReply(
@@ -191,6 +190,7 @@ export class RaftLeader {
     if (follower === undefined) return;
     follower.heardMs = context.nowMs;
     follower.round = Math.max(follower.round, message.round);
+
     if (message.ok) {
       const { baseIndex, lastIndex } = this.#state.entries;
       if (message.index > follower.match) {
@@ -202,11 +202,13 @@ export class RaftLeader {
         follower.snapshotMs = null;
         if (follower.next <= lastIndex) this.#send(from, context);
       }
-    } else this.#resendRejected(from, follower, message, context);
+    } else {
+      this.#resendRejected(from, follower, message, context);
+    }
     this.#advance(context);
   }
 
-  /** A follower rejects entries if it lacks the one before them. */
+  /** Sends entries again that a follower rejected because it lacks the one before them. */
   #resendRejected(
     to: NodeName,
     follower: Follower,
@@ -214,12 +216,14 @@ export class RaftLeader {
     context: StepContext,
   ): void {
     const { match, resent } = follower;
-    // It also rejects everything that was sent before the last resend.
+    // The follower also rejects everything that was sent before the last resend.
     const isResent = index === resent.from && round <= resent.round;
     if (isResent || this.#isInTransit(index, follower, context)) return;
+
     // A late reply must not move `next` below a match.
     follower.next = Math.max(match + 1, Math.min(follower.next, index));
     follower.unacked = { from: follower.next, sinceMs: context.nowMs };
+
     const canSend =
       follower.next > this.#state.entries.baseIndex || this.#canSendSnapshot(follower, context);
     // A rejection at or below the match is late or was caused by a duplicate. The next heartbeat
@@ -237,6 +241,7 @@ export class RaftLeader {
     this.#send(peer, context);
   }
 
+  /** Sends a follower its next entries, which may be none, or a snapshot if they are compacted. */
   #send(to: NodeName, context: StepContext): void {
     const follower = this.#followers.get(to);
     if (follower === undefined) return;
@@ -248,6 +253,7 @@ export class RaftLeader {
       context.effects.push(this.#options.delay.send(to, message));
       return;
     }
+
     // While a snapshot is in transit there is nothing to append to, but the follower still needs
     // heartbeats.
     const prevIndex = follower.next <= entries.baseIndex ? 0 : follower.next - 1;
@@ -265,6 +271,7 @@ export class RaftLeader {
     };
     if (rest.length === 0) context.effects.push({ kind: "send", to, message });
     else context.effects.push(this.#options.delay.send(to, message));
+
     if (follower.next === follower.match + 1) {
       follower.unacked = { from: follower.next, sinceMs: context.nowMs };
     }
@@ -291,10 +298,12 @@ export class RaftLeader {
     const { bug } = this.#options.members;
     const index =
       bug === "raft-ack-before-quorum" ? this.#state.entries.lastIndex : this.#storedIndex();
+
     // R3 own-term-only: an older entry stored on a majority may still be replaced (Ongaro and
     // Ousterhout 2014, figure 8).
     const isOwn = this.#state.entries.termOf(index) === this.#state.term;
     if (index > this.#state.commit && isOwn) this.#commit(index, context);
+
     this.#confirm(context);
     this.#tryChange(context);
   }
@@ -318,6 +327,7 @@ export class RaftLeader {
       this.#isMajority(({ match }) => match >= index),
       "a majority has stored a committed entry",
     );
+
     this.#state.commitTo(index, context.effects, (entry, reply) => {
       const key = this.#writes.get(entry.index);
       if (key === undefined) return;
@@ -330,33 +340,44 @@ export class RaftLeader {
     });
   }
 
+  /** Records the latest round that a majority has confirmed, and answers the ready reads. */
   #confirm(context: StepContext): void {
     const round = this.#majority(this.#round, (follower) => follower.round);
     if (round > this.#confirmed) {
       this.#confirmed = round;
       this.#lease.confirmed(round);
     }
+
     if (!this.#knowsCommit()) return;
-    let waits = false;
+    let needsRound = false;
     for (const key of this.#reads) {
       const pending = this.#pending.get(key);
-      if (pending?.kind !== "read") this.#reads.delete(key);
-      else if (pending.round <= this.#confirmed && pending.read.index <= this.#state.commit) {
-        this.#pending.delete(key);
+      if (pending?.kind !== "read") {
         this.#reads.delete(key);
-        const { invariants } = this.#options.members;
-        invariants?.assert(
-          this.#knowsCommit(),
-          "a read follows a commit in the leader's term (R4)",
-        );
-        invariants?.assert(
-          this.#isMajority((follower) => follower.round >= pending.round),
-          "a majority has confirmed the leader since a read began",
-        );
-        context.effects.push({ kind: "reply", id: pending.id, reply: pending.read.reply() });
-      } else waits ||= pending.round > this.#confirmed;
+      } else if (pending.round > this.#confirmed) {
+        needsRound = true;
+      } else if (pending.read.index <= this.#state.commit) {
+        this.#answerRead(key, pending, context);
+      }
     }
-    if (waits && this.#confirmed === this.#round) this.sendHeartbeats(context);
+    if (needsRound && this.#confirmed === this.#round) this.sendHeartbeats(context);
+  }
+
+  #answerRead(
+    key: number,
+    pending: Pending & { readonly kind: "read" },
+    context: StepContext,
+  ): void {
+    this.#pending.delete(key);
+    this.#reads.delete(key);
+
+    const { invariants } = this.#options.members;
+    invariants?.assert(this.#knowsCommit(), "a read follows a commit in the leader's term (R4)");
+    invariants?.assert(
+      this.#isMajority((follower) => follower.round >= pending.round),
+      "a majority has confirmed the leader since a read began",
+    );
+    context.effects.push({ kind: "reply", id: pending.id, reply: pending.read.reply() });
   }
 
   /** Whether the commit index covers everything that earlier leaders committed. */
@@ -376,26 +397,25 @@ export class RaftLeader {
       this.#change = null;
       return;
     }
+
     const { entries, commit } = this.#state;
     const isFree = entries.votersIndex <= commit && this.#knowsCommit();
     const { id, change, from } = pending;
     const joining = change.kind === "add" ? this.#followers.get(change.node) : undefined;
     if (!isFree || (joining !== undefined && joining.match < from)) return;
+
     this.#options.members.invariants?.assert(
       entries.votersIndex <= commit && entries.termOf(commit) === this.#state.term,
       "voters change after the previous change and an entry of this term are committed (R5)",
     );
     const voters = changed(entries.voters, change);
     const { index } = this.#state.append({ op: "voters", voters }, context.effects);
-    // The same key keeps the deadline.
-    this.#pending.add(
-      this.#change,
-      { kind: "write", id, index, reply: null },
-      context.nowMs,
-      context.effects,
-    );
+    // From here on the change is a pending write. The same key keeps the deadline.
+    const write: Pending = { kind: "write", id, index, reply: null };
+    this.#pending.add(this.#change, write, context.nowMs, context.effects);
     this.#writes.set(index, this.#change);
     this.#change = null;
+
     for (const name of this.#followers.names) this.#send(name, context);
     this.#advance(context);
   }
@@ -423,17 +443,15 @@ export class RaftLeader {
     return this.#followers.reachedByMajority(this.#state.entries.voters, own, of);
   }
 
-  /** Counts without `#majority`, which the assertions check. */
+  /** Whether a majority satisfies `includes`. The assertions use it to check `#majority`. */
   #isMajority(includes: (follower: Follower) => boolean): boolean {
     const { voters } = this.#state.entries;
     const { self } = this.#options.members;
-    return (
-      2 * voters.filter((name) => name === self || includes(this.#followers.get(name)!)).length >
-      voters.length
-    );
+    const included = voters.filter((name) => name === self || includes(this.#followers.get(name)!));
+    return 2 * included.length > voters.length;
   }
 
-  /** Returns its key in `#pending`. */
+  /** Adds a request to `#pending`, and returns its key there. */
   #addPending(pending: Pending, context: StepContext): number {
     const key = this.#nextKey++;
     this.#pending.add(key, pending, context.nowMs, context.effects);
@@ -441,14 +459,13 @@ export class RaftLeader {
   }
 }
 
+/** The reply to a request that this leader cannot complete. */
 function unfinished({ kind }: Pending, why: string): Reply {
-  return kind === "write"
-    ? {
-        ok: false,
-        error: "partial",
-        message: `in the leader's log, and may yet be committed: ${why}`,
-      }
-    : { ok: false, error: "no-quorum", message: `nothing was done: ${why}` };
+  if (kind === "write") {
+    const message = `in the leader's log, and may yet be committed: ${why}`;
+    return { ok: false, error: "partial", message };
+  }
+  return { ok: false, error: "no-quorum", message: `nothing was done: ${why}` };
 }
 
 function changed(voters: readonly NodeName[], { kind, node }: VoterChange): readonly NodeName[] {

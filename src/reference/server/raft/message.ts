@@ -64,8 +64,8 @@ export type RaftMessage =
       readonly round: number;
     }
   /**
-   * The reply to both. ok: the log matches up to `index`. Not ok: it does not, continue from
-   * `index`.
+   * The reply to AppendEntries and InstallSnapshot. If `ok`, the log matches up to `index`.
+   * Otherwise the leader must continue from `index`.
    */
   | {
       readonly kind: "appended";

@@ -14,8 +14,9 @@ interface Voters {
 
 export class RaftLog {
   #entries: RaftEntry[] = [];
-  /** Index and term of the last compacted entry. */
+  /** The index of the last compacted entry. */
   #baseAt = 0;
+  /** The term of the last compacted entry. */
   #baseTerm = 0;
   /** Voter configurations, latest last. Never empty. */
   #voters: Voters[];
@@ -41,8 +42,8 @@ export class RaftLog {
   }
 
   /**
-   * From the latest configuration entry, committed or not: a server uses the latest one in its log
-   * (Ongaro 2014, 4.1).
+   * The voters of the latest configuration entry, committed or not: a server uses the latest one in
+   * its log (Ongaro 2014, 4.1).
    */
   get voters(): readonly NodeName[] {
     return this.#voters.at(-1)!.voters;
@@ -63,7 +64,7 @@ export class RaftLog {
     return [this.votersUpTo(index), ...later].some((voters) => voters.includes(name));
   }
 
-  /** null: the entry is compacted or does not exist. */
+  /** The term of an entry, or null if it does not exist or is compacted and not the base. */
   termOf(index: number): number | null {
     return index === this.#baseAt ? this.#baseTerm : (this.entry(index)?.term ?? null);
   }

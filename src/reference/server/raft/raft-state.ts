@@ -67,16 +67,20 @@ export class RaftState {
         if (record.index > this.entries.baseIndex) this.entries.append(record);
         this.#term = Math.max(this.#term, record.term);
       } else if (isObject(record) && isRaftSnapshot(record["snapshot"])) {
-        const base = record["base"];
-        const [index, term] = isArray(base) && isCount(base[0]) && isCount(base[1]) ? base : [0, 0];
-        this.#restore(record["snapshot"]);
-        this.entries.reset({ index: index as number, term: term as number }, record["snapshot"]);
-        this.#term = Math.max(this.#term, record["snapshot"].term);
+        this.#recoverSnapshot(record["snapshot"], record["base"]);
       } else if (isObject(record) && isCount(record["term"]) && record["term"] >= this.#term) {
         this.#term = record["term"];
         this.#vote = typeof record["vote"] === "string" ? record["vote"] : null;
       }
     }
+  }
+
+  /** `base` holds the index and term of the entry after which the log continues. */
+  #recoverSnapshot(snapshot: RaftSnapshot, base: Json | undefined): void {
+    const [index, term] = isArray(base) && isCount(base[0]) && isCount(base[1]) ? base : [0, 0];
+    this.#restore(snapshot);
+    this.entries.reset({ index: index as number, term: term as number }, snapshot);
+    this.#term = Math.max(this.#term, snapshot.term);
   }
 
   /**
@@ -90,6 +94,7 @@ export class RaftState {
       term > this.#term || this.#vote === null,
       "a node votes once in a term (R1)",
     );
+
     this.#term = term;
     this.#vote = vote;
     effects.push({ kind: "persist", entry: { term, vote } });
@@ -125,6 +130,7 @@ export class RaftState {
       entry.term >= this.entries.termOf(entry.index - 1)!,
       "the terms in the log never decrease",
     );
+
     this.entries.append(entry);
     effects.push({ kind: "persist", entry });
   }
@@ -137,12 +143,9 @@ export class RaftState {
       this.#commit = entry.index;
       applied(entry, this.#apply(entry));
     }
-    if (
-      this.#commit > before &&
-      this.#commit - this.#snapshot.index >= this.#options.snapshotEvery
-    ) {
-      this.#takeSnapshot(effects);
-    }
+
+    const isSnapshotDue = this.#commit - this.#snapshot.index >= this.#options.snapshotEvery;
+    if (this.#commit > before && isSnapshotDue) this.#takeSnapshot(effects);
   }
 
   #apply({ command }: RaftEntry): Reply {
@@ -168,11 +171,13 @@ export class RaftState {
   /** Installs the leader's snapshot. Returns false if this node is already further. */
   install(snapshot: RaftSnapshot, effects: Effect[]): boolean {
     if (snapshot.index <= this.#commit) return false;
+
     const follows = this.entries.termOf(snapshot.index) === snapshot.term;
     const rest = follows ? this.entries.from(snapshot.index + 1) : [];
     this.#restore(snapshot);
     this.entries.reset(snapshot, snapshot);
     for (const entry of rest) this.entries.append(entry);
+
     this.#options.invariants?.assert(
       (this.entries.termOf(snapshot.index + 1) ?? snapshot.term) >= snapshot.term,
       "no entry that contradicts a snapshot is kept",

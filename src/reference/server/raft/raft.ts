@@ -53,7 +53,9 @@ export class RaftCore implements Core {
   #isForced = false;
   /** Whether this node may start elections. Always, except with manual failover. */
   #mayCampaign: boolean;
+  /** The time at which this node starts an election, unless it hears from a leader before. */
   #electionMs = 0;
+  /** Whether the election timer is set. */
   #isArmed = false;
   #draws = 0;
 
@@ -72,7 +74,7 @@ export class RaftCore implements Core {
     return this.#members.self;
   }
 
-  /** The leadership of this node; null: it does not lead. */
+  /** The leadership of this node, or null if it does not lead. */
   get leadership(): RaftLeader | null {
     return this.#leaderState;
   }
@@ -106,6 +108,7 @@ export class RaftCore implements Core {
         this.#leaderState?.connected(input.peer, context);
         break;
     }
+
     this.#stepDownIfRemoved(context);
     const { invariants } = this.#members;
     if (invariants !== undefined) assertSafety(this, invariants.listPeers(RaftCore), invariants);
@@ -136,6 +139,7 @@ export class RaftCore implements Core {
       case "voters":
         break;
     }
+
     if (this.#leaderState === null) return answer(this.notLeader());
     switch (request.op) {
       case "read":
@@ -148,7 +152,9 @@ export class RaftCore implements Core {
       case "txn":
         if (isReadOnlyTxn(request.ops)) {
           this.#read(id, () => this.#state.stateMachine.run(request.ops).reply, context);
-        } else this.#leaderState.write(id, request, context);
+        } else {
+          this.#leaderState.write(id, request, context);
+        }
         break;
       case "voters":
         this.#requestChange(id, request, context);
@@ -208,8 +214,9 @@ export class RaftCore implements Core {
         }
         break;
       case "appended":
-        if (message.term > this.#state.term) this.#adoptTerm(message.term, context);
-        else if (message.term === this.#state.term) {
+        if (message.term > this.#state.term) {
+          this.#adoptTerm(message.term, context);
+        } else if (message.term === this.#state.term) {
           this.#leaderState?.receiveReply(from, message, context);
         }
         break;
@@ -222,16 +229,20 @@ export class RaftCore implements Core {
   #timer(name: string, context: StepContext): void {
     if (name === DEADLINE_TIMER) this.#leaderState?.expire(context);
     else if (name === HEARTBEAT_TIMER) this.#onHeartbeatTimer(context);
-    else if (name === ELECTION_TIMER) {
-      this.#isArmed = false;
-      if (this.#role === "leader") return;
-      // The deadline has moved since the timer was set, or this node may not become a candidate.
-      if (context.nowMs < this.#electionMs) this.#armElectionTimer(context);
-      else if (this.#canBeCandidate()) this.#startElection(context);
-      else this.#restartElectionTimer(context);
-    }
+    else if (name === ELECTION_TIMER) this.#onElectionTimer(context);
   }
 
+  #onElectionTimer(context: StepContext): void {
+    this.#isArmed = false;
+    if (this.#role === "leader") return;
+
+    const hasDeadlineMoved = context.nowMs < this.#electionMs;
+    if (hasDeadlineMoved) this.#armElectionTimer(context);
+    else if (this.#canBeCandidate()) this.#startElection(context);
+    else this.#restartElectionTimer(context);
+  }
+
+  /** A candidate asks again. A leader sends heartbeats, or steps down without a majority. */
   #onHeartbeatTimer(context: StepContext): void {
     if (this.#role === "follower") return;
     if (this.#leaderState === null) this.#requestVotes(context);
@@ -262,12 +273,13 @@ export class RaftCore implements Core {
     this.#startElection(context, true);
   }
 
-  /** The election timeout has passed, or the election was requested. */
+  /** Starts an election because the timeout has passed, or on request (`isForced`). */
   #startElection(context: StepContext, isForced = false): void {
     this.#leader = null;
     this.#isForced = isForced;
     if (this.#config.preVote && !isForced) this.#role = "pre-candidate";
     else this.#becomeCandidate(context);
+
     this.#votes = new Set([this.#members.self]);
     this.#restartElectionTimer(context);
     this.#requestVotes(context);
@@ -307,8 +319,9 @@ export class RaftCore implements Core {
     // A node that still hears a leader ignores candidates, so that they cannot disturb it. Leases
     // depend on this.
     if (question.force !== true && this.#hearsLeader(context)) return;
-    // The candidate cannot win, but this node could.
+    // A candidate with an older log cannot win, so even with manual failover this node may try.
     if (!this.#isUpToDate(question)) this.#mayCampaign = true;
+
     if (!pre && term > this.#state.term) this.#adoptTerm(term, context);
     const isFree = pre ? term > this.#state.term : this.#mayVote(from, term);
     const granted =
@@ -318,6 +331,7 @@ export class RaftCore implements Core {
       if (this.#state.vote === null) this.#state.setTermAndVote(term, from, context.effects);
       this.#restartElectionTimer(context);
     }
+
     this.#members.invariants?.assert(
       !granted || pre || (this.#state.term === term && this.#state.vote === from),
       "a vote that is granted is the recorded one (R1)",
@@ -359,15 +373,12 @@ export class RaftCore implements Core {
   #onVote(from: NodeName, answer: Of<"voted">, context: StepContext): void {
     const { term, requestTerm, pre, granted } = answer;
     if (term > this.#state.term && !(pre && granted)) this.#adoptTerm(term, context);
-    const candidateTerm = this.#role === "pre-candidate" ? this.#state.term + 1 : this.#state.term;
-    if (
-      !granted ||
-      !this.#isCandidate() ||
-      pre !== (this.#role === "pre-candidate") ||
-      requestTerm !== candidateTerm
-    ) {
-      return;
-    }
+
+    const isPreCandidate = this.#role === "pre-candidate";
+    const candidateTerm = isPreCandidate ? this.#state.term + 1 : this.#state.term;
+    const isForThisElection =
+      this.#isCandidate() && pre === isPreCandidate && requestTerm === candidateTerm;
+    if (!granted || !isForThisElection) return;
     this.#votes.add(from);
     this.#countVotes(context);
   }
@@ -376,12 +387,16 @@ export class RaftCore implements Core {
     const { voters } = this.#state.entries;
     const granted = voters.filter((name) => this.#votes.has(name)).length;
     if (granted <= voters.length / 2) return;
+
     if (this.#role === "pre-candidate") {
+      // The pre-vote is won, so the real election begins.
       this.#becomeCandidate(context);
       this.#restartElectionTimer(context);
       this.#requestVotes(context);
       this.#countVotes(context);
-    } else this.#becomeLeader(context);
+    } else {
+      this.#becomeLeader(context);
+    }
   }
 
   #becomeLeader(context: StepContext): void {
@@ -391,6 +406,7 @@ export class RaftCore implements Core {
         2 * voters.filter((name) => !this.#votes.has(name)).length < voters.length,
       "only a candidate with the votes of a majority leads",
     );
+
     this.#role = "leader";
     this.#leader = this.#members.self;
     this.#leaderState = new RaftLeader(
@@ -438,10 +454,11 @@ export class RaftCore implements Core {
   ): boolean {
     const { term } = message;
     if (term < this.#state.term) {
-      const message: RaftMessage = { kind: "late", term: this.#state.term };
-      context.effects.push({ kind: "send", to: from, message });
+      const rejection: RaftMessage = { kind: "late", term: this.#state.term };
+      context.effects.push({ kind: "send", to: from, message: rejection });
       return false;
     }
+
     if (term > this.#state.term) this.#state.setTermAndVote(term, null, context.effects);
     if (this.#leader !== from) this.#becomeFollower(from, context);
     this.#lastHeardMs = context.nowMs;
@@ -454,12 +471,13 @@ export class RaftCore implements Core {
     const { prevIndex, prevTerm, entries, commit } = message;
     const log = this.#state.entries;
     // The leader has everything that is committed here.
-    const isSame = prevIndex <= this.#state.commit || log.termOf(prevIndex) === prevTerm;
-    if (!isSame) {
+    const logsMatch = prevIndex <= this.#state.commit || log.termOf(prevIndex) === prevTerm;
+    if (!logsMatch) {
       const nextIndex = prevIndex > log.lastIndex ? log.lastIndex + 1 : log.firstOfTerm(prevIndex);
       this.#replyToAppend(from, message, false, nextIndex, context);
       return;
     }
+
     this.#members.invariants?.assert(
       this.#leaderState === null,
       "a leader only appends to its log",

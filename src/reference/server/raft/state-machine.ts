@@ -23,7 +23,7 @@ interface LastReply {
 
 export class StateMachine {
   #values = new Map<string, Json>();
-  /** Least recently used first. */
+  /** The last reply to each client, least recently used first. */
   #sessions = new Map<string, LastReply>();
 
   get size(): number {
@@ -108,10 +108,10 @@ export class StateMachine {
     // The input comes from `encode`: via the log, which has checksums, or from a peer that runs the
     // same program.
     this.#values = new Map(isArray(values) ? (values as readonly (readonly [string, Json])[]) : []);
-    const previousReply = isArray(sessions)
+    const replies = isArray(sessions)
       ? (sessions as readonly (readonly [string, number, Reply])[])
       : [];
-    this.#sessions = new Map(previousReply.map(([client, seq, reply]) => [client, { seq, reply }]));
+    this.#sessions = new Map(replies.map(([client, seq, reply]) => [client, { seq, reply }]));
   }
 }
 
