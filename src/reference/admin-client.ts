@@ -16,6 +16,7 @@ export function createAdminClient(listNodes: () => readonly RunningNode[]): Admi
     async request(node, request, timeoutMs) {
       const address = listNodes().find(({ name }) => name === node);
       if (address === undefined) return null;
+
       const opened = await ReplicaConnection.open(address, Math.min(timeoutMs, CONNECT_TIMEOUT_MS));
       if (opened.kind === "unreachable") return null;
       const answer = await opened.connection.request(request, timeoutMs);

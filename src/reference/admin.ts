@@ -24,8 +24,8 @@ export interface AdminClient {
 }
 
 /**
- * Longer than a node waits for a membership change, shorter than the nemesis waits for an
- * injection.
+ * The timeout of a membership change. It is longer than a node waits for one, and shorter than the
+ * nemesis waits for an injection.
  */
 const CHANGE_TIMEOUT_MS = 25_000;
 const PROMOTION_TIMEOUT_MS = 5_000;
@@ -40,15 +40,14 @@ export function createAdminActions(
   admin: AdminClient,
   can: { readonly members: boolean; readonly leader: boolean },
 ): Pick<System, "remove" | "add" | "members" | "promote"> {
+  const memberActions: Pick<System, "remove" | "add" | "members"> = {
+    remove: (node) => changeMembers(admin, "remove", node),
+    add: (node) => changeMembers(admin, "add", node),
+    members: () => fetchMembers(admin),
+  };
   return {
-    ...(can.members
-      ? {
-          remove: (node) => changeMembers(admin, "remove", node),
-          add: (node) => changeMembers(admin, "add", node),
-          members: () => fetchMembers(admin),
-        }
-      : {}),
-    ...(can.leader ? { promote: (node) => promote(admin, node) } : {}),
+    ...(can.members && memberActions),
+    ...(can.leader && { promote: (node) => promote(admin, node) }),
   };
 }
 
@@ -58,7 +57,7 @@ async function changeMembers(
   change: "add" | "remove",
   node: string,
 ): Promise<void> {
-  let last = "no node is running";
+  let lastProblem = "no node is running";
   const done = await poll(
     CHANGE_TIMEOUT_MS,
     async () => {
@@ -66,8 +65,11 @@ async function changeMembers(
         const answer = await admin.request(one, { op: "voters", change, node }, REQUEST_TIMEOUT_MS);
         if (answer?.ok === true) return true;
         if (answer === null) continue;
-        last = `${one}: ${answer.message}`;
-        if (answer.error === "bad-request" || answer.error === "unsupported") throw new Error(last);
+
+        lastProblem = `${one}: ${answer.message}`;
+        if (answer.error === "bad-request" || answer.error === "unsupported") {
+          throw new Error(lastProblem);
+        }
         if (answer.error !== "not-leader") return null;
       }
       return null;
@@ -75,7 +77,7 @@ async function changeMembers(
     admin.time,
     RETRY_DELAY_MS,
   );
-  if (done === null) throw new Error(`${change} ${node}: ${last}`);
+  if (done === null) throw new Error(`${change} ${node}: ${lastProblem}`);
 }
 
 /**
@@ -113,17 +115,17 @@ function readMembers(health: Json): readonly string[] | null {
  * writes.
  */
 async function promote(admin: AdminClient, node: string): Promise<void> {
-  let last = "it does not answer";
+  let lastProblem = "it does not answer";
   const done = await poll(
     PROMOTION_TIMEOUT_MS,
     async () => {
       const answer = await admin.request(node, { op: "promote" }, REQUEST_TIMEOUT_MS);
       if (answer?.ok === true) return true;
-      last = answer?.message ?? "it does not answer";
+      lastProblem = answer?.message ?? "it does not answer";
       return null;
     },
     admin.time,
     RETRY_DELAY_MS,
   );
-  if (done === null) throw new Error(`${node} did not become leader: ${last}`);
+  if (done === null) throw new Error(`${node} did not become leader: ${lastProblem}`);
 }

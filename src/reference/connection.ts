@@ -4,8 +4,8 @@
  *
  * Each client has its own connections, so that clients fail independently. A new connection sends a
  * health request first: a link accepts connections for a dead node and then closes them, and only
- * the health reply tells "the operation was never sent" (definite) from "the connection broke after
- * it was sent" (indefinite).
+ * the health reply distinguishes "the operation was never sent" (definite) from "the connection
+ * broke after it was sent" (indefinite).
  */
 
 import { connect } from "node:net";
@@ -50,11 +50,16 @@ type PendingRequest = {
   readonly deadline: number;
 };
 
+/** Timers have a resolution of 1 ms, so a deadline that is this near counts as reached. */
+const TIMER_SLACK_MS = 0.5;
+
 export class ReplicaConnection implements Channel {
   readonly #stream: Duplex;
   readonly #pending = new Map<number, PendingRequest>();
   #nextId = 1;
+  /** The text after the last line break. */
   #partial = "";
+  /** Why the connection is broken, or null while it is usable. */
   #broken: string | null = null;
   #timer: NodeJS.Timeout | null = null;
   #timerDeadline = 0;
@@ -126,10 +131,12 @@ export class ReplicaConnection implements Channel {
     const now = performance.now();
     let next = Number.POSITIVE_INFINITY;
     for (const [id, pending] of this.#pending) {
-      if (pending.deadline <= now + 0.5) {
+      if (pending.deadline <= now + TIMER_SLACK_MS) {
         this.#pending.delete(id);
         pending.resolve({ ok: null, error: "timeout", message: "no answer in time" });
-      } else next = Math.min(next, pending.deadline);
+      } else {
+        next = Math.min(next, pending.deadline);
+      }
     }
     if (next !== Number.POSITIVE_INFINITY) this.#setTimer(next);
   }
@@ -146,6 +153,7 @@ export class ReplicaConnection implements Channel {
         this.#break(`invalid reply from the node (expected JSON): ${line.slice(0, 80)}`);
         return;
       }
+
       const pending = this.#pending.get(reply.id);
       if (pending === undefined) continue;
       this.#pending.delete(reply.id);

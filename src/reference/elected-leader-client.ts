@@ -49,6 +49,7 @@ export class ElectedLeaderClient implements Client {
     // Process numbers are never reused, so the process and a counter identify a session.
     const session = { client: `process ${op.process}`, seq: this.#seq++ };
     const request = this.#buildRequest(op, this.#options.sessions === true ? session : null);
+
     const fixed = this.#fixedNode(request);
     const { node, answer } =
       fixed !== null
@@ -57,19 +58,18 @@ export class ElectedLeaderClient implements Client {
             answer: await this.#router.requestFrom(fixed, request, timeoutMs, operation),
           }
         : await this.#router.request(request, timeoutMs, operation);
+
     if (answer.ok !== true) {
       // A read-only transaction has no effect, whatever its outcome.
       const kind = request.op === "txn" && isReadOnlyTxn(request.ops) ? "read" : op.f;
       const error = `${answer.error}: ${answer.message}`;
       return { type: completionTypeOf(answer.error, kind), value: op.value, node, error };
     }
+
     if (request.op === "txn" && mapping !== null) {
       // The reply to a transaction is the list of its completed micro-operations.
-      return {
-        type: "ok",
-        value: mapping.result(op.f, op.value, answer.value as readonly Json[]),
-        node,
-      };
+      const done = answer.value as readonly Json[];
+      return { type: "ok", value: mapping.result(op.f, op.value, done), node };
     }
     return { type: "ok", value: op.f === "read" ? answer.value : op.value, node };
   }
@@ -91,9 +91,11 @@ export class ElectedLeaderClient implements Client {
     const { mapping } = this.#options;
     const session = sessionId === null ? {} : { session: sessionId };
     if (mapping !== null) return { op: "txn", ops: mapping.steps(op.f, op.value), ...session };
+
     const key = op.key ?? "";
     if (op.f === "read") return { op: "read", key };
     if (op.f === "write") return { op: "write", key, value: op.value, ...session };
+
     const pair = op.value;
     if (op.f !== "cas" || !Array.isArray(pair) || pair.length !== 2) {
       throw new Error(`unsupported operation: ${op.f} ${JSON.stringify(pair)}`);

@@ -57,7 +57,7 @@ export class LeaderRouter {
     return this.#likelyLeader;
   }
 
-  /** Never rejects. */
+  /** Asks nodes until one gives a final answer or the time is up. Never rejects. */
   async request(request: Request, timeoutMs: number, operation?: number): Promise<RoutedResult> {
     const { time } = this.#options;
     const deadline = time.nowMs() + timeoutMs;
@@ -67,17 +67,18 @@ export class LeaderRouter {
       const leftMs = deadline - time.nowMs();
       const attemptMs = Math.max(1, Math.min(leftMs, ATTEMPT_SHARE * timeoutMs));
       const answer = await this.requestFrom(node, request, attemptMs, operation);
+
       const effect = answer.ok === true ? undefined : RETRYABLE_ERRORS[answer.error];
       if (effect === undefined) return { node, answer };
       if (effect === "unknown") unknownResult = { node, answer };
-      const isHint = this.#chooseNext(node, answer);
-      if (
-        time.nowMs() + RETRY_DELAY_MS >= deadline ||
-        (unknownResult !== null && !isRepeatable(request))
-      ) {
-        return unknownResult ?? { node, answer };
+
+      const hasLeaderHint = this.#chooseNext(node, answer);
+      const isOutOfTime = time.nowMs() + RETRY_DELAY_MS >= deadline;
+      const mustNotRepeat = unknownResult !== null && !isRepeatable(request);
+      if (isOutOfTime || mustNotRepeat) return unknownResult ?? { node, answer };
+      if (!hasLeaderHint) {
+        await new Promise<void>((resolve) => void time.after(RETRY_DELAY_MS, resolve));
       }
-      if (!isHint) await new Promise<void>((resolve) => void time.after(RETRY_DELAY_MS, resolve));
     }
   }
 
@@ -97,6 +98,7 @@ export class LeaderRouter {
       connection = opened.connection;
       this.#connections.set(node, connection);
     }
+
     const answer = await connection.request(request, timeoutMs, operation);
     if (answer.ok === null && answer.error === "timeout") connection.close();
     return answer;
@@ -107,7 +109,7 @@ export class LeaderRouter {
     this.#connections.clear();
   }
 
-  /** Returns whether the reply named a leader. */
+  /** Chooses the node to ask next. Returns whether the reply named it as the leader. */
   #chooseNext(from: string, answer: RequestResult): boolean {
     const { nodes } = this.#options;
     const named = answer.ok === false ? answer.leader : undefined;

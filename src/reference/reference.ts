@@ -45,6 +45,9 @@ export const REFERENCE = "reference";
 /**
  * kvtest's own replicated store. Its settings are validated with the test, because some depend on
  * the number of nodes.
+ * @param own the mode and its settings, by their names in camel case. The settings of a test
+ * override them.
+ *
  *
  * @example
  * await runTest({ database: reference({ mode: "quorum", readQuorum: 1 }), nodes: 3 });
@@ -68,6 +71,7 @@ const PROMISED_LEVELS: { readonly [isolation: string]: string } = {
 };
 /** Faults that only delay messages. */
 const LOSSLESS_FAULTS = ["pause", "delay"];
+/** The default timeout of a client's request, before it is stretched for configured delays. */
 const TIMEOUT_MS = 1000;
 
 function configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase {
@@ -75,6 +79,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
   const { nodes, protocol, fsync, datacenters } = store;
   const { network = "links", simulated = false } = placement;
   problems.push(...findPlacementProblems(store, placement));
+
   const mode = modeOf(protocol);
   const isolation = "isolation" in protocol ? protocol.isolation : undefined;
   const registers =
@@ -84,6 +89,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
     withFaults = [],
     withoutFaults,
   } = mode.tolerance?.(protocol) ?? {};
+
   return {
     info: describeReferenceStore(store),
     nodes,
@@ -143,19 +149,23 @@ function findPlacementProblems({ fsync }: StoreConfig, placement: Placement): re
     "--endpoints": endpoints,
     "--node-command": nodeCommands,
   };
-  return [
-    ...Object.entries(programs).flatMap(([flag, value]) =>
-      value === undefined ? [] : `${flag} ${formatValue(value)} requires --db`,
-    ),
-    ...(simulated === true && !fsync
-      ? ["--set fsync=off cannot be combined with --simulate (a simulated disk is always synced)"]
-      : []),
-    ...(simulated === true && network !== "links"
-      ? [
-          `${network === "hosts" ? "--hosts" : `--network ${network}`} cannot be combined with --simulate (a simulated cluster has no network)`,
-        ]
-      : []),
-  ];
+  const problems = Object.entries(programs).flatMap(([flag, value]) =>
+    value === undefined ? [] : `${flag} ${formatValue(value)} requires --db`,
+  );
+  if (simulated !== true) return problems;
+
+  if (!fsync) {
+    problems.push(
+      "--set fsync=off cannot be combined with --simulate (a simulated disk is always synced)",
+    );
+  }
+  if (network !== "links") {
+    const flag = network === "hosts" ? "--hosts" : `--network ${network}`;
+    problems.push(
+      `${flag} cannot be combined with --simulate (a simulated cluster has no network)`,
+    );
+  }
+  return problems;
 }
 
 function describeStoreSupport(
@@ -164,28 +174,24 @@ function describeStoreSupport(
 ): DatabaseSupport {
   const mode = modeOf(protocol);
   const leadership = mode.leadership(protocol);
-  const more: FaultKind[] = [
-    ...(mode.supportsMembershipChange?.(protocol, nodes.length) === true
-      ? (["remove", "add"] as const)
-      : []),
-    ...(mode.supportsPromotion?.(protocol) === true ? (["promote"] as const) : []),
-  ];
+  const more: FaultKind[] = [];
+  if (mode.supportsMembershipChange?.(protocol, nodes.length) === true) more.push("remove", "add");
+  if (mode.supportsPromotion?.(protocol) === true) more.push("promote");
   const hasLeader = leadership !== "none";
   const faults = simulated
     ? describeSimulatedSupport({ hasLeader, more })
     : describeProcessSupport({ network, hardware: "reference", hasLeader, more });
+
   const obstacle = mode.findTransactionProblem?.(protocol);
   const transactional = MODE_NAMES.filter(
     (name) => MODES[name].findTransactionProblem !== undefined,
   );
+  const operations = ["read", "write", "dump"];
+  if (mode.cas !== "none") operations.push("cas");
+  if (obstacle === null) operations.push("transact");
+
   return {
-    operations: [
-      "read",
-      "write",
-      "dump",
-      ...(mode.cas === "none" ? [] : ["cas"]),
-      ...(obstacle === null ? ["transact"] : []),
-    ],
+    operations,
     scans: true,
     lacks: {
       cas: `--mode ${protocol.mode} has no compare-and-set`,
@@ -203,7 +209,7 @@ function describeStoreSupport(
   };
 }
 
-/** Of all modes, unless a setting belongs to one. */
+/** The configurations for a campaign: those of all modes, unless the settings imply one mode. */
 function listChoices(settings: Given): readonly Choices[] {
   const { given, bug = "", protocol } = configureStore(settings, {}, []);
   const isConfigured = Object.keys(given).some((name) => findModes(name).length > 0);
@@ -211,6 +217,7 @@ function listChoices(settings: Given): readonly Choices[] {
     findMode(given["mode"]) ??
     findPlantedBug(bug)?.mode ??
     (isConfigured ? protocol.mode : undefined);
+
   return MODE_NAMES.filter((name) => name === (mode ?? name)).flatMap((name) =>
     MODES[name].campaign
       // Other settings may not keep what these expect.
@@ -225,7 +232,7 @@ const SHARED_CHOICES: Choices = {
   quorumTimeout: [null, "120", "120"],
 };
 
-/** `leader n1`, `a write waits for 2 of 4 followers`, `reads from any replica`. */
+/** Describes a protocol in phrases such as `leader n1` and `reads from any replica`. */
 export function describeProtocol(protocol: ProtocolConfig, nodes: number): readonly string[] {
   const { replicationDelayMs: delay } = protocol;
   const delayed =
@@ -257,8 +264,7 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
       protocol.mode !== "gossip" || !["none", "counter"].includes(protocol.versioning),
     readsLocally: mode.readsLocally === true,
     onlyLeaderAnswers:
-      modeOf(protocol).leadership(protocol) === "elected" &&
-      mode.readsAnywhere?.(protocol) !== true,
+      mode.leadership(protocol) === "elected" && mode.readsAnywhere?.(protocol) !== true,
   };
 }
 
@@ -325,9 +331,10 @@ function openClient(
     // of that node.
     dial: (node: string, dialTimeoutMs: number) =>
       cluster.dial(node, dialTimeoutMs, isRemote(datacenters, home, node) ? home : undefined),
-    ...(mode.readsAnywhere?.(protocol) === true ? { readFrom: home } : {}),
+    readFrom: mode.readsAnywhere?.(protocol) === true ? home : undefined,
   };
-  if (modeOf(protocol).leadership(protocol) === "elected") {
+
+  if (mode.leadership(protocol) === "elected") {
     return new ElectedLeaderClient({ ...shared, ...mode.client, time: cluster.time, mapping });
   }
   if (mapping !== null && leader !== undefined) {

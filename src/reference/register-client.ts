@@ -61,7 +61,7 @@ export class RegisterClient implements Client {
     this.#connections.clear();
   }
 
-  /** The node could not be reached, or the connection to it broke. */
+  /** Whether the node could not be reached, or the connection to it broke. */
   #isUnreachable(node: string, { type }: Completion): boolean {
     return type !== "ok" && !this.#connections.get(node)?.usable;
   }
@@ -140,6 +140,7 @@ export class RegisterClient implements Client {
         error: `${answer.error}: ${answer.message}`,
       };
     }
+
     if (op.f === "read" && answer.context !== undefined) {
       this.#contexts.set(op.key ?? "", answer.context);
     }

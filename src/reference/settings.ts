@@ -30,7 +30,7 @@ import type { QUORUM_SETTINGS } from "./modes/quorum.js";
 import type { RAFT_SETTINGS } from "./modes/raft.js";
 import type { SEQUENCER_SETTINGS } from "./modes/sequencer.js";
 
-/** A word that is the value of a setting, such as "eventual", gets the spelling of that setting. */
+/** Explains an unknown mode. If the word is the value of a setting, suggests that setting. */
 function explainMode(word: string): string {
   const spellings = MODE_NAMES.flatMap((mode) =>
     Object.entries(MODES[mode].settings)
@@ -40,7 +40,9 @@ function explainMode(word: string): string {
       )
       .map(([name]) => `--mode ${mode} --set ${toKebabCase(name)}=${word}`),
   );
-  return `expected one of ${MODE_NAMES.join(", ")}${spellings.length === 0 ? "" : `; did you mean ${spellings.join(", or ")}?`}`;
+  const expected = `expected one of ${MODE_NAMES.join(", ")}`;
+  if (spellings.length === 0) return expected;
+  return `${expected}; did you mean ${spellings.join(", or ")}?`;
 }
 
 const MODE = defineType<ModeName, ModeName>("<mode>", explainMode, findMode);
@@ -112,7 +114,7 @@ export interface StoreConfig {
   readonly nodes: readonly string[];
   readonly datacenters?: DatacenterConfig;
   readonly protocol: ProtocolConfig;
-  /** Whether it syncs every acknowledged write. */
+  /** Whether the store syncs every acknowledged write. */
   readonly fsync: boolean;
   /** Name of the planted bug that all nodes have. */
   readonly bug?: BugName;
@@ -128,22 +130,7 @@ export function configureStore(
   { nodes = nameNodes(DEFAULT_STORE_NODES), datacenters }: Pick<Placement, "nodes" | "datacenters">,
   problems: string[],
 ): StoreConfig {
-  const entries = Object.entries(settings).flatMap(([written, value]) => {
-    const name = findOption(ALL, written);
-    if (name !== undefined) return value === undefined ? [] : [[name, value] as const];
-    const known = Object.keys(ALL)
-      .filter((one) => !(one in REFERENCE_OPTIONS))
-      .map(toKebabCase)
-      .join(", ");
-    problems.push(
-      invalidValue(
-        "--set",
-        `${written}=${formatValue(value)}`,
-        `the reference store has ${known}, other databases need --db`,
-      ),
-    );
-    return [];
-  });
+  const entries = normalizeNames(settings, problems);
   const given: Given = Object.fromEntries(entries);
   if (nodes.join() !== nameNodes(nodes.length).join()) {
     problems.push(
@@ -154,6 +141,7 @@ export function configureStore(
       ),
     );
   }
+
   const { mode: modeOption, replicationDelay: delayOption, bug: bugOption } = REFERENCE_OPTIONS;
   const { mode, replicationDelay, bug } = readOptions(
     { mode: modeOption, replicationDelay: delayOption, bug: bugOption },
@@ -167,6 +155,7 @@ export function configureStore(
       modes.length === 1 ? modes[0] : `${modes.slice(0, -1).join(", ")} or ${modes.at(-1)}`;
     problems.push(`${formatStoreSetting(name, value)} requires --mode ${modeNames}`);
   }
+
   const { quorumTimeout, fsync } = readModeSettings(SHARED_SETTINGS, { given, problems });
   const replicationDelayMs = replicationDelay ?? null;
   const timeoutFactor = chooseTimeoutFactor(replicationDelayMs, datacenters);
@@ -183,6 +172,7 @@ export function configureStore(
     timeoutFactor,
     problems,
   });
+
   const planted = bug === undefined ? undefined : findPlantedBug(bug);
   if (planted === null) {
     problems.push(
@@ -191,6 +181,7 @@ export function configureStore(
   } else if (planted !== undefined && planted.mode !== mode) {
     problems.push(`--bug ${bug} requires --mode ${planted.mode}`);
   }
+
   return {
     nodes,
     ...(datacenters && { datacenters }),
@@ -199,6 +190,26 @@ export function configureStore(
     ...(planted && { bug: planted.name }),
     given,
   };
+}
+
+/** Gives each setting its name in camel case. Adds unknown settings to `problems`. */
+function normalizeNames(settings: Given, problems: string[]): [string, unknown][] {
+  const entries: [string, unknown][] = [];
+  for (const [written, value] of Object.entries(settings)) {
+    const name = findOption(ALL, written);
+    if (name !== undefined) {
+      if (value !== undefined) entries.push([name, value]);
+      continue;
+    }
+
+    const known = Object.keys(ALL)
+      .filter((one) => !(one in REFERENCE_OPTIONS))
+      .map(toKebabCase)
+      .join(", ");
+    const expected = `the reference store has ${known}, other databases need --db`;
+    problems.push(invalidValue("--set", `${written}=${formatValue(value)}`, expected));
+  }
+  return entries;
 }
 
 /** The default timeouts suffice for delays up to this, ms. */

@@ -33,16 +33,16 @@ export interface SimulatedClusterOptions {
   readonly network?: Partial<SimulationOptions>;
 }
 
-/**
- * Ranges of uniform delays, ms: a message in a local network, and a write to a solid-state disk.
- */
+/** The bounds of the delay of a message, as in a local network. */
 const LATENCY_MS = [0.2, 2] as const;
+/** The bounds of the time of a write, as on a solid-state disk. */
 const DISK_WRITE_MS = [0.1, 2] as const;
 /**
- * A limit, in case the work waits for something that never happens while timers keep the simulation
- * going.
+ * The most events in a row that do not let the work continue. This ends a run whose work waits for
+ * something that never happens, while timers keep the simulation going.
  */
 const IDLE_EVENTS_MAX = 5_000_000;
+/** After this many batches of events, the event loop of this process gets a turn. */
 const BATCHES_PER_TURN = 1000;
 
 export class SimulatedCluster implements TestCluster {
@@ -69,28 +69,29 @@ export class SimulatedCluster implements TestCluster {
       duplicateRate: 0,
       diskMs: DISK_WRITE_MS,
       clockSkewMs: 0,
-      ...(datacenters === undefined
-        ? {}
-        : {
-            distanceMs: (from, to, draw) => {
-              const distance = distanceBetween(datacenters, from, to);
-              return distance === null ? 0 : sampleDelayMs(distance, draw);
-            },
-          }),
+      distanceMs:
+        datacenters &&
+        ((from, to, draw) => {
+          const distance = distanceBetween(datacenters, from, to);
+          return distance === null ? 0 : sampleDelayMs(distance, draw);
+        }),
       ...network,
     });
+
     this.time = {
       nowMs: () => this.simulation.nowMs,
       after: (ms, action) => this.#after(ms, action),
       soon: (action) => process.nextTick(action),
     };
+
+    const mode = modeOf(protocol);
     this.system = createSimulatedSystem({
       sim: this.simulation,
       nodes,
-      leadership: modeOf(protocol).leadership(protocol),
+      leadership: mode.leadership(protocol),
       adminSupport: {
-        members: modeOf(protocol).supportsMembershipChange?.(protocol, nodes.length) === true,
-        leader: modeOf(protocol).supportsPromotion?.(protocol) === true,
+        members: mode.supportsMembershipChange?.(protocol, nodes.length) === true,
+        leader: mode.supportsPromotion?.(protocol) === true,
       },
       time: this.time,
       onDown: (node) => this.#resetAll(node),
@@ -103,6 +104,7 @@ export class SimulatedCluster implements TestCluster {
     const channel = new SimulatedChannel(this.simulation, this.time, { from, to: node }, onClose);
     const channels = this.#channels.get(node) ?? new Set();
     this.#channels.set(node, channels.add(channel));
+
     const hello = await channel.request({ op: "health" }, timeoutMs);
     if (hello.ok === true) return { kind: "open", connection: channel };
     channel.close();
@@ -127,25 +129,32 @@ export class SimulatedCluster implements TestCluster {
     const result = work.finally(() => {
       state.isDone = true;
     });
+    // The caller gets the rejection only at the end. Until then it must not count as unhandled.
     result.catch(() => undefined);
+
     await runPendingCallbacks();
     for (let batches = 1; !state.isDone; batches++) {
       // Lets signals and messages to this process through.
       if (batches % BATCHES_PER_TURN === 0) await turn();
-      this.#hasWork = false;
-      for (let events = 0; !this.#hasWork; events++) {
-        if (!this.simulation.runNext()) {
-          throw new Error("deadlock in the simulated run: no event is left, but work is pending");
-        }
-        if (events > IDLE_EVENTS_MAX) {
-          throw new Error(
-            `no progress in the simulated run after ${IDLE_EVENTS_MAX.toLocaleString("en")} events`,
-          );
-        }
-      }
+      this.#runUntilWork();
       await runPendingCallbacks();
     }
     return result;
+  }
+
+  /** Runs events until one of them may let code outside of the simulation continue. */
+  #runUntilWork(): void {
+    this.#hasWork = false;
+    for (let events = 0; !this.#hasWork; events++) {
+      if (!this.simulation.runNext()) {
+        throw new Error("deadlock in the simulated run: no event is left, but work is pending");
+      }
+      if (events > IDLE_EVENTS_MAX) {
+        throw new Error(
+          `no progress in the simulated run after ${IDLE_EVENTS_MAX.toLocaleString("en")} events`,
+        );
+      }
+    }
   }
 
   killNow(): void {
@@ -210,12 +219,14 @@ class SimulatedChannel implements Channel {
       const cancelTimeout = this.#time.after(timeoutMs, () =>
         end({ ok: null, error: "timeout", message: "no answer in time" }),
       );
+
       const { from, to } = this.#link;
-      if (!this.usable || !this.#sim.isUp(to)) this.reset();
-      // Replies and timeouts are both scheduled on the virtual clock, so that `drive` notices them.
-      else {
-        this.#sim.request(to, request, (reply) => void this.#time.after(0, () => end(reply)), from);
+      if (!this.usable || !this.#sim.isUp(to)) {
+        this.reset();
+        return;
       }
+      // Replies and timeouts are both scheduled on the virtual clock, so that `drive` notices them.
+      this.#sim.request(to, request, (reply) => void this.#time.after(0, () => end(reply)), from);
     });
   }
 

@@ -41,8 +41,8 @@ const KINDS: readonly FaultKind[] = [
 ];
 
 /**
- * What `createSimulatedSystem` will support. `more`: what the mode offers of remove, add and
- * promote.
+ * The faults that `createSimulatedSystem` will support. `more` lists those of remove, add and
+ * promote that the mode offers.
  */
 export const describeSimulatedSupport = ({
   hasLeader,
@@ -141,12 +141,8 @@ function createNetwork(sim: Simulation): Network {
       sim.heal(from, to);
     },
     async delay(from, to, latency) {
-      sim.links.setFault(
-        from,
-        to,
-        "delay",
-        latency === null ? null : { extraMs: (draw) => sampleDelayMs(latency, draw) },
-      );
+      const fault = latency && { extraMs: (draw: () => number) => sampleDelayMs(latency, draw) };
+      sim.links.setFault(from, to, "delay", fault);
     },
     async packet(from, to, effects) {
       sim.links.setFault(from, to, "packet", effects);

@@ -37,6 +37,10 @@ interface ReferenceOptions {
 /** Linux has abstract Unix sockets, which leave no file behind when the process is killed. */
 const HAS_ABSTRACT_SOCKETS = process.platform === "linux";
 
+const READY_TIMEOUT_MS = 15_000;
+
+type NamedAddress = Address & { readonly name: string };
+
 interface ReferenceProgramOptions extends Omit<ReferenceOptions, "dir"> {
   readonly nodes: readonly string[];
   /** The host of each node. */
@@ -61,12 +65,12 @@ export async function startReferenceCluster(
 
 function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
   const { hosts, protocol, fsync, seed, bug, portBase, nodes } = options;
-  const leadership = modeOf(protocol).leadership(protocol);
+  const mode = modeOf(protocol);
   const startCounts = new Map<string, number>();
   let httpPorts: readonly number[] = [];
-  let findLeader:
-    | ((nodes: readonly (Address & { readonly name: string })[]) => Promise<string | null>)
-    | null;
+
+  const leadership = mode.leadership(protocol);
+  let findLeader: ((nodes: readonly NamedAddress[]) => Promise<string | null>) | null;
   if (leadership === "none") findLeader = null;
   else if (leadership === "elected") findLeader = findElectedLeader;
   else findLeader = () => Promise.resolve(leadership.always);
@@ -95,7 +99,7 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
     },
     readyBy: "ready line",
     usesOnlyLinks: true,
-    readyTimeoutMs: 15_000,
+    readyTimeoutMs: READY_TIMEOUT_MS,
     async isReady({ clientAddress }, timeoutMs) {
       const opened = await ReplicaConnection.open(clientAddress, timeoutMs);
       if (opened.kind !== "open") return false;
@@ -123,8 +127,8 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
     leader: findLeader,
     administer: (listNodes) =>
       createAdminActions(createAdminClient(listNodes), {
-        members: modeOf(protocol).supportsMembershipChange?.(protocol, nodes.length) === true,
-        leader: modeOf(protocol).supportsPromotion?.(protocol) === true,
+        members: mode.supportsMembershipChange?.(protocol, nodes.length) === true,
+        leader: mode.supportsPromotion?.(protocol) === true,
       }),
   };
 }
@@ -132,17 +136,15 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
 const REQUEST_TIMEOUT_MS = 300;
 
 /**
- * `nodes`: direct addresses of the running nodes, since links may be cut. Returns null when no node
- * leads.
+ * Asks the running nodes who leads, at their direct addresses, since links may be cut. Returns null
+ * when no node leads.
  */
-async function findElectedLeader(
-  nodes: readonly (Address & { readonly name: string })[],
-): Promise<string | null> {
+async function findElectedLeader(nodes: readonly NamedAddress[]): Promise<string | null> {
   const terms = await Promise.all(nodes.map((node) => fetchLeaderTerm(node)));
   return latestLeader(nodes.map(({ name }, i) => ({ name, term: terms[i] ?? null })));
 }
 
-/** The term in which this node leads; null: it is not a leader, or does not answer. */
+/** The term in which this node leads, or null if it is not a leader or does not answer. */
 async function fetchLeaderTerm(node: Address): Promise<number | null> {
   const opened = await ReplicaConnection.open(node, REQUEST_TIMEOUT_MS);
   if (opened.kind === "unreachable") return null;

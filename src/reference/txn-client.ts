@@ -49,6 +49,7 @@ export class TxnClient implements Client {
       node,
       error: `${error}: ${message}`,
     });
+
     let connection = this.#connections.get(node);
     if (connection?.usable !== true) {
       const opened = await dial(node, timeoutMs);
@@ -56,6 +57,7 @@ export class TxnClient implements Client {
       connection = opened.connection;
       this.#connections.set(node, connection);
     }
+
     const request: Request = { op: "txn", ops };
     const answer = await connection.request(request, op.timeoutMs ?? timeoutMs, operation);
     if (answer.ok === null && answer.error === "timeout") connection.close();

@@ -37,7 +37,7 @@ export interface MatrixRowSpec extends ModeClaim {
   readonly settings: { readonly mode: string; readonly [name: string]: string };
 }
 
-/** The faults that lose no message. These configurations never resend messages. */
+/** The faults that lose no message, for configurations that never resend one. */
 export const UNLESS_LOST: readonly MatrixFault[] = ["none", "pause", "delay"];
 
 export const EVERYTHING = {

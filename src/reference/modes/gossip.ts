@@ -108,12 +108,11 @@ const VERSIONING: { readonly [versioning in GossipConfig["versioning"]]: string 
 
 function configureGossip({ given, shared, problems }: ModeInput): GossipConfig {
   const setting = readModeSettings(GOSSIP_SETTINGS, { given, problems });
-  const versioning = setting.versioning;
-  const antiEntropyMs = setting.antiEntropy;
+  const { propagation, versioning, antiEntropy: antiEntropyMs } = setting;
   if (versioning === "none" && antiEntropyMs !== null) {
     problems.push(
       `--set anti-entropy=${antiEntropyMs} cannot be combined with --set versioning=none (the newer of two values is unknown)`,
     );
   }
-  return { mode: "gossip", propagation: setting.propagation, versioning, antiEntropyMs, ...shared };
+  return { mode: "gossip", propagation, versioning, antiEntropyMs, ...shared };
 }

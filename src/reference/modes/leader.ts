@@ -117,15 +117,14 @@ export const LEADER_MODE: Mode<LeaderConfig> = {
 function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderConfig {
   const followers = nodes - 1;
   const read = readOptions(MODE_OPTIONS, given, problems);
-  const readFrom = read.readFrom;
+  const { readFrom } = read;
   if (given["readQuorum"] !== undefined && readFrom !== "quorum") {
     problems.push(
       `--read-quorum ${formatValue(given["readQuorum"])} requires --read-from quorum, or --mode quorum`,
     );
   }
-  const setting = readModeSettings(LEADER_SETTINGS, { given, problems });
-  const failover = setting.failover;
-  const compactAfter = setting.compactAfter;
+
+  const { failover, compactAfter } = readModeSettings(LEADER_SETTINGS, { given, problems });
   // The leader is part of the majority: of five nodes, two followers must acknowledge.
   const majority = majorityOf(nodes) - 1;
   const writeQuorum = parseQuorum(
@@ -134,6 +133,7 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
     { min: 0, all: followers, majority, unit: "follower acknowledgements" },
     problems,
   );
+
   if (failover === "manual" || failover === "fenced") {
     if (writeQuorum < majority) {
       problems.push(
@@ -144,6 +144,7 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
       problems.push(`--set failover=${failover} requires --read-from leader or any`);
     }
   }
+
   return {
     mode: "leader",
     leader: "n1",
@@ -167,10 +168,13 @@ function describeLeader(protocol: LeaderConfig, nodes: number): readonly string[
   const followers = nodes - 1;
   const { writeQuorum, readFrom, readQuorum, isolation } = protocol;
   let writeRule: string;
-  if (writeQuorum === 0) writeRule = "a write waits for no follower (asynchronous)";
-  else if (writeQuorum >= followers) {
+  if (writeQuorum === 0) {
+    writeRule = "a write waits for no follower (asynchronous)";
+  } else if (writeQuorum >= followers) {
     writeRule = `a write waits for all ${followers} followers (synchronous)`;
-  } else writeRule = `a write waits for ${writeQuorum} of ${followers} followers`;
+  } else {
+    writeRule = `a write waits for ${writeQuorum} of ${followers} followers`;
+  }
 
   let readRule: string;
   if (readFrom === "leader") readRule = "reads from the leader";
@@ -195,6 +199,7 @@ function listGuarantees(
       : `${formatCount(writeQuorum, "follower")} and the leader`;
   const meanings = { writeQuorum: { unit: "followers besides the leader", value: followers } };
   if (failover === "naive") return { meanings };
+
   const overlaps = writeQuorum + 1 + (readFrom === "quorum" ? readQuorum : 1) > nodes;
   const atLeader = "the leader answers all reads";
   return {

@@ -22,13 +22,13 @@ import type { NodeName, LeaderConfig, ProtocolConfig } from "../server/protocol/
 import type { ModeClaim } from "./claims.js";
 
 /**
- * Method syntax, so that the record of one mode is assignable to `Mode`. `modeOf` returns the
- * record that fits.
+ * The functions use method syntax, so that the record of one mode is assignable to `Mode`. `modeOf`
+ * returns the record that fits a configuration.
  */
 export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
-  /** Those of `MODE_OPTIONS` that it has. */
+  /** The options of `MODE_OPTIONS` that this mode has. */
   readonly shared: readonly (keyof typeof MODE_OPTIONS)[];
-  /** Its own settings, for `--set`. */
+  /** The mode's own settings, for `--set`. */
   readonly settings: Options;
   configure(input: ModeInput): Config;
   /** The settings in words, without the replication delay. */
@@ -64,12 +64,12 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
    * The configurations that `kvtest campaign` draws from. None of them weakens what a run expects.
    */
   readonly campaign: readonly Choices[];
-  /** Absent: as for any database, and failures are noticed after the quorum timeout. */
+  /** What faults the mode tolerates. Absent: the usual ones, noticed after the quorum timeout. */
   tolerance?(protocol: Config): Tolerance;
   leadership(protocol: Config): Leadership;
-  /** Absent: the mode has no transactions. Returns the setting that excludes them, or null. */
+  /** Returns the setting that excludes transactions, or null. Absent: the mode never has them. */
   findTransactionProblem?(protocol: Config): SettingProblem | null;
-  /** Compare-and-set. "weak": two can succeed from the same value. */
+  /** The kind of compare-and-set. If it is weak, two can succeed from the same value. */
   readonly cas: "atomic" | "weak" | "none";
   /** Whether nodes can join and leave. Absent: they cannot. */
   supportsMembershipChange?(protocol: Config, nodes: number): boolean;
@@ -143,9 +143,12 @@ export interface ModeInput {
   readonly problems: string[];
 }
 
-/** A default timeout for longer delays, up to the longest timeout that can be given. */
+/** The longest timeout that can be given as a setting. */
+const TIMEOUT_MAX_MS = 600_000;
+
+/** Stretches a default timeout for longer delays. */
 export const scaleTimeout = (ms: number, factor: number): number =>
-  Math.min(600_000, Math.round(ms * factor));
+  Math.min(TIMEOUT_MAX_MS, Math.round(ms * factor));
 
 export const readModeSettings = <Shape extends Options>(
   shape: Shape,
@@ -162,7 +165,7 @@ interface ClientTraits {
 }
 
 export interface SettingProblem {
-  /** As on the command line. */
+  /** The setting as it is written on the command line. */
   readonly option: string;
   readonly reason: string;
 }
@@ -173,10 +176,11 @@ interface Quorums {
 }
 
 export interface RemainingNodes {
-  /** Number of nodes before. */
+  /** The number of nodes before some were removed. */
   readonly before: number;
+  /** The number of nodes that remain. */
   readonly now: number;
-  /** By their names before. */
+  /** The nodes that remain, by the names that they had before. */
   readonly remaining: readonly string[];
 }
 
@@ -218,6 +222,7 @@ export function parseQuorum(
   const { min, all, majority, unit } = bounds;
   if (text === "majority") return Math.max(min, majority);
   if (text === "all") return all;
+
   const value = Number(text);
   if (text.trim() === "" || !Number.isInteger(value) || value < min || value > all) {
     problems.push(invalidValue(flag, text, `expected ${min}..${all} ${unit}, "majority" or "all"`));

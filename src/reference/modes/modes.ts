@@ -20,7 +20,8 @@ export const MODES: { readonly [mode in ModeName]: Mode } = {
   raft: RAFT_MODE,
 };
 
-export const MODE_NAMES = Object.keys(MODES) as [ModeName, ...ModeName[]]; // the keys of a table with every mode
+// The table has every mode, so its keys are all names.
+export const MODE_NAMES = Object.keys(MODES) as [ModeName, ...ModeName[]];
 
 /** The mode that a user means by this word. Textbooks call the leader mode "leader-follower". */
 export const findMode = (word: unknown): ModeName | undefined =>

@@ -78,6 +78,7 @@ export const QUORUM_SETTINGS = {
   ),
 };
 
+/** The repair mechanisms that campaigns draw from. */
 const REPAIRS = {
   readRepair: [null, "off"],
   hintedHandoff: [null, "50"],
@@ -141,16 +142,16 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   ],
   repairsReplicas: ({ readRepair, antiEntropyMs, hintedHandoffMs }) =>
     readRepair || antiEntropyMs !== undefined || hintedHandoffMs !== undefined,
-  tolerance: ({ readRepair, antiEntropyMs, hintedHandoffMs, tombstoneGcMs = DELAY_MAX_MS }) => ({
-    withoutFaults: [
-      // A node that is killed before it has written a hint loses it.
-      ...(readRepair || antiEntropyMs !== undefined || hintedHandoffMs === undefined
-        ? []
-        : CRASHING_FAULTS),
-      // A write that arrives after the tombstone of its key was collected brings the value back.
-      ...(tombstoneGcMs < DELAY_MAX_MS ? DELAYING_FAULTS : []),
-    ],
-  }),
+  tolerance({ readRepair, antiEntropyMs, hintedHandoffMs, tombstoneGcMs = DELAY_MAX_MS }) {
+    const withoutFaults: string[] = [];
+    // A node that is killed before it has written a hint loses it.
+    const reliesOnHints =
+      !readRepair && antiEntropyMs === undefined && hintedHandoffMs !== undefined;
+    if (reliesOnHints) withoutFaults.push(...CRASHING_FAULTS);
+    // A write that arrives after the tombstone of its key was collected brings the value back.
+    if (tombstoneGcMs < DELAY_MAX_MS) withoutFaults.push(...DELAYING_FAULTS);
+    return { withoutFaults };
+  },
   cas: "weak",
   leadership: () => "none",
   client: { tombstones: true },
@@ -163,12 +164,13 @@ function configureQuorum(input: ModeInput): QuorumConfig {
   const { given, nodes, datacenters, shared, problems } = input;
   const setting = readModeSettings(QUORUM_SETTINGS, input);
   const { quorum, scope } = readLevel(setting.consistencyLevel, input) ?? {};
-  const replicas = setting.replicas;
+  const { replicas } = setting;
   if (replicas !== undefined && replicas > nodes) {
     problems.push(
       invalidValue("--set replicas", String(replicas), `expected an integer from 1 to ${nodes}`),
     );
   }
+
   const optional = {
     replicas,
     datacenters: datacenters?.nodes,
@@ -184,6 +186,7 @@ function configureQuorum(input: ModeInput): QuorumConfig {
     tombstoneConfirm: unless(true, setting.tombstoneConfirm),
     versionsMax: unless(null, setting.versionsMax),
   };
+
   const quorums = quorum === undefined ? given : { readQuorum: quorum, writeQuorum: quorum };
   const protocol: QuorumConfig = {
     mode: "quorum",
@@ -200,7 +203,7 @@ function configureQuorum(input: ModeInput): QuorumConfig {
   return protocol;
 }
 
-/** A configuration has no field for a default value. */
+/** Returns undefined for the usual value, because a configuration has no field for a default. */
 const unless = <Value, const Usual extends Value>(
   usual: Usual,
   value: Value,
@@ -212,16 +215,16 @@ function readLevel(
   { given, datacenters, problems }: ModeInput,
 ): LevelConfig | null {
   if (level === undefined) return null;
-  for (const [name, value] of Object.entries({
-    "--read-quorum": given["readQuorum"],
-    "--write-quorum": given["writeQuorum"],
-  })) {
+
+  const flags = { "--read-quorum": given["readQuorum"], "--write-quorum": given["writeQuorum"] };
+  for (const [name, value] of Object.entries(flags)) {
     if (value !== undefined) {
       problems.push(
         `${name} ${formatValue(value)} cannot be combined with --set consistency-level=${level}`,
       );
     }
   }
+
   if (LEVELS[level].scope !== undefined && datacenters === null) {
     problems.push(`--set consistency-level=${level} requires --datacenters`);
   }
@@ -242,6 +245,7 @@ function checkCombinations(
       problems.push(`--set ${toKebabCase(name)}=${formatValue(given[name])} ${problem}`);
     }
   };
+
   const {
     replicas = nodes,
     versioning,
@@ -258,6 +262,7 @@ function checkCombinations(
   );
   reject("virtualNodes", replicas >= nodes, partial);
   reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, partial);
+
   for (const name of ["siblings", "versionsMax"] as const) {
     reject(name, versioning === "lww", "requires --set versioning=vector-clock");
   }
@@ -283,23 +288,28 @@ function describeQuorum(protocol: QuorumConfig, nodes: number): readonly string[
     tombstoneGcMs,
     versionsMax,
   } = protocol;
-  return [
-    `leaderless, N = ${replicas ?? nodes}${replicas === undefined ? "" : ` of ${nodes}`}, ${describeQuorums(protocol)}`,
+  const n = replicas === undefined ? `${nodes}` : `${replicas} of ${nodes}`;
+  const parts = [
+    `leaderless, N = ${n}, ${describeQuorums(protocol)}`,
     protocol.versioning === "lww" ? "the last write wins" : "vector clocks with siblings",
-    ...(siblings === undefined
-      ? []
-      : [siblings === "lww" ? "of siblings the latest is read" : "siblings are merged"]),
-    protocol.readRepair ? "read repair on" : "read repair off",
-    ...(protocol.sloppyQuorum === true ? ["sloppy quorum"] : []),
+  ];
+  if (siblings !== undefined) {
+    parts.push(siblings === "lww" ? "of siblings the latest is read" : "siblings are merged");
+  }
+
+  parts.push(protocol.readRepair ? "read repair on" : "read repair off");
+  if (protocol.sloppyQuorum === true) parts.push("sloppy quorum");
+  parts.push(
     ...describeInterval(hintedHandoffMs, "hinted handoff every"),
     ...describeInterval(antiEntropyMs, "anti-entropy every"),
     ...describeInterval(membershipMs, "gossip every"),
-    ...(protocol.tombstones === false
-      ? ["no tombstones"]
-      : describeInterval(tombstoneGcMs, "tombstones collected after")),
-    ...(protocol.tombstoneConfirm === false ? ["whatever others hold"] : []),
-    ...(versionsMax === undefined ? [] : [`version vectors of at most ${versionsMax}`]),
-  ];
+  );
+
+  if (protocol.tombstones === false) parts.push("no tombstones");
+  else parts.push(...describeInterval(tombstoneGcMs, "tombstones collected after"));
+  if (protocol.tombstoneConfirm === false) parts.push("whatever others hold");
+  if (versionsMax !== undefined) parts.push(`version vectors of at most ${versionsMax}`);
+  return parts;
 }
 
 function describeQuorums({ quorumScope, readQuorum, writeQuorum }: QuorumConfig): string {
@@ -334,6 +344,7 @@ function listWeakSettings(protocol: QuorumConfig, nodes: number): readonly Setti
   if (protocol.tombstones === false) {
     found.push({ option: "--set tombstones=off", reason: "Deleted values can return." });
   }
+
   if (found.length > 0) return found;
   const reason =
     "A failed write can stay on some replicas, so that reads see it, miss it and see it again.";
@@ -352,12 +363,14 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
   const isStrict =
     tombstoneConfirm !== false &&
     listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
+
   const unit = `of ${replicas} replicas`;
   // A data centre may have a single node.
   const isDurable = writeQuorum > 1 && quorumScope !== "local" && sloppyQuorum !== true;
   // A write from a node whose clock is behind loses against an older one.
   const needsClocks =
     (isStrict || isDurable) && [protocol.versioning, protocol.siblings].includes("lww");
+
   return {
     meanings: {
       readQuorum: { unit, value: `reads ask ${readQuorum} ${unit}` },
@@ -376,15 +389,16 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
 
 function restrictQuorum(protocol: QuorumConfig, { before, now }: RemainingNodes): Given | null {
   const { replicas } = protocol;
-  const held = replicas ?? before;
-  const holds = Math.min(replicas ?? before, now);
+  const replicasBefore = replicas ?? before;
+  const replicasNow = Math.min(replicasBefore, now);
   // Both options need nodes that do not store the key.
   const needsOthers = protocol.sloppyQuorum === true || protocol.virtualNodes !== undefined;
-  if (needsOthers && holds === now) return null;
+  if (needsOthers && replicasNow === now) return null;
+
   return {
-    // A level stands for the quorums that it had.
+    // The quorums that a consistency level stood for replace it.
     consistencyLevel: undefined,
-    ...scaleQuorums(protocol, held, holds),
-    ...(replicas === undefined ? {} : { replicas: holds }),
+    ...scaleQuorums(protocol, replicasBefore, replicasNow),
+    ...(replicas === undefined ? {} : { replicas: replicasNow }),
   };
 }

@@ -95,6 +95,7 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
       `--set lease-clock-bound=${formatValue(given["leaseClockBound"])} requires --set reads=lease`,
     );
   }
+
   const [shortest, longest] = setting.electionTimeout;
   const heartbeatMs = setting.heartbeat;
   const factor = given["electionTimeout"] === undefined ? timeoutFactor : 1;
@@ -103,12 +104,14 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
     const expected = `expected at most half of the minimum of --set election-timeout=${electionTimeoutMs.join("..")}`;
     problems.push(invalidValue("--set heartbeat", String(heartbeatMs), expected));
   }
+
   const voterCount = setting.voters ?? nodes;
   if (voterCount > nodes) {
     problems.push(
       invalidValue("--set voters", String(voterCount), `expected an integer from 1 to ${nodes}`),
     );
   }
+
   return {
     mode: "raft",
     electionTimeoutMs,
@@ -130,10 +133,13 @@ function describeRaft(protocol: RaftConfig, nodes: number): readonly string[] {
     leaseClockBound === null
       ? "reads by a lease on the wall clock, without a bound"
       : `reads by a lease, clocks at most ${100 * leaseClockBound} % off`;
-  return [
-    `raft, ${formatCount(voters?.length ?? nodes, "voter")}${voters === undefined ? "" : ` of ${nodes} nodes`}`,
+  const voterCount = formatCount(voters?.length ?? nodes, "voter");
+
+  const parts = [
+    voters === undefined ? `raft, ${voterCount}` : `raft, ${voterCount} of ${nodes} nodes`,
     read === "index" ? "reads ask a majority who leads" : leaseRule,
     `a snapshot every ${formatNumber(snapshotEvery)} entries`,
-    ...(preVote ? [] : ["no pre-votes"]),
   ];
+  if (!preVote) parts.push("no pre-votes");
+  return parts;
 }

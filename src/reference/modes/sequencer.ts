@@ -22,16 +22,19 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
   shared: ["writeQuorum", "readQuorum"],
   settings: SEQUENCER_SETTINGS,
   configure: configureSequencer,
-  describe: ({ sequencer, writeQuorum, readQuorum, consistency }, nodes) => [
-    `sequencer ${sequencer}`,
-    `a write waits for ${writeQuorum} of ${nodes} replicas`,
-    ...(consistency === "linearizable"
-      ? ["every read waits until its node has the latest write"]
-      : []),
-    ...(consistency === "eventual" || readQuorum > 1
-      ? [`reads from ${readQuorum} of ${nodes} replicas`]
-      : []),
-  ],
+  describe({ sequencer, writeQuorum, readQuorum, consistency }, nodes) {
+    const parts = [
+      `sequencer ${sequencer}`,
+      `a write waits for ${writeQuorum} of ${nodes} replicas`,
+    ];
+    if (consistency === "linearizable") {
+      parts.push("every read waits until its node has the latest write");
+    }
+    if (consistency === "eventual" || readQuorum > 1) {
+      parts.push(`reads from ${readQuorum} of ${nodes} replicas`);
+    }
+    return parts;
+  },
   claims: [
     { name: "sequencer, linearizable reads", claims: EVERYTHING },
     {

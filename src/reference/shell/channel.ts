@@ -54,6 +54,7 @@ export async function serveControl(control: Control): Promise<ServedControl> {
   mkdirSync(folder(), { recursive: true, mode: 0o700 });
   const path = join(folder(), id + SUFFIX);
   rmSync(path, { force: true });
+
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
     sockets.add(socket);
@@ -64,6 +65,7 @@ export async function serveControl(control: Control): Promise<ServedControl> {
     });
   });
   await listening(server, path);
+
   return {
     id,
     close: () =>
@@ -116,10 +118,15 @@ function tryConnect(path: string): Promise<Socket | null> {
   });
 }
 
-/** @throws if the cluster is not running */
+/**
+ * Connects to the cluster with this id.
+ * @throws if the cluster is not running
+ */
 export async function connectControl(id: string): Promise<Control & { close(): void }> {
   const socket = await tryConnect(join(folder(), id + SUFFIX));
   if (socket === null) throw new Error(`cluster ${id} is not running`);
+
+  // Replies are matched with requests by their order.
   const waiting: {
     readonly resolve: (status: ClusterStatus) => void;
     readonly reject: (error: Error) => void;
@@ -130,11 +137,13 @@ export async function connectControl(id: string): Promise<Control & { close(): v
     if (reply.ok) first?.resolve(reply.status);
     else first?.reject(new Error(reply.why));
   });
+
   const rejectAll = (): void => {
     for (const one of waiting.splice(0)) one.reject(new Error("the cluster has stopped"));
   };
   socket.on("error", rejectAll);
   socket.on("close", rejectAll);
+
   return {
     request: (controlRequest) =>
       new Promise((resolve, reject) => {

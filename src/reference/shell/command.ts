@@ -8,7 +8,7 @@ export type ShellCommand =
   | { readonly kind: "get" | "del"; readonly key: string }
   | { readonly kind: "put"; readonly key: string; readonly value: Json }
   | { readonly kind: "cas"; readonly key: string; readonly from: Json; readonly to: Json }
-  /** null: the current node of the shell. "all": every node. */
+  /** `node` is null for the current node of the shell, and "all" for every node. */
   | { readonly kind: "dump"; readonly node: string | null }
   | { readonly kind: "nodes" | "heal" | "help" | "quit" }
   | {
@@ -25,6 +25,7 @@ export type ParsedCommand =
 interface CommandDefinition {
   /** The syntax of the command. */
   readonly form: string;
+  /** What the command does, for the help. */
   readonly does: string;
   readonly parse: (rest: string, nodes: readonly string[]) => ParsedCommand;
 }
@@ -82,12 +83,13 @@ export const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
 };
 
 /**
- * `nodes`: the valid names. Empty lines and comments, which begin with #, are the command
- * "nothing".
+ * Parses a line. `nodes` are the valid names of nodes. Empty lines and comments, which begin with
+ * #, are the command "nothing".
  */
 export function parseCommand(line: string, nodes: readonly string[]): ParsedCommand {
   const text = line.trim();
   if (text === "" || text.startsWith("#")) return { ok: true, command: { kind: "nothing" } };
+
   const [name = ""] = text.split(/\s/, 1);
   const known = name === "exit" ? "quit" : name;
   const command = Object.hasOwn(SHELL_COMMANDS, known) ? SHELL_COMMANDS[known] : undefined;
@@ -162,6 +164,7 @@ function partition(rest: string, nodes: readonly string[]): ParsedCommand {
   const unknown = names.find((name) => !nodes.includes(name));
   if (unknown !== undefined) return problem(unknownNode(unknown, nodes));
   if (new Set(names).size < names.length) return problem("a node can be in one group only");
+
   const others = nodes.filter((name) => !names.includes(name));
   const groups = others.length === 0 ? named : [...named, others];
   return groups.length < 2

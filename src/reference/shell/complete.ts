@@ -8,7 +8,7 @@ export interface CompletionContext {
   readonly keys: Iterable<string>;
 }
 
-const OF_NODES: ReadonlySet<string> = new Set([
+const NODE_COMMANDS: ReadonlySet<string> = new Set([
   "at",
   "kill",
   "start",
@@ -20,7 +20,7 @@ const OF_NODES: ReadonlySet<string> = new Set([
 ]);
 /** What a command accepts besides the names of nodes. */
 const MORE_WORDS: { readonly [command: string]: readonly string[] } = { dump: ["all"] };
-const OF_KEYS: ReadonlySet<string> = new Set(["get", "put", "cas", "del"]);
+const KEY_COMMANDS: ReadonlySet<string> = new Set(["get", "put", "cas", "del"]);
 
 /**
  * Returns the completions and the part of the line that they replace, in the format of readline.
@@ -33,13 +33,16 @@ export function completeLine(
   if (rest.length === 0) {
     return [starting(name, Object.keys(SHELL_COMMANDS)).map((word) => `${word} `), name];
   }
-  if (OF_NODES.has(name)) {
+
+  if (NODE_COMMANDS.has(name)) {
     // Completes the last name of a list such as "n1,n".
     const part = rest.at(-1)?.split(/[,|]/).at(-1) ?? "";
     return [starting(part, [...nodes, ...(MORE_WORDS[name] ?? [])]), part];
   }
+
   const [key = ""] = rest;
-  return rest.length === 1 && OF_KEYS.has(name) ? [starting(key, [...keys]), key] : [[], line];
+  const isKey = rest.length === 1 && KEY_COMMANDS.has(name);
+  return isKey ? [starting(key, [...keys]), key] : [[], line];
 }
 
 const starting = (part: string, candidates: readonly string[]): string[] =>

@@ -26,7 +26,7 @@ export interface ClusterStatus {
   readonly delayMs: number;
 }
 
-/** Each method returns the resulting state, or rejects with an explanation. */
+/** Controls a cluster. A request returns the resulting state, or rejects with an explanation. */
 export interface Control {
   request(request: ControlRequest): Promise<ClusterStatus>;
 }
@@ -36,7 +36,7 @@ export class ClusterControl implements Control {
   readonly #title: string;
   #groups: readonly (readonly string[])[] = [];
   #delayMs = 0;
-  /** Executes one request at a time. */
+  /** The end of the latest request. The next one waits for it. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(cluster: Cluster, title: string) {

@@ -215,7 +215,7 @@ export const READ_REPAIR: Scenario = {
   conclusion: "Read repair updates only keys that are read. The others need anti-entropy.",
 };
 
-const HANDED = {
+const HANDOFF_CLUSTER = {
   mode: "quorum",
   replicas: "3",
   readQuorum: "2",
@@ -230,7 +230,7 @@ export const HINTED_HANDOFF: Scenario = {
   title: "another node keeps the write for one that is down",
   parts: [
     {
-      cluster: HANDED,
+      cluster: HANDOFF_CLUSTER,
       text: "Every key is on three of four nodes: x is on n2, n3 and n4. A write waits for all three. The vector clock [n2:1] is that of the first write at n2.",
       steps: [
         {
@@ -266,7 +266,7 @@ export const HINTED_HANDOFF: Scenario = {
       ],
     },
     {
-      cluster: { ...HANDED, sloppyQuorum: "on", hintedHandoff: "300" },
+      cluster: { ...HANDOFF_CLUSTER, sloppyQuorum: "on", hintedHandoff: "300" },
       text: "The same with a sloppy quorum and hinted handoff.",
       steps: [
         {

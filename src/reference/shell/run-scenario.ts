@@ -17,8 +17,9 @@ import { formatStoredValues, type StoredValues, ShellSession } from "./session.j
 /** Timeout for an expected state. */
 const STATE_TIMEOUT_MS = 15_000;
 const POLL_MS = 20;
+/** A state that must persist is read again after this time. */
 const STAYS_MS = 3000;
-const TIMEOUT_MS = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 /** Default quorum timeout, ms, as a flag. Long, so that a busy node does not appear partitioned. */
 const QUORUM_TIMEOUT = "2000";
 const SEED = 1;
@@ -28,7 +29,7 @@ export interface StepResult {
   /** The command as typed: `n1> put x 1`; null if the step only waits for a state. */
   readonly typed: string | null;
   readonly answer: readonly string[];
-  /** State of each replica; null: no reply. */
+  /** The state of each replica, or null for one that did not reply. */
   readonly states: { readonly [node: string]: StoredValues | null };
   /** Differences from the expected result. */
   readonly deviations: readonly string[];
@@ -38,6 +39,7 @@ export interface PartResult {
   readonly text: string;
   /** The command that starts the same cluster. */
   readonly nodes: string;
+  /** The protocol of the cluster, in words. */
   readonly cluster: string;
   readonly steps: readonly StepResult[];
 }
@@ -60,13 +62,17 @@ export interface RunScenarioOptions {
   readonly onStep: (step: StepResult, number: number) => void;
 }
 
-/** Stops early when the signal is aborted. */
+/** Runs the parts of a scenario, each on a new cluster. Stops early when the signal is aborted. */
 export async function runScenario(
   { name, title, conclusion, parts }: Scenario,
   options: RunScenarioOptions,
 ): Promise<ScenarioResult> {
   const results: PartResult[] = [];
-  for (const part of parts) if (!options.signal.aborted) results.push(await runPart(part, options));
+  for (const part of parts) {
+    if (options.signal.aborted) break;
+    results.push(await runPart(part, options));
+  }
+
   const steps = results.flatMap((part) => part.steps);
   const isComplete = steps.length === parts.flatMap((part) => part.steps).length;
   return {
@@ -91,10 +97,12 @@ async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise
   const placement = count === undefined ? {} : { nodes: nameNodes(Number(count)) };
   const store = configureStore({ quorumTimeout: QUORUM_TIMEOUT, ...settings }, placement, problems);
   if (problems.length > 0) throw new Error(`invalid cluster of a scenario: ${problems.join("; ")}`);
+
   const { nodes, protocol } = store;
   const dir = await mkdtemp(join(tmpdir(), "kvtest-scenario-"));
   const cluster = await startReferenceCluster({ ...store, seed: SEED, dir, portBase: null });
   options.onCluster(cluster);
+
   const title = describeProtocol(protocol, nodes.length).join("; ");
   const head = {
     text: part.text,
@@ -102,6 +110,7 @@ async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise
     cluster: title,
   };
   options.onPart(head);
+
   const scenarioCluster = new ScenarioCluster(
     nodes,
     new ClusterControl(cluster, title),
@@ -133,7 +142,7 @@ class ScenarioCluster {
     this.#timeoutMs = timeoutMs;
     this.#nodes = nodes;
     this.#clients = new Map(
-      nodes.map((at) => [at, new ShellSession({ control, at, timeoutMs: TIMEOUT_MS })]),
+      nodes.map((at) => [at, new ShellSession({ control, at, timeoutMs: REQUEST_TIMEOUT_MS })]),
     );
   }
 
@@ -144,14 +153,14 @@ class ScenarioCluster {
     const answer =
       client === undefined || run === undefined ? [] : await this.#execute(client, run);
     const states = await this.#awaitState(step);
-    const deviations = [
-      ...(step.answers === undefined || isSame(answer, step.answers)
-        ? []
-        : [`expected reply: ${step.answers.join(" / ")}`]),
-      ...(hasState(step.holds, states)
-        ? []
-        : [`expected state of the replicas: ${JSON.stringify(step.holds)}`]),
-    ];
+
+    const deviations: string[] = [];
+    if (step.answers !== undefined && !isSame(answer, step.answers)) {
+      deviations.push(`expected reply: ${step.answers.join(" / ")}`);
+    }
+    if (!hasState(step.holds, states)) {
+      deviations.push(`expected state of the replicas: ${JSON.stringify(step.holds)}`);
+    }
     return {
       text,
       typed: at === undefined || run === undefined ? null : `${at}> ${run}`,

@@ -28,11 +28,13 @@ export function formatScenarioStep(
   return `${lines.join("\n")}\n`;
 }
 
-export const formatConclusion = ({
+export function formatConclusion({
   conclusion,
   asExpected,
-}: Pick<ScenarioResult, "conclusion" | "asExpected">): string =>
-  `\n${wrapText(conclusion, "=> ")}\n${asExpected ? "" : "\nThis run did not have the expected result.\n"}`;
+}: Pick<ScenarioResult, "conclusion" | "asExpected">): string {
+  const warning = asExpected ? "" : "\nThis run did not have the expected result.\n";
+  return `\n${wrapText(conclusion, "=> ")}\n${warning}`;
+}
 
 /**
  * Wraps the text at spaces. `first` starts the first line; the others are indented by its length.
@@ -41,9 +43,11 @@ function wrapText(text: string, first: string): string {
   const lines: string[] = [];
   let line = first;
   for (const word of text.split(" ")) {
-    const longer = line === first || line.trim() === "" ? `${line}${word}` : `${line} ${word}`;
-    if (longer.length <= WIDTH) line = longer;
-    else {
+    const isStart = line === first || line.trim() === "";
+    const longer = isStart ? `${line}${word}` : `${line} ${word}`;
+    if (longer.length <= WIDTH) {
+      line = longer;
+    } else {
       lines.push(line);
       line = `${" ".repeat(first.length)}${word}`;
     }

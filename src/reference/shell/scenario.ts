@@ -3,16 +3,17 @@
  */
 
 /**
- * Key -> value on each node, n1 first: as formatted by the shell but without versions, "-" for no
- * value, "a & b" for siblings, and "down" for a node that does not reply.
+ * For each key, its value on each node, n1 first. Values are formatted as by the shell but without
+ * versions: "-" for no value, "a & b" for siblings, and "down" for a node that does not reply.
  */
 export type ExpectedState = { readonly [key: string]: readonly string[] };
 
 export interface ScenarioStep {
   /** Explains the step. */
   readonly text: string;
-  /** The node of the client, and its shell command. Absent: only wait for the state. */
+  /** The node of the client. */
   readonly at?: string;
+  /** The shell command of the client. Without one, the step only waits for the state. */
   readonly run?: string;
   /** The expected output of the shell, by line. */
   readonly answers?: readonly string[];

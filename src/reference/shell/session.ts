@@ -13,21 +13,21 @@ import { errorMessage, formatTable } from "../../../checker/base/text.js";
 
 export interface ShellSessionOptions {
   readonly control: Control;
-  /** The first node. */
+  /** The node at which the session begins. */
   readonly at: string;
-  /** Timeout per request. */
+  /** The timeout of each request. */
   readonly timeoutMs: number;
-  /** Ends a `delay`. */
+  /** Ends a `delay` or the attempts of a `promote` early. */
   readonly signal?: AbortSignal;
 }
 
 interface StoredValue {
   readonly value: Json;
-  /** Absent: the mode does not report versions. */
+  /** The version as text. Absent if the mode does not report versions. */
   readonly version?: string;
 }
 
-/** Key -> values; more than one if there are siblings. */
+/** The values of each key. A key has more than one if there are siblings. */
 export type StoredValues = { readonly [key: string]: readonly StoredValue[] };
 
 /** Enough for the winner of an election to pass on its latest writes. */
@@ -40,6 +40,7 @@ export class ShellSession {
   readonly #connections = new Map<string, Channel>();
   /** Causal context of the last read of each key, sent with the next write of that key. */
   readonly #contexts = new Map<string, Json>();
+  /** The keys that commands have named, for tab completion. */
   readonly keys = new Set<string>();
   #at: string;
 
@@ -103,7 +104,7 @@ export class ShellSession {
     }
   }
 
-  /** The state of a node; null: no reply. */
+  /** The state of a node, or null if it does not reply. */
   async readState(node: string): Promise<StoredValues | null> {
     const answer = await this.#request(node, { op: "dump", versions: true });
     if (answer.ok !== true) return null;
@@ -159,6 +160,7 @@ export class ShellSession {
     if (answer.ok !== null || (answer.error !== "unreachable" && answer.error !== "reset")) {
       return [this.#formatReply(command, answer)];
     }
+
     dead.add(node);
     const next = await this.#findRunningNode(dead);
     const failure =
@@ -166,6 +168,7 @@ export class ShellSession {
         ? `${node} does not answer`
         : `${node} stopped before it answered`;
     if (next === null) return [`${failure}, and no other node is running`];
+
     this.#at = next;
     // A write that was sent may have taken effect, so it is not repeated.
     const canRetry = answer.error === "unreachable" || command.kind === "get";
@@ -198,10 +201,12 @@ export class ShellSession {
         ? formatShellValue(value)
         : `${siblings.map(formatShellValue).join(" and ")} (siblings)`;
     }
+
     const { error, message } = answer;
     if (error === "mismatch") return `no: ${message}`;
     if (error === "timeout") {
-      return `no answer in ${this.#timeoutMs} ms${command.kind === "get" ? "" : ": outcome unknown"}`;
+      const outcome = command.kind === "get" ? "" : ": outcome unknown";
+      return `no answer in ${this.#timeoutMs} ms${outcome}`;
     }
     return `${error}: ${message}`;
   }
@@ -227,6 +232,7 @@ export class ShellSession {
       connection = opened.connection;
       this.#connections.set(node, connection);
     }
+
     const answer = await connection.request(request, this.#timeoutMs);
     if (answer.ok === null && answer.error === "timeout") connection.close();
     return answer;
@@ -273,12 +279,14 @@ function formatStatus(
   at: string,
 ): readonly string[] {
   const STATES = { running: "up", stopped: "paused", gone: "down" } as const;
-  return [
-    title,
-    ...nodes.map(({ name, state }) => `${name}  ${STATES[state]}${name === at ? "  (here)" : ""}`),
-    ...(groups.length === 0 ? [] : formatPartition({ groups })),
-    ...(delayMs === 0 ? [] : [`latency ${delayMs} ms`]),
-  ];
+  const lines = [title];
+  for (const { name, state } of nodes) {
+    const here = name === at ? "  (here)" : "";
+    lines.push(`${name}  ${STATES[state]}${here}`);
+  }
+  if (groups.length > 0) lines.push(...formatPartition({ groups }));
+  if (delayMs !== 0) lines.push(`latency ${delayMs} ms`);
+  return lines;
 }
 
 const formatPartition = ({ groups }: Pick<ClusterStatus, "groups">): readonly string[] => [
