@@ -38,7 +38,7 @@ export const bank = defineWorkload("bank", {
 const accountsOf = ({ accounts }: AccountOptions): readonly string[] =>
   Array.from({ length: accounts }, (_, i) => `a${i}`);
 
-/** Half transfers of 1 .. maxTransfer between two accounts, half reads of all accounts. */
+/** Half of the operations transfer 1 to `maxTransfer` between two accounts, and half read all. */
 const bankOps = (config: AccountOptions, seed: number): Generator =>
   generateOps(seed, (_, random) => {
     if (random("f") < 0.5) return op("read");
@@ -62,7 +62,9 @@ function bankMapping(config: AccountOptions): TxnMapping {
     steps: (f, value) => {
       if (f === "read") return accounts.map((account): MicroOp => ["r", account, null]);
       if (f !== "transfer") throw unknownOperation("bank", f);
+
       const { from, to, amount } = parseTransfer(value);
+      // The last argument is the least change that the account may have. `|| 0` avoids -0.
       const withdraw: MicroOp =
         config.negativeBalances === true
           ? ["add", from, -amount]

@@ -7,7 +7,7 @@ import type { Json } from "../../checker/history/event.js";
 import type { Generator } from "./generator.js";
 import { wrapStep, DONE_STEP, earlierTime, emptyGenerator, pendingUntil } from "./step.js";
 
-/** The first `count` operations of the child. */
+/** Issues only the first `count` operations of the child. */
 export function limit(count: number, child: Generator): Generator {
   if (!(count > 0)) return emptyGenerator;
   const self: Generator = {
@@ -24,8 +24,9 @@ export function limit(count: number, child: Generator): Generator {
 }
 
 /**
- * The child, for `ns` nanoseconds from the first call of `next` (within `phases`: from the start of
- * the phase, even if the child has no operation yet). Operations that are due later are not issued.
+ * Runs the child for `ns` nanoseconds from the first call of `next` (within `phases`: from the
+ * start of the phase, even if the child has no operation yet). Operations that are due later are
+ * not issued.
  */
 export const timeLimit = (ns: number, child: Generator): Generator =>
   timeLimitFrom(null, ns, child);
@@ -36,6 +37,7 @@ function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Ge
       const start = startNs ?? context.time;
       const end = start + ns;
       if (context.time >= end) return DONE_STEP;
+
       const step = child.next(context);
       if (step.kind === "done") return DONE_STEP;
       if (step.kind === "op" && step.op.time < end) {
@@ -44,10 +46,8 @@ function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Ge
       // An operation after the end is not issued, so the child stays unchanged.
       const next = step.kind === "op" ? child : (step.next ?? child);
       const until = step.kind === "op" ? end : earlierTime(step.until, end);
-      return pendingUntil(
-        until,
-        startNs !== null && next === child ? undefined : timeLimitFrom(start, ns, next),
-      );
+      const isUnchanged = startNs !== null && next === child;
+      return pendingUntil(until, isUnchanged ? undefined : timeLimitFrom(start, ns, next));
     },
     update(event) {
       const after = child.update(event);
@@ -58,8 +58,8 @@ function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Ge
 }
 
 /**
- * The child until one of its own operations completed with `ok`. Meanwhile other free processes can
- * start further operations; wrap it in `eachThread` or `limit` to prevent that.
+ * Runs the child until one of its own operations has completed with `ok`. Meanwhile other free
+ * processes can start further operations; wrap it in `eachThread` or `limit` to prevent that.
  */
 export const untilOk = (child: Generator): Generator => untilResult(child, () => true);
 
@@ -67,6 +67,7 @@ export const untilOk = (child: Generator): Generator => untilResult(child, () =>
 export const untilResult = (child: Generator, isEnough: (value: Json) => boolean): Generator =>
   untilResultFrom([], child, isEnough);
 
+/** `open` lists the processes that have an open operation of this generator. */
 function untilResultFrom(
   open: readonly number[],
   child: Generator,

@@ -32,12 +32,14 @@ export const eventualCounter = defineCounter(
   "additions that some node never counts",
 );
 
-/** Half additions of 1 .. 5, half reads. `signs`: half of the additions are negative. */
-const counterOps = (seed: number, signs: boolean): Generator =>
+const AMOUNT_MAX = 5;
+
+/** Half of the operations are additions, and half are reads. */
+const counterOps = (seed: number, canSubtract: boolean): Generator =>
   generateOps(seed, (_, random) => {
     if (random("f") < 0.5) return op("read");
-    const amount = 1 + uniformIndex(random("amount"), 5);
-    return op("add", signs && random("sign") < 0.5 ? -amount : amount);
+    const amount = 1 + uniformIndex(random("amount"), AMOUNT_MAX);
+    return op("add", canSubtract && random("sign") < 0.5 ? -amount : amount);
   });
 
 const counterMapping: TxnMapping = {

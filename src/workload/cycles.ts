@@ -39,10 +39,7 @@ const OPTIONS = {
   ),
 };
 
-/**
- * The probability of key i of those in use is proportional to 2^-i (exponential), uniform, or to 1
- * / (i + 1) (zipf).
- */
+/** The options, with the defaults that depend on other options. */
 type CycleOptions = Values<typeof OPTIONS> & {
   readonly keyCount: number;
   readonly maxTxnLength: number;
@@ -115,6 +112,7 @@ function cycleOps(isList: boolean, config: CycleOptions, seed: number): Generato
           steps.push(readOf(key));
           continue;
         }
+
         const writes = slot.writes + 1;
         steps.push(isList ? ["append", key, writes] : ["w", key, writes]);
         const full = writes >= config.maxWritesPerKey;
@@ -126,6 +124,10 @@ function cycleOps(isList: boolean, config: CycleOptions, seed: number): Generato
   });
 }
 
+/**
+ * Returns a function that maps a uniform draw to a slot. Slot i has a probability proportional to
+ * 2^-i (exponential), to 1 (uniform), or to 1 / (i + 1) (zipf).
+ */
 function slotDistribution({ keyDist, keyCount }: CycleOptions): (u: number) => number {
   if (keyDist === "uniform") return (u) => uniformIndex(u, keyCount);
   if (keyDist === "zipf") return zipf(keyCount, 1);

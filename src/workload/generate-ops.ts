@@ -11,9 +11,11 @@ import { PENDING_STEP } from "./step.js";
 
 /** An operation without its process and time. */
 export interface Op {
+  /** The name of the operation, such as "read". */
   readonly f: string;
-  /** Default of both: null. */
+  /** The key of the operation. Default: null. */
   readonly key?: string | null;
+  /** The argument of the operation. Default: null. */
   readonly value?: Json;
 }
 
@@ -23,7 +25,7 @@ export type Random = (label: string) => number;
 /**
  * An endless generator: operation n = 0, 1, 2, ... is `op(n, random, thread)`. Its process is drawn
  * from the free ones, so that every thread is used even at a low rate; `thread` is the thread of
- * that process.
+ * that process. The draws of `random` depend only on `seed`, n and their label.
  */
 export const generateOps = (
   seed: number,
@@ -62,18 +64,12 @@ function generateObservingOpsFrom<State>(
 ): Generator {
   const self: Generator = {
     next(context) {
-      const { free } = context;
-      const process =
-        free.length <= 1
-          ? free[0]
-          : free[uniformIndex(draw(spec.seed, n, "each/process"), free.length)];
+      const process = chooseProcess(context.free, spec.seed, n);
       if (process === undefined) return PENDING_STEP;
+
       const random = (label: string): number => draw(spec.seed, n, label);
-      const {
-        f,
-        key = null,
-        value = null,
-      } = spec.op(n, random, process % context.processes.length, state, context);
+      const thread = process % context.processes.length;
+      const { f, key = null, value = null } = spec.op(n, random, thread, state, context);
       return {
         kind: "op",
         op: { process, f, key, value, time: context.time },
@@ -86,6 +82,12 @@ function generateObservingOpsFrom<State>(
     },
   };
   return self;
+}
+
+/** Draws the process of operation n. Returns undefined if none is free. */
+function chooseProcess(free: readonly number[], seed: number, n: number): number | undefined {
+  if (free.length <= 1) return free[0];
+  return free[uniformIndex(draw(seed, n, "each/process"), free.length)];
 }
 
 export interface StatefulOptions<State> {
@@ -114,19 +116,12 @@ function generateStatefulOpsFrom<State>(
 ): Generator {
   const self: Generator = {
     next(context) {
-      const { free } = context;
-      const process =
-        free.length <= 1
-          ? free[0]
-          : free[uniformIndex(draw(spec.seed, n, "each/process"), free.length)];
+      const process = chooseProcess(context.free, spec.seed, n);
       if (process === undefined) return PENDING_STEP;
+
       const random = (label: string): number => draw(spec.seed, n, label);
-      const [{ f, key = null, value = null }, after] = spec.op(
-        n,
-        random,
-        process % context.processes.length,
-        state,
-      );
+      const thread = process % context.processes.length;
+      const [{ f, key = null, value = null }, after] = spec.op(n, random, thread, state);
       return {
         kind: "op",
         op: { process, f, key, value, time: context.time },
@@ -138,8 +133,8 @@ function generateStatefulOpsFrom<State>(
   return self;
 }
 
-/** The same operation, endlessly. */
+/** Issues the same operation endlessly. */
 export const repeatOp = (op: Op): Generator => generateOps(0, () => op);
 
-/** One operation. */
+/** Issues the operation once. */
 export const once = (op: Op): Generator => limit(1, repeatOp(op));

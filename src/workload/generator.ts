@@ -25,7 +25,7 @@ export interface Invocation {
 }
 
 export interface GeneratorContext {
-  /** ns since the run's first operation. */
+  /** The time since the run's first operation, ns. */
   readonly time: number;
   /** Processes without an open operation, in ascending order of their thread. */
   readonly free: readonly number[];

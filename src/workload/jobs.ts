@@ -2,6 +2,7 @@
 
 import { DRAIN_INTERVAL_MS } from "../../checker/workload/jobs.js";
 import { option, integer, ON_OFF } from "../option.js";
+import type { Op } from "./generate-ops.js";
 import { FAILED_WAIT_MS, LEASE, planLease, TIMEOUT_LEASES } from "./lock.js";
 import { takeTurns, type Turn, type TurnContext } from "./turns.js";
 import { defineWorkload } from "./workload.js";
@@ -9,9 +10,9 @@ import { defineWorkload } from "./workload.js";
 /** The value of `renew` and `complete`. That of `take` has no job. */
 export type JobRequest = { readonly owner: number; readonly leaseMs: number; readonly job: number };
 
-/** Below a half, so that the queue is mostly empty and a job that returns is taken at once. */
+/** The share of enqueues. Below a half, the queue is mostly empty and returned jobs go at once. */
 const ENQUEUE_SHARE = 0.4;
-/** Of the jobs of all workers but the first, whose jobs all outlast several leases. */
+/** The share of jobs that outlast several leases. All jobs of the first worker do. */
 const LONG_SHARE = 0.02;
 /** Ends the final phase of a queue that never becomes empty. */
 const DRAINED_JOBS_MAX = 500;
@@ -30,61 +31,81 @@ export const jobs = defineWorkload("jobs", {
   },
   fitTo: (methods) => ({ renewal: methods.includes("renewJob") }),
   create({ lease: leaseMs, renewal = false, redelivery }) {
-    const take = (owner: number, afterMs: number, memory: number): Turn<number> => ({
-      op: { f: "take", value: { owner, leaseMs, redeliveryMs: redelivery } },
-      afterMs,
-      memory,
-    });
-    /** Its memory is how much longer the job takes, ms. */
-    const work = ({ thread, id, random, last }: TurnContext<number>): Turn<number> => {
-      const held = last && findHeldJob(last);
-      if (held !== null) {
-        const isLong = thread === 0 || random("long") < LONG_SHARE;
-        const workMs = leaseMs * (isLong ? 2 + 6 * random("work") : 0.02 * random("work"));
-        const step = planLease(last!.op.f === "take" ? workMs : last!.memory, {
-          leaseMs,
-          random,
-          renews: renewal,
-        });
-        if (step !== null) {
-          return { ...step, op: { f: step.isLast ? "complete" : "renew", value: held } };
-        }
-      }
-      const afterMs =
-        last === null || last.done.type === "ok" ? 0.05 * leaseMs * random("rest") : FAILED_WAIT_MS;
-      const adds = thread !== 0 && random("f") < ENQUEUE_SHARE;
-      return adds ? { op: { f: "enqueue", value: id }, afterMs, memory: 0 } : take(id, afterMs, 0);
-    };
-    /**
-     * Goes on until the queue has been empty for as long as a job may take to return. Its memory is
-     * that time so far, ms.
-     */
-    const drain = ({ id, last }: TurnContext<number>, concurrency: number): Turn<number> | null => {
-      const held = last && findHeldJob(last);
-      if (held !== null) return { op: { f: "complete", value: held }, afterMs: 0, memory: 0 };
-      const isEmpty = last?.op.f === "take" && last.done.type === "ok";
-      const turnsMax = 2 * DRAINED_JOBS_MAX + (3 * (leaseMs + redelivery)) / DRAIN_INTERVAL_MS;
-      if ((isEmpty && last.memory > leaseMs + redelivery) || id / concurrency > turnsMax) {
-        return null;
-      }
-      const afterMs = last === null || last.op.f === "complete" ? 0 : DRAIN_INTERVAL_MS;
-      return take(-1 - id, afterMs, isEmpty ? last.memory + afterMs : 0);
-    };
+    const settings: JobSettings = { leaseMs, renews: renewal, redeliveryMs: redelivery };
     return {
       methods: ["addJob", "takeJob", "completeJob", ...(renewal ? ["renewJob"] : [])],
       leaseMs,
       timeoutMs: TIMEOUT_LEASES * leaseMs,
-      generator: (parameters) => takeTurns(parameters, work),
+      generator: (parameters) =>
+        takeTurns<number>(parameters, (context) => planWork(context, settings)),
       final: (_, parameters) =>
-        takeTurns<number>(parameters, (context) => drain(context, parameters.concurrency)),
+        takeTurns<number>(parameters, (context) =>
+          planDrain(context, settings, parameters.concurrency),
+        ),
     };
   },
 });
 
-/** The job that a worker has after this turn; null: none. */
+interface JobSettings {
+  readonly leaseMs: number;
+  readonly renews: boolean;
+  readonly redeliveryMs: number;
+}
+
+const take = (owner: number, { leaseMs, redeliveryMs }: JobSettings): Op => ({
+  f: "take",
+  value: { owner, leaseMs, redeliveryMs },
+});
+
+/** The next turn of a worker. Its memory is how much longer its job takes, ms. */
+function planWork(
+  { thread, id, random, last }: TurnContext<number>,
+  settings: JobSettings,
+): Turn<number> {
+  const { leaseMs, renews } = settings;
+  const held = last && findHeldJob(last);
+  if (held !== null) {
+    const isLong = thread === 0 || random("long") < LONG_SHARE;
+    const workLeases = isLong ? 2 + 6 * random("work") : 0.02 * random("work");
+    const leftMs = last!.op.f === "take" ? leaseMs * workLeases : last!.memory;
+    const step = planLease(leftMs, { leaseMs, random, renews });
+    if (step !== null) {
+      return { ...step, op: { f: step.isLast ? "complete" : "renew", value: held } };
+    }
+  }
+
+  // The worker has no job, or has abandoned it.
+  const hasFailed = last !== null && last.done.type !== "ok";
+  const afterMs = hasFailed ? FAILED_WAIT_MS : 0.05 * leaseMs * random("rest");
+  const enqueues = thread !== 0 && random("f") < ENQUEUE_SHARE;
+  return { op: enqueues ? { f: "enqueue", value: id } : take(id, settings), afterMs, memory: 0 };
+}
+
+/**
+ * The next turn of a worker in the final phase, which goes on until the queue has been empty for as
+ * long as a job may take to return. Its memory is that time so far, ms.
+ */
+function planDrain(
+  { id, last }: TurnContext<number>,
+  settings: JobSettings,
+  concurrency: number,
+): Turn<number> | null {
+  const held = last && findHeldJob(last);
+  if (held !== null) return { op: { f: "complete", value: held }, afterMs: 0, memory: 0 };
+
+  const returnMs = settings.leaseMs + settings.redeliveryMs;
+  const isEmpty = last?.op.f === "take" && last.done.type === "ok";
+  const turnsMax = 2 * DRAINED_JOBS_MAX + (3 * returnMs) / DRAIN_INTERVAL_MS;
+  if ((isEmpty && last.memory > returnMs) || id / concurrency > turnsMax) return null;
+
+  const afterMs = last === null || last.op.f === "complete" ? 0 : DRAIN_INTERVAL_MS;
+  return { op: take(-1 - id, settings), afterMs, memory: isEmpty ? last.memory + afterMs : 0 };
+}
+
+/** The job that a worker has after this turn, or null if it has none. */
 function findHeldJob({ op, done }: NonNullable<TurnContext<number>["last"]>): JobRequest | null {
   if (done.type !== "ok" || (op.f !== "take" && op.f !== "renew")) return null;
-  // Generated above.
+  // The value is one that this file generated.
   const { owner, leaseMs, job = done.value as number | null } = op.value as Partial<JobRequest>;
   return job === null ? null : { owner: owner!, leaseMs: leaseMs!, job };
 }

@@ -15,7 +15,7 @@ const describeGroups = (size: number) => ({
   },
 });
 
-// Their anomalies are visible only during writes, so final reads would add nothing.
+// The anomalies of these workloads are visible only during writes, so final reads add nothing.
 const createGroups = (size: number): WorkloadParts => ({
   ...txnWorkload("w", (seed) => groupOps(size, seed)),
   readBack: undefined,
@@ -41,6 +41,7 @@ export const causalReverse = defineWorkload("causal-reverse", {
  * group.
  */
 const CURRENT_GROUP_READS = 0.8;
+const WRITE_SHARE = 0.4;
 
 /**
  * Writes keys g0-0, g0-1, ... once each, in this order. A read is of all keys of a group, in random
@@ -51,10 +52,11 @@ const groupOps = (groupSize: number, seed: number): Generator =>
     seed,
     state: 0,
     op: (_, random, __, written) => {
-      if (random("f") < 0.4) {
+      if (random("f") < WRITE_SHARE) {
         const key = `g${Math.floor(written / groupSize)}-${written % groupSize}`;
         return [txn([["w", key, 1]]), written + 1];
       }
+
       const current = Math.floor(Math.max(0, written - 1) / groupSize);
       const group = random("group") < CURRENT_GROUP_READS ? current : Math.max(0, current - 1);
       const keys = shuffle(groupSize, random).map((i) => readOf(`g${group}-${i}`));

@@ -19,8 +19,8 @@ const keyAt = (keys: KeySource, i: number): string | null =>
   typeof keys === "function" ? keys(i) : (keys[i] ?? null);
 
 /**
- * The child with all its operations on this key. It receives only events of this key. If nested,
- * the outer key applies.
+ * Puts all operations of the child on this key. The child receives only events of this key. If
+ * calls are nested, the outer key applies.
  */
 export function onKey(key: string, child: Generator): Generator {
   const self: Generator = {
@@ -56,6 +56,7 @@ export const concurrentKeys = (
     if (!(groupSize >= 1)) {
       throw new RangeError(`concurrentKeys: groups of ${groupSize}, expected at least 1`);
     }
+
     const threads = threadsOf(context);
     const count = context.processes.length;
     const groups = Math.max(1, Math.floor(threads.length / groupSize));
@@ -66,6 +67,7 @@ export const concurrentKeys = (
       const key = keyAt(keys, i);
       return key === null ? null : onThreadSet(parts[g]!, count, onKey(key, child(key)));
     };
+
     return concurrentKeysFrom(
       fresh,
       Array.from({ length: groups }, () => null),
@@ -75,8 +77,8 @@ export const concurrentKeys = (
   });
 
 /**
- * `work[g]`: the generator of group g, null before its first key. `taken`: number of keys that were
- * taken so far.
+ * `work[g]` is the generator of group g, or null before its first key. `taken` counts the keys that
+ * were taken so far. `turn` is the group that is asked first.
  */
 function concurrentKeysFrom(
   fresh: (g: number, i: number) => Generator | null,
@@ -92,6 +94,8 @@ function concurrentKeysFrom(
       let exhausted = 0;
       for (let k = 0; k < work.length; k++) {
         const g = (turn + k) % work.length;
+
+        // The group takes fresh keys until one has an operation, or there are no more.
         let current = after[g] ?? fresh(g, used++);
         let step: GeneratorStep = current?.next(context) ?? DONE_STEP;
         for (let empty = 0; step.kind === "done"; empty++) {
@@ -104,6 +108,7 @@ function concurrentKeysFrom(
           current = following;
           step = current.next(context);
         }
+
         after[g] = current ?? emptyGenerator;
         if (step.kind === "op" && step.op.time <= context.time) {
           after[g] = step.next;
@@ -113,6 +118,7 @@ function concurrentKeysFrom(
         else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);
         if (step.kind === "pending" && step.next !== undefined) after[g] = step.next;
       }
+
       if (exhausted === work.length) return DONE_STEP;
       const same = after.every((generator, g) => generator === work[g]);
       return pendingUntil(until, same ? undefined : concurrentKeysFrom(fresh, after, used, turn));
@@ -121,7 +127,9 @@ function concurrentKeysFrom(
       let after: (Generator | null)[] | null = null;
       for (const [g, current] of work.entries()) {
         const next = current?.update(event) ?? null;
-        if (next !== current) (after ??= [...work])[g] = next;
+        if (next === current) continue;
+        after ??= [...work];
+        after[g] = next;
       }
       return after === null ? self : concurrentKeysFrom(fresh, after, taken, turn);
     },

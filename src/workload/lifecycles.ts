@@ -16,26 +16,26 @@ type Change = "delete" | "overwrite";
 interface Lifecycles {
   /** What is done to one key each whenever a fault begins or ends. */
   readonly changes: readonly Change[];
-  /**
-   * The changes that have not succeeded since a fault began or ended, and the epoch of that event.
-   */
+  /** The changes that have not succeeded since a fault began or ended. */
   readonly due: readonly Change[];
+  /** The epoch in which `due` was last filled. */
   readonly epoch: number | undefined;
   /** The keys that were written once and wait for their change, the oldest first. */
   readonly stock: readonly string[];
-  /** The number of the next new key, and whether it has been read. */
+  /** The number of the next new key. */
   readonly created: number;
+  /** Whether the next new key has been read. */
   readonly isRead: boolean;
   /**
    * The number of operations so far. Each write has it as its value, so that no value is written
    * twice.
    */
   readonly sent: number;
-  /** Whether one of them is open. One at a time leaves the other clients to the workload. */
+  /** Whether an operation on these keys is open. The other clients are left to the workload. */
   readonly isBusy: boolean;
   /**
-   * Whether the last one has failed. The next then waits until a write of the workload succeeds, so
-   * it cannot crowd those out.
+   * Whether the last operation on these keys has failed. The next then waits until a write of the
+   * workload succeeds, so it cannot crowd those out.
    */
   readonly hasFailed: boolean;
 }
@@ -80,6 +80,7 @@ function continueFrom(child: Generator, before: Lifecycles): Generator {
         }
         return after === child ? self : continueFrom(after, before);
       }
+
       if (event.type === "invoke") {
         return continueFrom(child, { ...before, sent: before.sent + 1, isBusy: true });
       }
@@ -93,8 +94,8 @@ function continueFrom(child: Generator, before: Lifecycles): Generator {
 }
 
 /**
- * Null: there is nothing to do now. The stock lasts for two rounds, since a fault may begin soon
- * after another event.
+ * Returns the next operation on these keys, or null if there is nothing to do now. The stock lasts
+ * for two rounds, since a fault may begin soon after another event.
  */
 function chooseOperation(state: Lifecycles): Pick<Invocation, "f" | "key" | "value"> | null {
   const { changes, due, epoch, stock, created, isRead, sent, isBusy, hasFailed } = state;

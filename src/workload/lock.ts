@@ -24,10 +24,14 @@ const LOCKS = ["lock0", "lock1", "lock2", "lock3"];
  */
 const ABANDON_SHARE = 0.02;
 /**
- * After each read. Locks are then held most of the time, so that a fault is likely to hit a holder.
+ * The probability that a holder reads again after a read. Locks are then held most of the time, so
+ * that a fault is likely to hit a holder.
  */
 const READ_AGAIN_SHARE = 0.75;
-/** Reads without a lock. A replica that grants no locks has no other way to show that it serves. */
+/**
+ * The share of reads among the operations of a client without a lock. A replica that grants no
+ * locks has no other way to show that it serves.
+ */
 const IDLE_READ_SHARE = 0.05;
 
 // The final phase must outlast a lease.
@@ -39,7 +43,7 @@ export const LEASE = option("length of a lease, ms", integer({ min: 10, max: 500
  * things to test.
  */
 export const TIMEOUT_LEASES = 6;
-/** Before the next attempt after an error, as for a node that refuses connections. */
+/** The wait before the next attempt after an error, as from a node that refuses connections. */
 export const FAILED_WAIT_MS = 20;
 
 const METHODS = {
@@ -74,11 +78,13 @@ export const lock = defineWorkload("lock", {
       key,
       value: { owner, ...request },
     });
+
     const locks = renewal === "off" ? LOCKS : [KEPT, BUSY];
     // Every lock must become free again. Only the first thread asks, because the others may be on
     // replicas.
     const final = (thread: number): Generator =>
       inSequence(thread === 0 ? locks.map((key) => retryUntilOk(acquire(key, -1))) : []);
+
     return {
       methods: METHODS[renewal],
       needsExpect: !fencing,
@@ -100,10 +106,10 @@ const KEPT = "lock0";
 const BUSY = "lock1";
 
 /**
- * By thread: the locks that it asks for, and its longest rest in leases. So a fault of the first
- * client hits a holder, one of the second hits a request, and the third soon finds a lock that has
- * run out. All others have the last role: when a stalled node blocks every request, they are still
- * free to ask after the lease.
+ * The role of each thread: the locks that it asks for, and its longest rest in leases. So a fault
+ * of the first client hits a holder, one of the second hits a request, and the third soon finds a
+ * lock that has run out. All others have the last role: when a stalled node blocks every request,
+ * they are still free to ask after the lease.
  */
 const ROLES = [
   { locks: [KEPT], rest: 0.02 },
@@ -121,46 +127,17 @@ interface Renewing {
   readonly acquire: (key: string, owner: number) => Op;
 }
 
-/** The memory of a holder is how much longer its work takes, ms. */
-function planTurn(
-  { thread, id, random, last }: TurnContext<number>,
-  { leaseMs, isAutomatic, acquire }: Renewing,
-): Turn<number> {
-  if (last !== null && last.op.f !== "release" && last.done.type !== "info") {
-    const { f, key, value } = last.op;
-    // Generated here.
-    const { owner } = value as LockRequest;
-    const release = { f: "release", key, value: { owner } };
-    if (last.done.type === "ok") {
-      // A lock that came late may have run out, which shows only if its holder stays for a while.
-      let range: [number, number];
-      if (key === KEPT && thread === 0) range = [5, 20];
-      else if (key === KEPT || last.tookMs > leaseMs / 2) range = [1, 3];
-      else range = [0, 0.05];
+/** The next turn of a client. The memory of a holder is how much longer its work takes, ms. */
+function planTurn(context: TurnContext<number>, renewing: Renewing): Turn<number> {
+  const holderTurn = planHolderTurn(context, renewing);
+  if (holderTurn !== null) return holderTurn;
 
-      const [least, most] = range;
-      const leftMs =
-        f === "acquire" ? leaseMs * (least + (most - least) * random("work")) : last.memory;
-      const afterMs = Math.min(leftMs, leaseMs / CHECKS);
-      if (isAutomatic) {
-        return {
-          op: leftMs > afterMs ? { ...release, f: "check-lock" } : release,
-          afterMs,
-          memory: leftMs - afterMs,
-        };
-      }
-      const step = planLease(leftMs, { leaseMs, random, renews: true });
-      if (step !== null) {
-        return {
-          ...step,
-          op: step.isLast ? release : { f: "renew", key, value: { owner, leaseMs } },
-        };
-      }
-    } else if (f !== "acquire") return { op: release, afterMs: 0, memory: 0 };
-  }
+  const { thread, id, random, last } = context;
+  const { leaseMs, acquire } = renewing;
   const { locks, rest } = ROLES[Math.min(thread, ROLES.length - 1)]!;
   // The first client gets its lock before the others ask.
-  const afterMs = leaseMs * (rest * random("rest") + (last === null && thread > 1 ? 0.1 : 0));
+  const headStart = last === null && thread > 1 ? 0.1 : 0;
+  const afterMs = leaseMs * (rest * random("rest") + headStart);
   return {
     op: acquire(locks[uniformIndex(random("lock"), locks.length)]!, id),
     afterMs,
@@ -168,14 +145,50 @@ function planTurn(
   };
 }
 
+/** The next turn of a client that has a lock. Null if it has none, or abandons it. */
+function planHolderTurn(
+  { thread, random, last }: TurnContext<number>,
+  { leaseMs, isAutomatic }: Renewing,
+): Turn<number> | null {
+  if (last === null || last.op.f === "release" || last.done.type === "info") return null;
+
+  const { f, key, value } = last.op;
+  // The value is one that this file generated.
+  const { owner } = value as LockRequest;
+  const release = { f: "release", key, value: { owner } };
+  if (last.done.type !== "ok") {
+    return f === "acquire" ? null : { op: release, afterMs: 0, memory: 0 };
+  }
+
+  // A lock that came late may have run out, which shows only if its holder stays for a while.
+  let workLeases: [least: number, most: number];
+  if (key === KEPT && thread === 0) workLeases = [5, 20];
+  else if (key === KEPT || last.tookMs > leaseMs / 2) workLeases = [1, 3];
+  else workLeases = [0, 0.05];
+  const [least, most] = workLeases;
+  const leftMs =
+    f === "acquire" ? leaseMs * (least + (most - least) * random("work")) : last.memory;
+
+  if (isAutomatic) {
+    const afterMs = Math.min(leftMs, leaseMs / CHECKS);
+    const op = leftMs > afterMs ? { ...release, f: "check-lock" } : release;
+    return { op, afterMs, memory: leftMs - afterMs };
+  }
+
+  const step = planLease(leftMs, { leaseMs, random, renews: true });
+  if (step === null) return null;
+  return { ...step, op: step.isLast ? release : { f: "renew", key, value: { owner, leaseMs } } };
+}
+
 /**
  * Share of the steps of a holder that come after its lease, when the lock or job may be another's.
  */
 const LATE_SHARE = 0.03;
+const RENEWALS_PER_LEASE = 3;
 
 /**
- * When a holder with work for `leftMs` renews its lease next, or ends it (`isLast`). Null: never,
- * as if it had crashed.
+ * Plans when a holder with work for `leftMs` renews its lease next, or ends it (`isLast`). Returns
+ * null if it never does, as if it had crashed.
  */
 export function planLease(
   leftMs: number,
@@ -185,12 +198,14 @@ export function planLease(
     renews,
   }: { readonly leaseMs: number; readonly random: Random; readonly renews: boolean },
 ): (Omit<Turn<number>, "op"> & { readonly isLast: boolean }) | null {
-  const isLast = !renews || leftMs <= leaseMs / 3;
+  const renewalMs = leaseMs / RENEWALS_PER_LEASE;
+  const isLast = !renews || leftMs <= renewalMs;
   if (isLast && random("abandon") < ABANDON_SHARE) return null;
+
   let afterMs: number;
   if (random("late") < LATE_SHARE) afterMs = leaseMs * (1 + random("by") / 2);
   else if (isLast) afterMs = leftMs;
-  else afterMs = leaseMs / 3;
+  else afterMs = renewalMs;
 
   return { afterMs, isLast, memory: Math.max(0, leftMs - afterMs) };
 }
@@ -222,6 +237,7 @@ const lockOps = (
       if (next === "release" && random("abandon") >= ABANDON_SHARE) {
         return { f: "release", key, value: { owner } };
       }
+
       const wanted = LOCKS[uniformIndex(random("lock"), LOCKS.length)]!;
       return next === "acquire" && random("f") < IDLE_READ_SHARE
         ? { f: "read", key: `${wanted}data` }
@@ -230,15 +246,14 @@ const lockOps = (
     observe(attempts, { f, type, key, value, process }) {
       const thread = process % concurrency;
       if (type === "invoke" && f !== "read") {
-        // Generated above.
-        return attempts.with(thread, {
-          key: key!,
-          owner: (value as LockRequest).owner,
-          next: "acquire",
-        });
+        // The value is one that this file generated.
+        const { owner } = value as LockRequest;
+        return attempts.with(thread, { key: key!, owner, next: "acquire" });
       }
+
       const attempt = attempts[thread]!;
-      if (f === "acquire" ? type !== "ok" : attempt.next === "acquire") return attempts;
+      const holdsLock = f === "acquire" ? type === "ok" : attempt.next !== "acquire";
+      if (!holdsLock) return attempts;
       return attempts.with(thread, {
         ...attempt,
         next: f === "read" && type === "ok" ? "release" : "read",

@@ -15,6 +15,7 @@ const LOGS = 4;
  * operation can read.
  */
 const OPERATIONS_PER_ROUND = 200;
+/** The share of polls that begin at offset 0. */
 const FROM_START_SHARE = 0.1;
 
 export const log = defineWorkload("log", {
@@ -41,22 +42,24 @@ export const log = defineWorkload("log", {
 });
 
 /**
- * Half sends, half polls. Most polls begin at the last message that anybody has read, so that two
- * clients can disagree on it. The state has its offset for the logs that were polled last.
+ * Half of the operations are sends, and half are polls. Most polls begin at the last message that
+ * anybody has read, so that two clients can disagree on it. The state has that offset for the logs
+ * that were polled last.
  */
 const logOps = (seed: number): Generator =>
   generateObservingOps<readonly (readonly [key: string, offset: number])[]>({
     seed,
     state: [],
     op(n, random, _, latest) {
-      const key = `log${LOGS * Math.floor(n / OPERATIONS_PER_ROUND) + uniformIndex(random("log"), LOGS)}`;
+      const round = Math.floor(n / OPERATIONS_PER_ROUND);
+      const key = `log${LOGS * round + uniformIndex(random("log"), LOGS)}`;
       if (random("f") < 0.5) return { f: "send", key, value: n };
       const [, offset = 0] = latest.find(([one]) => one === key) ?? [];
       return { f: "poll", key, value: random("from") < FROM_START_SHARE ? 0 : offset };
     },
     observe(latest, { f, type, key, value }) {
-      const [offset] =
-        (f === "poll" && type === "ok" ? listEntries(value, key!).at(-1) : undefined) ?? [];
+      if (f !== "poll" || type !== "ok") return latest;
+      const offset = listEntries(value, key!).at(-1)?.[0];
       if (typeof offset !== "number") return latest;
       return [[key!, offset] as const, ...latest.filter(([one]) => one !== key)].slice(0, LOGS);
     },

@@ -85,7 +85,7 @@ function txnKeys(value: Json): readonly string[] {
   });
 }
 
-/** 0 .. n-1 in random order. */
+/** Returns the numbers 0 to n-1 in random order. */
 export const shuffle = (n: number, random: Random): readonly number[] =>
   Array.from({ length: n }, (_, i) => [random(`order ${i}`), i] as const)
     .sort(([a], [b]) => a - b)

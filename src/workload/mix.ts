@@ -11,6 +11,9 @@ type Weighted = readonly [weight: number, child: Generator];
  * Draws the child for each operation by weight, among those that have an operation now: a pending
  * or exhausted child does not block the others. Every child receives every event. Exhausted when
  * all children are.
+ *
+ * @param choices pairs of a weight and a child
+ * @throws RangeError if a weight is not more than 0
  */
 export function mix(seed: number, choices: readonly Weighted[]): Generator {
   for (const [weight] of choices) {
@@ -35,7 +38,9 @@ function updateChildren(choices: readonly Weighted[], event: OpEvent): readonly 
   let after: Weighted[] | null = null;
   for (const [i, [weight, child]] of choices.entries()) {
     const next = child.update(event);
-    if (next !== child) (after ??= [...choices])[i] = [weight, next];
+    if (next === child) continue;
+    after ??= [...choices];
+    after[i] = [weight, next];
   }
   return after ?? choices;
 }
@@ -50,21 +55,24 @@ function nextOfMix(
   // The successors of the children; null for an exhausted one.
   const after: (Weighted | null)[] = [...choices];
   let until: number | null = null;
+
   while (unasked.size > 0) {
     const i = drawIndex(choices, unasked, draw(seed, n, `mix/${unasked.size}`));
     unasked.delete(i);
-    const choice = choices[i]!;
-    const step = choice[1].next(context);
+    const [weight, child] = choices[i]!;
+    const step = child.next(context);
     if (step.kind === "op" && step.op.time <= context.time) {
-      after[i] = [choice[0], step.next];
-      const left = after.filter((child) => child !== null);
+      after[i] = [weight, step.next];
+      const left = after.filter((choice) => choice !== null);
       return { kind: "op", op: step.op, next: mixFrom(seed, n + 1, left) };
     }
+
     if (step.kind === "done") after[i] = null;
     else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);
-    if (step.kind === "pending" && step.next !== undefined) after[i] = [choice[0], step.next];
+    if (step.kind === "pending" && step.next !== undefined) after[i] = [weight, step.next];
   }
-  const left = after.filter((child) => child !== null);
+
+  const left = after.filter((choice) => choice !== null);
   if (left.length === 0) return DONE_STEP;
   const same = left.length === choices.length && left.every((choice, i) => choice === choices[i]);
   return pendingUntil(until, same ? undefined : mixFrom(seed, n, left));

@@ -22,7 +22,6 @@ const monotonicOps = (keyCount: number, seed: number): Generator =>
     const keys = shuffle(keyCount, random).map((i) => `c${i}`);
     const [first = "c0"] = keys;
     if (random("f") < 0.5) return txn([["add", first, 1], readOf(first)]);
-    return txn(
-      keys.slice(0, 2 + uniformIndex(random("count"), Math.max(1, keyCount - 1))).map(readOf),
-    );
+    const count = 2 + uniformIndex(random("count"), Math.max(1, keyCount - 1));
+    return txn(keys.slice(0, count).map(readOf));
   });

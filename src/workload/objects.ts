@@ -9,8 +9,8 @@ import { probeWith } from "./txn.js";
 import type { WorkloadParts, TxnMapping } from "./workload.js";
 
 /**
- * `step`: the one with which the mapping writes. The object is read back with the operation `read`,
- * on every thread.
+ * `step` is the kind of step with which the mapping writes. The object is read back with the
+ * operation `read`, on every thread.
  */
 export const objectWorkload = (
   mapping: TxnMapping,

@@ -8,6 +8,8 @@ import { wrapStep, pendingUntil } from "./step.js";
  * process is free then, the operation is issued as soon as possible but keeps the time at which it
  * was due. Latency measured from that time includes the wait, which avoids coordinated omission.
  * The generator ends only when the operation after the child's last one would be due.
+ *
+ * @throws RangeError if `opsPerSecond` is not more than 0
  */
 export function pace(opsPerSecond: number, child: Generator): Generator {
   if (!(opsPerSecond > 0)) {

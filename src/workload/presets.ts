@@ -48,8 +48,8 @@ export const workloads = {
   log,
 };
 
-/** By their names on the command line. */
+/** The workloads by their names on the command line. */
 export const WORKLOADS: ReadonlyMap<string, WorkloadPreset> = new Map<string, WorkloadPreset>(
-  // Each validates what it is called with.
+  // Each preset validates the options that it is called with.
   Object.entries(workloads).map(([name, preset]) => [toKebabCase(name), preset as WorkloadPreset]),
 );

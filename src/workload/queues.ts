@@ -17,6 +17,12 @@ export const queue = defineWorkload("queue", {
   create: () => createQueue(0),
 });
 
+/**
+ * The elements that wait in the queue. Each dequeue with an unknown outcome excuses a missing
+ * element, so the loss of a short queue would go unnoticed.
+ */
+const TOTAL_QUEUE_BACKLOG = 200;
+
 export const totalQueue = defineWorkload("total-queue", {
   operations: "enqueue, dequeue, a final drain",
   finds: "lost elements, or duplicated ones",
@@ -26,10 +32,8 @@ export const totalQueue = defineWorkload("total-queue", {
       choice(DELIVERIES),
     ),
   },
-  // Each dequeue with an unknown outcome excuses a missing element, so the loss of a short queue
-  // would go unnoticed.
   create: ({ delivery }) => ({
-    ...createQueue(200),
+    ...createQueue(TOTAL_QUEUE_BACKLOG),
     check: { name: "total-queue", ...(delivery && { delivery }) },
   }),
 });
@@ -46,12 +50,13 @@ const createQueue = (backlog: number): WorkloadParts => ({
 
 /**
  * Half of the operations enqueue 0, 1, 2, ..., and half dequeue. Until `backlog` elements wait,
- * only a quarter do.
+ * only a quarter dequeue.
  */
 const queueOps = (seed: number, backlog: number): Generator =>
-  generateOps(seed, (n, random) =>
-    random("f") < (n < 2 * backlog ? 0.25 : 0.5) ? op("dequeue") : op("enqueue", n),
-  );
+  generateOps(seed, (n, random) => {
+    const dequeueShare = n < 2 * backlog ? 0.25 : 0.5;
+    return random("f") < dequeueShare ? op("dequeue") : op("enqueue", n);
+  });
 
 const queueMapping: TxnMapping = {
   steps: (f, value) => {

@@ -28,7 +28,7 @@ export interface OperationMix {
   readonly cas: number;
 }
 
-/** "read:50,write:25". Operations that are not named have no share. */
+/** Parses shares such as "read:50,write:25". Operations that are not named have no share. */
 const MIX = defineType<Partial<OperationMix>, OperationMix>(
   "<shares>",
   "shares, such as read:10,write:10,cas:10",
@@ -83,7 +83,7 @@ const SHARED_OPTIONS = {
   ),
 };
 
-/** `values`: absent if every write of a key has a different value. */
+/** `values` is absent if every write of a key has a different value. */
 type RegisterOptions = Values<typeof SHARED_OPTIONS> & { readonly values?: number };
 
 export const register = defineWorkload("register", {
@@ -106,19 +106,10 @@ export const uniqueRegister = defineWorkload("unique-register", {
 });
 
 function createRegisters(options: RegisterOptions): WorkloadParts {
-  const { keys, values, skew, opsPerKey, deleteRate } = options;
+  const { values, opsPerKey, deleteRate } = options;
   return {
     check: { name: values === undefined ? "unique-register" : "register" },
-    description: [
-      formatCount(keys, "key"),
-      values === undefined ? "every written value distinct" : `values 0 to ${values - 1}`,
-      ...(options.cas === false ? ["no cas"] : []),
-      ...(deleteRate === undefined ? [] : [`${deleteRate * 100} % of the writes delete`]),
-      ...(skew === 0 ? [] : [`skew ${skew}`]),
-      ...(opsPerKey === undefined
-        ? []
-        : [`a fresh key after ${formatNumber(opsPerKey)} operations`]),
-    ],
+    description: describeRegisters(options),
     generator({ seed, concurrency, timeLimitMs = 0, isThorough = false }) {
       const ops = registerOps({ options, seed, concurrency, timeLimitMs });
       const canDelete = (deleteRate ?? 0) > 0;
@@ -134,6 +125,21 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
   };
 }
 
+function describeRegisters(options: RegisterOptions): readonly string[] {
+  const { keys, values, skew, opsPerKey, deleteRate } = options;
+  const parts = [
+    formatCount(keys, "key"),
+    values === undefined ? "every written value distinct" : `values 0 to ${values - 1}`,
+  ];
+  if (options.cas === false) parts.push("no cas");
+  if (deleteRate !== undefined) parts.push(`${deleteRate * 100} % of the writes delete`);
+  if (skew !== 0) parts.push(`skew ${skew}`);
+  if (opsPerKey !== undefined) {
+    parts.push(`a fresh key after ${formatNumber(opsPerKey)} operations`);
+  }
+  return parts;
+}
+
 function toShares({ read, write, cas }: OperationMix): OperationMix {
   const sum = read + write + cas;
   return { read: read / sum, write: write / sum, cas: cas / sum };
@@ -146,16 +152,18 @@ interface RegisterOpsOptions {
   readonly timeLimitMs: number;
 }
 
-/** The default mix of threads that only read, and of those that also write. */
+/** The default mix of the threads that only read. */
 const READER_MIX: OperationMix = { read: 1, write: 0, cas: 0 };
+/** The default mix of the threads that also write. */
 const WRITER_MIX: OperationMix = { read: 0.2, write: 0.5, cas: 0.3 };
+/** The default mix of all threads while the run waits for a number of writes. */
 const MOSTLY_WRITES: OperationMix = { read: 0.1, write: 0.9, cas: 0 };
 /** If values repeat, this share of the cas expects a random value instead of the one last seen. */
 const RANDOM_CAS = 0.25;
 
 /**
- * Operations `read` (value null), `write` (value v) and `cas` (value [from, to]) on keys k0, k1,
- * ...; endless.
+ * Endlessly generates `read` (value null), `write` (value v) and `cas` (value [from, to]) on the
+ * keys k0, k1, ...
  */
 function registerOps(plan: RegisterOpsOptions): Generator {
   const { options, seed, concurrency } = plan;
@@ -174,13 +182,18 @@ function registerOps(plan: RegisterOpsOptions): Generator {
           const mix = given ?? (wantsWrites ? MOSTLY_WRITES : usual);
           const u = random("f");
           if (u < mix.read) return read;
+
           // A cas needs a value to replace.
-          return u < mix.read + mix.write || current === null || options.cas === false
-            ? write(random("delete") < (options.deleteRate ?? 0) ? null : newValue(plan, n, random))
-            : cas(expectedValue(plan, random, current), newValue(plan, n, random));
+          const canCas = current !== null && options.cas !== false;
+          if (u >= mix.read + mix.write && canCas) {
+            return cas(expectedValue(plan, random, current), newValue(plan, n, random));
+          }
+          const isDelete = random("delete") < (options.deleteRate ?? 0);
+          return write(isDelete ? null : newValue(plan, n, random));
         },
         observe: lastSeen,
       });
+
       if (options.opsPerKey !== undefined) return limit(options.opsPerKey, ops);
       const opsMin = LIFETIMES[(number % options.keys) % LIFETIMES.length]!;
       return opsMin === null
@@ -191,11 +204,11 @@ function registerOps(plan: RegisterOpsOptions): Generator {
 }
 
 /**
- * By slot: the operations that a key gets at least. Short lives show a loss even at a low rate.
- * Null: the key stays, for violations that need a value from before a fault.
+ * The least number of operations that a key gets, for each slot. Short lives show a loss even at a
+ * low rate. Null means that the key stays, for violations that need a value from before a fault.
  */
 const LIFETIMES = [20, null, 8, null, 3] as const;
-/** Limits the number of keys, all of which are read at the end. */
+/** Limits how often a slot's key is replaced for its age, because all keys are read at the end. */
 const GENERATIONS_MAX = 40;
 
 /**
@@ -215,12 +228,9 @@ function shortLived(
   const self: Generator = {
     next(context) {
       const { since, epoch, ops } = life ?? { since: context.time, epoch: context.epoch, ops: 0 };
-      if (
-        epoch !== context.epoch ||
-        (ops >= bounds.opsMin && context.time - since >= bounds.nsMin)
-      ) {
-        return DONE_STEP;
-      }
+      const isOld = ops >= bounds.opsMin && context.time - since >= bounds.nsMin;
+      if (epoch !== context.epoch || isOld) return DONE_STEP;
+
       const step = child.next(context);
       return wrapStep(step, (next) =>
         shortLived(next, bounds, { since, epoch, ops: ops + Number(step.kind === "op") }),
@@ -234,9 +244,7 @@ function shortLived(
   return self;
 }
 
-/**
- * Each write with an unknown outcome may double the search for its key.
- */
+/** The limit for one key. Each write with an unknown outcome may double the search for its key. */
 const UNKNOWN_WRITES_MAX = 20;
 
 /** A key with many writes of unknown outcome is retired when the next fault begins or ends. */

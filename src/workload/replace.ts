@@ -2,7 +2,7 @@
 
 import type { Generator, Invocation } from "./generator.js";
 
-/** Returns what to change; process and time stay the same. null: keep the operation unchanged. */
+/** Returns the fields to change, or null to keep the operation. Process and time stay the same. */
 export type Replacement = (
   op: Invocation,
 ) => Partial<Pick<Invocation, "f" | "key" | "value">> | null;

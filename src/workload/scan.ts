@@ -23,9 +23,9 @@ export const scan = defineWorkload("scan", {
         state: Array.from({ length: tables }, (_, id) => ({ id, missing: null, inserted: [] })),
         op: (_, random, __, before) => {
           const after = [...before];
-          const steps = Array.from(
-            { length: 1 + uniformIndex(random("length"), STEPS_MAX) },
-            (_, i) => drawStep(after, (label) => random(`${label} ${i}`)),
+          const length = 1 + uniformIndex(random("length"), STEPS_MAX);
+          const steps = Array.from({ length }, (_, i) =>
+            drawStep(after, (label) => random(`${label} ${i}`)),
           );
           return [txn(steps), after];
         },
@@ -40,8 +40,8 @@ export const scan = defineWorkload("scan", {
 
 const STEPS_MAX = 4;
 /**
- * The keys of a table and the bounds of its scans differ only in the last digit, so every collation
- * orders them alike.
+ * The rows of a table. Its keys and the bounds of its scans differ only in the last digit, so every
+ * collation orders them alike.
  */
 const ROWS = 8;
 
@@ -57,21 +57,28 @@ interface Table {
   readonly inserted: readonly number[];
 }
 
-/** Changes `tables`. A full table is replaced. */
+const SCAN_SHARE = 0.5;
+/** The share of deletes while a table is at least half full. All other steps are inserts. */
+const DELETE_SHARE = 0.1;
+
+/** Draws a step and records it in `tables`. A table whose rows were all inserted is replaced. */
 function drawStep(tables: Table[], random: Random): MicroOp {
   const at = uniformIndex(random("table"), tables.length);
   const { id, missing, inserted } = tables[at]!;
   const keyOf = (row: number): string => `t${id}r${row}`;
   const kind = random("f");
-  if (kind < 0.5) {
+
+  if (kind < SCAN_SHARE) {
     const from = uniformIndex(random("from"), ROWS / 2);
     const to = ROWS - uniformIndex(random("to"), ROWS / 2);
     return ["scan", keyOf(from), keyOf(to)];
   }
-  if (kind < 0.6 && inserted.length >= ROWS / 2) {
+
+  if (kind < SCAN_SHARE + DELETE_SHARE && inserted.length >= ROWS / 2) {
     tables[at] = { id, missing, inserted: inserted.slice(1) };
     return ["delete", keyOf(inserted[0]!)];
   }
+
   const [row, ...rest] = missing ?? shuffle(ROWS, random);
   tables[at] =
     rest.length === 0

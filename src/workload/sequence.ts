@@ -34,10 +34,12 @@ function andThenFrom(
       let current: Generator | undefined = head;
       let step = head.next(context);
       while (step.kind === "done") {
-        current = parts[++at];
+        at++;
+        current = parts[at];
         if (current === undefined) return DONE_STEP;
         step = current.next(context);
       }
+
       // If pending, remember that the head is exhausted, so that events reach its successor.
       return step.kind === "pending" && step.next === undefined && at > i
         ? pendingUntil(step.until, andThenFrom(parts, at, current))
@@ -65,10 +67,12 @@ function phasesFrom(parts: readonly Generator[], isStarted: boolean): Generator 
       if (!isStarted && !areAllFree(context)) return stepBeforePhase(parts, context);
       const step = head.next(context);
       if (step.kind === "done") return phasesFrom(rest, false).next(context);
-      const on = wrapStep(step, (next) => phasesFrom([next, ...rest], true));
-      return on.kind === "pending" && on.next === undefined && !isStarted
-        ? pendingUntil(on.until, phasesFrom(parts, true))
-        : on;
+
+      // A phase that is pending at its first step must still remember that it has started.
+      const wrapped = wrapStep(step, (next) => phasesFrom([next, ...rest], true));
+      return wrapped.kind === "pending" && wrapped.next === undefined && !isStarted
+        ? pendingUntil(wrapped.until, phasesFrom(parts, true))
+        : wrapped;
     },
     update(event) {
       if (!isStarted) return self;

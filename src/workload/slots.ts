@@ -27,7 +27,7 @@ export interface KeySlotsOptions {
  * The keys of slot i are `k${i}`, `k${i + slots}`, `k${i + 2 * slots}`, ...: no key is used twice,
  * and the slot of an event follows from its key. A child receives the events of its own key only. A
  * child must always have an operation or be exhausted, because a pending one blocks the other
- * slots.
+ * slots. If a fresh key has no operation, `next` throws a `RangeError`.
  */
 export function keySlots(spec: KeySlotsOptions): Generator {
   const slotOf = zipf(spec.slots, spec.skew);
@@ -48,6 +48,7 @@ function keySlotsFrom(spec: Spec, slots: Vector<Slot>, n: number): Generator {
   const self: Generator = {
     next(context) {
       if (context.free.length === 0) return PENDING_STEP;
+
       const i = spec.slotOf(draw(spec.seed, n, "slot"));
       let slot = slots.get(i) ?? createSlot(spec, i);
       let step = slot.child.next(context);
@@ -55,21 +56,15 @@ function keySlotsFrom(spec: Spec, slots: Vector<Slot>, n: number): Generator {
         slot = createSlot(spec, slot.number + spec.slots);
         step = slot.child.next(context);
       }
+
       const { number } = slot;
       if (step.kind === "done") throw new RangeError(`keySlots: key k${number} has no operation`);
-      if (step.kind === "op") {
-        return {
-          kind: "op",
-          op: step.op,
-          next: keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n + 1),
-        };
-      }
-      return step.next === undefined
-        ? step
-        : pendingUntil(
-            step.until,
-            keySlotsFrom(spec, slots.set(i, { number, child: step.next }), n),
-          );
+      if (step.next === undefined) return step;
+
+      const after = slots.set(i, { number, child: step.next });
+      return step.kind === "op"
+        ? { kind: "op", op: step.op, next: keySlotsFrom(spec, after, n + 1) }
+        : pendingUntil(step.until, keySlotsFrom(spec, after, n));
     },
     update(event) {
       const number = numberOf(event.key);
@@ -92,11 +87,13 @@ const createSlot = (spec: Spec, number: number): Slot => ({
   child: onKey(keyOf(number), spec.child(number)),
 });
 
+const KEY_PREFIX_CODE = "k".charCodeAt(0);
+
 const keyOf = (number: number): string => `k${number}`;
 
 /** The number in a key made by `keyOf`; null for any other key. */
 function numberOf(key: string | null): number | null {
-  if (key === null || key.charCodeAt(0) !== 107) return null;
+  if (key === null || key.charCodeAt(0) !== KEY_PREFIX_CODE) return null;
   const number = Number(key.slice(1));
   return Number.isSafeInteger(number) && number >= 0 ? number : null;
 }

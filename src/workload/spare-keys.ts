@@ -33,7 +33,7 @@ interface SpareKey {
 }
 
 interface SpareKeys {
-  /** A key leaves this list when it is left alone. */
+  /** The spare keys that still have an operation to come. */
   readonly keys: readonly SpareKey[];
   /** The threads that have had no answer since one of their writes went wrong. */
   readonly troubled: readonly number[];
@@ -58,6 +58,7 @@ function continueFrom(child: Generator, options: Options, state: SpareKeys): Gen
   const self: Generator = {
     next(context) {
       const step = wrapStep(child.next(context), (next) => continueFrom(next, options, state));
+
       if (step.kind !== "op") return step;
       const own = chooseOperation(state, options, step.op);
       return own === undefined ? step : { ...step, op: { ...step.op, ...own } };
@@ -74,7 +75,7 @@ function continueFrom(child: Generator, options: Options, state: SpareKeys): Gen
   return self;
 }
 
-/** Undefined: the operation of the workload stays. */
+/** Returns what replaces an operation of the workload, or undefined if that operation stays. */
 function chooseOperation(
   { keys, troubled, sent }: SpareKeys,
   { concurrency, hasCas }: Options,
@@ -91,16 +92,17 @@ function chooseOperation(
     const isCas = wanted === "change" && hasCas && sent % 2 === 0;
     return isCas ? { f: "cas", key, value: [FIRST_VALUE, sent] } : { f: "write", key, value: sent };
   }
+
   // No key is added while a client is in trouble, so even a long fault leaves only a few to read
   // back.
   if (f === "read" || troubled.length > 0 || keys.length >= concurrency) return undefined;
-  return keys.some(({ isOpen }) => isOpen)
-    ? undefined
-    : { f: "write", key: PREFIX + sent, value: FIRST_VALUE };
+  if (keys.some(({ isOpen }) => isOpen)) return undefined;
+  return { f: "write", key: PREFIX + sent, value: FIRST_VALUE };
 }
 
 const isAnswered = ({ type, error = "" }: OpEvent): boolean => type === "ok" || isRefusal(error);
 
+/** A thread is troubled from a write that got no answer until its next answer. */
 function noteTrouble(state: SpareKeys, event: OpEvent, thread: number): SpareKeys {
   const { troubled } = state;
   if (event.type === "invoke") return state;
@@ -122,6 +124,7 @@ function advance(state: SpareKeys, event: OpEvent): SpareKeys {
   if (event.type === "invoke") {
     return { ...state, sent: state.sent + 1, keys: [...others, { key, stage, isOpen: true }] };
   }
+
   const next = chooseNextStage(stage, event);
   return {
     ...state,
@@ -129,7 +132,7 @@ function advance(state: SpareKeys, event: OpEvent): SpareKeys {
   };
 }
 
-/** Null: the key is left alone from now on. */
+/** The stage of a key after a completion, or null if the key is left alone from now on. */
 function chooseNextStage(stage: Stage, completion: OpEvent): Stage | null {
   const { type, value, error = "" } = completion;
   if (stage === "create") return type === "ok" ? "change" : null;

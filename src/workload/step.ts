@@ -36,7 +36,7 @@ export const earlierTime = (a: number | null, b: number | null): number | null =
 export const threadsOf = (context: GeneratorContext): readonly number[] =>
   context.threads ?? [...context.processes.keys()];
 
-/** Are all threads of this context free? */
+/** Whether all threads of this context are free. */
 export const areAllFree = (context: GeneratorContext): boolean =>
   context.free.length === (context.threads ?? context.processes).length;
 

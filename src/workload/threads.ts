@@ -14,7 +14,7 @@ import {
   lazyGenerator,
 } from "./step.js";
 
-/** The child on exactly these threads, out of `count`. */
+/** Runs the child on exactly these threads. `count` is the number of all threads. */
 export function onThreadSet(
   threads: readonly number[],
   count: number,
@@ -71,7 +71,7 @@ export const eachThread = (child: Generator | ((thread: number) => Generator)): 
 interface ThreadList {
   readonly threads: readonly number[];
   readonly count: number;
-  /** thread -> its index in `threads` and in the children. */
+  /** For each thread, its index in `threads` and in the children. */
   readonly position: ReadonlyMap<number, number>;
 }
 
@@ -103,12 +103,14 @@ function nextOfThreads(
   let until: number | null = null;
   let exhausted = 0;
   let after: readonly Generator[] = children;
+
   for (let k = 0; k < children.length; k++) {
     const i = (n + k) % children.length;
     const thread = list.threads[i];
     const child = children[i];
     if (thread === undefined || child === undefined) continue;
     const process = freeOf.get(thread);
+
     // The child of a busy thread is asked too, to find out whether all children are exhausted.
     const free = process === undefined ? [] : [process];
     const step = child.next({
@@ -124,10 +126,12 @@ function nextOfThreads(
         next: eachThreadFrom(list, after.with(i, step.next), i + 1),
       };
     }
+
     if (step.kind === "done") exhausted++;
     else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);
     if (step.kind === "pending" && step.next !== undefined) after = after.with(i, step.next);
   }
+
   if (exhausted === children.length) return DONE_STEP;
   return pendingUntil(until, after === children ? undefined : eachThreadFrom(list, after, n));
 }

@@ -22,20 +22,21 @@ export interface TurnContext<Memory> {
   /** Differs for every turn of every thread. */
   readonly id: number;
   readonly random: Random;
-  /** Its previous turn, with its completion and duration. Null: this is the first. */
+  /** The thread's previous turn, with its completion and duration. Null before its first. */
   readonly last: (Turn<Memory> & { readonly done: OpEvent; readonly tookMs: number }) | null;
 }
 
 interface ThreadState<Memory> {
   readonly id: number;
+  /** The current turn, or null if the thread has finished. */
   readonly turn: Turn<Memory> | null;
-  /** In the time of the generator, which only `next` knows. */
+  /** When the turn is due, in the time of the generator, which only `next` knows. */
   readonly dueNs?: number;
-  /** In the time of the history. */
+  /** When the operation was invoked, in the time of the history. */
   readonly invokedNs?: number;
 }
 
-/** `decide`: the next turn of a thread; null: it has finished. */
+/** `decide` returns the next turn of a thread, or null if the thread has finished. */
 export function takeTurns<Memory>(
   { seed, concurrency }: WorkloadParameters,
   decide: (context: TurnContext<Memory>) => Turn<Memory> | null,
@@ -44,17 +45,22 @@ export function takeTurns<Memory>(
     id,
     turn: decide({ thread: id % concurrency, id, random: (label) => draw(seed, id, label), last }),
   });
+
   const from = (states: readonly ThreadState<Memory>[]): Generator => ({
     next({ time, free }) {
       if (states.every(({ turn }) => turn === null)) return DONE_STEP;
+
+      // The wait of a new turn begins now.
       const timed = states.map((state) =>
         state.turn === null || state.dueNs !== undefined
           ? state
           : { ...state, dueNs: time + 1e6 * state.turn.afterMs },
       );
+
       const dueOf = (process: number): number | null => timed[process % concurrency]!.dueNs ?? null;
       const dueNs = free.map(dueOf).reduce(earlierTime, null);
       if (dueNs === null || dueNs > time) return pendingUntil(dueNs, from(timed));
+
       const process = free.find((one) => dueOf(one) === dueNs)!;
       const { f, key = null, value = null } = timed[process % concurrency]!.turn!.op;
       return { kind: "op", op: { process, f, key, value, time }, next: from(timed) };

@@ -13,8 +13,8 @@ export function resultAt(done: readonly Json[], at: number): Json {
 }
 
 /**
- * Probes a key with a transaction of one step. `step`: one with which the workload writes, because
- * a client may have no other.
+ * Probes a key with a transaction of one step. `step` must be a kind with which the workload
+ * writes, because a client may have no other.
  */
 export const probeWith = (step: "w" | "append" | "include" | "add"): Probe => ({
   write: (key) => ({ f: "write", key: null, value: key }),

@@ -4,13 +4,14 @@
  */
 
 export interface Vector<T> {
-  /** undefined if nothing was set at this index. */
+  /** Returns undefined if nothing was set at this index. */
   get(index: number): T | undefined;
   set(index: number, item: T): Vector<T>;
 }
 
+/** Each level of the tree uses this many bits of an index. */
 const BITS = 5;
-const MASK = 31;
+const MASK = 2 ** BITS - 1;
 
 type Node<T> = readonly (Leaf<T> | Branch<T> | undefined)[];
 interface Leaf<T> {
@@ -52,11 +53,11 @@ function copyWith<T>(node: Node<T>, level: number, index: number, item: T): Node
   const i = (index >>> (BITS * level)) & MASK;
   const slot = node[i];
   const copy = node.slice();
-  if (level === 0) copy[i] = { item };
-  else {
-    copy[i] = {
-      node: copyWith(slot !== undefined && "node" in slot ? slot.node : [], level - 1, index, item),
-    };
+  if (level === 0) {
+    copy[i] = { item };
+  } else {
+    const branch = slot !== undefined && "node" in slot ? slot.node : [];
+    copy[i] = { node: copyWith(branch, level - 1, index, item) };
   }
   return copy;
 }

@@ -10,7 +10,7 @@ import { pace } from "./pacing.js";
 import { DONE_STEP, PENDING_STEP } from "./step.js";
 import { defineWorkload, type WorkloadParameters } from "./workload.js";
 
-/** All keys of the workload begin with it. */
+/** All keys of the workload begin with this prefix. */
 export const WATCHED_PREFIX = "w";
 
 /**
@@ -20,10 +20,14 @@ export const WATCHED_PREFIX = "w";
 export type WatchRequest = { readonly subscriber: number; readonly reconnect?: true };
 
 const KEYS = 8;
-/** Besides one on each node that keeps its stream open for as long as it can. */
+/**
+ * The subscribers that move from node to node. Each node also has one that keeps its stream open
+ * for as long as it can.
+ */
 const ROAMING_SUBSCRIBERS = 2;
-/** Streams are received all the time; the operation only collects what has arrived. */
+/** The share of `watch`. Streams are received all the time, so it only collects what arrived. */
 const WATCH_SHARE = 0.15;
+/** The share of a roaming subscriber's operations that reconnect. */
 const RECONNECT_SHARE = 0.1;
 
 export const watch = defineWorkload("watch", {
@@ -54,39 +58,41 @@ const watchOps = (seed: number, count: number): Generator =>
     state: Array.from({ length: count }, () => null),
     op(n, random, _, open) {
       const subscriber = n < count ? n : uniformIndex(random("subscriber"), count);
-      if ((n >= count && random("f") >= WATCH_SHARE) || open[subscriber] !== null) {
-        return {
-          f: "write",
-          key: `${WATCHED_PREFIX}${uniformIndex(random("key"), KEYS)}`,
-          value: n,
-        };
+      const wantsWatch = n < count || random("f") < WATCH_SHARE;
+      if (!wantsWatch || open[subscriber] !== null) {
+        const key = `${WATCHED_PREFIX}${uniformIndex(random("key"), KEYS)}`;
+        return { f: "write", key, value: n };
       }
-      const reconnect =
-        subscriber >= count - ROAMING_SUBSCRIBERS && random("reconnect") < RECONNECT_SHARE;
+
+      const isRoaming = subscriber >= count - ROAMING_SUBSCRIBERS;
+      const reconnect = isRoaming && random("reconnect") < RECONNECT_SHARE;
       return { f: "watch", value: { subscriber, ...(reconnect && { reconnect }) } };
     },
     observe(open, { f, type, value, process }) {
       if (f !== "watch") return open;
-      // Generated above.
+      // The value is one that `op` generated.
       if (type === "invoke") return open.with((value as WatchRequest).subscriber, process);
       return open.map((one) => (one === process ? null : one));
     },
   });
 
 const MARKER_KEY = `${WATCHED_PREFIX}End`;
+/** The time limit of the final phase. */
 const CATCH_UP_NS = 20e9;
+/** The operations per second in the final phase. */
 const CATCH_UP_RATE = 50;
 const FIRST_REWRITE_NS = 0.5e9;
 
 interface MarkerState {
   readonly subscribers: readonly number[];
-  /** The value of the latest write. */
+  /** The value of the latest write of the marker. */
   readonly marker: number;
   /**
-   * Those that have not received it, the one that was asked last at the end. Null: it has not been
-   * acknowledged.
+   * The subscribers that have not received the marker, with the one that was asked last at the end.
+   * Null until the write of the marker is acknowledged.
    */
   readonly behind: readonly number[] | null;
+  /** When the marker is written again. */
   readonly rewriteNs: number;
 }
 
@@ -101,6 +107,7 @@ function awaitMarker(state: MarkerState): Generator {
     next({ time, free, processes: [process = 0] }) {
       if (behind?.length === 0) return DONE_STEP;
       if (!free.includes(process)) return PENDING_STEP;
+
       if (behind === null || time >= rewriteNs) {
         const op = { f: "write", key: MARKER_KEY, value: marker + 1, process, time };
         const next = awaitMarker({
@@ -111,6 +118,7 @@ function awaitMarker(state: MarkerState): Generator {
         });
         return { kind: "op", op, next };
       }
+
       const [subscriber = 0, ...others] = behind;
       const op = { f: "watch", key: null, value: { subscriber }, process, time };
       return { kind: "op", op, next: awaitMarker({ ...state, behind: [...others, subscriber] }) };

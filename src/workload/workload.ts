@@ -27,7 +27,11 @@ export type OperationKinds<F extends string = string> = { readonly [f in F]: "re
  * Which operations clients invoke, and what their results must satisfy.
  *
  * @example
- * const workload = { name: "lease", operations: { acquire: "write", release: "write" }, checkers: [linearizable(model)] };
+ * const workload = {
+ *   name: "lease",
+ *   operations: { acquire: "write", release: "write" },
+ *   checkers: [linearizable(model)],
+ * };
  * const extended = { ...workloads.bank({ accounts: 5 }), checkers: [mine] };
  */
 export interface Workload<F extends string = string> {
@@ -35,8 +39,8 @@ export interface Workload<F extends string = string> {
   /** Operations of your own. Each is a method of the database's client. */
   readonly operations?: OperationKinds<F>;
   /**
-   * Should be endless: the run limits its time and rate. Default: random `operations` without a key
-   * or value.
+   * Creates the operations of the trials. They should be endless: the run limits their time and
+   * rate. Default: random `operations` without a key or value.
    */
   readonly generator?: (parameters: WorkloadParameters) => Generator;
   /**
@@ -50,9 +54,10 @@ export interface Workload<F extends string = string> {
    */
   readonly final?: (keys: readonly string[], parameters: WorkloadParameters) => Generator;
   /**
-   * Default: `read` and `write`, if the database has them and the workload has no `operations` or
-   * `mapping`. Without a probe kvtest measures no rate, finds no leader by itself, and compares
-   * replicas only if the database has a dump.
+   * How kvtest writes and reads a single key for its own measurements. Default: `read` and `write`,
+   * if the database has them and the workload has no `operations` or `mapping`. Without a probe
+   * kvtest measures no rate, finds no leader by itself, and compares replicas only if the database
+   * has a dump.
    */
   readonly probe?: Probe;
   /**
@@ -67,13 +72,13 @@ export interface Workload<F extends string = string> {
    * kvtest. Default: no.
    */
   readonly isSessionless?: boolean;
-  /** Must find the history valid. */
+  /** Checkers of your own, all of which must find the history valid. */
   readonly checkers?: readonly Checker[];
   /** Lets the checkers of kvtest judge the history, as one of this workload. */
   readonly check?: CheckableWorkload;
   /**
-   * What a client needs for it. Default: `operations`, `transact` with a `mapping`, or else `read`
-   * and `write`.
+   * The methods that a client needs for this workload. Default: `operations`, `transact` with a
+   * `mapping`, or else `read` and `write`.
    */
   readonly methods?: readonly string[];
   /** Maps operations to transactions. Absent: the client has a method for each. */
@@ -101,8 +106,9 @@ export interface Workload<F extends string = string> {
    * outlast a lease.
    */
   readonly leaseMs?: number;
-  /** The options that it was created with, and the same in words. */
+  /** The options that the workload was created with. */
   readonly options?: JsonObject;
+  /** Those options in words. */
   readonly description?: readonly string[];
 }
 
@@ -156,8 +162,8 @@ const KEY_PROBE: Probe = {
 };
 
 /**
- * `supported`: the methods of the database's client. Null: the workload does not say how it is
- * probed, and no default fits.
+ * `supported` lists the methods of the database's client. Returns null if the workload does not say
+ * how it is probed, and no default fits.
  */
 export function findProbe(
   { probe, operations, mapping }: Workload,
@@ -175,15 +181,16 @@ export function findProbe(
 export type WorkloadParts = Omit<Workload<never>, "name" | "options">;
 
 export interface WorkloadDefinition<Shape extends Options> {
-  /** What clients do, and which violations that finds. `kvtest run --workload` prints both. */
+  /** What clients do, for the list of `kvtest run --workload`. */
   readonly operations: string;
+  /** The violations that the workload finds, for the same list. */
   readonly finds: string;
   readonly options: Shape;
   /** Rejects options that are valid only one by one. */
   findProblems?(options: Values<Shape>): readonly string[];
   /** The defaults of options that depend on the methods of the client. */
   fitTo?(methods: readonly string[]): Partial<Values<Shape>>;
-  /** Without a `check`, its checker has the same name and no options. */
+  /** Creates the workload. If that has no `check`, it gets the checker of the same name. */
   readonly create: (options: Values<Shape>) => WorkloadParts;
 }
 
