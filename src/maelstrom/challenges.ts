@@ -25,20 +25,21 @@ const TARGETS: readonly ChallengeTarget[] = [
 ];
 
 /** The targets that apply to a test. Both challenges use the same command. */
-export const findTargets = ({
+export function findTargets({
   workload,
   nodes,
   database,
   nemesis,
-}: TestSpec): readonly ChallengeTarget[] =>
-  workload.name === "broadcast" &&
-  nodes.length === 25 &&
-  database.settings["latency"] === "100" &&
-  nemesis.faults.length === 0
-    ? TARGETS
-    : [];
+}: TestSpec): readonly ChallengeTarget[] {
+  const isChallenge =
+    workload.name === "broadcast" &&
+    nodes.length === 25 &&
+    database.settings["latency"] === "100" &&
+    nemesis.faults.length === 0;
+  return isChallenge ? TARGETS : [];
+}
 
-/** Describes the values that miss the target. Empty: the target is met. */
+/** Describes the values that miss the target. The list is empty if the target is met. */
 export const describeMissed = (
   target: ChallengeTarget,
   { messagesPerOperation, propagationMs }: Measurements,

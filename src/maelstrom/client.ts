@@ -44,7 +44,7 @@ export interface MalformedReply {
 
 export interface MaelstromClientOptions {
   readonly network: SimulatedNetwork;
-  /** The client is called c0, c1, ... */
+  /** The number in the client's name: c0, c1, ... */
   readonly number: number;
   readonly node: string;
   readonly isNodeUp: () => boolean;
@@ -140,12 +140,14 @@ export class MaelstromClient implements Client {
   #receive({ body, text }: Message): void {
     const pending = this.#pending;
     if (pending === null || !mayAnswer(body, pending)) return;
+
     const { in_reply_to: inReplyTo, type } = body;
     const { id, expected } = pending;
     if (inReplyTo === id && type === "error") {
       this.#takePending()?.reject(parseError(body));
       return;
     }
+
     const problem =
       inReplyTo === id
         ? findReplyProblem(body, expected)
@@ -155,6 +157,7 @@ export class MaelstromClient implements Client {
       this.#takePending()?.resolve(body);
       return;
     }
+
     this.#takePending()?.reject(new RequestError("malformed-reply", false, problem));
     this.#options.onMalformedReply({
       request: pending.text,

@@ -80,12 +80,19 @@ const SETUP_TIMEOUT_MS = 10_000;
 
 /** Nodes that are silent for this long have nothing left to send. */
 const SILENT_FOR_MS = 1000;
+/** The longest wait for the nodes to become silent. */
 const SILENCE_TIMEOUT_MS = 10_000;
+const SILENCE_POLL_MS = 200;
+
 /**
- * Per operation and pair of nodes. Flooding with an acknowledgement for each message needs about
- * two.
+ * With this many messages per operation and pair of nodes, the nodes are reported as flooding the
+ * network. A broadcast to all peers with an acknowledgement for each message needs about two.
  */
 const MESSAGES_MAX = 100;
+const FLOOD_CHECK_MS = 1000;
+
+/** The lines of a node's log that are recorded with its exit. */
+const EXIT_LOG_LINES = 20;
 
 const HARDWARE = { clock: "libfaketime" } as const;
 
@@ -133,15 +140,16 @@ export class MaelstromCluster implements TestCluster {
     const { nodes, seed, latency, observer } = options;
     this.nodes = nodes.map((name) => ({ name }));
     this.#options = options;
-    const { sent, received } = observer;
+
     this.network = new SimulatedNetwork({
       seed,
       latency,
       log: this.messageLog,
       onUndeliverable: (message) => this.#warnUndeliverable(message),
-      ...(sent === undefined ? {} : { onSent: sent }),
-      ...(received === undefined ? {} : { onReceived: received }),
+      onSent: observer.sent,
+      onReceived: observer.received,
     });
+
     this.#nodes = new Map(nodes.map((name) => [name, this.#createStream(name)]));
     for (const [name, service] of Object.entries(createServices(seed))) {
       this.network.attach(name, {
@@ -158,6 +166,7 @@ export class MaelstromCluster implements TestCluster {
     const nodeProgram = this.#describeProgram((await explainNoSandbox()) === null);
     const host = openLocalHost(dir, { journal });
     const hosts = nodes.map(() => host);
+
     try {
       await Cluster.start(
         { nodes, dir, journal, log, network: "direct" },
@@ -175,7 +184,8 @@ export class MaelstromCluster implements TestCluster {
         cause instanceof Error && "syscall" in cause && String(cause.syscall).startsWith("spawn");
       throw isRefused ? new NodeFailure(startFailed(nodes[0]!, program.file, cause)) : error;
     }
-    this.#messageWatch = setInterval(() => this.#reportFlood(), 1000);
+
+    this.#messageWatch = setInterval(() => this.#reportFlood(), FLOOD_CHECK_MS);
   }
 
   #describeProgram(hasSandbox: boolean): NodeProgram {
@@ -222,7 +232,7 @@ export class MaelstromCluster implements TestCluster {
     observer.problem(tooManyMessages(nodes, servers, operations));
   }
 
-  /** Ends the test. */
+  /** Reports the problem and ends the test. */
   #fail(problem: NodeProblem): void {
     this.#options.observer.problem(problem);
     this.#failed.abort();
@@ -259,20 +269,21 @@ export class MaelstromCluster implements TestCluster {
       node,
       state,
       status,
-      log: readLogEnd(this.#logFile(node), 0, dropUsage).slice(-20),
+      log: readLogEnd(this.#logFile(node), 0, dropUsage).slice(-EXIT_LOG_LINES),
       allowed: null,
     });
   }
 
   /**
-   * Each request moves a client of seq-kv or lww-kv closer to the latest state, so repeated reads
-   * would hide stale results.
+   * If the nodes use seq-kv or lww-kv, waits until they are silent, and returns true. Each request
+   * moves a client of those services closer to the latest state, so repeated reads would hide stale
+   * results.
    */
   async awaitIdle(signal: AbortSignal): Promise<boolean> {
     if (this.network.counts.staleServices === 0) return false;
     const isIdle = async () =>
       signal.aborted || this.network.silentMs >= SILENT_FOR_MS ? true : null;
-    await poll(SILENCE_TIMEOUT_MS, isIdle, REAL_TIME, 200);
+    await poll(SILENCE_TIMEOUT_MS, isIdle, REAL_TIME, SILENCE_POLL_MS);
     return true;
   }
 
@@ -395,6 +406,7 @@ export class MaelstromCluster implements TestCluster {
         malformed = reply;
       },
     });
+
     const { type, error } = await client.invoke({
       process: -1,
       f: request.type,
@@ -404,6 +416,7 @@ export class MaelstromCluster implements TestCluster {
     });
     client.close();
     this.#clients.delete(client);
+
     if (type === "ok") return;
     if (malformed !== null) throw new NodeFailure(malformedReply(node, malformed));
     throw new NodeFailure(
@@ -434,12 +447,13 @@ export class MaelstromCluster implements TestCluster {
     else this.#options.observer.problem(invalidLine(node, line, parsed.problem));
   }
 
-  /** `status`: null if kvtest ended the node. */
+  /** Called when the process of a node has ended. `status` is null if kvtest ended it. */
   #handleEnd(name: string, status: ExitStatus | null): void {
     const wasInitialized = this.#initialized.delete(name);
     this.network.detach(name);
     for (const client of this.#clients) client.nodeDied(name);
     if (status === null) return;
+
     const problem = unexpectedExit(this.#node(name), this.#options.program.file, status);
     this.#exits.set(name, problem);
     const diskFault = this.#diskFaults.get(name);
@@ -460,6 +474,7 @@ export class MaelstromCluster implements TestCluster {
     const isToStoppedNode =
       this.#nodes.has(dest) && (this.#nodes.has(src) || CLIENT_NAME.test(src));
     if (this.#isStopping || node === undefined || isToStoppedNode) return;
+
     const field = this.#nodes.has(src)
       ? `"dest": ${JSON.stringify(dest)}`
       : `"src": ${JSON.stringify(src)}`;
@@ -467,7 +482,11 @@ export class MaelstromCluster implements TestCluster {
   }
 }
 
-/** In a sandbox, these mistakes would only show as an exit code. @throws NodeFailure */
+/**
+ * Checks that the program and the interpreter in its first line can be executed. In a sandbox,
+ * these mistakes would only show as an exit code.
+ * @throws NodeFailure
+ */
 function requireExecutable(node: string, file: string): void {
   try {
     accessSync(file, constants.X_OK);

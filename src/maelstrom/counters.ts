@@ -30,13 +30,15 @@ const SUM: Field = {
 };
 const READ_OK = replyShape("read_ok", { value: SUM });
 
-/** Half additions of `min` .. 4, half reads. */
+const DELTA_MAX = 4;
+
+/** Half of the operations add a number from `min` to `DELTA_MAX`, and half are reads. */
 const createCounter = (min: number): MaelstromWorkload => ({
   check: () => ({ name: "eventual-counter" }),
   main: ({ seed }) =>
     generateOps(seed, (_, random) =>
       random("f") < 0.5
-        ? { f: "add", key: null, value: min + uniformIndex(random("delta"), 5 - min) }
+        ? { f: "add", key: null, value: min + uniformIndex(random("delta"), DELTA_MAX + 1 - min) }
         : READ,
     ),
   final,

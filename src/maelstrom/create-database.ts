@@ -37,7 +37,7 @@ import { MAELSTROM_WORKLOADS, type MaelstromWorkloadName } from "./workloads.js"
 
 const count = (max: number) => integer({ min: 1, max });
 
-/** With the names and defaults of the options of `maelstrom test`. */
+/** The settings of the nodes, with the names and defaults of the options of `maelstrom test`. */
 export const MAELSTROM_SETTINGS = {
   latency: option("mean latency between nodes", duration({ min: 0, max: 60_000 }, "ms"), {
     default: 0,
@@ -65,8 +65,11 @@ export const MAELSTROM_SETTINGS = {
 };
 
 const TIMEOUT_MS = 5000;
+/** The timeout of `lin-kv` is this multiple of the latency, but at least the minimum. */
+const LIN_KV_TIMEOUT_FACTOR = 10;
+const LIN_KV_TIMEOUT_MIN_MS = 1000;
 
-/** `observer`: default: problems of the nodes become warnings of the run. */
+/** Without an `observer`, problems of the nodes become warnings of the run. */
 export function createMaelstromDatabase(program: Program, observer?: ClusterObserver): Database {
   const name = basename(program.file);
   return {
@@ -78,6 +81,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
       const { latency, latencyDist, topology } = settings;
       // Null stands for "total".
       const availability = settings.availability === null ? 1 : settings.availability;
+
       problems.push(
         ...levelProblems(settings.consistencyModels).map(
           (problem) => `--consistency-models: ${problem}`,
@@ -92,30 +96,31 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
           ),
         );
       }
+
       const { network = "links", ...others } = placement;
       if (network !== "links" || Object.values(others).some(Boolean)) {
         problems.push(
           "Maelstrom nodes run on this machine as they are, with a network that kvtest simulates",
         );
       }
-      const read = (value: unknown, setting: string) =>
-        setting === "latency" ? String(latency) : formatValue(value);
+
+      const formatSetting = ([setting, value]: [string, unknown]): [string, string] => [
+        toKebabCase(setting),
+        setting === "latency" ? String(latency) : formatValue(value),
+      ];
+      const description = [
+        "written for Maelstrom",
+        latency === 0 ? "no latency" : `latency ${formatDuration(latency)} (${latencyDist})`,
+      ];
+      if (given["topology"] !== undefined) description.push(`topology ${topology}`);
+
       return {
         info: {
           name,
           isBuiltIn: false,
           version: null,
-          settings: Object.fromEntries(
-            Object.entries(given).map(([setting, value]) => [
-              toKebabCase(setting),
-              read(value, setting),
-            ]),
-          ),
-          description: [
-            "written for Maelstrom",
-            latency === 0 ? "no latency" : `latency ${formatDuration(latency)} (${latencyDist})`,
-            ...(given["topology"] === undefined ? [] : [`topology ${topology}`]),
-          ],
+          settings: Object.fromEntries(Object.entries(given).map(formatSetting)),
+          description,
           logs: "end",
           messages: "maelstrom",
           ...(availability !== undefined && { availability }),
@@ -139,9 +144,10 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
         campaign: {},
         guarantees: () => ({}),
         async start({ test, dir, journal, needs, log, observer: runObserver }) {
-          // One of `workloads`.
+          // The workload of the test is one of `workloads` above.
           const workload: MaelstromWorkload =
             MAELSTROM_WORKLOADS[test.workload.name as MaelstromWorkloadName];
+
           const cluster = new MaelstromCluster({
             nodes,
             seed: test.seed,
@@ -162,6 +168,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
               ? new NodeStartError(formatProblem(error.problem))
               : error;
           });
+
           const { isRead, createExecutor, final } = workload;
           const clients: ClusterClients = {
             homes: nodes,
@@ -187,11 +194,12 @@ function createWorkload(
   { check, main, final }: MaelstromWorkload,
   settings: Values<typeof MAELSTROM_SETTINGS> & { readonly nodes: readonly string[] },
 ): Workload {
+  const linKvTimeoutMs = Math.max(LIN_KV_TIMEOUT_FACTOR * settings.latency, LIN_KV_TIMEOUT_MIN_MS);
   return {
     name,
     check: check(settings),
     methods: [],
-    timeoutMs: name === "lin-kv" ? Math.max(10 * settings.latency, 1000) : TIMEOUT_MS,
+    timeoutMs: name === "lin-kv" ? linKvTimeoutMs : TIMEOUT_MS,
     generator: (parameters) => main({ ...settings, ...parameters }),
     ...(final.kind === "once" && {
       readBack: (keys, { concurrency }) => final.reads(keys, concurrency, settings.nodes.length),
@@ -204,8 +212,8 @@ function createWorkload(
 }
 
 /**
- * Returns an absolute path; null: there is no such file. A name without a slash is also searched
- * for in PATH.
+ * Returns the absolute path of a program, or null if there is no such file. A name without a slash
+ * is also searched for in PATH.
  */
 export function findNodeProgram(bin: string, cwd = "."): string | null {
   if (existsSync(resolve(cwd, bin))) return resolve(cwd, bin);

@@ -20,6 +20,7 @@ export const linKv: MaelstromWorkload = {
   createExecutor: () => async (op, request) => {
     const { f, value } = op;
     const key = toWireKey(op.key);
+
     if (f === "write") {
       await request({ type: "write", key, value }, replyShape("write_ok"));
       return value;
@@ -29,10 +30,11 @@ export const linKv: MaelstromWorkload = {
       await request({ type: "cas", key, from, to }, replyShape("cas_ok"));
       return value;
     }
+
     try {
       return (await request({ type: "read", key }, READ_OK))["value"] ?? null;
     } catch (error) {
-      // A result like any other. It reveals lost writes.
+      // A missing key is a result like any other, which reveals lost writes.
       if (error instanceof RequestError && error.code === "key-does-not-exist") return null;
       throw error;
     }

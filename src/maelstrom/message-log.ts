@@ -7,7 +7,7 @@ const TEXT_BYTES_MAX = 300;
 
 export type SentMessage = Pick<LinkMessage, "from" | "to" | "connection" | "text">;
 
-/** The clock of the links. */
+/** The time on the clock that the links use for their messages. */
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /**
@@ -16,7 +16,7 @@ const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
  */
 export class MaelstromMessageLog {
   readonly #sent = new Float64Array(MESSAGES_MAX);
-  /** NaN: not delivered. */
+  /** When each message arrived, or NaN if it has not. */
   readonly #arrived = new Float64Array(MESSAGES_MAX);
   readonly #connection = new Uint32Array(MESSAGES_MAX);
   readonly #bytes = new Uint32Array(MESSAGES_MAX);

@@ -8,7 +8,7 @@ import { readEnd } from "../directory/node-logs.js";
 import type { Message } from "./message.js";
 
 interface MessageStreamOptions {
-  /** Has the standard error of the node. */
+  /** The file that has the standard error of the node. */
   readonly logFile: string;
   /** Called for each non-empty line of standard output. */
   readonly onLine: (line: string) => void;
@@ -41,16 +41,23 @@ export class MessageStream {
 
   /** Continues on the streams of a new process. */
   open({ stdin, stdout, stderr }: ChildProcess): void {
-    const { logFile, onLine, onStderr, onEndlessLine } = this.#options;
+    const { logFile, onStderr } = this.#options;
     this.#stdin = stdin;
     this.#outbox = [];
     stderr?.setEncoding("utf8").on("data", (text: string) => {
       appendFileSync(logFile, text);
       onStderr(text);
     });
+    if (stdout !== null) this.#readLines(stdout);
+  }
+
+  #readLines(stdout: NonNullable<ChildProcess["stdout"]>): void {
+    const { onLine, onEndlessLine } = this.#options;
+    // The chunks after the last line feed, and their total length.
     let incomplete: string[] = [];
     let length = 0;
-    stdout?.setEncoding("utf8").on("data", (chunk: string) => {
+
+    stdout.setEncoding("utf8").on("data", (chunk: string) => {
       if (length > LINE_BYTES_MAX) return;
       incomplete.push(chunk);
       length += chunk.length;
@@ -59,16 +66,17 @@ export class MessageStream {
         onEndlessLine();
         return;
       }
+
       if (!chunk.includes("\n")) return;
       const lines = incomplete.join("").split("\n");
       incomplete = [lines.pop()!];
       length = incomplete[0]!.length;
       for (const line of lines) if (line !== "") onLine(line);
-      this.recentOutput = [...this.recentOutput, ...lines.slice(-RECENT_LINES)].slice(
-        -RECENT_LINES,
-      );
+      const recent = [...this.recentOutput, ...lines.slice(-RECENT_LINES)];
+      this.recentOutput = recent.slice(-RECENT_LINES);
     });
-    stdout?.on("end", () => {
+
+    stdout.on("end", () => {
       const rest = incomplete.join("");
       if (rest !== "") onLine(rest);
     });

@@ -39,9 +39,11 @@ export function parseLine(text: string): ParsedLine {
     return { ok: false, problem: `not JSON: ${errorMessage(error)}` };
   }
   if (!isObject(json)) return { ok: false, problem: "not a JSON object" };
+  // Each level of nesting takes two characters, so a short text needs no check.
   if (text.length > 2 * NESTING_MAX && isNestedTooDeeply(json)) {
     return { ok: false, problem: `nested more than ${NESTING_MAX} levels deep` };
   }
+
   const { src, dest, body } = json;
   if (typeof src !== "string") {
     return { ok: false, problem: describeField("src", src, "the name of the sender") };
@@ -50,6 +52,7 @@ export function parseLine(text: string): ParsedLine {
     return { ok: false, problem: describeField("dest", dest, "the name of the receiver") };
   }
   if (!isObject(body)) return { ok: false, problem: describeField("body", body, "an object") };
+
   // The network adds its own id. Strict parsers reject an object with two.
   const { id, ...rest } = json;
   return {

@@ -33,8 +33,8 @@ export interface Latency {
 export interface Endpoint {
   readonly kind: "node" | "client" | "service";
   /**
-   * In the message log: 1 + the process whose operation the client executes. 0 for nodes and
-   * services.
+   * The connection in the message log: 1 + the number of the operation that the client executes,
+   * and 0 for nodes and services.
    */
   readonly connection: number;
   /** `id` is unique per message. */
@@ -66,7 +66,7 @@ export class SimulatedNetwork {
   readonly counts: NetworkCounts = { servers: 0, clients: 0, late: 0, staleServices: 0 };
   readonly #options: NetworkOptions;
   readonly #endpoints = new Map<string, Endpoint>();
-  /** Sender -> receiver -> link. All clients together are one end of a link. */
+  /** The links by sender, then by receiver. All clients together are one end of a link. */
   readonly #links = new Map<string, Map<string, Link>>();
   readonly #inFlight = new DelayQueue<Transit>((transit) => this.#deliver(transit));
   /** When a node or service last sent a message to another. */
@@ -92,6 +92,7 @@ export class SimulatedNetwork {
       else this.#options.onUndeliverable(message);
       return;
     }
+
     this.#options.onSent?.(message);
     const hasClient = from.kind === "client" || to.kind === "client";
     this.#count(message, hasClient);
@@ -105,6 +106,7 @@ export class SimulatedNetwork {
       connection: from.connection || to.connection,
       text: message.text,
     });
+
     const n = link.sent++;
     const delayMs = (hasClient ? 0 : this.#latencyMs(link, n)) + this.#faultDelayMs(link, n);
     this.#applyPacketFaults({ message, link, id }, n, delayMs);
@@ -155,16 +157,17 @@ export class SimulatedNetwork {
       const probability = link.packet?.[effect] ?? 0;
       return probability > 0 && this.#draw(link, n, effect) < probability;
     };
+
     if (happens("loss")) {
       link.lostMessages++;
       return;
     }
+
     const isReordered = happens("reorder");
     if (isReordered) link.reorderedMessages++;
-    this.#schedule(
-      transit,
-      delayMs + (isReordered ? REORDER_MS_MAX * this.#draw(link, n, "reorder delay") : 0),
-    );
+    const lateMs = isReordered ? REORDER_MS_MAX * this.#draw(link, n, "reorder delay") : 0;
+    this.#schedule(transit, delayMs + lateMs);
+
     if (happens("duplicate")) {
       link.duplicatedMessages++;
       this.#schedule(transit, delayMs + REORDER_MS_MAX * this.#draw(link, n, "duplicate delay"));
@@ -238,6 +241,7 @@ interface Transit {
 interface Link {
   readonly from: string;
   readonly to: string;
+  /** The number of messages so far. The draws for a message depend on its number. */
   sent: number;
   isCut: boolean;
   delay: LinkDelay | null;
@@ -326,6 +330,7 @@ class DelayQueue<Item> {
       this.#itemsByMs.delete(this.#handledMs);
       for (const item of items) this.#onDue(item);
     }
+
     if (this.isEmpty) return;
     let nextMs = this.#handledMs + 1;
     while (!this.#itemsByMs.has(nextMs)) nextMs++;

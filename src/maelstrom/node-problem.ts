@@ -112,7 +112,7 @@ export const acceptedWithWarning = (node: MessageStream, what: string): NodeProb
   hint: null,
 });
 
-/** `file`: the program of the node. */
+/** `file` is the program of the node. */
 export const unexpectedExit = (
   node: MessageStream,
   file: string,
@@ -146,7 +146,7 @@ function findScriptProblem(file: string): string | null {
     : null;
 }
 
-/** `error`: how the request failed. */
+/** A setup request has failed. `error` is the error of its completion. */
 export const requestFailed = (
   node: MessageStream,
   request: string,

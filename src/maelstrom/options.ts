@@ -57,8 +57,8 @@ const PARTITIONS: readonly PartitionShape[] = [
 ];
 
 /**
- * `given`: also has the workload, `node` and the settings. The options of the test are validated
- * with it.
+ * `given` has the options of `MAELSTROM_OPTIONS`, and also the workload, `node` and the settings.
+ * The returned options are validated later, with the test.
  */
 export function translateMaelstromOptions(
   given: Given,
@@ -72,6 +72,7 @@ export function translateMaelstromOptions(
   if (bin === undefined) {
     problems.push("--bin is missing (expected the program of a node, such as --bin ./echo.py)");
   }
+
   const nodes =
     nodeCount === undefined ? options.nodes : Array.from({ length: nodeCount }, (_, i) => `n${i}`);
   const perNode = /^(\d+)n$/.exec(options.concurrency)?.[1];
@@ -79,14 +80,15 @@ export function translateMaelstromOptions(
   const nemesis = options.nemesis.filter(
     (kind) => kind !== "none" && (nodes.length > 1 || !NETWORK_FAULTS.includes(kind)),
   );
-  // Here they are flags, so that is what their problems name.
+
+  // Each setting is validated here, so that its problems name it as a flag and not as `--set`.
   const settings = Object.entries(MAELSTROM_SETTINGS).flatMap(([name, schema]) => {
-    const before = problems.length;
+    const problemsBefore = problems.length;
     readOptions({ [name]: schema }, given, problems);
-    return given[name] === undefined || problems.length > before
-      ? []
-      : [[name, given[name]] as const];
+    const isUsable = given[name] !== undefined && problems.length === problemsBefore;
+    return isUsable ? [[name, given[name]] as const] : [];
   });
+
   const shapes = PARTITIONS.filter((shape) => NODES_MIN[shape] <= nodes.length);
   return {
     bin,

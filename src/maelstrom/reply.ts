@@ -41,7 +41,7 @@ export const formatExample = ({ type, fields }: ReplyShape, inReplyTo: number): 
   return `{"type": "${type}", "in_reply_to": ${inReplyTo}${members.join("")}}`;
 };
 
-/** Describes how the body differs from the expected shape; null: it matches. */
+/** Describes how the body differs from the expected shape. Returns null if it matches. */
 export function findReplyProblem(body: JsonObject, expected: ReplyShape): string | null {
   const { type } = body;
   if (type !== expected.type) {

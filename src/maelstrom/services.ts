@@ -32,7 +32,7 @@ export const replyTo = ({ src, dest, body }: Message, service: Service): Message
   });
 };
 
-/** Returns the value of a key; undefined: the key does not exist. */
+/** Returns the value of a key, or undefined if the key does not exist. */
 type Lookup = (key: string) => Json | undefined;
 
 interface Write {
@@ -46,6 +46,7 @@ function execute(lookup: Lookup, request: JsonObject): readonly [reply: Body, wr
   const current = lookup(key);
   const { value = null, from = null, to = null } = request;
   const type: unknown = request["type"];
+
   switch (type) {
     case "read":
       return [
@@ -59,10 +60,8 @@ function execute(lookup: Lookup, request: JsonObject): readonly [reply: Body, wr
         return [KEY_DOES_NOT_EXIST, null];
       }
       if (current !== undefined && !isDeepStrictEqual(current, from)) {
-        return [
-          error(22, `current value ${JSON.stringify(current)} is not ${JSON.stringify(from)}`),
-          null,
-        ];
+        const text = `current value ${JSON.stringify(current)} is not ${JSON.stringify(from)}`;
+        return [error(22, text), null];
       }
       return [{ type: "cas_ok" }, { key, value: to }];
     default:
@@ -105,13 +104,16 @@ const STATES_MAX = 32;
 function createSequentialStore(seed: number): Service {
   /** All values of a key, with the number of the state in which each was written. */
   const versions = new Map<string, { readonly since: number; readonly value: Json }[]>();
+  /** The latest state that each client has seen. */
   const seenBy = new Map<string, number>();
   let latest = 0;
   let requests = 0;
+
   const lookupAt =
     (state: number): Lookup =>
     (key) =>
       versions.get(key)?.findLast(({ since }) => since <= state)?.value;
+
   return (request, from) => {
     const oldest = Math.max(latest - STATES_MAX + 1, seenBy.get(from) ?? 0);
     const chosen = oldest + uniformIndex(draw(seed, requests++, "seq-kv"), latest - oldest + 1);
@@ -120,6 +122,7 @@ function createSequentialStore(seed: number): Service {
       seenBy.set(from, chosen);
       return oldReply;
     }
+
     const [reply, write] = execute(lookupAt(latest), request);
     if (write !== null) {
       latest++;
@@ -131,6 +134,7 @@ function createSequentialStore(seed: number): Service {
   };
 }
 
+/** The replicas of `lww-kv`. */
 const REPLICAS = 2;
 
 interface Replica {
@@ -154,6 +158,7 @@ function createLastWriteWinsStore(seed: number): Service {
     const chooseReplica = (label: string): Replica =>
       replicas[uniformIndex(draw(seed, n, label), REPLICAS)]!;
     mergeReplica(chooseReplica("lww-kv from"), chooseReplica("lww-kv to"));
+
     const replica = chooseReplica("lww-kv");
     const { create_if_not_exists: _, ...supported } = request;
     const [reply, write] = execute((key) => replica.entries.get(key)?.value, supported);

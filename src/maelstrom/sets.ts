@@ -8,7 +8,7 @@ import type { FinalPhase, MaelstromWorkload } from "./workload.js";
 
 const READ = { f: "read", key: null, value: null };
 
-/** Half additions of 0, 1, 2, ..., half reads. */
+/** Half of the operations add 0, 1, 2, ..., and half are reads. */
 const setOps = (seed: number, add: "broadcast" | "add"): Generator =>
   generateStatefulOps({
     seed,

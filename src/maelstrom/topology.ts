@@ -26,20 +26,19 @@ const line: Neighbours = (i) => [i - 1, i + 1];
 const grid: Neighbours = (i, count) => {
   const side = Math.ceil(Math.sqrt(count));
   const column = i % side;
-  return [
-    i + side,
-    i - side,
-    ...(column < side - 1 ? [i + 1] : []),
-    ...(column > 0 ? [i - 1] : []),
-  ];
+  const neighbours = [i + side, i - side];
+  if (column < side - 1) neighbours.push(i + 1);
+  if (column > 0) neighbours.push(i - 1);
+  return neighbours;
 };
 
 const tree =
   (branches: number): Neighbours =>
-  (i) => [
-    ...(i === 0 ? [] : [Math.floor((i - 1) / branches)]),
-    ...Array.from({ length: branches }, (_, k) => i * branches + k + 1),
-  ];
+  (i) => {
+    const children = Array.from({ length: branches }, (_, k) => i * branches + k + 1);
+    const parent = Math.floor((i - 1) / branches);
+    return i === 0 ? children : [parent, ...children];
+  };
 
 const total: Neighbours = (i, count) =>
   Array.from({ length: count }, (_, k) => k).filter((k) => k !== i);

@@ -34,6 +34,7 @@ const createTxnWorkload = (
           { type: "txn", txn },
           replyShape("txn_ok", { txn: completed(requested, isReadResult) }),
         );
+
         return microOpsOf(reply["txn"] ?? null).map(([f, , result], i) => {
           const isZeroValue = f === "r" && result === ZERO_VALUE;
           if (isZeroValue) {

@@ -28,7 +28,7 @@ export type MaelstromParameters = MaelstromSettings &
 export interface MaelstromWorkload {
   /** The workload as kvtest's checkers know it. */
   readonly check: (settings: MaelstromSettings) => CheckableWorkload;
-  /** The main phase. Endless: the run limits its time and rate. */
+  /** The operations of the main phase. They never end: the run limits their time and rate. */
   readonly main: (parameters: MaelstromParameters) => Generator;
   readonly final: FinalPhase;
   /** Creates the operation handler of one client. Handlers may keep state between operations. */
