@@ -108,6 +108,7 @@ export class SimulatedNetwork {
     });
 
     const n = link.sent++;
+    if (link.delay !== null) link.delayedBytes += message.text.length;
     const delayMs = (hasClient ? 0 : this.#latencyMs(link, n)) + this.#faultDelayMs(link, n);
     this.#applyPacketFaults({ message, link, id }, n, delayMs);
   }
@@ -203,7 +204,6 @@ export class SimulatedNetwork {
   #faultDelayMs(link: Link, n: number): number {
     if (link.delay === null) return 0;
     let draws = 0;
-    link.delayedBytes++;
     return sampleDelayMs(link.delay, () => this.#draw(link, n, `delay ${draws++}`));
   }
 

@@ -56,6 +56,19 @@ test("a cut link drops the messages of one direction between nodes, but not thos
   );
 });
 
+test("a delay counts the bytes of the messages that it delays, as a cut does", async () => {
+  const { network, send } = createNetwork(NO_LATENCY);
+  await network.faults.cut("n1", "n2");
+  await network.faults.delay!("n1", "n3", { latencyMs: 50, jitterMs: 0 });
+  send("n1", "n2", 1);
+  send("n1", "n3", 1);
+  network.close();
+
+  const [cut, delayed] = await network.faults.counters();
+  expect(cut!.heldBytes).toBeGreaterThan(1);
+  expect(delayed!.delayedBytes).toBe(cut!.heldBytes);
+});
+
 test("messages to unknown nodes are reported, late replies to closed clients are counted", () => {
   const { network, received, send } = createNetwork(NO_LATENCY);
   send("n1", "n9", 1);
