@@ -31,6 +31,13 @@ note(
   }),
 );
 
+await build({
+  entryPoints: [fromRoot("src/report/style.css")],
+  outfile: fromRoot("dist/src/report/style.css"),
+  minifyWhitespace: true,
+  logLevel: "warning",
+});
+
 /** The programs and the package's exports. */
 const ENTRY_POINTS = [
   "checker/index",

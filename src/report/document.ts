@@ -6,7 +6,7 @@
 import { createHash } from "node:crypto";
 import { html, type Html, trusted } from "./chart/html.js";
 import { type PageSummary, renderPageSummary } from "./page-summary.js";
-import { STYLE } from "./style.js";
+import { readStyle } from "./style.js";
 
 export interface DocumentParts {
   readonly title: string;
@@ -17,9 +17,10 @@ export interface DocumentParts {
 }
 
 export function renderDocument({ title, body, script, summary }: DocumentParts): string {
+  const style = readStyle();
   const code = script === undefined ? null : escapeScript(script);
   const scripts = code === null ? "" : `script-src ${hash(code)}; `;
-  const policy = `default-src 'none'; ${scripts}style-src ${hash(STYLE)}; img-src data:; base-uri 'none'; form-action 'none'`;
+  const policy = `default-src 'none'; ${scripts}style-src ${hash(style)}; img-src data:; base-uri 'none'; form-action 'none'`;
 
   return html`<!doctype html>
 <html lang="en">
@@ -31,7 +32,7 @@ export function renderDocument({ title, body, script, summary }: DocumentParts):
 ${summary === undefined ? null : renderPageSummary(summary)}
 <link rel="icon" href="data:,">
 <title>${title}</title>
-<style>${trusted(STYLE)}</style>
+<style>${trusted(style)}</style>
 </head>
 <body>
 ${body}

@@ -453,6 +453,7 @@ const drawTransactions = (
       ...(to === txn.name && toMop !== null ? [toMop] : []),
     ]);
     const shown = chooseCells(txn, new Set(involved), end - x);
+
     const cell = (end - x - 8) / Math.max(1, shown.length);
     return html`<g class="transaction" data-operation="${txn.invoked ?? txn.completed ?? -1}"><rect x="${px(x)}" y="${y}" width="${px(end - x)}" height="42" rx="6"/>${shown.map(
       (position, j) => {
