@@ -54,7 +54,16 @@ test.each(names)("%s is found again, and its counterexample stays small", async 
   }
 });
 
-test.each(names)(
+/** kvtest no longer knows the database of this run. */
+const UNREPEATABLE = "zookeeper-reads-an-old-value";
+
+test("the README has the picture of the run that cannot be repeated, and no command for it", () => {
+  const readme = readFileSync(join(gallery, "README.md"), "utf8");
+  expect(readme).toContain(`(${UNREPEATABLE}/counterexample.png)`);
+  expect(readme).not.toContain("--db zookeeper");
+});
+
+test.each(names.filter((name) => name !== UNREPEATABLE))(
   "the README has the picture of %s, and a command that describes a test",
   async (name) => {
     const readme = readFileSync(join(gallery, "README.md"), "utf8");
@@ -65,9 +74,6 @@ test.each(names)(
     const parser = runCommand();
     expect(parser.parseOptions(split(command).slice(3)).unknown).toEqual([]);
     const flags = parser.opts<{ db?: string }>();
-    // The README says that this one cannot be repeated.
-    if (flags.db !== "zookeeper") {
-      requirePlan(withOptions(await requireDatabase(flags.db), readTestFlags(flags)));
-    }
+    requirePlan(withOptions(await requireDatabase(flags.db), readTestFlags(flags)));
   },
 );
