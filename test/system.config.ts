@@ -13,6 +13,7 @@ export default defineConfig({
   test: {
     // More than two cores: tests with processes often wait.
     maxWorkers: 3,
+    globalSetup: "test/temporary-folder.ts",
     teardownTimeout: 60_000,
     projects: [
       {

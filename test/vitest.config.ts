@@ -18,6 +18,7 @@ export const SHARED_OPTIONS = {
 export default defineConfig({
   test: {
     ...SHARED_OPTIONS,
+    globalSetup: "test/temporary-folder.ts",
     include: ["test/**/*.test.ts"],
     maxWorkers: availableParallelism(),
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.

@@ -12,7 +12,8 @@ import { runArguments } from "../../src/cli/program.js";
 export const repoRoot = fileURLToPath(new URL("../..", import.meta.url));
 export const program = join(repoRoot, "dist/src/cli/main.js");
 
-export const freshDir = (): string => mkdtempSync(join(tmpdir(), "kvtest-test-"));
+/** Creates an empty directory. It is removed after the last test, see ../temporary-folder.ts. */
+export const freshDir = (): string => mkdtempSync(`${process.env["FOLDER_OF_TESTS"] ?? tmpdir()}/`);
 
 export interface CommandResult {
   readonly exitCode: number | undefined;

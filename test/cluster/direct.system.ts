@@ -1,8 +1,5 @@
 /** Clusters without links or namespaces. */
 
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
@@ -21,7 +18,7 @@ const nodes = ["n1", "n2"];
 const protocol = leaderConfig({ quorumTimeoutMs: 20_000 });
 
 test("clients and peers connect directly, and no network faults are supported", async () => {
-  const dir = mkdtempSync(join(tmpdir(), "kvtest-direct-"));
+  const dir = freshDir();
   const cluster = await startReferenceCluster({
     nodes,
     protocol,

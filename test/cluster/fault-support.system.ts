@@ -1,6 +1,3 @@
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { describeSupport, type FaultSupport } from "../../nemesis/index.js";
 import {
@@ -11,6 +8,7 @@ import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { describeSimulatedSupport } from "../../src/reference/simulated-system.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { leaderConfig } from "../reference/server/protocol/single-node.js";
+import { freshDir } from "../cli/kvtest.js";
 
 const protocol = leaderConfig({ quorumTimeoutMs: 500 });
 
@@ -18,7 +16,7 @@ const withoutReasons = (support: FaultSupport) => ({ ...support, reasons: undefi
 
 test("a started cluster supports what was stated", async () => {
   const nodes = ["n1", "n2"];
-  const dir = mkdtempSync(join(tmpdir(), "kvtest-abilities-"));
+  const dir = freshDir();
   const cluster = await startReferenceCluster({
     nodes,
     protocol,

@@ -1,8 +1,5 @@
 /** Connections of the reference store that go through the links. */
 
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { CLIENTS } from "../../nemesis/index.js";
@@ -10,6 +7,7 @@ import type { Address } from "../../src/core/endpoint.js";
 import { ReplicaConnection } from "../../src/reference/connection.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
 import { leaderConfig } from "../reference/server/protocol/single-node.js";
+import { freshDir } from "../cli/kvtest.js";
 
 /**
  * Sends a greeting over the connection or to the address. Returns "hello", or why there was no
@@ -32,7 +30,7 @@ test.runIf(process.platform === "linux")(
       protocol: leaderConfig({ quorumTimeoutMs: 2000 }),
       fsync: false,
       seed: 1,
-      dir: mkdtempSync(join(tmpdir(), "kvtest-links-")),
+      dir: freshDir(),
       portBase: null,
     });
     try {

@@ -1,7 +1,6 @@
 /** From Compose files, Dockerfiles and settings to the commands of nodes. */
 
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
 import {
@@ -17,9 +16,10 @@ import { createDatabase, type DefinedDatabase } from "../../src/database/create-
 import { normalizeOptions } from "../../src/config/options.js";
 import { planTest } from "../../src/config/plan.js";
 import { repeatTest } from "../../src/config/recorded.js";
+import { freshDir } from "../cli/kvtest.js";
 
 function createFolder(files: { readonly [path: string]: string }): string {
-  const dir = mkdtempSync(join(tmpdir(), "kvtest-test-"));
+  const dir = freshDir();
   for (const [path, text] of Object.entries({ Dockerfile: "FROM python\nCMD serve", ...files })) {
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     writeFileSync(join(dir, path), text);

@@ -1,15 +1,16 @@
 /** What a RUN line of a Dockerfile can reach. Needs slirp4netns. */
 
-import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import { networkInterfaces, tmpdir } from "node:os";
+import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { explainOfflineBuild } from "../../src/cluster/container/build-network.js";
 import { buildOnMachine } from "../../src/cluster/container/container-build.js";
 import { readDockerfile } from "../../src/cluster/container/dockerfile.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
+import { freshDir } from "../cli/kvtest.js";
 
 /** What a step gets from a server of this machine that listens on all addresses. */
 async function fetchInBuild(host: string): Promise<string> {
@@ -18,7 +19,7 @@ async function fetchInBuild(host: string): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, "0.0.0.0", resolve));
   const url = `http://${host}:${(server.address() as AddressInfo).port}`;
   const script = `fetch('${url}').then((reply) => reply.text(), () => 'refused').then(console.log)`;
-  const build = { context: mkdtempSync(join(tmpdir(), "kvtest-test-")) };
+  const build = { context: freshDir() };
   writeFileSync(
     join(build.context, "Dockerfile"),
     `FROM node\nCOPY Dockerfile /\nRUN node -e "${script}" > /result\n`,

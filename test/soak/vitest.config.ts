@@ -6,6 +6,7 @@ import { UNIT_TESTS } from "../unit.config.js";
 export default defineConfig({
   test: {
     include: ["test/soak/**/*.soak.ts", ...UNIT_TESTS],
+    globalSetup: "test/temporary-folder.ts",
     env: { ROUNDS: "1", SOAK: "1" },
     pool: "forks",
     maxWorkers: 1,
