@@ -12,7 +12,7 @@ import { measureRun } from "./sweep/figures.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { hideSecrets } from "../core/secrets.js";
 
-/** `checkers`: those whose verdicts the evaluation needs. */
+/** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
 export const EVALUATIONS = {
   /** For `kvtest sweep`. */
   figures: {
@@ -49,15 +49,15 @@ export const shortenError = (text: string): string =>
   text.split("\n").slice(0, 3).join(" ").slice(0, 300);
 
 /**
- * Runs a test; without `options`, in memory. Null: the run was interrupted before it had
- * proven a violation, and nothing is left of it.
+ * Runs a test and evaluates it. The run stays in memory if `options` is null. Returns null if the
+ * run was interrupted before it had proven a violation; nothing is left of it then.
  */
 export async function evaluateTest(
   planned: PlannedTest,
   options: RunTestOptions | null,
   name: string,
 ): Promise<EndedRun<unknown> | null> {
-  // Only `Runner` names evaluations.
+  // The name comes from `Runner.evaluate`, which accepts only valid ones.
   const { evaluate, checkers } = EVALUATIONS[name as EvaluationName];
   if (options === null) {
     const before = process.cpuUsage();
@@ -65,19 +65,23 @@ export async function evaluateTest(
     const { user, system } = process.cpuUsage(before);
     return { result, error: null, dir: null, costMs: (user + system) / 1000 };
   }
+
   const began = performance.now();
   let thrown: string | undefined;
   const observer = {
     // If this process is killed, its parent must know the directory.
     ...options.observer,
-    clientError: (_: string, message: string) =>
-      void (thrown ??= shortenError(hideSecrets(message))),
+    clientError: (_: string, message: string) => {
+      thrown ??= shortenError(hideSecrets(message));
+    },
   };
+
   const { dir, interrupted, verdict } = await runTest(planned, { ...options, observer });
   if (interrupted && judgeWithoutLimits(verdict) !== "invalid") {
     rmSync(dir, { recursive: true, force: true });
     return null;
   }
+
   return {
     result: evaluate(await readRun(dir)),
     error: null,

@@ -23,6 +23,7 @@ export function openResults(file: string): (line: object) => void {
   const length = bytes.lastIndexOf("\n") + 1;
   if (length < bytes.length) truncateSync(file, length);
   let { sum } = splitLine(bytes.toString("utf8", 0, length).split("\n").at(-2) ?? "");
+
   return (line) => {
     const json = JSON.stringify(hideInOptions(line));
     sum = checksum(sum, json);
@@ -31,8 +32,8 @@ export function openResults(file: string): (line: object) => void {
 }
 
 /**
- * A line is undefined if it is not as it was written, or follows a lost one. `isTorn`: half a line
- * follows the last one.
+ * Reads the lines of a results file. A line is undefined if it is not as it was written, or follows
+ * a lost one. `isTorn` says whether half a line follows the last one.
  */
 export function readResults<Line>(file: string, schema: z.ZodType<Line>) {
   const texts = readInput(file).split("\n");
@@ -55,8 +56,8 @@ function splitLine(text: string): { readonly json: string; readonly sum: string 
 }
 
 /**
- * The situations of some runs, as the files of sweeps and campaigns have them. Null: there were no
- * faults.
+ * The situations that some runs have reached, as the files of sweeps and campaigns record them. It
+ * is null if there were no faults.
  */
 export const reachedSchema = z
   .object({

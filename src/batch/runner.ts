@@ -54,7 +54,7 @@ interface RunnerOptions {
   readonly output?: IOType;
 }
 
-/** No process is left when the promise settles. */
+/** Calls `work` with a new runner. No worker process is left when the promise settles. */
 export async function withRunner<T>(
   options: RunnerOptions,
   work: (runner: Runner) => Promise<T>,
@@ -72,10 +72,10 @@ export class Runner {
   /** Kills the workers if this process is killed. Each run has its own guardian for its nodes. */
   readonly #guardian: Guardian;
   readonly #workers = new Set<TestWorker>();
-  /** Those without a job, each with the cluster that it keeps, as `identifyCluster` names it. */
+  /** The workers without a job, each with the cluster that it keeps (see `identifyCluster`). */
   readonly #idle = new Map<TestWorker, string | null>();
 
-  /** By database, as `identifyDatabase` names it. */
+  /** What the runs have learned about each database (see `identifyDatabase`). */
   readonly #learned = new Map<string, Learned>();
 
   constructor(options: RunnerOptions) {
@@ -83,7 +83,7 @@ export class Runner {
     this.#guardian = new Guardian(options.label);
   }
 
-  /** Like `runTest`. */
+  /** Does what `runTest` does, in a worker. */
   run(
     test: PlannedTest,
     { signal, observer, pickTrial, ...options }: RunTestOptions,
@@ -99,8 +99,8 @@ export class Runner {
   }
 
   /**
-   * Never rejects. Resolves with null if the run was interrupted or stopped; nothing is left of it
-   * then.
+   * Runs a test in a worker and evaluates it. Never rejects. Resolves with null if the run was
+   * interrupted or stopped; nothing is left of it then.
    */
   async evaluate<Name extends EvaluationName>(
     { test, kept, mayShareCluster = false, needsNewCluster, usesLearned = false }: RunRequest,
@@ -166,6 +166,7 @@ export class Runner {
     const packed = packTest(test);
     const cluster = identifyCluster(test, job);
     const worker = (await this.#takeIdle(cluster)) ?? (await this.#start(test));
+
     const signal =
       controls.signal === undefined
         ? this.#options.signal
@@ -176,8 +177,8 @@ export class Runner {
   }
 
   /**
-   * Null: none has this cluster. Another one is ended then, so that there are never more clusters
-   * than jobs.
+   * Takes an idle worker that has this cluster, or returns null. In that case another idle worker
+   * is ended, so that there are never more clusters than jobs.
    */
   async #takeIdle(cluster: string | null): Promise<TestWorker | null> {
     const all = [...this.#idle.keys()];
@@ -193,11 +194,13 @@ export class Runner {
     // The commands have printed these notes before their first run.
     const programs = await requireResources(test, () => undefined);
     const isPrivate = (await chooseNetwork(test.test, null, () => undefined)) === "outside";
+
     const worker = new TestWorker({
       privateNetwork: isPrivate ? (programs?.env ?? {}) : null,
       output,
       label,
     });
+
     const { pid } = worker.child;
     this.#workers.add(worker);
     if (pid !== undefined) this.#guardian.watch(pid, { group: pid });
@@ -211,8 +214,8 @@ export class Runner {
 }
 
 /**
- * The same text for jobs that one worker can do in turn. Null: the job needs a new worker, which
- * ends with it.
+ * Returns the same text for jobs that one worker can do in turn, and null for a job that needs a
+ * worker of its own.
  */
 function identifyCluster(
   planned: PlannedTest,

@@ -29,7 +29,7 @@ export function countCores(controlGroup = "/sys/fs/cgroup"): number {
 }
 
 /**
- * Calls `work` so many times at once, and waits for all calls. Each can raise that number with
+ * Calls `work` `jobs` times at once, and waits for all calls. Each call can raise that number with
  * `grow`.
  */
 export async function runSideBySide(
@@ -41,7 +41,10 @@ export async function runSideBySide(
     while (calls.length < count) calls.push(Promise.resolve(grow).then(work));
   };
   grow(jobs);
-  for (let awaited = 0; awaited < calls.length; ) {
+
+  // More calls may start while the earlier ones are awaited.
+  let awaited = 0;
+  while (awaited < calls.length) {
     awaited = calls.length;
     await Promise.all(calls);
   }

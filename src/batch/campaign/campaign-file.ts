@@ -42,7 +42,7 @@ const headerSchema = z.object({
         drawn: z.boolean(),
         /** What the commands of all its runs have in common. */
         command: z.string(),
-        /** Null: it has none. */
+        /** Null if the test has no checklist. */
         checklist: checklistSchema.nullable(),
       }),
     )
@@ -52,9 +52,9 @@ export type CampaignHeader = Readonly<z.output<typeof headerSchema>>;
 
 const failureSchema = violation.extend({
   seed: countSchema,
-  /** Absent: the run was not one of the checklist. */
+  /** The part of the checklist that the run tested. Absent for other runs. */
   listed: checklistRunSchema.optional(),
-  /** Repeats the run. */
+  /** The command that repeats the run. */
   command: z.string(),
   costMs: z.number(),
   /** From the start of its shard to the end of the run. */
@@ -67,16 +67,14 @@ const failureSchema = violation.extend({
 });
 export type CampaignFailure = Readonly<z.output<typeof failureSchema>>;
 
-/** The runs of one test that have ended in a shard since its block before. */
+/** The runs of one test that have ended in a shard since that test's previous block. */
 const blockSchema = z.object({
   kind: z.literal("block"),
-  /** Index in the header. */
+  /** The index of the test in the header. */
   test: countSchema,
-  /**
-   * Where the shard continues: how many of its seeds had begun, and the places among them of those
-   * that had not ended.
-   */
+  /** How many of the shard's seeds had begun. A shard that is resumed continues from here. */
   begun: countSchema,
+  /** The positions, among the seeds that had begun, of those whose runs had not ended. */
   unfinished: z.array(countSchema).readonly(),
   runs: countSchema,
   valid: countSchema,
@@ -87,8 +85,9 @@ const blockSchema = z.object({
   vacuous: countSchema,
   /** Other runs without a verdict, for example after the budget of a check. */
   unknown: countSchema,
-  /** Runs that ended without a result, and the reason of the first one. */
+  /** Runs that ended without a result. */
   failed: countSchema,
+  /** Why the first of the failed runs had no result. */
   error: z.string().nullable(),
   /** Processor time of simulated runs, duration of real ones. */
   costMs: z.number(),
@@ -98,7 +97,7 @@ const blockSchema = z.object({
   passed: z.array(checklistRunSchema),
   /** The reason and the command of the first run without a verdict. */
   inconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),
-  /** Of each run in which a client library threw an uncaught exception, the first one. */
+  /** The first uncaught exception of each run in which a client library threw one. */
   thrown: z.array(z.string()).optional(),
   /** Number of runs with each kind of failure, by its title. */
   refuted: z.record(z.string(), countSchema),
@@ -119,8 +118,8 @@ const repeatSchema = z.object({
   runs: countSchema,
   recurred: countSchema,
   /**
-   * The shortest series of trials that showed it again, of `of` in all. The runs are those of this
-   * series. Null: none did.
+   * The shortest series of trials that reproduced the violation, or null if none did. `of` is the
+   * number of trials of the original run. `runs` and `recurred` count the runs of this series.
    */
   shortest: z
     .object({ trials: z.array(z.string()), of: countSchema, command: z.string() })
@@ -140,7 +139,7 @@ export const knownFailureSchema = z.object({
 });
 export type KnownFailure = Readonly<z.output<typeof knownFailureSchema>>;
 
-/** `status`: of the repeated run; unknown also if it could not be run. */
+/** A known failure that was run again. Its `status` is also unknown if the run had no result. */
 const recheckSchema = knownFailureSchema.extend({
   kind: z.literal("known"),
   status: z.enum(["valid", "invalid", "unknown"]),
@@ -156,15 +155,14 @@ const budgetSchema = z.object({
 });
 export type CampaignBudget = Readonly<z.output<typeof budgetSchema>>;
 
-/**
- * Written whenever a shard starts or continues. `unknownMax`: the share of the runs of a test that
- * may prove nothing.
- */
+/** The line that is written whenever a shard starts or continues. */
 const beginSchema = z.object({
   kind: z.literal("begin"),
   budget: budgetSchema,
+  /** The share of the runs of a test that may prove nothing. */
   unknownMax: z.number().min(0).max(1),
 });
+
 /** The budget is used up or `--fail-fast` ended the shard, and the program is still the same. */
 const endSchema = z.object({ kind: z.literal("end") });
 
@@ -202,6 +200,7 @@ export function readShardFile(file: string): ShardFile | { readonly problem: str
   const { lines, isTorn } = readResults(file, lineSchema);
   const [header] = lines;
   if (header?.kind !== "shard") return { problem: `${file}: no valid header of a campaign` };
+
   return {
     file,
     header,
@@ -214,10 +213,11 @@ export function readShardFile(file: string): ShardFile | { readonly problem: str
   };
 }
 
-/** The shard files below these paths. */
+/** Lists the shard files in or below these paths. */
 export function findShardFiles(paths: readonly string[]): readonly string[] {
   return paths.flatMap((path) => {
     if (!statSync(path).isDirectory()) return [path];
+
     const entries = readdirSync(path, { withFileTypes: true }).toSorted((a, b) =>
       a.name < b.name ? -1 : 1,
     );

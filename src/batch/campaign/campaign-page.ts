@@ -34,6 +34,24 @@ export function renderCampaign(report: CampaignReport): string {
   const problems = listProblems(report);
   const { commit } = header.program;
   const status = judgeCampaign(report);
+
+  const sections: Html[] = [];
+  if (problems.length > 0) sections.push(renderProblems(problems));
+  sections.push(
+    renderTests(tests),
+    ...tests.flatMap((test, i) =>
+      listFindings(test).map((found, k) => renderViolation(test, found, `v${i}-${k}`, commits)),
+    ),
+    ...tests.flatMap((test, i) => renderChecklist(test, `checklist-${i}`) ?? []),
+    renderExercised(tests),
+  );
+  if (commits.length > 0) {
+    sections.push(renderSection("history", "Commits", HISTORY_NOTE, renderHistoryTable(report)));
+  }
+  if (known.length > 0) {
+    sections.push(renderSection("known", "Known failures", null, renderKnownTable(known)));
+  }
+
   return renderExperimentPage({
     kind: "campaign",
     startedAt: header.startedAt,
@@ -51,42 +69,33 @@ export function renderCampaign(report: CampaignReport): string {
       `seeds from ${header.seed}`,
       `kvtest ${header.version}`,
     ],
-    sections: [
-      ...(problems.length === 0
-        ? []
-        : [
-            renderSection(
-              "problems",
-              "Incomplete",
-              "The results below are correct, but do not cover what was planned.",
-              html`<ul class="plain">${problems.map((problem) => html`<li class="unknown">${problem}</li>`)}</ul>`,
-            ),
-          ]),
-      renderSection(
-        "tests",
-        "Tests",
-        tests.some(({ vacuous }) => vacuous > 0) ? `${RATE_NOTE} ${VACUOUS_NOTE}` : RATE_NOTE,
-        html`${testsTable(tests)}<details><summary>Commands</summary><pre tabindex="0">${tests.map(({ command }) => command).join("\n")}</pre></details>`,
-      ),
-      ...tests.flatMap((test, i) =>
-        listFindings(test).map((found, k) => renderViolation(test, found, `v${i}-${k}`, commits)),
-      ),
-      ...tests.flatMap((test, i) => renderChecklist(test, `checklist-${i}`) ?? []),
-      renderSection(
-        "exercised",
-        "Exercised",
-        EXERCISED_NOTE,
-        html`<dl>${describeRuns(tests).map(([what, amount]) => html`<dt>${what}</dt><dd>${amount}</dd>`)}</dl>${renderSituations(groupSituations(sumSituations(tests)))}`,
-      ),
-      ...(commits.length === 0
-        ? []
-        : [renderSection("history", "Commits", HISTORY_NOTE, historyTable(report))]),
-      ...(known.length === 0
-        ? []
-        : [renderSection("known", "Known failures", null, knownTable(known))]),
-    ],
+    sections,
   });
 }
+
+const renderProblems = (problems: readonly string[]): Html =>
+  renderSection(
+    "problems",
+    "Incomplete",
+    "The results below are correct, but do not cover what was planned.",
+    html`<ul class="plain">${problems.map((problem) => html`<li class="unknown">${problem}</li>`)}</ul>`,
+  );
+
+const renderTests = (tests: readonly TestReport[]): Html =>
+  renderSection(
+    "tests",
+    "Tests",
+    tests.some(({ vacuous }) => vacuous > 0) ? `${RATE_NOTE} ${VACUOUS_NOTE}` : RATE_NOTE,
+    html`${renderTestsTable(tests)}<details><summary>Commands</summary><pre tabindex="0">${tests.map(({ command }) => command).join("\n")}</pre></details>`,
+  );
+
+const renderExercised = (tests: readonly TestReport[]): Html =>
+  renderSection(
+    "exercised",
+    "Exercised",
+    EXERCISED_NOTE,
+    html`<dl>${describeRuns(tests).map(([what, amount]) => html`<dt>${what}</dt><dd>${amount}</dd>`)}</dl>${renderSituations(groupSituations(sumSituations(tests)))}`,
+  );
 
 const TITLES = {
   valid: "No violation found",
@@ -108,70 +117,84 @@ const listProblems = (report: CampaignReport): readonly string[] => [
 ];
 
 /**
- * The result in a few sentences. Those of an inconclusive campaign begin with the reason, and give
- * no bound.
+ * Describes the result in a few sentences. An inconclusive campaign begins with the reason, and
+ * gives no bound on the rate of violations.
  */
 function describeCampaign(report: CampaignReport): string {
   const { tests, unknownMax } = report;
-  const recurred = listRepeated(report, "invalid").length;
-  const unknown = tests.reduce((sum, test) => sum + test.unknown + test.vacuous, 0);
+  const status = judgeCampaign(report);
+  const sentences: string[] = [];
+
+  const [problem] = listProblems(report);
+  if (status === "unknown" && problem !== undefined) {
+    sentences.push(problem.endsWith("?") ? problem : `${problem}.`);
+  }
+
   const claiming = tests.filter(({ expected }) => expected === "valid");
   const violated = claiming.filter(({ invalid }) => invalid > 0);
+  if (violated.length > 0) {
+    const headline =
+      tests.length === 1
+        ? "A claim was violated"
+        : `${formatCount(violated.length, "test")} of ${formatNumber(claiming.length)} violated a claim`;
+    const counts = violated.map(
+      (test) =>
+        `${test.name} in ${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")}`,
+    );
+    sentences.push(`${headline}: ${listSome(counts)}.`);
+  }
+
+  const recurred = listRepeated(report, "invalid").length;
+  if (recurred > 0) sentences.push(`${formatCount(recurred, "known failure")} failed again.`);
+
   const judged = claiming.reduce((sum, test) => sum + test.judged, 0);
-  const most = Math.max(0, ...claiming.map(({ interval }) => interval?.[1] ?? 0));
-  const withBug = tests.filter((test) => test.expected === "invalid" && test.judged > 0);
-  const notFound = withBug.filter(({ invalid }) => invalid === 0);
-  const silent = tests.filter((test) => test.judged === 0);
-  const unpromised = tests.reduce((sum, test) => sum + test.unpromised, 0);
+  if (status === "valid" && judged > 0) {
+    const upperBound = Math.max(0, ...claiming.map(({ interval }) => interval?.[1] ?? 0));
+    sentences.push(
+      `Every claim held in ${formatCount(judged, "run")}.`,
+      `At most ${formatPercent(upperBound)} of such runs show a violation (95 % confidence).`,
+    );
+  }
+
+  const untested = tests.filter((test) => test.judged === 0).map(({ name }) => name);
+  if (untested.length > 0) sentences.push(`No run proved anything for ${listSome(untested)}.`);
+
   const failed = tests.reduce((sum, test) => sum + (test.judged > 0 ? test.failed : 0), 0);
-  const status = judgeCampaign(report);
-  const [problem] = listProblems(report);
+  if (failed > 0) sentences.push(`${formatCount(failed, "run")} ended without a result.`);
+
+  const withBug = tests.filter((test) => test.expected === "invalid" && test.judged > 0);
+  if (withBug.length > 0) sentences.push(describeKnownBugs(withBug));
+
+  const unknown = tests.reduce((sum, test) => sum + test.unknown + test.vacuous, 0);
+  if (unknown > 0 && unknownMax > 0) {
+    sentences.push(
+      `${formatCount(unknown, "run")} proved nothing; up to ${formatPercent(unknownMax)} of each test are accepted.`,
+    );
+  }
+
+  const unpromised = tests.reduce((sum, test) => sum + test.unpromised, 0);
+  if (unpromised > 0) {
+    sentences.push(
+      `${formatCount(unpromised, "run")} failed under faults that are not promised, which is no violation.`,
+    );
+  }
+
   const listed = tests.flatMap(({ checklist }) => checklist?.workloads ?? []);
-  const sentences = [
-    ...(status === "unknown" && problem !== undefined
-      ? [`${problem}${problem.endsWith("?") ? "" : "."}`]
-      : []),
-    ...(violated.length === 0
-      ? []
-      : [
-          `${tests.length === 1 ? "A claim was violated" : `${formatCount(violated.length, "test")} of ${formatNumber(claiming.length)} violated a claim`}: ${listSome(
-            violated.map(
-              ({ name, invalid, judged: of }) =>
-                `${name} in ${formatNumber(invalid)} of ${formatCount(of, "run")}`,
-            ),
-          )}.`,
-        ]),
-    ...(recurred === 0 ? [] : [`${formatCount(recurred, "known failure")} failed again.`]),
-    ...(status === "valid" && judged > 0
-      ? [
-          `Every claim held in ${formatCount(judged, "run")}. At most ${formatPercent(most)} of such runs show a violation (95 % confidence).`,
-        ]
-      : []),
-    ...(silent.length === 0
-      ? []
-      : [`No run proved anything for ${listSome(silent.map(({ name }) => name))}.`]),
-    ...(failed === 0 ? [] : [`${formatCount(failed, "run")} ended without a result.`]),
-    ...(withBug.length === 0
-      ? []
-      : [
-          `${formatNumber(withBug.length - notFound.length)} of ${formatCount(withBug.length, "known bug")} found${notFound.length === 0 ? "" : `, but not ${listSome(notFound.map(({ name }) => name))}`}.`,
-        ]),
-    ...(unknown === 0 || unknownMax === 0
-      ? []
-      : [
-          `${formatCount(unknown, "run")} proved nothing; up to ${formatPercent(unknownMax)} of each test are accepted.`,
-        ]),
-    ...(unpromised === 0
-      ? []
-      : [
-          `${formatCount(unpromised, "run")} failed under faults that are not promised, which is no violation.`,
-        ]),
-    ...(status === "valid" && listed.length > 0 ? [`The runs covered ${countPairs(listed)}.`] : []),
-    ...(status === "unknown" && judged > 0
-      ? [`No claim was violated in ${formatCount(judged, "run")}.`]
-      : []),
-  ];
+  if (status === "valid" && listed.length > 0) {
+    sentences.push(`The runs covered ${countPairs(listed)}.`);
+  }
+  if (status === "unknown" && judged > 0) {
+    sentences.push(`No claim was violated in ${formatCount(judged, "run")}.`);
+  }
   return sentences.join(" ");
+}
+
+/** Says which of the tests that document a known bug have found it. */
+function describeKnownBugs(tests: readonly TestReport[]): string {
+  const missed = tests.filter(({ invalid }) => invalid === 0).map(({ name }) => name);
+  const found = formatNumber(tests.length - missed.length);
+  const exceptions = missed.length === 0 ? "" : `, but not ${listSome(missed)}`;
+  return `${found} of ${formatCount(tests.length, "known bug")} found${exceptions}.`;
 }
 
 const listFindings = ({ violations, stalls, apart }: TestReport): readonly ViolationReport[] => [
@@ -193,61 +216,62 @@ const sumSituations = (tests: readonly TestReport[]) =>
 function describeRuns(tests: readonly TestReport[]): readonly (readonly [string, string])[] {
   const all = sumExercised(tests.map(({ exercised }) => exercised));
   const { workloads, nodes, faults, idle, restarts, operations, succeeded } = all;
+  if (operations === 0) return [["operations", "none"]];
+
+  const clusters = Object.entries(nodes).map(
+    ([size, runs]) => `${size} in ${formatCount(runs, "run")}`,
+  );
+  const successRate = formatPercent(succeeded / operations);
+  const rows: (readonly [string, string])[] = [
+    ["workloads", listCounts(workloads)],
+    ["nodes", clusters.join(", ")],
+    ["trials", formatNumber(all.trials)],
+    ["operations", `${formatNumber(operations)}, of which ${successRate} succeeded`],
+    ["faults", listCounts(faults) || "none"],
+  ];
+  if (listCounts(idle) !== "") rows.push(["no effect", `another ${listCounts(idle)}`]);
+  rows.push(["restarts", formatNumber(restarts)]);
+
+  const hasPeers = Object.keys(nodes).some((size) => size !== "1");
   const leaderChanges = all.reached?.leaderChanges ?? null;
+  const leader =
+    leaderChanges === null ? "changes not measured" : formatCount(leaderChanges, "change");
+  if (hasPeers) rows.push(["leader", leader]);
+  const failovers = describeFailovers(all);
+  if (failovers !== "") rows.push(["failover", failovers]);
+
   const minutes = tests.reduce((sum, { tookMs }) => sum + tookMs, 0) / 60_000;
   const perMinute = (count: number, what: string): string => {
     const rate = count / minutes;
     return `${rate < 10 ? rate.toFixed(1) : formatNumber(Math.round(rate))} ${what}`;
   };
-  const hasPeers = Object.keys(nodes).some((size) => size !== "1");
-  const leader =
-    leaderChanges === null ? "changes not measured" : formatCount(leaderChanges, "change");
-  const rates = [
-    ...(leaderChanges === null || !hasPeers ? [] : [perMinute(leaderChanges, "leader changes")]),
-    perMinute(
-      Object.values(faults).reduce((sum, count) => sum + count, 0),
-      "effective faults",
-    ),
-    perMinute(operations, "operations"),
-  ];
-  const failover = [
-    ...(all.failovers === 0
-      ? []
-      : [
-          `${formatDuration(all.failoversMs / all.failovers)}, the mean of ${formatNumber(all.failovers)}`,
-        ]),
-    ...(all.missedFailovers === 0
-      ? []
-      : [`none in time in ${formatCount(all.missedFailovers, "trial")}`]),
-  ];
-  if (operations === 0) return [["operations", "none"]];
-  const clusters = Object.entries(nodes).map(
-    ([size, runs]) => `${size} in ${formatCount(runs, "run")}`,
-  );
+  const faultCount = Object.values(faults).reduce((sum, count) => sum + count, 0);
+  const rates = [perMinute(faultCount, "effective faults"), perMinute(operations, "operations")];
+  if (leaderChanges !== null && hasPeers) rates.unshift(perMinute(leaderChanges, "leader changes"));
+  rows.push(["per minute", rates.join(", ")]);
+
   const thrown = tests.flatMap((test) => test.thrown);
-  const uncaught = `uncaught exceptions in the client library in ${formatCount(thrown.length, "run")}, for example`;
+  if (thrown[0] !== undefined) {
+    const uncaught = `uncaught exceptions in the client library in ${formatCount(thrown.length, "run")}`;
+    rows.push(["client", `${uncaught}, for example: ${escapeInvisible(thrown[0])}`]);
+  }
+
   const inconclusive = tests.find((test) => test.inconclusive !== null)?.inconclusive;
-  return [
-    ["workloads", listCounts(workloads)],
-    ["nodes", clusters.join(", ")],
-    ["trials", formatNumber(all.trials)],
-    [
-      "operations",
-      `${formatNumber(operations)}, of which ${formatPercent(succeeded / operations)} succeeded`,
-    ],
-    ["faults", listCounts(faults) || "none"],
-    ...(listCounts(idle) === "" ? [] : [["no effect", `another ${listCounts(idle)}`] as const]),
-    ["restarts", formatNumber(restarts)],
-    ...(hasPeers ? [["leader", leader] as const] : []),
-    ...(failover.length === 0 ? [] : [["failover", failover.join("; ")] as const]),
-    ["per minute", rates.join(", ")],
-    ...thrown
-      .slice(0, 1)
-      .map((message) => ["client", `${uncaught}: ${escapeInvisible(message)}`] as const),
-    ...(inconclusive
-      ? [["unknown", `for example ${inconclusive.command}: ${inconclusive.because}`] as const]
-      : []),
-  ];
+  if (inconclusive) {
+    rows.push(["unknown", `for example ${inconclusive.command}: ${inconclusive.because}`]);
+  }
+  return rows;
+}
+
+function describeFailovers({ failovers, failoversMs, missedFailovers }: Exercised): string {
+  const parts: string[] = [];
+  if (failovers > 0) {
+    parts.push(
+      `${formatDuration(failoversMs / failovers)}, the mean of ${formatNumber(failovers)}`,
+    );
+  }
+  if (missedFailovers > 0) parts.push(`none in time in ${formatCount(missedFailovers, "trial")}`);
+  return parts.join("; ");
 }
 
 function countPairs(workloads: readonly WorkloadCoverage[]): string {
@@ -268,6 +292,7 @@ function describeGaps(workloads: readonly WorkloadCoverage[]): readonly string[]
   const idle = workloads
     .filter(({ covered }) => covered.length === 0)
     .map(({ workload }) => workload);
+
   return [
     idle.length === 0
       ? "Every workload has met a trial."
@@ -288,6 +313,7 @@ function nameTrials({ covered, missing }: WorkloadCoverage): string {
 
 function renderChecklist({ name, checklist }: TestReport, id: string): Html | null {
   if (checklist === null) return null;
+
   const { cluster, workloads } = checklist;
   const begun = workloads.filter(({ covered }) => covered.length > 0);
   const table = renderExperimentTable(
@@ -303,23 +329,23 @@ function renderChecklist({ name, checklist }: TestReport, id: string): Html | nu
   );
 }
 
-const describeFrequency = (
-  { violated, foundAfterMs, findMs, repeated }: ViolationReport,
-  test: TestReport,
-): string =>
-  [
-    `${formatCount(violated, "run")}, the first after ${formatCost(foundAfterMs)}, one for every ${formatCost(findMs)} of computing time`,
-    ...(repeated === null
-      ? []
-      : [
-          `recurred in ${repeated.recurred} of ${formatCount(repeated.runs, "repetition")}${test.simulated ? " with other seeds" : ""}`,
-        ]),
-  ].join("; ");
+function describeFrequency(found: ViolationReport, test: TestReport): string {
+  const { violated, foundAfterMs, findMs, repeated } = found;
+  const frequency = `${formatCount(violated, "run")}, the first after ${formatCost(foundAfterMs)}, one for every ${formatCost(findMs)} of computing time`;
+  if (repeated === null) return frequency;
 
-const describeShortest = ({ trials, of }: NonNullable<RepeatedFailure["shortest"]>): string =>
-  `with ${trials.length} of its ${formatCount(of, "trial")}: ${trials.length > LISTED_MAX ? "..., " : ""}${trials.slice(-LISTED_MAX).join("; ")}`;
+  const repetitions = formatCount(repeated.runs, "repetition");
+  const seeds = test.simulated ? " with other seeds" : "";
+  return `${frequency}; recurred in ${repeated.recurred} of ${repetitions}${seeds}`;
+}
 
-/** One line for the terminal. `spentMs`: the time of the shard so far. */
+function describeShortest({ trials, of }: NonNullable<RepeatedFailure["shortest"]>): string {
+  const omitted = trials.length > LISTED_MAX ? "..., " : "";
+  const lastTrials = trials.slice(-LISTED_MAX).join("; ");
+  return `with ${trials.length} of its ${formatCount(of, "trial")}: ${omitted}${lastTrials}`;
+}
+
+/** Formats one line of progress for the terminal. `spentMs` is the time of the shard so far. */
 export function formatProgress(
   name: string,
   done: CampaignBlock | RepeatedFailure,
@@ -330,22 +356,25 @@ export function formatProgress(
   if (done.kind === "repeat") {
     return `${start}${done.title} recurred in ${done.recurred} of ${formatCount(done.runs, "repetition")}`;
   }
+
   const { runs, invalid, vacuous, unknown, failed, error, refuted, exercised } = done;
-  const [workload, nodes] = [exercised.workloads, exercised.nodes].map((counts) =>
-    Object.keys(counts).join(),
-  );
-  const titles = Object.keys(refuted);
-  return [
-    start +
-      (runs === 1 && failed === 0
-        ? `${workload} on ${formatCount(Number(nodes), "node")}, ${listCounts(exercised.faults) || "no faults"}`
-        : formatCount(runs, "run")),
+  const workload = Object.keys(exercised.workloads).join();
+  const nodes = Number(Object.keys(exercised.nodes).join());
+  const subject =
+    runs === 1 && failed === 0
+      ? `${workload} on ${formatCount(nodes, "node")}, ${listCounts(exercised.faults) || "no faults"}`
+      : formatCount(runs, "run");
+
+  const parts = [
+    start + subject,
     `${formatNumber(exercised.succeeded)} of ${formatCount(exercised.operations, "operation")} ok`,
-    ...(invalid > 0 ? [`${invalid} violated`] : []),
-    ...(vacuous + unknown > 0 ? [`${vacuous + unknown} unknown`] : []),
-    ...(failed > 0 ? [`${failed} failed (${error})`] : []),
-    ...(titles.length > 0 ? [listSome(titles)] : []),
-  ].join("; ");
+  ];
+  if (invalid > 0) parts.push(`${invalid} violated`);
+  if (vacuous + unknown > 0) parts.push(`${vacuous + unknown} unknown`);
+  if (failed > 0) parts.push(`${failed} failed (${error})`);
+  const titles = Object.keys(refuted);
+  if (titles.length > 0) parts.push(listSome(titles));
+  return parts.join("; ");
 }
 
 const LISTED_MAX = 5;
@@ -361,7 +390,7 @@ function formatCost(ms: number): string {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`;
 }
 
-function testsTable(tests: readonly TestReport[]): Html {
+function renderTestsTable(tests: readonly TestReport[]): Html {
   const columns = [
     { title: "Test" },
     { title: "Violated" },
@@ -389,6 +418,7 @@ function testCells(test: TestReport): readonly Content[] {
     error,
     expected,
   } = test;
+
   const isKnown = expected === "invalid";
   let state: "valid" | "unknown" | "invalid" = "invalid";
   if (judged === 0 || (isKnown && invalid === 0)) state = "unknown";
@@ -428,34 +458,38 @@ function renderViolation(
   const [quickest, ...others] = found.failures;
   const simplest = found.failures.toSorted((a, b) => a.picture.length - b.picture.length)[0];
   const shortest = found.repeated?.shortest ?? null;
+
   const since =
     commits.length === 0 || found.firstCommit === null
       ? null
       : html`<p class="note">First found in commit <code>${found.firstCommit}</code>, last in <code>${found.lastCommit}</code>.</p>`;
+  const cause =
+    simplest &&
+    html`<p>${simplest.cause}</p>${simplest.picture.length === 0 ? null : renderDiagram(simplest.picture)}`;
+  const howToRepeat =
+    quickest &&
+    html`<p class="note">To repeat it, ${formatCost(quickest.costMs)}:${reportLink(quickest.dir)}</p>
+<pre tabindex="0">${quickest.command}</pre>`;
+  const shortestRepetition =
+    shortest &&
+    html`<p class="note">The shortest repetition, ${describeShortest(shortest)}</p><pre tabindex="0">${shortest.command}</pre>`;
+  const otherRuns =
+    others.length === 0
+      ? null
+      : html`<details><summary>Other runs</summary><pre tabindex="0">${others.map(({ command }) => command).join("\n")}</pre></details>`;
+
   return renderSection(
     id,
     `${test.name}: ${found.title}`,
     `${describeFrequency(found, test)}.`,
-    html`${since}${
-      simplest === undefined
-        ? null
-        : html`<p>${simplest.cause}</p>${simplest.picture.length === 0 ? null : renderDiagram(simplest.picture)}`
-    }${
-      quickest === undefined
-        ? null
-        : html`<p class="note">To repeat it, ${formatCost(quickest.costMs)}:${reportLink(quickest.dir)}</p>
-<pre tabindex="0">${quickest.command}</pre>`
-    }${
-      shortest &&
-      html`<p class="note">The shortest repetition, ${describeShortest(shortest)}</p><pre tabindex="0">${shortest.command}</pre>`
-    }${others.length === 0 ? null : html`<details><summary>Other runs</summary><pre tabindex="0">${others.map(({ command }) => command).join("\n")}</pre></details>`}`,
+    html`${since}${cause ?? null}${howToRepeat ?? null}${shortestRepetition}${otherRuns}`,
   );
 }
 
 const reportLink = (dir: string | null): Html | null =>
   dir === null ? null : html` <a href="${dir}/report.html">report</a>`;
 
-const historyTable = ({ tests, commits }: CampaignReport): Html =>
+const renderHistoryTable = ({ tests, commits }: CampaignReport): Html =>
   renderExperimentTable(
     "Commits",
     [{ title: "Test" }, ...commits.map((title) => ({ title, isNumber: true }))],
@@ -469,7 +503,7 @@ const historyTable = ({ tests, commits }: CampaignReport): Html =>
     ]),
   );
 
-const knownTable = (known: CampaignReport["known"]): Html =>
+const renderKnownTable = (known: CampaignReport["known"]): Html =>
   renderExperimentTable(
     "Known failures",
     [{ title: "Test" }, { title: "Checker" }, { title: "Seed", isNumber: true }, { title: "Now" }],
@@ -495,38 +529,43 @@ function formatChecklist({ checklist }: TestReport): readonly string[] {
   ];
 }
 
-/** For the terminal. */
+/** Formats the counts, the findings and the checklist of a test. Its name is padded to `width`. */
+function formatTest(report: CampaignReport, test: TestReport, width: number): readonly string[] {
+  const counts = [`${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")} violated`];
+  if (test.vacuous > 0) counts.push(`${formatNumber(test.vacuous)} vacuous`);
+  if (test.unknown > 0) counts.push(`${formatNumber(test.unknown)} unknown`);
+  if (test.failed > 0) counts.push(`${formatNumber(test.failed)} failed: ${test.error ?? ""}`);
+  const lines = [`  ${test.name.padEnd(width)}  ${counts.join(", ")}`];
+
+  const failedAgain = listRepeated(report, "invalid").filter((known) => known.test === test.name);
+  for (const { seed } of failedAgain) {
+    const run = test.drawn ? `the test of seed ${seed}` : `${test.command} --seed ${seed}`;
+    lines.push(`    failed again: ${run}`);
+  }
+
+  for (const found of listFindings(test)) {
+    lines.push(`    ${found.title}`, `      ${describeFrequency(found, test)}`);
+    const [first] = found.failures;
+    if (first !== undefined) lines.push(`      ${first.command}`);
+    const shortest = found.repeated?.shortest;
+    if (shortest) lines.push(`      ${describeShortest(shortest)}`, `      ${shortest.command}`);
+  }
+  return [...lines, ...formatChecklist(test)];
+}
+
+/** Formats the result of a campaign for the terminal. */
 export function formatCampaign(report: CampaignReport): string {
   const { tests } = report;
   const status = judgeCampaign(report);
-  // The headline has the first.
+  // The headline of an inconclusive campaign already has the first problem.
   const problems = listProblems(report).slice(status === "unknown" ? 1 : 0);
   const width = Math.max(...tests.map(({ name }) => name.length));
+
   return [
     `${status.toUpperCase()}  ${describeCampaign(report)}`,
     ...problems.map((problem) => `  ${problem}`),
     "",
-    ...tests.flatMap((test) => [
-      `  ${test.name.padEnd(width)}  ${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")} violated${test.vacuous > 0 ? `, ${formatNumber(test.vacuous)} vacuous` : ""}${test.unknown > 0 ? `, ${formatNumber(test.unknown)} unknown` : ""}${test.failed > 0 ? `, ${formatNumber(test.failed)} failed: ${test.error ?? ""}` : ""}`,
-      ...listRepeated(report, "invalid")
-        .filter((known) => known.test === test.name)
-        .map(
-          ({ seed }) =>
-            `    failed again: ${test.drawn ? `the test of seed ${seed}` : `${test.command} --seed ${seed}`}`,
-        ),
-      ...listFindings(test).flatMap((found) => [
-        `    ${found.title}`,
-        `      ${describeFrequency(found, test)}`,
-        ...found.failures.slice(0, 1).map(({ command }) => `      ${command}`),
-        ...(found.repeated?.shortest
-          ? [
-              `      ${describeShortest(found.repeated.shortest)}`,
-              `      ${found.repeated.shortest.command}`,
-            ]
-          : []),
-      ]),
-      ...formatChecklist(test),
-    ]),
+    ...tests.flatMap((test) => formatTest(report, test, width)),
     "",
     ...describeRuns(tests).map(([label, text]) => `  ${label.padEnd(10)}  ${text}`),
     ...listSituationLines(sumSituations(tests)).map((line) => `  ${escapeInvisible(line)}`),

@@ -57,14 +57,15 @@ export interface TestReport extends RunCounts {
   readonly drawn: boolean;
   readonly command: string;
   readonly exercised: Exercised;
-  /** `cluster`: the options of the cluster that the checklist runs on. Null: the test has none. */
+  /** How much of the checklist the runs have covered. Null if the test has no checklist. */
   readonly checklist: {
+    /** The options of the cluster that the checklist runs on. */
     readonly cluster: string;
     readonly workloads: readonly WorkloadCoverage[];
   } | null;
   /** The first run without a verdict. */
   readonly inconclusive: CampaignBlock["inconclusive"];
-  /** Of each run in which a client library threw an uncaught exception, the first one. */
+  /** The first uncaught exception of each run in which a client library threw one. */
   readonly thrown: readonly string[];
   /** The reason of the first run without a result. */
   readonly error: string | null;
@@ -100,20 +101,26 @@ export interface ViolationReport {
   readonly foundAfterMs: number;
   /** How often the run of `seed` showed it again; null: it was not repeated. */
   readonly repeated: Pick<RepeatedFailure, "seed" | "runs" | "recurred" | "shortest"> | null;
-  /** The one that was repeated, then the quickest ones. */
+  /** The failure that was repeated, followed by the quickest ones. */
   readonly failures: readonly CampaignFailure[];
-  /** The first and last of `commits` with it. */
+  /** The first of the report's `commits` that had this violation. */
   readonly firstCommit: string | null;
+  /** The last of the report's `commits` that had this violation. */
   readonly lastCommit: string | null;
 }
 
+/** The number of failures that a report lists for each kind of violation. */
 const FAILURES_MAX = 4;
 
-/** `files`: of one campaign, or of several, of which the last one is reported. At least one. */
+/**
+ * Reports on the campaign of `files`, which must not be empty. If they belong to several campaigns,
+ * the latest one is reported, and the others give its history.
+ */
 export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
   const campaigns = groupCampaigns(files);
   const latest = campaigns.at(-1);
   if (latest === undefined) throw new Error("a campaign without files");
+
   const { header } = latest;
   const commits =
     campaigns.length > 1
@@ -121,6 +128,7 @@ export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
       : [];
   const tests = header.tests.map((test) => reportTest(test, campaigns, commits));
   const known = [...latest.byShard.values()].flatMap((file) => file.known);
+
   return {
     header,
     problems: campaigns.flatMap((campaign, i) => findProblems(campaign, campaigns.slice(0, i))),
@@ -143,7 +151,10 @@ interface Campaign {
   readonly byShard: ReadonlyMap<number, ShardFile>;
 }
 
-/** Oldest first. */
+const byStart = (a: { header: CampaignHeader }, b: { header: CampaignHeader }): number =>
+  a.header.startedAt < b.header.startedAt ? -1 : 1;
+
+/** Groups the files by campaign. The oldest campaign comes first. */
 function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
   const groups: ShardFile[][] = [];
   for (const file of files) {
@@ -153,16 +164,18 @@ function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
     if (group === undefined) groups.push([file]);
     else group.push(file);
   }
+
   return groups
     .flatMap((group): readonly Campaign[] => {
-      const [first] = group.toSorted((a, b) => (a.header.startedAt < b.header.startedAt ? -1 : 1));
+      const [first] = group.toSorted(byStart);
       if (first === undefined) return [];
-      // Of a shard that was run twice, a file with violations counts, or else the first one.
+
+      // If a shard was run twice, the file with more violations counts, or else the first one.
       const ranked = group.toSorted((a, b) => countViolations(b) - countViolations(a));
       const byShard = new Map(ranked.toReversed().map((file) => [file.header.shard.index, file]));
       return [{ header: first.header, files: group, byShard }];
     })
-    .toSorted((a, b) => (a.header.startedAt < b.header.startedAt ? -1 : 1));
+    .toSorted(byStart);
 }
 
 function countViolations({ header, blocks, known }: ShardFile): number {
@@ -175,52 +188,55 @@ function findProblems(
   earlier: readonly Campaign[],
 ): readonly string[] {
   const { count } = header.shard;
+  const { commit } = header.program;
+  const ofCommit = commit === null ? "" : ` of commit ${shortCommit(commit)}`;
+  const problems: string[] = [];
+
   const missing = Array.from({ length: count }, (_, index) => index).filter(
     (index) => !byShard.has(index),
   );
-  const at =
-    header.program.commit === null ? "" : ` of commit ${shortCommit(header.program.commit)}`;
-  const repeated = [...byShard.keys()].flatMap((index) => {
-    const same = files.filter((file) => file.header.shard.index === index);
-    return same.length < 2
-      ? []
-      : [
-          `shard ${index + 1} of ${count} was run ${same.length} times with the same seeds (${formatList(same.map(({ file }) => file))}): does every job get its own number?`,
-        ];
-  });
-  const incomplete = [...byShard.values()].flatMap(({ file, damaged, isFinished, blocks }) => [
-    ...(damaged.length === 0
-      ? []
-      : [`${file}: line ${damaged[0]} is damaged, or several processes wrote to the file`]),
-    ...(isFinished
-      ? []
-      : [
-          `${file}: the shard stopped after ${formatCount(sumOf(blocks, "runs"), "run")}, before the end of its budget`,
-        ]),
-  ]);
+  if (missing.length > 0) {
+    const noun = missing.length === 1 ? "shard" : "shards";
+    const numbers = formatList(missing.map((index) => String(index + 1)));
+    problems.push(`${noun} ${numbers} of ${count}${ofCommit} did not report`);
+  }
+
+  for (const index of byShard.keys()) {
+    const same = files.filter((file) => file.header.shard.index === index).map(({ file }) => file);
+    if (same.length < 2) continue;
+    problems.push(
+      `shard ${index + 1} of ${count} was run ${same.length} times with the same seeds (${formatList(same)}): does every job get its own number?`,
+    );
+  }
+
+  for (const { file, damaged, isFinished, blocks } of byShard.values()) {
+    if (damaged.length > 0) {
+      problems.push(
+        `${file}: line ${damaged[0]} is damaged, or several processes wrote to the file`,
+      );
+    }
+    if (!isFinished) {
+      const runs = formatCount(sumOf(blocks, "runs"), "run");
+      problems.push(`${file}: the shard stopped after ${runs}, before the end of its budget`);
+    }
+  }
+
   const budgets = new Set(
     [...byShard.values()].flatMap(({ goal }) => (goal === null ? [] : JSON.stringify(goal.budget))),
   );
-  const mixed = earlier
-    .filter((other) => other.header.program.commit === header.program.commit)
-    .flatMap((other) => {
-      const difference = findDifference(other.header, header);
-      const [a, b] = [other, { files }].map((campaign) => campaign.files[0]?.file ?? "");
-      return difference === null
-        ? []
-        : [`${a} and ${b} belong to different campaigns: ${difference}`];
-    });
-  return [
-    ...(missing.length === 0
-      ? []
-      : [
-          `${missing.length === 1 ? "shard" : "shards"} ${formatList(missing.map((i) => String(i + 1)))} of ${count}${at} did not report`,
-        ]),
-    ...repeated,
-    ...incomplete,
-    ...(budgets.size > 1 ? [`the shards${at} had different values of --for or --runs`] : []),
-    ...mixed,
-  ];
+  if (budgets.size > 1) {
+    problems.push(`the shards${ofCommit} had different values of --for or --runs`);
+  }
+
+  // Campaigns of different commits form a history. Two of the same commit are a mistake.
+  for (const other of earlier) {
+    if (other.header.program.commit !== commit) continue;
+    const difference = findDifference(other.header, header);
+    if (difference === null) continue;
+    const pair = `${other.files[0]!.file} and ${files[0]!.file}`;
+    problems.push(`${pair} belong to different campaigns: ${difference}`);
+  }
+  return problems;
 }
 
 const blocksOf = ({ byShard, header }: Campaign, name: string): readonly CampaignBlock[] => {
@@ -244,49 +260,45 @@ function reportTest(
   const valid = sumOf(blocks, "valid");
   const costMs = sumOf(blocks, "costMs");
   const judged = invalid + valid;
+
   const latest = campaigns.at(-1);
   const index = latest?.header.tests.findIndex(({ name }) => name === test.name);
   const repeats = [...(latest?.byShard.values() ?? [])].flatMap((file) =>
     file.repeats.filter((one) => one.test === index),
   );
+
   const refutedBy = (title: string, of: readonly CampaignBlock[]): number =>
     of.reduce((sum, { refuted }) => sum + (refuted[title] ?? 0), 0);
   const failures = blocks.flatMap((block) => block.failures);
-  const kinds = [...new Map(failures.map(({ title, checker }) => [title, checker]))].map(
-    ([title, checker]) => {
-      const violated = refutedBy(title, blocks);
-      const shown = commits.filter((_, i) => refutedBy(title, byCampaign[i] ?? []) > 0);
-      const same = failures.filter((failure) => failure.title === title);
-      const [best] = repeats
-        .filter((one) => one.title === title)
-        .toSorted((a, b) => b.recurred - a.recurred);
-      const rank = ({ seed }: CampaignFailure): number => Number(seed !== best?.seed);
-      return {
-        title,
-        checker,
-        violated,
-        findMs: costMs / violated,
-        foundAfterMs: same.reduce(
-          (least, { foundAfterMs }) => Math.min(least, foundAfterMs),
-          Infinity,
-        ),
-        repeated:
-          best === undefined
-            ? null
-            : {
-                seed: best.seed,
-                runs: best.runs,
-                recurred: best.recurred,
-                shortest: best.shortest,
-              },
-        failures: same
-          .toSorted((a, b) => rank(a) - rank(b) || a.costMs - b.costMs)
-          .slice(0, FAILURES_MAX),
-        firstCommit: shown[0] ?? null,
-        lastCommit: shown.at(-1) ?? null,
-      };
-    },
-  );
+  const reportViolation = (title: string, checker: string): ViolationReport => {
+    const violated = refutedBy(title, blocks);
+    const affectedCommits = commits.filter((_, i) => refutedBy(title, byCampaign[i] ?? []) > 0);
+    const same = failures.filter((failure) => failure.title === title);
+
+    // The failure that recurred most often is listed first.
+    const [best] = repeats
+      .filter((one) => one.title === title)
+      .toSorted((a, b) => b.recurred - a.recurred);
+    const rank = ({ seed }: CampaignFailure): number => Number(seed !== best?.seed);
+    const ranked = same.toSorted((a, b) => rank(a) - rank(b) || a.costMs - b.costMs);
+
+    return {
+      title,
+      checker,
+      violated,
+      findMs: costMs / violated,
+      foundAfterMs: same.reduce((least, one) => Math.min(least, one.foundAfterMs), Infinity),
+      repeated: best
+        ? { seed: best.seed, runs: best.runs, recurred: best.recurred, shortest: best.shortest }
+        : null,
+      failures: ranked.slice(0, FAILURES_MAX),
+      firstCommit: affectedCommits[0] ?? null,
+      lastCommit: affectedCommits.at(-1) ?? null,
+    };
+  };
+  const checkerByTitle = new Map(failures.map(({ title, checker }) => [title, checker]));
+  const kinds = [...checkerByTitle].map(([title, checker]) => reportViolation(title, checker));
+
   const passed = blocks.flatMap((block) => block.passed);
   return {
     ...test,
@@ -339,6 +351,7 @@ export function listKnownFailures({
       })),
     ),
   );
+
   const open = known.filter(
     (one) => one.status !== "valid" && !found.some((other) => isSameFailure(one, other)),
   );

@@ -24,15 +24,16 @@ export function judgeShard(file: string) {
   const read = readShardFile(file);
   if ("problem" in read) throw new UsageError("cannot read the results:", [read.problem]);
   const report = reportCampaign([read]);
-  const problems = [
-    ...(read.isFinished && read.damaged.length === 0
-      ? []
-      : [findChangeSince(read.header.program) ?? "the shard did not finish"]),
-    ...report.tests.flatMap(({ name, failed, error }) =>
-      failed === 0 ? [] : [`${name}: ${error}`],
-    ),
-    ...listOpenQuestions(report),
-  ];
+
+  const problems: string[] = [];
+  if (!read.isFinished || read.damaged.length > 0) {
+    problems.push(findChangeSince(read.header.program) ?? "the shard did not finish");
+  }
+  for (const { name, failed, error } of report.tests) {
+    if (failed > 0) problems.push(`${name}: ${error}`);
+  }
+  problems.push(...listOpenQuestions(report));
+
   const status = toValidity({ isViolated: hasViolation(report), isUndecided: problems.length > 0 });
   return { status, report, problems } as const;
 }
@@ -43,6 +44,7 @@ export function readKnown(file: string, problems: string[]): readonly KnownFailu
     problems.push(`--known ${file}: no such file`);
     return [];
   }
+
   const lines = readInput(file)
     .split("\n")
     .filter((line) => line.trim() !== "");
@@ -56,7 +58,7 @@ export function readKnown(file: string, problems: string[]): readonly KnownFailu
   });
 }
 
-/** The folders of failed runs are relative to the shard's file. */
+/** Makes the folders of failed runs relative to `page`, instead of to the shard's file. */
 const withLinksFrom = (page: string, shard: ShardFile): ShardFile => {
   const linked = (dir: string | null): string | null =>
     dir === null ? null : join(relative(page, dirname(shard.file)), dir);
@@ -68,8 +70,9 @@ const withLinksFrom = (page: string, shard: ShardFile): ShardFile => {
 };
 
 /**
- * Combines the results of all shards. `html`: the page that will link to their runs. `unknownMax`:
- * replaces the share of unknown runs that the shards allowed.
+ * Combines the results of all shards.
+ * @param html the page that will link to their runs
+ * @param unknownMax replaces the share of unknown runs that the shards allowed
  * @throws UsageError if there are no results
  */
 export function mergeResults(
@@ -81,17 +84,19 @@ export function mergeResults(
   if (found.length === 0) {
     throw new UsageError("cannot merge:", [`${paths.join(", ")}: no results of a campaign`]);
   }
+
   const read = found.map(readShardFile);
   const unreadable = read.flatMap((file) => ("problem" in file ? [file.problem] : []));
   const files = read.flatMap((file) => ("problem" in file ? [] : [file]));
   if (files.length === 0) throw new UsageError("cannot merge:", unreadable);
+
   const merged = reportCampaign(
     html === undefined ? files : files.map((file) => withLinksFrom(dirname(html), file)),
   );
   const change = findChangeSince(merged.header.program);
   return {
     ...merged,
-    ...(unknownMax !== undefined && { unknownMax }),
+    unknownMax: unknownMax ?? merged.unknownMax,
     problems: [
       ...merged.problems,
       ...unreadable,

@@ -6,8 +6,9 @@ import { type Shard, SHARDS_MAX } from "./campaign-file.js";
 
 interface Scheduler {
   readonly name: string;
+  /** The environment variable with the index of this job. */
   readonly index: string;
-  /** null: the scheduler does not set it, so KVTEST_SHARDS must. */
+  /** The variable with the number of jobs. Null if there is none, so KVTEST_SHARDS must be set. */
   readonly count: string | null;
 }
 
@@ -23,7 +24,10 @@ const SCHEDULERS: readonly Scheduler[] = [
 const SHARDS = "KVTEST_SHARDS";
 const WHOLE: Shard = { index: 0, count: 1 };
 
-/** `flag`: "3/16" is the third of 16 shards. Appends a problem instead of guessing. */
+/**
+ * Reads the shard from `flag`, where "3/16" is the third of 16 shards, or else from `env`. If that
+ * is invalid, appends to `problems` instead of guessing.
+ */
 export function readShard(
   flag: string | undefined,
   env: { readonly [name: string]: string | undefined },
@@ -32,32 +36,31 @@ export function readShard(
   if (flag !== undefined) {
     const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(flag)?.map(Number) ?? [];
     if (index >= 1 && index <= count && count <= SHARDS_MAX) return { index: index - 1, count };
-    problems.push(
-      `invalid value for --shard: "${flag}" (expected k/n, such as 3/16${count > SHARDS_MAX ? `, with at most ${SHARDS_MAX} shards` : ""})`,
-    );
+
+    const limit = count > SHARDS_MAX ? `, with at most ${SHARDS_MAX} shards` : "";
+    problems.push(`invalid value for --shard: "${flag}" (expected k/n, such as 3/16${limit})`);
     return WHOLE;
   }
+
   const scheduler = SCHEDULERS.find(({ index }) => isSet(env[index]));
   if (scheduler === undefined) return WHOLE;
   const { name, index: indexName, count: countName } = scheduler;
   const countFrom = isSet(env[SHARDS]) || countName === null ? SHARDS : countName;
-  const [index, count] = [env[indexName], env[countFrom]].map((text) =>
-    isSet(text) ? Number(text) : Number.NaN,
-  );
+  const readNumber = (variable: string): number =>
+    isSet(env[variable]) ? Number(env[variable]) : Number.NaN;
+  const index = readNumber(indexName);
+  const count = readNumber(countFrom);
+
   // A greater index comes from an array with gaps, such as one that repeats a single task.
-  if (
-    index === undefined ||
-    count === undefined ||
-    !isCount(index, 0) ||
-    !isCount(count, 1) ||
-    index > count
-  ) {
-    problems.push(
-      `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${isSet(env[countFrom]) ? `"${env[countFrom]}"` : "not set"} (set ${SHARDS} to the number of shards, or pass --shard k/n)`,
-    );
-    return WHOLE;
+  if (isCount(index, 0) && isCount(count, 1) && index <= count) {
+    return { index: index % count, count };
   }
-  return { index: index % count, count };
+
+  const countText = isSet(env[countFrom]) ? `"${env[countFrom]}"` : "not set";
+  problems.push(
+    `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${countText} (set ${SHARDS} to the number of shards, or pass --shard k/n)`,
+  );
+  return WHOLE;
 }
 
 const isSet = (text: string | undefined): boolean => text !== undefined && text !== "";

@@ -63,13 +63,13 @@ export interface CampaignTest {
 
 export interface CampaignRun extends Pick<RunRequest, "mayShareCluster" | "usesLearned"> {
   readonly test: PlannedTest;
-  /** Repeats the run, for the user. */
+  /** The command with which the user can repeat the run. */
   readonly command: string;
   readonly suite?: SuiteTestReference;
   readonly listed?: ChecklistRun;
   /**
-   * Its faults that the database does not promise to survive. What it finds is then no violation.
-   * Default: none.
+   * The faults of the run that the database does not promise to survive. If there are any, its
+   * findings are not violations. Default: none.
    */
   readonly unpromised?: readonly Hazard[];
 }
@@ -88,29 +88,33 @@ export interface RunShardOptions {
   /** Stop at the first violation, without repeating it. */
   readonly failFast: boolean;
   readonly signal: AbortSignal;
-  /** `spentMs`: the time of the shard so far. */
+  /** Called for each line of results. `spentMs` is the time of the shard so far. */
   readonly onProgress: (done: CampaignBlock | RepeatedFailure, spentMs: number) => void;
 }
 
 /**
- * How often the results of simulations are written. A shard that is killed loses as much, and the
- * real runs in progress.
+ * How often the results of simulations are written. A shard that is killed loses at most this much
+ * work, besides the real runs in progress.
  */
 const BLOCK_MS = 10_000;
 /** Kept failures of each kind in a block, and kept folders of real runs for each kind. */
 const FAILURES_MAX = 4;
 /** The share of the time for repeating the findings, if there are any. */
 const REPEAT_SHARE = 0.2;
-/** A database whose first runs all fail does not start, and more runs would tell nothing new. */
+/** If this many first runs all fail, the database does not start, and more runs are pointless. */
 const FAILED_STARTS_MAX = 2;
 
-/** Returns the file, or a problem if there is one of another campaign in the way. */
+/**
+ * Runs or resumes a shard, and returns its file. Returns a problem if that file exists and is
+ * damaged or belongs to another campaign.
+ */
 export async function runShard(
   options: RunShardOptions,
 ): Promise<{ readonly file: string } | { readonly problem: string }> {
   const { out, header, tests, budget, unknownMax, signal } = options;
   const file = join(out, shardFileName(header.shard));
   const complete = { ...header, tests: tests.map(describeTest) };
+
   const earlier = existsSync(file) ? readShardFile(file) : null;
   if (earlier !== null) {
     if ("problem" in earlier) return earlier;
@@ -122,9 +126,11 @@ export async function runShard(
       return { problem: `${file}: line ${earlier.damaged[0]} is damaged` };
     }
   }
+
   const append = openShardFile(file);
   if (earlier === null) append(complete);
   append({ kind: "begin", budget, unknownMax });
+
   const isFinished = await withRunner({ label: file, signal }, async (runner) => {
     const shard = new ShardRun(options, { file, append, runner }, earlier);
     await shard.recheck(earlier?.known.filter(({ status }) => status !== "unknown") ?? []);
@@ -161,11 +167,11 @@ interface TestProgress {
   readonly test: CampaignTest;
   /** The number of runs that are written. */
   done: number;
-  /** The number of this shard's seeds that it has begun to run with. */
+  /** The number of this shard's seeds whose runs have begun. */
   begun: number;
-  /** The places among those of the seeds whose runs have not ended. */
+  /** The places, among the shard's seeds, of the runs that have begun and not ended. */
   readonly unfinished: Set<number>;
-  /** Those of them that an earlier start of the shard has left, and that have not begun again. */
+  /** The unfinished places from an earlier start of the shard that have not begun again. */
   readonly left: number[];
   /** The runs that have ended, until they are written. */
   readonly unwritten: Ended[];
@@ -178,10 +184,11 @@ interface TestProgress {
 interface Ended extends EndedRun<RunOutcome> {
   readonly seed: number;
   readonly listed: ChecklistRun | undefined;
-  /** Draws the same test, and repeats the run in `dir`. */
+  /** The command that draws the same test. */
   readonly command: string;
+  /** The command that repeats the run in `dir`. Null if the run has no directory. */
   readonly like: string | null;
-  /** The time of the shard when it ended. */
+  /** The time that the shard had spent when the run ended. */
   readonly endedMs: number;
   readonly findings: RunOutcome["violations"];
 }
@@ -242,6 +249,7 @@ class ShardRun {
     return writtenMs + performance.now() - this.#writtenAt;
   }
 
+  /** Returns the time since the last line was written, and starts counting for the next one. */
   #takeTime(): number {
     const before = this.#writtenAt;
     this.#writtenAt = performance.now();
@@ -249,13 +257,14 @@ class ShardRun {
   }
 
   /**
-   * Repeats known failures, each in one shard. `done`: those that were repeated before an
-   * interruption.
+   * Repeats this shard's part of the known failures, except for those in `done`, which were
+   * repeated before an interruption.
    */
   async recheck(done: readonly KnownFailure[]): Promise<void> {
     const { known, header, tests, signal } = this.#options;
     const { index, count } = header.shard;
     const own = known.filter((_, i) => i % count === index);
+
     for (const failure of own.filter((one) => !done.some((other) => isSameFailure(one, other)))) {
       const test = tests.find(({ name }) => name === failure.test);
       if (test === undefined || signal.aborted) return;
@@ -274,17 +283,16 @@ class ShardRun {
     for (const progress of this.#progress) this.#writeBlock(progress);
     if (failFast && this.#hasViolation) return true;
     if (signal.aborted || this.#neverStarts) return false;
+
+    // Repeat one failure of each kind, to find the trials that are needed for it.
     const findings = this.#listUnrepeated();
     const untilMs = this.#spentMs + REPEAT_SHARE * (budget.forMs ?? Infinity);
     await runSideBySide(jobs, async () => {
       for (let next = findings.shift(); next !== undefined; next = findings.shift()) {
-        // Those that wait get their part of the time.
+        // The findings that are still waiting get their share of the remaining time.
         const turns = 1 + Math.floor(findings.length / jobs);
-        await this.#repeat(
-          next.progress,
-          next.failure,
-          this.#spentMs + (untilMs - this.#spentMs) / turns,
-        );
+        const turnEndMs = this.#spentMs + (untilMs - this.#spentMs) / turns;
+        await this.#repeat(next.progress, next.failure, turnEndMs);
       }
     });
     return !signal.aborted;
@@ -307,22 +315,25 @@ class ShardRun {
   }
 
   /**
-   * Of each kind the failure with the lowest seed, so that the choice does not depend on which run
-   * ended first.
+   * Lists one failure of each kind that has not been repeated yet. It is the one with the lowest
+   * seed, so that the choice does not depend on which run ended first.
    */
   #listUnrepeated() {
     return this.#progress.flatMap((progress, index) => {
-      const titles = new Set(
+      if (!progress.test.drawn) return [];
+
+      const seenTitles = new Set(
         this.#repeats.flatMap(({ test, title }) => (test === index ? title : [])),
       );
-      const isNew = ({ title }: CampaignFailure): boolean => titles.size < titles.add(title).size;
       // A finding about unusual data needs no trial, and was confirmed before the first one.
       const failures = progress.failures
         .filter(({ checker }) => !DATA_CHECKERS.includes(checker))
         .toSorted((a, b) => a.seed - b.seed);
-      return progress.test.drawn
-        ? failures.filter(isNew).map((failure) => ({ progress, failure }))
-        : [];
+      return failures.flatMap((failure) => {
+        if (seenTitles.has(failure.title)) return [];
+        seenTitles.add(failure.title);
+        return [{ progress, failure }];
+      });
     });
   }
 
@@ -334,6 +345,7 @@ class ShardRun {
     const { budget, header, failFast } = this.#options;
     const seedsMax = budget.runs === null ? Infinity : ownedSeeds(budget.runs, header.shard);
     const findPlace = ({ left, begun }: TestProgress): number => left[0] ?? begun;
+
     while (!(failFast && this.#hasViolation) && !this.#neverStarts) {
       const share = this.#listUnrepeated().length > 0 ? 1 - REPEAT_SHARE : 1;
       const leftMs = share * (budget.forMs ?? Infinity) - this.#spentMs;
@@ -341,26 +353,26 @@ class ShardRun {
         .filter((one) => findPlace(one) < seedsMax)
         .toSorted((a, b) => findPlace(a) - findPlace(b));
       if (progress === undefined || leftMs <= 0) return;
+
       const { test, left, unfinished, unwritten } = progress;
       const place = findPlace(progress);
-      if (test.drawn && !test.simulated && place > 0 && leftMs < RUN_MIN_MS / 2) return;
-      if (left.shift() === undefined) unfinished.add(progress.begun++);
+      const isLaterRealRun = test.drawn && !test.simulated && place > 0;
+      if (isLaterRealRun && leftMs < RUN_MIN_MS / 2) return;
+      const isResumed = left.shift() !== undefined;
+      if (!isResumed) unfinished.add(progress.begun++);
+
       const seed = seedAt(header, place);
       const run = test.plan({ seed, leftMs, listed: test.findListed(seed) });
       // What an unpromised fault has broken must not be held against the database in a later run.
       const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
       const ended = await this.#runOnce(test, { ...run, mayShareCluster, usesLearned: test.drawn });
       if (ended === null) return;
+
       unfinished.delete(place);
       unwritten.push(ended);
       if (failFast && this.#hasViolation) this.#found.abort();
-      if (
-        !test.simulated ||
-        progress.done === 0 ||
-        performance.now() - this.#writtenAt >= BLOCK_MS
-      ) {
-        this.#writeBlock(progress);
-      }
+      const isBlockDue = performance.now() - this.#writtenAt >= BLOCK_MS;
+      if (!test.simulated || progress.done === 0 || isBlockDue) this.#writeBlock(progress);
     }
   }
 
@@ -372,7 +384,8 @@ class ShardRun {
     const { signal, onProgress } = this.#options;
     const { title, seed } = failure;
     const drawn = test.plan(failure);
-    // A simulation has left no directory, but repeats itself.
+
+    // A simulation has left no directory. It is deterministic, so another run records its trials.
     const again = failure.dir === null ? await this.#runOnce(test, drawn, true) : null;
     const dir = failure.dir === null ? again?.dir : join(dirname(this.#file), failure.dir);
     const recorded = dir ? readRecordedTest(dir) : null;
@@ -429,16 +442,18 @@ class ShardRun {
   }
 
   /**
-   * Writes the runs that have ended. None waits for an earlier one, so an interruption loses no
+   * Writes the runs that have ended. No run waits for an earlier one, so an interruption loses no
    * finding.
    */
   #writeBlock(progress: TestProgress): void {
     const { begun, unfinished, unwritten } = progress;
     const ended = unwritten.splice(0).toSorted((a, b) => a.seed - b.seed);
     if (ended.length === 0) return;
+
     const tookMs = this.#takeTime();
     progress.done += ended.length;
     progress.tookMs += tookMs;
+
     const test = this.#progress.indexOf(progress);
     const block = {
       kind: "block",
@@ -463,6 +478,7 @@ class ShardRun {
     const counted = (status: RunOutcome["status"]): number =>
       judged.filter((one) => one.status === status).length;
     const vacuous = judged.filter((one) => one.vacuous !== null).length;
+
     const failures = ended.flatMap((one) =>
       one.findings.map((found) => ({
         ...found,
@@ -474,6 +490,8 @@ class ShardRun {
         dir: one.dir,
       })),
     );
+
+    // Keep the first failure of each kind, and the quickest of the others.
     const kinds = [...new Set(failures.map(({ title }) => title))].map(
       (title) => [title, failures.filter((failure) => failure.title === title)] as const,
     );
@@ -484,7 +502,9 @@ class ShardRun {
         .toSorted((a, b) => a.costMs - b.costMs)
         .slice(0, FAILURES_MAX - 1),
     ]);
+
     const failed = ended.find(({ error }) => error !== null);
+    const failedIn = failed && progress.test.drawn ? `, in ${hideInCommand(failed.command)}` : "";
     const open = ended.find(({ result }) => result?.status === "unknown");
     progress.failed += ended.length - outcomes.length;
     return {
@@ -495,10 +515,7 @@ class ShardRun {
       vacuous,
       unknown: counted("unknown") - vacuous,
       failed: ended.length - outcomes.length,
-      error:
-        failed === undefined
-          ? null
-          : `${failed.error}${progress.test.drawn ? `, in ${hideInCommand(failed.command)}` : ""}`,
+      error: failed === undefined ? null : `${failed.error}${failedIn}`,
       costMs: Math.round(ended.reduce((sum, { costMs }) => sum + costMs, 0)),
       exercised: sumExercised(outcomes.map(({ exercised }) => exercised)),
       passed: ended.flatMap(({ listed, result }) =>
@@ -521,17 +538,18 @@ class ShardRun {
   ): CampaignFailure[] {
     const kept = new Set<string>();
     for (const failure of failures) {
-      const isWanted =
-        earlier.filter(({ title, dir }) => title === failure.title && dir !== null).length <
-        FAILURES_MAX;
-      const dir = isWanted ? failure.dir : null;
+      const withFolder = earlier.filter(
+        ({ title, dir }) => title === failure.title && dir !== null,
+      );
+      const dir = withFolder.length < FAILURES_MAX ? failure.dir : null;
       if (dir !== null) kept.add(dir);
-      // Only its directory has the trials of a real run. Its options would draw others.
-      const command =
-        (test.drawn && dir !== null && ended.find((one) => one.dir === dir)?.like) ||
-        failure.command;
+
+      // Only the directory of a real run has its trials. Its options would draw others.
+      const run = test.drawn && dir !== null ? ended.find((one) => one.dir === dir) : undefined;
+      const command = run?.like ?? failure.command;
       earlier.push({ ...failure, command, dir: dir === null ? null : `runs/${basename(dir)}` });
     }
+
     removeFolders(ended.filter(({ dir }) => dir !== null && !kept.has(dir)));
     return earlier.slice(earlier.length - failures.length);
   }
@@ -540,7 +558,7 @@ class ShardRun {
     return join(dirname(this.#file), "runs");
   }
 
-  /** Returns null if the run was interrupted. `isKept`: it gets a directory. */
+  /** Returns null if the run was interrupted. The run gets a directory if `isKept`. */
   async #runOnce(
     test: CampaignTest,
     run: CampaignRun,
@@ -549,15 +567,17 @@ class ShardRun {
     const { test: planned, command, suite, listed, mayShareCluster, usesLearned } = run;
     const like = formatLikeCommand(planned);
     const out = this.#runsFolder;
-    // After a violation the cluster may be broken, and a new one tells more.
+    // After a violation the cluster may be broken, so a run on a new one is more useful.
     const about = test.drawn ? { command: like, failFast: !test.simulated } : { command, suite };
     const request = { test: planned, usesLearned, kept: isKept ? { ...about, out } : null };
+
     const stop = test.simulated ? undefined : this.#found.signal;
     let ended = await this.#runner.evaluate({ ...request, mayShareCluster }, "outcome", stop);
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
     if (ended?.result === null && test.drawn && !test.simulated) {
       ended = await this.#runner.evaluate(request, "outcome", stop);
     }
+
     return (
       ended && {
         ...ended,

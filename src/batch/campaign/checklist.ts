@@ -48,8 +48,8 @@ export type ChecklistRun = Readonly<z.output<typeof checklistRunSchema>>;
 const RUN_MS = 20_000;
 
 /**
- * The first runs of a campaign, which have each pair once. Null: this run is drawn at random, as
- * are all after the last.
+ * Orders the first runs of a campaign, which cover each pair once. A null stands for a run that is
+ * drawn at random, as are all runs after the end of the list.
  *
  * At first the workloads of a kind share its trials, so that every workload has a turn and
  * every kind meets every trial. The other pairs can take hours, so they alternate with random
@@ -65,6 +65,9 @@ export function orderChecklist(
   for (const workload of shuffle(workloads, pick, "workloads")) {
     addTo(kinds, workload.kind, workload);
   }
+
+  // Each trial of a kind is assigned to one of its workloads. `isShare` selects either those pairs
+  // or all the others.
   const listRuns = (isShare: boolean): readonly ChecklistRun[] =>
     takeTurns(
       [...kinds].map(([kind, members]) => {
@@ -74,13 +77,12 @@ export function orderChecklist(
         const order = shuffle([...all.values()], pick, kind).toSorted(
           (a, b) => Number(b.isFullSpeed) - Number(a.isFullSpeed),
         );
+
         return takeTurns(
           members.map(({ name: workload, options, trials }, member) => {
-            const own = order.flatMap(({ name }, i) =>
-              (i % members.length === member) === isShare
-                ? trials.filter((one) => one.name === name)
-                : [],
-            );
+            const own = order
+              .filter((_, i) => (i % members.length === member) === isShare)
+              .flatMap(({ name }) => trials.filter((one) => one.name === name));
             return divide(own).map((names) => ({
               workload,
               ...(options && { options }),
@@ -90,6 +92,7 @@ export function orderChecklist(
         );
       }),
     );
+
   return [...listRuns(true), ...listRuns(false).flatMap((run) => [null, run])];
 }
 
@@ -122,7 +125,7 @@ export interface WorkloadCoverage {
   readonly missing: readonly string[];
 }
 
-/** `passed`: the trials that valid runs have tested. */
+/** Finds the covered trials of each workload. `passed` has the trials that valid runs tested. */
 export const measureCoverage = (
   { workloads }: Checklist,
   passed: readonly ChecklistRun[],

@@ -61,7 +61,7 @@ const EVEN_ATTEMPTS = 10;
 /** What a campaign asks of the test of one seed. */
 export interface DrawRequest {
   readonly seed: number;
-  /** It is among the faults, whether the database promises to survive it or not. */
+  /** A fault that the test must have, whether or not the database promises to survive it. */
   readonly hazard?: Hazard;
   /** The time that is left, ms. It shortens a real run. Default: enough. */
   readonly leftMs?: number;
@@ -73,8 +73,8 @@ export interface DrawRequest {
 }
 
 /**
- * `given`: options that every test has. The same arguments give the same test on machines that
- * support the same faults.
+ * Draws the test for a seed. Every test has the options in `given`. The same arguments give the
+ * same test on machines that support the same faults.
  */
 export function drawTest(
   source: LoadedTest,
@@ -90,18 +90,19 @@ export function drawTest(
     if (drawn.ok) return drawn;
     problems.push(drawn.problems);
   }
-  // What every attempt ran into is the fault of the given options.
+
+  // A problem that every attempt ran into must come from the given options.
   const [first = []] = problems;
   const common = first.filter((problem) => problems.every((others) => others.includes(problem)));
   return { ok: false, problems: common.length > 0 ? common : first };
 }
 
 /**
- * Each workload that a campaign may draw, with the trials of its standard plan. One of them
+ * Lists each workload that a campaign may draw, with the trials of its standard plan. One workload
  * also gets all other kinds of faults, and the other numbers of nodes that the database offers.
  *
- * Null: the options say which trials a run has or how long it takes, or it is simulated.
- * Simulations are so many that random trials soon reach every situation, at a lower cost.
+ * Returns null if the options say which trials a run has or how long it takes, or if it is
+ * simulated. Simulations are so many that random trials soon reach every situation more cheaply.
  */
 export function createChecklist(source: LoadedTest, given: Setting): Checklist | null {
   // Nothing is drawn yet: this request only selects the cluster of the checklist.
@@ -109,6 +110,7 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
   const request = { seed: 0, listed: { workload: "", trials: [] } };
   const subject = new Draft(source, given, request, { pick, spread: pick }).describeChecklist();
   if (subject === null) return null;
+
   const listTrials = (workload: string, options?: Setting) => {
     const whole = drawTest(source, given, {
       seed: 0,
@@ -124,6 +126,7 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
       isFullSpeed: trials[0]!.load !== undefined,
     }));
   };
+
   const workloads = subject.tests
     .map((test) => ({
       name: test.workload.name,
@@ -131,8 +134,9 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
       trials: listTrials(test.workload.name),
     }))
     .filter(({ trials }) => trials.length > 0);
-  // Other sizes and other faults test what lies below all workloads. So one is enough, and distinct
-  // values show every lost write.
+
+  // Other sizes and other faults test code that all workloads share, so one workload is enough.
+  // With unique values, every lost write shows.
   const base = workloads.find(({ name }) => name === "unique-register") ?? workloads[0];
   if (base === undefined) return null;
   const usualSize = subject.tests[0]!.nodes.length;
@@ -145,6 +149,7 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
     );
     return trials.length === 0 ? [] : { name, kind: name, options, trials };
   });
+
   return { cluster: subject.cluster, workloads: [...workloads, ...variants] };
 }
 
@@ -176,8 +181,8 @@ const NOTHING_PROMISED =
 const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials", "nemesisInterval"];
 
 /**
- * Trying every workload and fault takes as long as a short simulation, and many seeds have the same
- * cluster.
+ * A cache for each test, by its options. Trying every workload and fault takes as long as a short
+ * simulation, and many seeds have the same cluster.
  */
 type Remembered<T> = WeakMap<LoadedTest, Map<string, T>>;
 const WORKLOADS_OF: Remembered<readonly TestSpec[]> = new WeakMap();
@@ -195,7 +200,7 @@ function remember<T>(all: Remembered<T>, source: LoadedTest, options: Setting, f
 const toField = (name: string): string =>
   name in TEST_OPTIONS || name.startsWith("set ") ? name : `set ${toKebabCase(name)}`;
 
-/** The options of one attempt. Each step adds to those before. */
+/** The options of one attempt to draw a test. Each step adds to the options of the steps before. */
 class Draft {
   readonly #source: LoadedTest;
   readonly #seed: number;
@@ -212,7 +217,7 @@ class Draft {
   #inherited: GivenOptions;
   /** Kinds of faults that nobody asked for. The run counts as a test of those that took effect. */
   #optional: readonly string[] = [];
-  /** The numbers of nodes that were drawn from. */
+  /** The cluster sizes from which the number of nodes was drawn. */
   #sizes: readonly number[] = [];
 
   constructor(
@@ -239,11 +244,13 @@ class Draft {
     this.#drawLoad(calm.value);
     const problem = this.#drawFaults(calm.value);
     if (problem !== null) return { ok: false, problems: [problem] };
+
     const { nemesis: named, trials } = this.#options;
     const isExpanded = named === "all" || (named === undefined && trials !== undefined);
     const planned = isExpanded ? planTest(this.#load()) : planOnCluster(this.#load(), cluster);
     if (!planned.ok) return planned;
     if (!expectsSomething(planned.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
+
     const { test } = planned.value;
     const nemesis = {
       ...test.nemesis,
@@ -256,8 +263,8 @@ class Draft {
   }
 
   /**
-   * The options of the cluster, and a test without faults for each workload. Null: the campaign has
-   * no checklist.
+   * Returns the options of the cluster, and a test without faults for each workload. Returns null
+   * if the campaign has no checklist.
    */
   describeChecklist(): {
     readonly cluster: string;
@@ -270,6 +277,7 @@ class Draft {
       (name) => this.#has(name),
     );
     if (isFixed || "trials" in this.#options || this.#givenKinds === "none") return null;
+
     const options = formatArguments(this.#options);
     if (!this.#bringsWorkload(cluster) && !this.#has("workload")) {
       return { cluster: options, sizes: this.#sizes, tests: this.#listWorkloads(cluster) };
@@ -296,7 +304,7 @@ class Draft {
     );
   }
 
-  /** Unless the option has a value already. */
+  /** Sets those of the options that have no value yet. */
   #add(options: { readonly [name: string]: string | number | null }): void {
     for (const [name, value] of Object.entries(options)) {
       if (value !== null && !this.#has(name)) {
@@ -311,30 +319,29 @@ class Draft {
     }
   }
 
-  /** Null after adding problems. */
+  /** Returns null if the cluster cannot be configured, and adds the reasons to `problems`. */
   #drawCluster(problems: string[]): PlanContext | null {
     const { database } = this.#source;
     const clusters =
       database.listChoices?.(readDatabaseSettings(database, this.#load().options, problems)) ?? [];
-    // The checklist runs on the first of all choices.
+
+    // The checklist runs on the first value of each choice.
     const pick: LabelledDraw = (name) => {
       if (this.#request.listed) return 0;
       return name === "nodes" || name === "cluster" ? this.#spread(name) : this.#pick(name);
     };
     const { nodes = [null], ...settings }: Choices =
       clusters.length === 0 ? {} : pickOne(clusters, pick("cluster"));
-    // These name the nodes, or count them.
+
+    // Each of these options names or counts the nodes, so their number cannot be drawn.
     const isPlaced = ["nodes", "faults", "hosts", "datacenters", "readQuorum", "writeQuorum"].some(
       (name) => this.#has(name),
     );
     this.#sizes = isPlaced ? [] : nodes.filter((size) => size !== null).map(Number);
     const listedSize = this.#request.listed?.options?.["nodes"];
-    this.#choose(
-      isPlaced
-        ? settings
-        : { nodes: this.#sizes.includes(Number(listedSize)) ? [listedSize!] : nodes, ...settings },
-      pick,
-    );
+    const sizeChoices = this.#sizes.includes(Number(listedSize)) ? [listedSize!] : nodes;
+    this.#choose(isPlaced ? settings : { nodes: sizeChoices, ...settings }, pick);
+
     const cluster = configureCluster(this.#load(), this.#seed, problems);
     if (cluster === null || problems.length > 0) return null;
     const usual = normalizeOptions(cluster.database.defaults, () => undefined);
@@ -368,13 +375,14 @@ class Draft {
         return planned.ok && expectsSomething(planned.value.test) ? planned.value.test : [];
       }),
     );
+
     // Weaker models than linearizability often stay undecided if values repeat.
-    const telling = tests.filter(({ claims, workload: { name } }) =>
+    const decisive = tests.filter(({ claims, workload: { name } }) =>
       claims.some(
         (claim) => claim !== "converges" && !(claim === "consistency" && name === "register"),
       ),
     );
-    return telling.length > 0 ? telling : tests;
+    return decisive.length > 0 ? decisive : tests;
   }
 
   /** Returns the test so far, without faults. */
@@ -382,17 +390,15 @@ class Draft {
     const { database } = cluster;
     this.#subject = this.#options;
     if (this.#bringsWorkload(cluster)) return this.#planCalm(cluster);
+
     const tests = this.#has("workload") ? [] : this.#listWorkloads(cluster);
     const { listed } = this.#request;
     if (tests.length > 0) {
-      this.#add({
-        workload:
-          listed?.options?.["workload"] ??
-          listed?.workload ??
-          chooseWorkload(tests, this.#spread("workload")),
-      });
+      const listedWorkload = listed?.options?.["workload"] ?? listed?.workload;
+      this.#add({ workload: listedWorkload ?? chooseWorkload(tests, this.#spread("workload")) });
     }
     this.#subject = this.#options;
+
     const name = this.#options["workload"] ?? String(this.#inherited["workload"]);
     // A delete is a write of null, and a definition does not say whether its store reads that back
     // as absent. The checklist calls a workload covered, so none of its operations is left out.
@@ -411,15 +417,14 @@ class Draft {
   }
 
   #drawLoad({ test, database }: PlannedTest): void {
+    // Draws uniformly on a logarithmic scale.
     const between = (low: number, high: number, label: string): number =>
       low * (high / low) ** this.#pick(label);
+
     // Each node has a client that writes and one that reads.
-    this.#add({
-      concurrency: Math.max(
-        2 * test.nodes.length,
-        pickOne([4, 10, 16, 32], this.#pick("concurrency")),
-      ),
-    });
+    const drawnClients = pickOne([4, 10, 16, 32], this.#pick("concurrency"));
+    this.#add({ concurrency: Math.max(2 * test.nodes.length, drawnClients) });
+
     const hasLimit =
       this.#has("timeLimit") || this.#has("faults") || this.#request.listed !== undefined;
     if (test.simulated !== true) {
@@ -434,7 +439,8 @@ class Draft {
       });
       return;
     }
-    // A simulation costs its operations, and not its time.
+
+    // The cost of a simulation depends on the number of its operations, and not on its duration.
     const limitMs = hasLimit ? test.timeLimitMs : between(1500, 6000, "time");
     this.#add({
       timeLimit: hasLimit ? null : formatMs(limitMs),
@@ -450,7 +456,7 @@ class Draft {
     return this.#options["nemesis"] ?? this.#inherited["nemesis"]?.toString();
   }
 
-  /** Chooses the kinds and their words. Returns a problem, or null. */
+  /** Chooses the kinds of faults and their parameters. Returns a problem, or null. */
   #drawFaults(planned: PlannedTest): string | null {
     const given = this.#givenKinds;
     const { listed, hazard } = this.#request;
@@ -466,30 +472,12 @@ class Draft {
       };
       return null;
     }
-    if (
-      this.#has("faults") ||
-      given === "none" ||
-      (given === undefined && "trials" in this.#options)
-    ) {
-      return null;
-    }
-    const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
-      listPossibleFaults(planned, replanTest),
-    );
-    const promised = possible.filter(
-      ({ keepsClaims }) => keepsClaims || planned.test.checkers !== undefined,
-    );
-    const chosen =
-      given === undefined || given === "all"
-        ? drawSome(
-            promised,
-            given === "all" || this.#spread("kinds") > 0.5 ? 1 : 0.5,
-            this.#pick,
-            "kinds",
-          )
-        : given
-            .split(",")
-            .map((kind) => possible.find((one) => one.kind === kind) ?? { kind, params: {} });
+
+    const areFaultsFixed =
+      this.#has("faults") || given === "none" || (given === undefined && "trials" in this.#options);
+    if (areFaultsFixed) return null;
+
+    const chosen = this.#chooseFaults(planned, given);
     const added = hazard === undefined ? undefined : findHazard(planned, hazard, replanTest);
     if (added === null) {
       return `--with-faults ${hazard}: this cluster does not support it (see kvtest doctor)`;
@@ -500,29 +488,52 @@ class Draft {
     ];
     const kinds = faults.map(({ kind }) => kind);
     if (kinds.length === 0) return null;
+
     if (given === undefined && kinds.length > 1) this.#optional = kinds;
     this.#options = { ...this.#options, nemesis: kinds.join(",") };
     if (!this.#has("nemesisInterval") && !("trials" in this.#options)) {
       this.#options = { ...this.#options, random: "" };
     }
-    // The first word is the usual one, such as SIGKILL.
-    for (const [param, words] of faults.flatMap(({ params }) =>
-      Object.entries<readonly string[]>(params),
-    )) {
-      const some =
-        this.#pick(`usual/${param}`) < 0.5
-          ? words.slice(0, 1)
-          : drawSome(words, 0.5, this.#pick, param);
-      this.#add({ [param]: some.join(",") });
-    }
+    this.#drawFaultParams(faults);
     return null;
   }
+
+  /** Returns the faults that `given` names, or else draws some under which the claims must hold. */
+  #chooseFaults(planned: PlannedTest, given: string | undefined): readonly ChosenFault[] {
+    const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
+      listPossibleFaults(planned, replanTest),
+    );
+    if (given !== undefined && given !== "all") {
+      return given
+        .split(",")
+        .map((kind) => possible.find((one) => one.kind === kind) ?? { kind, params: {} });
+    }
+
+    // Half of the tests have every kind, and the others have about half of the kinds.
+    const promised = possible.filter(
+      ({ keepsClaims }) => keepsClaims || planned.test.checkers !== undefined,
+    );
+    const hasEveryKind = given === "all" || this.#spread("kinds") > 0.5;
+    return drawSome(promised, hasEveryKind ? 1 : 0.5, this.#pick, "kinds");
+  }
+
+  #drawFaultParams(faults: readonly ChosenFault[]): void {
+    const params = faults.flatMap((fault) => Object.entries<readonly string[]>(fault.params));
+    for (const [param, words] of params) {
+      // The first word is the usual one, such as SIGKILL.
+      const isUsual = this.#pick(`usual/${param}`) < 0.5;
+      const some = isUsual ? words.slice(0, 1) : drawSome(words, 0.5, this.#pick, param);
+      this.#add({ [param]: some.join(",") });
+    }
+  }
 }
+
+type ChosenFault = Pick<PossibleFault, "params"> & { readonly kind: string };
 
 /** A shorter run would hardly get beyond its first trial. */
 export const RUN_MIN_MS = 5000;
 
-/** Each item with this probability, and at least one if there is any. */
+/** Draws each item with the probability `rate`, and at least one if there is any. */
 function drawSome<T>(
   all: readonly T[],
   rate: number,
@@ -534,8 +545,8 @@ function drawSome<T>(
 }
 
 /**
- * The checker of its workload. Those for single anomalies of transactions count as one kind, beside
- * the one for all.
+ * The kind of a test is the checker of its workload. The workloads for single anomalies of
+ * transactions count as one kind, apart from the one that checks for all anomalies.
  */
 function findKind({ workload: { name, check } }: TestSpec): string {
   const checker = check && checkerForWorkload(check.name);
@@ -543,14 +554,14 @@ function findKind({ workload: { name, check } }: TestSpec): string {
   return isNarrow ? "anomalies" : (checker ?? "registers");
 }
 
-/** Each kind gets the same share. */
+/** Maps `share`, from 0 to 1, to a workload, so that each kind of workload is equally likely. */
 function chooseWorkload(tests: readonly TestSpec[], share: number): string {
   const kinds = new Map<string, string[]>();
   for (const test of tests) addTo(kinds, findKind(test), test.workload.name);
   return pickOne(pickOne([...kinds.values()], share), (share * kinds.size) % 1);
 }
 
-/** With two digits, to keep commands readable. */
+/** Rounds to two significant digits, to keep commands readable. */
 function formatMs(ms: number): string {
   const rounded = Math.max(1, Math.round(Number(ms.toPrecision(2))));
   return rounded < 1000 ? `${rounded}ms` : `${rounded / 1000}s`;

@@ -6,7 +6,7 @@ import { formatPercent } from "../../diagnosis/format.js";
 import type { RecheckedFailure } from "./campaign-file.js";
 import type { CampaignReport } from "./campaign-report.js";
 
-/** Known failures that ended like this, in tests that do not document a bug. */
+/** Lists the known failures whose repetition had this status, in tests that should be valid. */
 export const listRepeated = (
   { known, tests }: CampaignReport,
   status: Validity,
@@ -22,41 +22,50 @@ export const hasViolation = (report: CampaignReport): boolean =>
   report.tests.some(({ expected, invalid }) => expected === "valid" && invalid > 0) ||
   listRepeated(report, "invalid").length > 0;
 
-/** What the runs leave open, in words. */
-export const listOpenQuestions = (report: CampaignReport): readonly string[] => [
-  ...report.tests
-    .filter(({ runs, vacuous, unknown }) => (vacuous + unknown) / runs > report.unknownMax)
+/** Describes what the runs leave open. Each of these makes the campaign inconclusive. */
+export function listOpenQuestions(report: CampaignReport): readonly string[] {
+  const { tests, unknownMax } = report;
+
+  const accepted = unknownMax === 0 ? "none" : formatPercent(unknownMax);
+  const undecided = tests
+    .filter(({ runs, vacuous, unknown }) => (vacuous + unknown) / runs > unknownMax)
     .map(
       ({ name, runs, vacuous, unknown }) =>
-        `${name}: ${vacuous + unknown} of ${formatCount(runs, "run")} proved nothing (--allow-unknown accepts ${report.unknownMax === 0 ? "none" : formatPercent(report.unknownMax)})`,
-    ),
-  ...report.tests
+        `${name}: ${vacuous + unknown} of ${formatCount(runs, "run")} proved nothing (--allow-unknown accepts ${accepted})`,
+    );
+
+  // A single stall is excused if it was repeated and did not recur.
+  const stalled = tests
     .filter(
       ({ stalls }) => stalls !== null && (stalls.violated > 1 || stalls.repeated?.recurred !== 0),
     )
     .map(
       ({ name }) =>
         `${name}: the database did not recover after the faults, and that was no exception`,
-    ),
-  // A single run may do without them, but if they never work, the nodes may have another way to
-  // talk.
-  ...report.tests
+    );
+
+  // A partition may have no effect in a single run. If none ever has, the nodes may have another
+  // way to communicate.
+  const neverPartitioned = tests
     .filter(
       ({ drawn, exercised: { faults, idle } }) =>
         drawn && "partition" in idle && !("partition" in faults),
     )
-    .map(({ name }) => `${name}: no partition had an effect`),
-  ...listRepeated(report, "unknown").map(
+    .map(({ name }) => `${name}: no partition had an effect`);
+
+  const unchecked = listRepeated(report, "unknown").map(
     ({ test, seed }) => `${test}: the known failure with seed ${seed} ended without a verdict`,
-  ),
-];
+  );
+  return [...undecided, ...stalled, ...neverPartitioned, ...unchecked];
+}
 
 /**
- * valid: the campaign is complete, and its runs confirm what each test expects. invalid: a run
- * refutes that.
+ * A campaign is valid if it is complete and its runs confirm what each test expects. It is invalid
+ * if a test that should be valid has a violation.
  */
 export function judgeCampaign(report: CampaignReport): Validity {
   if (hasViolation(report)) return "invalid";
+
   const isOpen = report.tests.some(
     ({ expected, judged, invalid, failed }) =>
       judged === 0 || failed > 0 || (expected === "invalid" && invalid === 0),

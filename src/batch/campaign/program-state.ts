@@ -30,7 +30,7 @@ export const programStateSchema = z.object({
 });
 export type ProgramState = Readonly<z.output<typeof programStateSchema>>;
 
-/** Other files without a commit may be output, such as logs. */
+/** Only these files count among those without a commit. Others may be output, such as logs. */
 const SOURCE =
   /\.([cm]?[jt]sx?|py|rb|go|rs|c|cc|cpp|h|hpp|java|kt|scala|clj|exs?|erl|hs|ml|cs|zig|lua|php|sh|sql|ya?ml|toml|conf)$/;
 const SKIPPED_FOLDER = /^(\..*|node_modules|runs|target|__pycache__)$/;
@@ -46,23 +46,22 @@ export function readProgramState(
     git(...args)
       ?.split("\0")
       .filter(Boolean) ?? [];
+
   let uncommitted: readonly string[];
   if (databases.every((database) => database.listFiles === undefined)) uncommitted = [];
   else if (commit === null) uncommitted = listFiles(".");
   else uncommitted = list("ls-files", "-z", "--others", "--exclude-standard");
 
+  const isSource = (file: string): boolean => {
+    const folders = file.split("/").slice(0, -1);
+    return SOURCE.test(file) && !folders.some((name) => SKIPPED_FOLDER.test(name));
+  };
   const sources = [
     ...(suite === null ? [] : [relative(".", suite)]),
     ...(commit === null ? [] : listChangedFiles()),
-    ...uncommitted.filter(
-      (file) =>
-        SOURCE.test(file) &&
-        !file
-          .split("/")
-          .slice(0, -1)
-          .some((name) => SKIPPED_FOLDER.test(name)),
-    ),
+    ...uncommitted.filter(isSource),
   ];
+
   const programs = databases.flatMap((database) => database.listFiles?.() ?? []).filter(isFile);
   const digestAll = (files: readonly string[]) =>
     Object.fromEntries(files.toSorted().map((file) => [file, digest(file)]));
@@ -80,8 +79,8 @@ export function compareProgramStates(a: ProgramState, b: ProgramState): string |
 }
 
 /**
- * How the working directory differs from a recorded state, as far as it has the program at all;
- * null: it does not.
+ * Says how the working directory differs from a recorded state, or returns null if it does not.
+ * Recorded files that are missing here do not count as changed.
  */
 export function findChangeSince(state: ProgramState): string | null {
   const commit = git("rev-parse", "HEAD")?.trim() ?? null;
@@ -91,6 +90,7 @@ export function findChangeSince(state: ProgramState): string | null {
   });
   const changed = files.find(([file, was]) => ![was, MISSING].includes(digest(file)))?.[0];
   if (changed !== undefined) return `${changed} has changed`;
+
   if (commit === null || state.commit === null) return null;
   if (commit !== state.commit) {
     return `it tested commit ${shortCommit(state.commit)}, and this is ${shortCommit(commit)}`;
@@ -115,14 +115,10 @@ function listFiles(root: string): readonly string[] {
   const files: string[] = [];
   for (const folder of folders) {
     for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true })) ?? []) {
-      if (entry.isFile()) files.push(join(folder, entry.name));
-      else if (
-        entry.isDirectory() &&
-        !SKIPPED_FOLDER.test(entry.name) &&
-        folders.length < FOLDERS_MAX
-      ) {
-        folders.push(join(folder, entry.name));
-      }
+      const path = join(folder, entry.name);
+      if (entry.isFile()) files.push(path);
+      const isSearched = entry.isDirectory() && !SKIPPED_FOLDER.test(entry.name);
+      if (isSearched && folders.length < FOLDERS_MAX) folders.push(path);
     }
   }
   return files;

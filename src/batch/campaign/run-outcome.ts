@@ -40,26 +40,27 @@ const counts = z.record(z.string(), z.int().nonnegative());
 
 /** What runs did to the database. */
 export const exercised = z.object({
-  /** Runs by their workload, and by their number of nodes. */
+  /** The number of runs with each workload. */
   workloads: counts,
+  /** The number of runs with each number of nodes. */
   nodes: counts,
   /** Faults that took effect, by kind. */
   faults: counts,
-  /** Those that did not. */
+  /** Faults that had no effect, by kind. */
   idle: counts,
   /** Nodes that were stopped by a fault and started again. */
   restarts: z.int().nonnegative(),
   reached: reachedSchema,
   trials: z.int().nonnegative(),
-  /**
-   * Trials that waited for the cluster to go on without a node: those in which it did, their sum in
-   * ms, and the others.
-   */
+  /** Trials in which the cluster went on without a node that it had lost. */
   failovers: z.int().nonnegative(),
+  /** The total duration of those failovers. */
   failoversMs: z.number(),
+  /** Trials that waited for a failover in vain. */
   missedFailovers: z.int().nonnegative(),
-  /** Operations of the trials, and those of them that succeeded. */
+  /** The operations of the trials. */
   operations: z.int().nonnegative(),
+  /** How many of the operations succeeded. */
   succeeded: z.int().nonnegative(),
 });
 export type Exercised = Readonly<z.output<typeof exercised>>;
@@ -75,6 +76,7 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
     }
     return Object.fromEntries(merged);
   };
+
   return {
     workloads: merge("workloads"),
     nodes: merge("nodes"),
@@ -91,7 +93,10 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
   };
 }
 
-/** Reported like a violation, but it proves nothing unless it recurs. */
+/**
+ * The checker that finds a database which did not recover. That is reported like a violation, but
+ * proves nothing unless it recurs.
+ */
 export const NO_RECOVERY = "completed";
 
 /**
@@ -110,11 +115,11 @@ export interface RunOutcome {
   readonly because: string;
   /** One for each distinct defect. */
   readonly violations: readonly FoundViolation[];
-  /** Those that were proven before the first fault of a kind that a database may not survive. */
+  /** The violations that were proven before the first fault that a database may not survive. */
   readonly beforeHazards: readonly FoundViolation[];
   /**
-   * The database did not serve its clients again after the faults; null: it did, or the run is
-   * invalid.
+   * Set if the database did not serve its clients again after the faults, and the verdict is
+   * therefore unknown.
    */
   readonly stall: FoundViolation | null;
   readonly exercised: Exercised;
@@ -131,15 +136,17 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
   const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
   const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
   const incomplete = claimed.find(
-    // Those of this checker.
+    // The name of the checker determines the type of its details.
     ({ checker, details }) =>
       checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
   );
+
   const trials = listTrials(history);
   const violations = describeViolations(history, verdict);
   const hazard = history.faults.find(({ f }) =>
     Object.values(HAZARDOUS).some(({ kind }) => kind === f),
   );
+
   return {
     stall:
       incomplete === undefined || verdict.status !== "unknown"

@@ -18,9 +18,8 @@ export function formatAnnotations(
     const { name, index, outcome, because, flaky, attempts } = result;
     if (outcome === "pass" && !flaky) return [];
     const line = tests[index]?.line ?? null;
-    const place = [`file=${escapeProperty(file)}`, ...(line === null ? [] : [`line=${line}`])].join(
-      ",",
-    );
+    const place = `file=${escapeProperty(file)}${line === null ? "" : `,line=${line}`}`;
+
     const level = outcome === "pass" ? "warning" : "error";
     const first = attempts[0]?.because ?? "";
     const reason = flaky
@@ -49,19 +48,17 @@ export function formatSummary(suite: string, results: readonly TestResult[]): st
     const truncated = text.length > CELL_MAX ? `${text.slice(0, CELL_MAX)}...` : text;
     return `| ${escapeCell(name)} | ${flaky ? "flaky" : OUTCOME_LABELS[outcome]} | ${seconds.toFixed(1)} s | ${escapeCell(truncated)} |`;
   });
+
   const details = results.flatMap(({ name, outcome, attempts }) => {
     const { details: lines = [], command = "" } = attempts.at(-1) ?? {};
     const all = [...lines, ...(outcome === "pass" ? [] : [`reproduce: ${command}`])];
+    if (all.length === 0) return [];
+
     // Unlike a fence, indentation cannot be ended by output of the database.
-    return all.length === 0
-      ? []
-      : [
-          `### ${escapeCell(name)}`,
-          "",
-          ...all.flatMap((line) => line.split(/[\r\n]/)).map((line) => `    ${line}`),
-          "",
-        ];
+    const indented = all.flatMap((line) => line.split(/[\r\n]/)).map((line) => `    ${line}`);
+    return [`### ${escapeCell(name)}`, "", ...indented, ""];
   });
+
   return [
     `## kvtest: ${escapeCell(suite)}`,
     "",

@@ -7,7 +7,7 @@ import type { TestResult } from "./run-suite.js";
 
 /**
  * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.
- * `skipped`: the names of tests or trials.
+ * `skipped` has the names of the tests or trials that did not run.
  */
 export function formatJunit(
   suite: string,
@@ -18,6 +18,7 @@ export function formatJunit(
     results.filter((result) => result.outcome === outcome).length;
   const seconds = formatSeconds(results.flatMap(({ attempts }) => attempts));
   const counts = `tests="${results.length + skipped.length}" failures="${count("fail")}" errors="${count("unknown")}" skipped="${skipped.length}" time="${seconds}"`;
+
   const cases = [
     ...results.map((result) => formatTestCase(suite, result)),
     ...skipped.map(
@@ -42,6 +43,7 @@ function formatTestCase(
     const element = flaky ? "flakyFailure" : "rerunFailure";
     return `      <${element} type="${attempt.outcome}" message="${escapeAttribute(attempt.because)}"/>`;
   });
+
   const text = escapeText([because, "", ...(attempts.at(-1)?.details ?? [])].join("\n").trimEnd());
   let last: string[];
   if (outcome === "pass") last = [];
@@ -57,11 +59,9 @@ function formatTestCase(
     ...(outcomes === "" ? [] : [`load: ${outcomes}`]),
     ...listSituationLines(reached),
     ...untested.map(({ what, why }) => `not tested: ${what.join(", ")} (${why})`),
-    ...attempts.map(
-      ({ dir, otherDirs, seed, because, command }) =>
-        `${dir === null ? "" : `${[dir, ...otherDirs].join(", ")} (seed ${seed}): `}${because}\nreproduce: ${command}`,
-    ),
+    ...attempts.map(describeAttempt),
   ].join("\n");
+
   const logged = listLogged(attempts).join("\n");
   return [
     `    <testcase classname="${escapeAttribute(suite)}" name="${escapeAttribute(name)}" time="${formatSeconds(attempts)}">`,
@@ -73,10 +73,15 @@ function formatTestCase(
   ].join("\n");
 }
 
+function describeAttempt({ dir, otherDirs, seed, because, command }: Attempt): string {
+  const where = dir === null ? "" : `${[dir, ...otherDirs].join(", ")} (seed ${seed}): `;
+  return `${where}${because}\nreproduce: ${command}`;
+}
+
 const formatSeconds = (attempts: readonly Attempt[]): string =>
   (attempts.reduce((sum, { tookMs }) => sum + tookMs, 0) / 1000).toFixed(3);
 
-// XML cannot represent most control characters, so `visible` escapes them.
+// XML cannot represent most control characters, so they are written as escape sequences.
 const escapeText = (text: string): string =>
   text
     .split("\n")

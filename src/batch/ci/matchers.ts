@@ -38,7 +38,10 @@ const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = 
   linearizable: ["model", "stepsMax"],
 };
 
-/** @throws when the input is no valid history, with all problems and their lines */
+/**
+ * Reads a history from anything that the matchers accept (see `HistoryLike`).
+ * @throws when the input is no valid history, with all problems and their lines
+ */
 export const toHistory = (given: unknown): History => load(given, {}).history;
 
 function load(given: unknown, options: MatcherOptions): ReadHistory {
@@ -49,12 +52,10 @@ function load(given: unknown, options: MatcherOptions): ReadHistory {
   }
   if (typeof given === "string" || isHistory(given)) return loadHistory(given, options);
   if (given !== null && typeof given === "object" && Symbol.iterator in given) {
-    // Through the reader, which checks events and completes them: `index`, `time` and `key` are
-    // optional in JSON lines.
-    return loadHistory(
-      Array.from(given as Iterable<unknown>, (event) => JSON.stringify(event)).join("\n"),
-      options,
-    );
+    // The events pass through the reader of JSON lines, which checks them and fills in `index`,
+    // `time` and `key`.
+    const lines = Array.from(given as Iterable<unknown>, (event) => JSON.stringify(event));
+    return loadHistory(lines.join("\n"), options);
   }
   throw new TypeError(
     `invalid history: expected text, events or paired operations, got ${typeof given}`,
@@ -64,7 +65,7 @@ function load(given: unknown, options: MatcherOptions): ReadHistory {
 const isHistory = (given: unknown): given is History =>
   given !== null && typeof given === "object" && "operations" in given && "faults" in given;
 
-/** `claim` null: what `kvtest check` requires of this kind of history. */
+/** Checks `claim`. If it is null, checks what `kvtest check` requires of this kind of history. */
 function decideClaim(
   read: ReadHistory,
   claim: ClaimName | null,
@@ -117,6 +118,7 @@ function matchClaim(
       );
     }
   }
+
   const verdict = decideClaim(load(given, options ?? {}), claim, options ?? {});
   return toResult(verdict, `the history ${verb}`, what, isNot);
 }
@@ -153,6 +155,7 @@ export const matchers = {
       if (options !== undefined) {
         throw new TypeError("a run has been checked already, so toBeValid takes no options");
       }
+
       const verdict = illustrate(given.verdict, given.violations);
       const where = `report: ${given.dir}/report.html\nreproduce: ${given.rerun ?? chooseCommand(given.config, given.verdict.status)}`;
       const because = verdict.status === "valid" ? verdict.because : `${verdict.because}\n${where}`;

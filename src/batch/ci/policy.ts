@@ -5,16 +5,16 @@ import { toValidity, type Validity, worstValidity } from "../../../checker/verdi
 import type { SuiteTest } from "../../config/suite.js";
 import type { Outline } from "../../diagnosis/outline.js";
 
-/** unknown: inconclusive, and the suite does not accept that as passed. */
+/** The outcome is unknown if the test is inconclusive and the suite does not accept that. */
 export type TestOutcome = "pass" | "fail" | "unknown";
 
 export interface Attempt {
   /** The run directory with the worst verdict; null when the run failed. */
   readonly dir: string | null;
-  /** Those of the other clusters that have run some of the trials. */
+  /** The run directories of the other clusters that have run some of the trials. */
   readonly otherDirs: readonly string[];
   readonly seed: number;
-  /** Repeats this attempt. */
+  /** The command that repeats this attempt. */
   readonly command: string;
   /** The verdict without the limits. */
   readonly verdict: Validity;

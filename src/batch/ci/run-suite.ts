@@ -57,7 +57,7 @@ interface SuiteObserver {
 }
 
 export interface SelectedTest extends Pick<Sharing, "isWanted"> {
-  /** Its place in the suite. */
+  /** The index of the test in the suite. */
   readonly index: number;
   readonly test: SuiteTest;
 }
@@ -77,8 +77,8 @@ interface RunSuiteOptions extends Pick<Sharing, "jobs" | "onProgress"> {
 }
 
 /**
- * Stands for a test that could not run to its end, or for all tests after a mistake, so that a CI
- * server shows it.
+ * Creates a result for a test that could not run to its end, or for a whole suite that could not
+ * start, so that a CI server shows the failure.
  */
 export function describeFailure(
   because: string,
@@ -128,6 +128,7 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
       attempts.push(attempt);
       if (!shouldRetry(test, attempts)) break;
     }
+
     const last = attempts.at(-1);
     if (last === undefined || (options.signal.aborted && !countsIfInterrupted(last))) break;
     const { outcome, because } = last;
@@ -168,6 +169,7 @@ async function runAttempt(
   const seed = (test.planned.test.seed + (test.isSeeded ? 0 : earlier)) % 2 ** 32;
   const took = (): number => Math.round(performance.now() - began);
   const command = hideInCommand(options.command(test, seed));
+
   try {
     const planned = requirePlan(withOptions(test.planned.loaded, { seed }));
     const { file, out, signal, failFast, runObserver: observer, jobs } = options;
@@ -178,6 +180,7 @@ async function runAttempt(
         done < all ? [`The test ended after ${done} of ${formatCount(all, "trial")}.`] : [];
       options.onProgress(progress, clusters);
     };
+
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
     const ended: RunResult[] = [];
     const onRun = (run: RunResult): void => void ended.push(run);
@@ -192,22 +195,23 @@ async function runAttempt(
           onRun,
         })
       : [await run(common)];
+
     const joined = joinRuns(test, runs);
     updateLatestLink(out, basename(joined.dir));
+    const logged = [...runs, ...ended].flatMap(({ verdict }) => describeLogged(verdict) ?? []);
     return {
       ...joined,
       details: [...joined.details, ...unfinished],
-      logged: [
-        ...new Set([...runs, ...ended].flatMap(({ verdict }) => describeLogged(verdict) ?? [])),
-      ],
+      logged: [...new Set(logged)],
       seed,
       tookMs: took(),
     };
   } catch (error) {
-    // Such as a definition that does not fit its store.
+    // A mistake of the user, such as a definition that does not fit its store, ends the suite.
     if (error instanceof UsageError) throw error;
-    // For example, the database did not start. That refutes no claim, and no policy accepts it. The
-    // remaining tests still run.
+
+    // Another error, such as a database that did not start, refutes no claim, but no policy accepts
+    // it either. The remaining tests still run.
     const because = `the run failed: ${describeRunError(error)}`;
     return { ...describeFailure(because).attempts[0]!, seed, command, tookMs: took() };
   }
@@ -227,7 +231,7 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   const table = joinTables(runs.map((run) => run.table));
   const outlines = worst.map((run) => outlineVerdict({ ...run, violations }));
 
-  // A pass would say more than was tested.
+  // If a planned situation was never reached, a pass would claim more than was tested.
   const reached = findReached(runs.map((run) => run.verdict));
   const missed = verdict.status === "valid" ? describeMissed(listMissed(reached)) : "";
   const status = missed === "" ? verdict.status : "unknown";
@@ -257,7 +261,7 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   };
 }
 
-/** Null if no trial is to blame, as when a limit of the whole run was missed. */
+/** Returns null if no trial is to blame, as when a limit of the whole run was missed. */
 function keepFailedTrials(table: TrialTable | null): TrialTable | null {
   if (table === null) return null;
 
@@ -268,15 +272,16 @@ function keepFailedTrials(table: TrialTable | null): TrialTable | null {
 }
 
 /**
- * A simulation is quick and must repeat itself exactly, and a limit is a statement about the whole
- * run.
+ * Whether several clusters may divide the trials of a test. A simulation must repeat itself exactly
+ * and is quick anyway, and a limit is a statement about the whole run.
  */
 export const canShareTrials = ({ test }: PlannedTest): boolean =>
   test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;
 
-/** Null: as many as the machine has room for. */
+/** Returns how many clusters may run at once, or null for as many as the machine has room for. */
 async function limitJobs({ test }: PlannedTest, jobs: number | null): Promise<number | null> {
   if (test.database.isAttached === true || test.network === "hosts") return 1;
+
   // Without namespaces, two clusters of an unknown store might find each other, or use the same
   // files.
   const isContained =

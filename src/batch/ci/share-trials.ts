@@ -17,17 +17,18 @@ import { runSideBySide, countCores } from "../side-by-side.js";
 import { type TrialProgress, TrialQueue } from "./trial-queue.js";
 
 export interface Sharing {
-  /** The number of clusters. Null: as many as the machine has room for. */
+  /** The number of clusters, or null for as many as the machine has room for. */
   readonly jobs: number | null;
   /** Whether a new cluster is a fresh one. A database that was already running stays as it is. */
   readonly canRestart: boolean;
   /** Whether a trial belongs to this shard. */
   readonly isWanted: (trial: Trial) => boolean;
   readonly onProgress: (progress: TrialProgress, clusters: number) => void;
-  /** Gets the run of each cluster, also of one whose trials are repeated. */
+  /** Receives the run of each cluster, even if its trials are repeated later. */
   readonly onRun: (run: RunResult) => void;
 }
 
+/** Raises the number of clusters that run at once to `count`. */
 type Grow = (count: number) => void;
 
 /** Runs the test on a new cluster. */
@@ -63,13 +64,13 @@ export async function shareTrials(
 }
 
 interface Cluster {
-  /** Aborted if it is not needed. */
+  /** Aborted if the cluster is not needed. */
   readonly stop: AbortController;
   readonly startedMs: number;
   /** The free memory of the machine before it started. */
   readonly freeBytes: number;
   endedMs: number | null;
-  /** Null while it runs, and if it has failed with `error`. */
+  /** Null while the cluster runs, and if it has failed with `error`. */
   result: RunResult | null;
   error: unknown;
 }
@@ -84,7 +85,7 @@ class SharedTest {
   readonly #run: RunOnCluster;
   readonly #options: RunTestOptions & Sharing;
   readonly #queue: TrialQueue<Cluster>;
-  /** The titles of the violations so far. */
+  /** The patterns of the violations found so far. */
   readonly #findings = new Set<string>();
   #learned: Learned = {};
   #growing: NodeJS.Timeout | undefined;
@@ -143,24 +144,26 @@ class SharedTest {
       error: null,
     };
     this.clusters.push(cluster);
+
     let growing: NodeJS.Timeout | undefined;
     let startMs: number | undefined;
     const pickTrial = async (trials: readonly Trial[]): Promise<number | null> => {
       startMs ??= performance.now() - cluster.startedMs;
       const index = this.#queue.pick(cluster, trials, performance.now());
       const { progress } = this.#queue;
-      // The other clusters start when the first has found out what they all need to know.
-      if (
-        grow !== null &&
-        this.#growing === undefined &&
-        !trials.some((one) => one.measuresFailover)
-      ) {
-        growing = this.#growing = this.#keepGrowing(grow, trials, startMs);
+
+      // The other clusters start when the first has measured the failover, which they all need.
+      const needsFailover = trials.some((one) => one.measuresFailover);
+      if (grow !== null && this.#growing === undefined && !needsFailover) {
+        growing = this.#keepGrowing(grow, trials, startMs);
+        this.#growing = growing;
       }
+
       if (!this.#queue.hasTaken(cluster)) stop.abort();
       onProgress(progress, this.clusters.filter(isRunning).length);
       return index;
     };
+
     try {
       cluster.result = await this.#run({
         ...options,
@@ -169,16 +172,19 @@ class SharedTest {
         learned: this.#learned,
         observer: {
           ...completeObserver(options.observer),
-          learned: (facts) => void (this.#learned = { ...this.#learned, ...facts }),
+          learned: (facts) => {
+            this.#learned = { ...this.#learned, ...facts };
+          },
         },
       });
       onRun(cluster.result);
     } catch (error) {
       cluster.error = error;
-      // Its finding about unusual data has reached no verdict, so the next cluster must make it
+      // What this cluster found about unusual data is in no verdict, so the next one must find it
       // again.
       this.#learned = { failover: this.#learned.failover };
     }
+
     clearInterval(growing);
     cluster.endedMs = performance.now();
     if (options.failFast === true && isInvalid(cluster)) {
@@ -188,8 +194,8 @@ class SharedTest {
   }
 
   /**
-   * Adds one cluster at a time, so that each shows its cost before the next one starts. `startMs`:
-   * how long the first one took to start.
+   * Adds one cluster at a time, so that each shows its cost before the next one starts. `startMs`
+   * is how long the first one took to start.
    */
   #keepGrowing(grow: Grow, trials: readonly Trial[], startMs: number): NodeJS.Timeout {
     const { jobs } = this.#options;
@@ -203,15 +209,16 @@ class SharedTest {
       const { open, meanMs } = this.#queue.progress;
       // A cluster is worth starting only if there is at least as much work for it as its start
       // takes.
-      const useful =
-        open * Math.min(1, (meanMs ?? estimateDuration(trials) / trials.length) / startMs);
-      grow(Math.min(this.clusters.length + 1, Math.round(Math.min(useful, countAffordable()))));
+      const trialMs = meanMs ?? estimateDuration(trials) / trials.length;
+      const useful = open * Math.min(1, trialMs / startMs);
+      const wanted = Math.round(Math.min(useful, countAffordable()));
+      grow(Math.min(this.clusters.length + 1, wanted));
     }, GROWTH_INTERVAL_MS);
   }
 
   /**
-   * After several clusters have ended: returns those that count, and makes up for those without a
-   * verdict.
+   * Returns the clusters that count, after several have ended. The trials of those without a
+   * verdict run again on a single cluster.
    */
   async settle(): Promise<Cluster[]> {
     const needed = this.clusters.filter((one) => isInvalid(one) || !one.stop.signal.aborted);
@@ -219,6 +226,7 @@ class SharedTest {
       if (result !== null) rmSync(result.dir, { recursive: true, force: true });
     }
     if (needed.some(isInvalid)) return needed;
+
     const valid = needed.filter(isValid);
     const undecided = needed.filter((one) => !isValid(one));
     const { observer } = this.#options;
@@ -228,6 +236,7 @@ class SharedTest {
       );
     }
     if (valid.length > 0 && !undecided.some((one) => this.#queue.hasTaken(one))) return valid;
+
     observer?.note?.(
       "The trials without a verdict run again on a single cluster. --jobs 1 does that from the start.",
     );
@@ -252,7 +261,7 @@ class SharedTest {
 
 const isRunning = ({ endedMs }: Cluster): boolean => endedMs === null;
 
-/** The data of a cluster still grows after it was measured. */
+/** The share of the free memory to plan with. A cluster's data still grows after it is measured. */
 const MEMORY_SHARE = 0.5;
 
 /**
@@ -264,6 +273,7 @@ function watchMachine(clusters: readonly Cluster[]): () => number {
   const cores = countCores();
   const sumIdleMs = (): number => cpus().reduce((ms, { times }) => ms + times.idle, 0);
   const since = { ms: performance.now(), idleMs: sumIdleMs() };
+
   return () => {
     const nowMs = performance.now();
     const busyMs = cpus().length * (nowMs - since.ms) - (sumIdleMs() - since.idleMs);
@@ -273,11 +283,11 @@ function watchMachine(clusters: readonly Cluster[]): () => number {
     );
     const bytesEach =
       (clusters[0]!.freeBytes - process.availableMemory()) / clusters.filter(isRunning).length;
+
     // A trial at full speed takes all that the machine has. Most others wait, so a whole core has
     // room for a second cluster.
-    return Math.min(
-      Math.max(Math.min(2, 2 * cores), (cores * clusterMs) / Math.max(1, busyMs)),
-      (MEMORY_SHARE * clusters[0]!.freeBytes) / Math.max(1, bytesEach),
-    );
+    const byCpu = Math.max(Math.min(2, 2 * cores), (cores * clusterMs) / Math.max(1, busyMs));
+    const byMemory = (MEMORY_SHARE * clusters[0]!.freeBytes) / Math.max(1, bytesEach);
+    return Math.min(byCpu, byMemory);
   };
 }

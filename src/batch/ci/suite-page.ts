@@ -25,19 +25,19 @@ import { type TestOutcome, listLogged } from "./policy.js";
 import type { TestResult } from "./run-suite.js";
 
 export interface FinishedSuite {
-  /** As the user named it. */
+  /** The suite file, as the user named it. */
   readonly file: string;
   readonly startedAt: Date;
   readonly seed: number;
-  /** Those that were selected. */
+  /** The tests that were selected. */
   readonly tests: readonly { readonly index: number; readonly test: SuiteTest }[];
   readonly results: readonly TestResult[];
   readonly interrupted: boolean;
 }
 
 /**
- * Returns the path of the page. `out` has the runs of the suite. A failure is only a warning, so
- * that it hides no result.
+ * Writes the page into `out`, next to the runs of the suite, and returns its path. If that fails,
+ * warns and returns null, so that the results are still printed.
  */
 export function writeSuitePage(
   out: string,
@@ -56,7 +56,7 @@ export function writeSuitePage(
   }
 }
 
-/** The worst first. */
+/** The outcomes, from the worst to the best. */
 const OUTCOMES = ["fail", "unknown", "pass"] as const;
 const LABELS = { fail: "failed", unknown: "unknown", pass: "passed" } as const;
 const STATUSES = { fail: "invalid", unknown: "unknown", pass: "valid" } as const;
@@ -69,17 +69,12 @@ const COLUMNS = [
   { title: "Report" },
 ];
 
-function renderSuite({
-  file,
-  startedAt,
-  seed,
-  tests,
-  results,
-  interrupted,
-}: FinishedSuite): string {
+function renderSuite(suite: FinishedSuite): string {
+  const { file, startedAt, seed, tests, results, interrupted } = suite;
   const select = (outcome: TestOutcome) => results.filter((result) => result.outcome === outcome);
   const sorted = OUTCOMES.flatMap(select);
   const unfinished = tests.filter(({ index }) => !results.some((result) => result.index === index));
+
   const counts = [
     ...OUTCOMES.map((outcome) => ({ count: select(outcome).length, label: LABELS[outcome] })),
     { count: unfinished.length, label: "not finished" },
@@ -96,6 +91,7 @@ function renderSuite({
       NONE,
     ]),
   ];
+
   return renderExperimentPage({
     kind: "suite",
     startedAt: startedAt.toISOString(),
@@ -132,19 +128,14 @@ function explainResult(results: readonly TestResult[], isInterrupted: boolean): 
 const renderLabel = (status: Validity, text: string): Html =>
   html`<span class="verdict ${status}">${renderVerdictIcon(status)} ${text}</span>`;
 
-function listCells({
-  name,
-  outcome,
-  flaky,
-  expected,
-  expect,
-  attempts,
-}: TestResult): readonly Content[] {
+function listCells(result: TestResult): readonly Content[] {
+  const { name, outcome, flaky, expected, expect, attempts } = result;
   const label = flaky ? `flaky: passed at attempt ${attempts.length}` : LABELS[outcome];
   const note =
     expected === "invalid"
       ? "a violation is expected"
       : `expected: ${expect.join(", ") || "nothing"}`;
+
   const links = attempts.flatMap(({ dir, otherDirs }, i) =>
     [dir, ...otherDirs].map((one, cluster) => {
       const parts = [
@@ -154,6 +145,7 @@ function listCells({
       return renderLink(one, parts.filter(Boolean).join(", ") || "report");
     }),
   );
+
   return [
     name,
     html`${renderLabel(STATUSES[outcome], label)}<small>${note}</small>`,

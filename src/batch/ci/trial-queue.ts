@@ -5,9 +5,9 @@ import { type Trial, dropRepeated } from "../../core/trial.js";
 export interface TrialProgress {
   readonly done: number;
   readonly all: number;
-  /** Those that no cluster has taken yet. */
+  /** The number of trials that no cluster has taken yet. */
   readonly open: number;
-  /** The mean time of those that are done, with their read-backs. Null: none is. */
+  /** The mean duration of the finished trials, with their read-backs. Null if none has finished. */
   readonly meanMs: number | null;
   /** The names of the trials that are not done. */
   readonly remaining: readonly string[];
@@ -22,7 +22,7 @@ interface Taken<Cluster> {
 
 export class TrialQueue<Cluster> {
   readonly #isWanted: (trial: Trial) => boolean;
-  /** By the name of a trial and its repetition. Null: no cluster has it. */
+  /** The trials by their name and repetition. A trial that no cluster has taken is null. */
   readonly #trials = new Map<string, Taken<Cluster> | null>();
 
   constructor(isWanted: (trial: Trial) => boolean) {
@@ -36,21 +36,24 @@ export class TrialQueue<Cluster> {
    */
   pick(cluster: Cluster, trials: readonly Trial[], nowMs: number): number | null {
     for (const taken of this.#listTaken(cluster)) taken.tookMs ??= nowMs - taken.beganMs;
+
     const keys = trials.map(
       ({ name }, i) => `${name} ${trials.slice(0, i).filter((one) => one.name === name).length}`,
     );
     const wanted = dropRepeated(trials.filter(this.#isWanted));
-    const open = [...trials.keys()].filter(
+    const open = [...trials.keys()].filter((i) => {
+      const trial = trials[i]!;
       // A plan has the measurement only while its result is missing, and every shard needs that.
-      (i) =>
-        trials[i]!.measuresFailover || (wanted.includes(trials[i]!) && !this.#trials.get(keys[i]!)),
-    );
+      if (trial.measuresFailover) return true;
+      return wanted.includes(trial) && !this.#trials.get(keys[i]!);
+    });
+
+    // The cluster takes the first open trial. The others are recorded as not taken.
     const index = open[0] ?? null;
     for (const i of open) {
-      this.#trials.set(
-        keys[i]!,
-        i === index ? { cluster, trial: trials[i]!, beganMs: nowMs, tookMs: null } : null,
-      );
+      const taken =
+        i === index ? { cluster, trial: trials[i]!, beganMs: nowMs, tookMs: null } : null;
+      this.#trials.set(keys[i]!, taken);
     }
     return index;
   }
@@ -82,10 +85,9 @@ export class TrialQueue<Cluster> {
     };
   }
 
-  /** Those of one cluster, or of all. */
+  /** Lists the trials that this cluster has taken, or that any has if it is omitted. */
   #listTaken(cluster?: Cluster): readonly Taken<Cluster>[] {
-    return [...this.#trials.values()].flatMap((one) =>
-      one !== null && (cluster ?? one.cluster) === one.cluster ? one : [],
-    );
+    const all = [...this.#trials.values()].filter((one) => one !== null);
+    return cluster === undefined ? all : all.filter((one) => one.cluster === cluster);
   }
 }

@@ -29,9 +29,9 @@ const MEASUREMENTS_MAX = Math.floor(CONFIRMATIONS_MAX / (RISK ** (-1 / ENOUGH_HI
 export interface AttemptsInput {
   /** The trials of the run, up to the one in which the violation showed. */
   readonly trials: readonly Trial[];
-  /** The latest measurement. Null: there is none. */
+  /** The latest measurement of how often the violation occurs, if there is one. */
   readonly before: MeasuredRate | null;
-  /** Like `repeatTest`, for these trials. */
+  /** Does what `repeatTest` does, for a series of trials. */
   readonly repeat: (
     series: readonly Trial[],
     until: { readonly earlier: readonly Attempt[]; readonly isEnough: (tally: Tally) => boolean },
@@ -44,13 +44,16 @@ export interface AttemptsResult {
   /** "valid": the violation is gone, unless the attempts were very unlucky. */
   readonly status: Validity;
   readonly series: readonly Trial[];
-  /** The attempts with that series. If none was found to show the violation, those with any. */
+  /** The results of the attempts with `series`, or of all if no series showed the violation. */
   readonly tally: Tally;
-  /** What later attempts are to be compared with. Null: nothing new. */
+  /** The rate to compare later attempts with. Null if there is no new one to save. */
   readonly measured: MeasuredRate | null;
 }
 
-/** Without an earlier measurement, it first looks for the shortest series that shows the violation. */
+/**
+ * Repeats trials until it is known how often the violation occurs, or that it is gone. Without an
+ * earlier measurement, it first looks for the shortest series that shows the violation.
+ */
 export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult> {
   const { before, trials, failFast } = input;
   const made = new Map<readonly Trial[], readonly Attempt[]>();
@@ -118,7 +121,7 @@ function hidesNothing({ unknown, missed, all }: Tally, before: MeasuredRate): bo
   return unknown === 0 && (missed + 1) * computeLuck(earlier, { bad: missed, all }) <= RISK;
 }
 
-/** How many attempts without the violation show that it is gone. Null: too many. */
+/** Counts the attempts without the violation that show it is gone. Null if that takes too many. */
 export function countConfirmations({ hits, attempts }: Pick<MeasuredRate, "hits" | "attempts">) {
   for (let all = ATTEMPTS_MIN; all <= CONFIRMATIONS_MAX; all++) {
     if (computeLuck({ bad: hits, all: attempts }, { bad: 0, all }) <= RISK) return all;

@@ -44,17 +44,17 @@ const RATE_STEP = 1.5;
 /** The rates to try, in ascending geometric steps up to `rate`. */
 function ratesToTry(rate: number): readonly number[] {
   const rates = [rate];
-  for (
-    let next = Math.ceil(rate / RATE_STEP);
-    next < (rates[0] ?? 0);
-    next = Math.ceil(next / RATE_STEP)
-  ) {
-    rates.unshift(next);
+  let lower = Math.ceil(rate / RATE_STEP);
+  while (lower < rates[0]!) {
+    rates.unshift(lower);
+    lower = Math.ceil(lower / RATE_STEP);
   }
   return rates;
 }
+
 const rateOf = ({ rate }: TestSpec): number | null =>
   rate === null ? null : ratesToTry(rate).length - 1;
+
 export const countKeys = ({ workload }: TestSpec): number | null =>
   workload.isBuiltIn && typeof workload.options["keys"] === "number"
     ? workload.options["keys"]
@@ -113,6 +113,7 @@ export const isAtMost = (a: Candidate, b: Candidate): boolean =>
 export function applyCandidate(planned: PlannedTest, candidate: Candidate): PlannedTest | null {
   const { test } = planned;
   const { faults, sixteenths, tenths, clients, rate, keys, nodes } = candidate;
+
   const ids = listPlannedFaults(planned).map(({ id }) => id);
   const shortened = createPlan(planned).known.map((trial) =>
     changeFaults(trial, (fault) => {
@@ -126,6 +127,7 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
     }),
   );
   const written = limitTime(shortened, tenths * 100).map(restoreWaits);
+
   const { workload } = test;
   const smaller: TestSpec = {
     ...test,
@@ -140,8 +142,8 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
 }
 
 /**
- * A step that waits for an event gets no shorter by a lower limit, so it has as long as its faults.
- * Without faults it has nothing to wait for.
+ * A lower time limit does not shorten a step that waits for an event, so such a step gets the
+ * duration of its faults. Without faults it has nothing to wait for.
  */
 const restoreWaits = (trial: Trial): Trial => ({
   ...trial,

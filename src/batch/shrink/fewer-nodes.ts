@@ -11,13 +11,14 @@ import { renameIfCalm } from "../../plan/written-plan.js";
 import { changeFaults, listRoles } from "../../core/trial.js";
 
 /**
- * `kept`: indices into the nodes of the test. Returns null if the database cannot run with so few
- * nodes.
+ * Keeps the nodes of the test whose indices are in `kept`. Returns null if the database cannot run
+ * with so few nodes.
  */
 export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): PlannedTest | null {
   const { test, written, database, loaded } = planned;
   const { nodes } = test;
   const { fixedLeader, hub } = database.support;
+
   // The node that leads from the start must remain. A database that cannot adapt itself may rely on
   // its first one.
   const required = fixedLeader ?? hub ?? (database.restrict === undefined ? nodes[0] : undefined);
@@ -25,6 +26,7 @@ export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): 
   if (remaining.length === nodes.length) return planned;
   // Renamed nodes would be in other data centres.
   if (remaining.length === 0 || test.datacenters !== undefined) return null;
+
   const names = new Map(remaining.map((node, i) => [node, `n${i + 1}`]));
   const set = database.restrict === undefined ? {} : database.restrict(remaining);
   if (set === null) return null;
@@ -35,6 +37,7 @@ export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): 
       return fault && { ...timed, fault };
     }),
   );
+
   const fewer = restoreTest(withOptions(loaded, { set }), {
     test: { ...test, nodes: [...names.values()] },
     written: trials?.map(renameIfCalm) ?? null,

@@ -7,16 +7,16 @@ export interface SeriesSearch {
   readonly trials: readonly Trial[];
   /** Whether a run of these trials shows it. */
   readonly reproduces: (series: readonly Trial[]) => Promise<boolean>;
-  /** No further series is tried then. The first always is. */
+  /** Whether to stop trying further series. The first series is always tried. */
   readonly isOver: () => boolean;
 }
 
-/** Leaving out single trials takes a run for each. */
+/** Longer series are not thinned out, because leaving out single trials takes a run for each. */
 const THINNED_MAX = 8;
 
 /**
- * Tries the last 1, 2, 4, ... trials, and then leaves out single ones. Null: none of the series
- * that were tried showed it.
+ * Tries the last 1, 2, 4, ... trials, and then leaves out single ones. Returns null if none of the
+ * series that were tried showed the violation.
  */
 export async function findShortestSeries({
   trials: all,
@@ -29,12 +29,13 @@ export async function findShortestSeries({
     series = all.slice(-2 * series.length);
   }
 
-  // The last one alone has been tried.
-  for (const trial of series.length > THINNED_MAX ? [] : series.toReversed()) {
+  if (series.length > THINNED_MAX) return series;
+
+  for (const trial of series.toReversed()) {
     const fewer = series.filter((one) => one !== trial);
-    if (fewer.some((one) => one !== all.at(-1)) && !isOver() && (await reproduces(fewer))) {
-      series = fewer;
-    }
+    // The last trial alone has been tried already, and an empty series shows nothing.
+    const isUntried = fewer.some((one) => one !== all.at(-1));
+    if (isUntried && !isOver() && (await reproduces(fewer))) series = fewer;
   }
   return series;
 }

@@ -21,7 +21,9 @@ export interface RegressionTest {
   /** The suite that gets the lines. */
   readonly suiteFile: string;
   readonly lines: readonly string[];
-  /** The file beside the suite from which the test reads its trials. Null: it names them. */
+  /**
+   * The file beside the suite from which the test reads its trials. Null if the test names them.
+   */
   readonly trialsFile: string | null;
 }
 
@@ -36,7 +38,7 @@ export interface RegressionInput {
 /** The share of gates that would miss the defect if it came back at the measured rate. */
 const MISS_SHARE = 0.05;
 
-/** Null: the test has something that these lines cannot say, such as data centres. */
+/** Returns null if the test has something that a suite cannot express, such as data centres. */
 export async function writeRegressionTest(input: RegressionInput): Promise<RegressionTest | null> {
   const { planned, title, rate, rateFile } = input;
   const target = await findTarget(planned);
@@ -71,8 +73,9 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
 }
 
 /**
- * The suite that the code of the test came from, if any. `database`: what a new test must name
- * there. `base`: what such a test is without any options. Null: YAML cannot name its database.
+ * Finds the suite that the code of the test came from, if any. In the result, `database` is what a
+ * new test must name there, and `base` is such a test without any options. Returns null if YAML
+ * cannot name the database.
  */
 async function findTarget({ loaded: { origin } }: PlannedTest) {
   const file = typeof origin?.database === "string" ? findSuiteFile(origin.database) : null;
@@ -82,9 +85,8 @@ async function findTarget({ loaded: { origin } }: PlannedTest) {
   // `--db SUITE` takes the database of the first test if the suite has none.
   const index = origin?.test ?? (suite?.database === undefined ? 0 : -1);
   const database = suite === null ? origin?.database : suite.tests?.[index]?.database;
-  const isData = isDeepStrictEqual(JSON.parse(JSON.stringify([database ?? null])), [
-    database ?? null,
-  ]);
+  const written = database ?? null;
+  const isData = isDeepStrictEqual(JSON.parse(JSON.stringify([written])), [written]);
   const folder = suite === null ? "." : dirname(file!);
   const loaded = await loadDatabase(database ?? suite?.database ?? REFERENCE, folder);
   if (!loaded.ok || !isData) return null;
@@ -95,7 +97,8 @@ async function findTarget({ loaded: { origin } }: PlannedTest) {
 
 /**
  * The options that `base` needs, besides those of the plan, to become this test. Each is left out
- * in turn, and stays out if the test is planned the same without it. Null: no options give it.
+ * in turn, and stays out if the test is planned the same without it. Returns null if no options
+ * give this test.
  */
 function findOptions(
   test: TestSpec,
@@ -149,7 +152,7 @@ function describe(test: TestSpec) {
 const describeSeverity = ({ nemesis: { partitions, between, params } }: TestSpec): string =>
   JSON.stringify([partitions, between, params]);
 
-/** Every field of the test that has an option of its name, and those that options spell otherwise. */
+/** Lists the options that could be needed to reproduce the test, each with its value. */
 function listChoices(test: TestSpec): readonly Choice[] {
   const { workload, nodes, rate, claims, settings, ...fields } = describe(test);
   const plain = Object.entries(fields).flatMap(([field, value]): Choice[] => {
@@ -157,6 +160,7 @@ function listChoices(test: TestSpec): readonly Choice[] {
     if (!(name in TEST_OPTIONS) || typeof value === "object") return [];
     return [[toKebabCase(name), name === field ? value : `${value}ms`]];
   });
+
   const models = workload.check?.consistency ?? [];
   const expect = claims.flatMap((claim) =>
     claim === "consistency" || claim === "isolation" ? models : claim,
@@ -167,6 +171,7 @@ function listChoices(test: TestSpec): readonly Choice[] {
       ([name, value]) => [WORKLOAD_PREFIX + toKebabCase(name), value] as const,
     ),
   ];
+
   return [
     ["expect", expect],
     ...set.map(([name, value]): Choice => [name, value, true]),

@@ -18,10 +18,10 @@ export interface Attempt {
    * verdict. The last two do not count for a rate.
    */
   readonly result: "same" | "other" | "passed" | "missed" | "unknown";
-  /** The title of its violation, or why it does not count. Empty: it passed. */
+  /** The title of its violation, or why it does not count. Empty if the attempt passed. */
   readonly text: string;
   readonly seed: number;
-  /** Null: its folder was not kept. */
+  /** Null if its folder was not kept. */
   readonly dir: string | null;
 }
 
@@ -44,7 +44,9 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
   readonly isEnough: (tally: Tally) => boolean;
   /** Attempts with the same test, which these continue. Default: none. */
   readonly earlier?: readonly Attempt[];
-  /** For how many valid attempts a cluster stays up. Default: each has its own, in a new process. */
+  /**
+   * For how many valid attempts a cluster stays up. Default: each has its own, in a new process.
+   */
   readonly attemptsPerCluster?: number;
   /** What counts as a violation. Default: what refutes a claim. */
   readonly listFindings?: (outcome: RunOutcome) => readonly FoundViolation[];
@@ -102,7 +104,10 @@ export async function repeatTest(
 
 type Judgement = Pick<Attempt, "result" | "text">;
 
-/** Why an attempt does not count is said with its figures, so those texts always differ. */
+/**
+ * Whether two attempts ended in the same way. The texts of attempts that do not count are ignored,
+ * because they contain figures and so always differ.
+ */
 export const isAlike = (a: Judgement, b: Judgement): boolean =>
   a.result === b.result && (a.text === b.text || a.result === "missed" || a.result === "unknown");
 
@@ -113,7 +118,7 @@ export function removeFolders(runs: readonly Pick<Attempt, "dir">[]): void {
   for (const { dir } of runs) if (dir !== null) rmSync(dir, { recursive: true, force: true });
 }
 
-/** A fault without an effect leaves the verdict as it is, and `judgeAttempt` sees to it. */
+/** Makes all faults optional, because `judgeAttempt` handles those that have no effect. */
 function planAttempt(planned: PlannedTest, seed: number): PlannedTest {
   const { test } = planned;
   const faults = listFaultNames(createPlan(planned).known);

@@ -18,9 +18,9 @@ import { type AttemptsInput, type AttemptsResult, makeAttempts } from "./attempt
 import { type Attempt, isAlike, repeatTest } from "./repeat-test.js";
 
 export interface RepetitionOptions {
-  /** The folder of the invalid run. It gets the rate. */
+  /** The folder of the invalid run. The measured rate is saved there. */
   readonly dir: string;
-  /** Its test, with its trials. */
+  /** The test of that run, with its trials. */
   readonly planned: PlannedTest;
   /** The folder for the attempts that are kept. */
   readonly out: string;
@@ -37,11 +37,11 @@ export interface Repetition extends AttemptsResult {
   /** The title of the violation of the run. */
   readonly title: string;
   readonly before: MeasuredRate | null;
-  /** The first of those that ended alike, except those that passed. */
+  /** The first attempt with each kind of result, except for attempts that passed. */
   readonly kept: readonly Attempt[];
 }
 
-/** Of several violations, the most harmful one is repeated. */
+/** Repeats the violation of a run. If it has several, the most harmful one is chosen. */
 export async function repeatViolation(options: RepetitionOptions): Promise<Repetition> {
   const { dir, planned, out, command, messages, failFast, signal, warning } = options;
   const original = await readOutcome(dir);

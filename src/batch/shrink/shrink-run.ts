@@ -26,17 +26,18 @@ export interface ShrinkContext extends Pick<RepeatOptions, "runner" | "violation
   readonly kept: NonNullable<RepeatOptions["kept"]>;
   /** Runs per candidate and of the smallest test; null: `TRIES` and `ATTEMPTS_MIN`. */
   readonly tries: number | null;
-  /** No more candidates are tried; the smallest one so far is confirmed. */
+  /** Once aborted, no more candidates are tried, and the smallest one so far is confirmed. */
   readonly stop: AbortSignal;
   readonly onCandidate: ShrinkOptions["onCandidate"];
-  /** No simulation failed, so real processes are tried. */
+  /** Called if no simulation failed, before real processes are tried. */
   readonly onFallback: () => void;
 }
 
 export interface ShrinkResult extends ShrunkTest {
   readonly isSimulated: boolean;
-  /** Runs of the smallest test, and how many of them failed. */
+  /** The number of runs of the smallest test. */
   readonly runs: number;
+  /** How many of those runs showed the violation. */
   readonly failures: number;
   /** Runs per candidate. */
   readonly tries: number;

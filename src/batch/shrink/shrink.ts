@@ -59,16 +59,19 @@ export async function shrinkTest(options: ShrinkOptions): Promise<ShrunkTest | n
   let best: { readonly plannedTest: PlannedTest; readonly seed: number } | null = null;
   let count = 0;
   const seen = new Set<string>();
+
   // fast-check shrinks towards inputs for which this returns false.
   const passes = async (candidate: Candidate): Promise<boolean> => {
     const smaller = applyCandidate(original, candidate);
     if (smaller === null) return true;
+
     // Different candidates can give the same test, for example if they differ only in faults that
     // never start.
     const name = JSON.stringify([smaller.test, smaller.written]);
     if (signal.aborted || seen.has(name)) return true;
     if (isCostly && notReproduced.some((other) => isAtMost(candidate, other))) return true;
     seen.add(name);
+
     // Start with the last successful seed, which is the most likely to succeed again.
     const seed = await reproduce(
       best === null ? smaller : { ...smaller, test: { ...smaller.test, seed: best.seed } },
@@ -81,12 +84,15 @@ export async function shrinkTest(options: ShrinkOptions): Promise<ShrunkTest | n
     best = { plannedTest: smaller, seed };
     return false;
   };
+
   await check(asyncProperty(candidates(original), passes), {
     // Only the original test is run; no test is generated.
     examples: [[largestCandidate(original)]],
     numRuns: 1,
     seed: 0,
   });
-  const found = best as { readonly plannedTest: PlannedTest; readonly seed: number } | null; // set in the closure above
+
+  // The compiler does not see that `passes` has assigned `best`.
+  const found = best as Pick<ShrunkTest, "plannedTest" | "seed"> | null;
   return found === null ? null : { ...found, tried: count, isSmallest: !signal.aborted };
 }

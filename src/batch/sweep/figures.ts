@@ -29,9 +29,9 @@ const measured = z.number().nullable();
 const kindFigures = z.object({
   ok: z.number(),
   throughput: measured,
-  /** Outside faults. */
+  /** The latency outside of faults. */
   latency,
-  /** Only those with faults. */
+  /** The trials that had faults. */
   trials: z.array(
     z.object({
       name: z.string(),
@@ -46,7 +46,7 @@ const kindFigures = z.object({
   datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
 });
 
-/** They are stored in the folder of the sweep, which may come from somebody else. */
+/** The figures of a run. They are validated because a sweep's folder may come from anyone. */
 export const runFigures = z.object({
   status,
   scorecard: z
@@ -63,16 +63,17 @@ export const runFigures = z.object({
     )
     .readonly(),
   /**
-   * Why the run is no evidence, such as a fault without effect; null: it is. `isFailure`: a node
-   * crashed.
+   * Why the run is no evidence, such as a fault without effect, or null if it is evidence.
+   * `isFailure` says that a node crashed.
    */
   problem: z.object({ because: z.string(), isFailure: z.boolean() }).nullable(),
   /** What to do about an unknown verdict. Absent for others. */
   advice: z.string().optional(),
   faults: z.number(),
   reached: reachedSchema,
-  /** Here and below, null means "not measured". */
+  /** The figures of reads. Within them too, null means "not measured". */
   read: kindFigures.nullable(),
+  /** The figures of writes. */
   write: kindFigures.nullable(),
 });
 export type RunFigures = Readonly<z.output<typeof runFigures>>;
@@ -91,6 +92,7 @@ const BECAUSE_MAX = 300;
 
 export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   const { read, write, faults } = measurePerformance(history);
+
   // A database that promises nothing is compared like any other.
   const evidence = verdict.verdicts.filter(
     (one) => isEvidence(one) && verdict.claims.includes(one.checker) && one.checker !== "expected",
@@ -99,6 +101,7 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
     evidence.find((one) => one.status === "invalid") ??
     evidence.find((one) => one.status !== "valid");
   const nextStep = findNextStep(verdict);
+
   return {
     status: verdict.status,
     scorecard: scoreVerdict(verdict),
@@ -109,7 +112,7 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
             because: truncate(problem.because, BECAUSE_MAX),
             isFailure: problem.status === "invalid",
           },
-    ...(nextStep !== null && { advice: ADVICE[nextStep] }),
+    advice: nextStep === null ? undefined : ADVICE[nextStep],
     faults: faults.length,
     reached: findReached([verdict]),
     read: read && selectFigures(read, listTrials(history)),
@@ -117,10 +120,11 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   };
 }
 
-const measureSent = ({ ok, fail, info, unsent }: Figures): number | null =>
-  unsent === null || ok + fail + info + unsent === 0
-    ? null
-    : 1 - unsent / (ok + fail + info + unsent);
+function measureSent({ ok, fail, info, unsent }: Figures): number | null {
+  if (unsent === null) return null;
+  const due = ok + fail + info + unsent;
+  return due === 0 ? null : 1 - unsent / due;
+}
 
 const selectFigures = (
   all: KindFigures,

@@ -11,19 +11,22 @@ import { joinScores, LOST, type Score, STALE } from "../../diagnosis/scorecard.j
 import type { MeasuredRun } from "./figures.js";
 import type { SweepPlan, SweepTask } from "./sweep-plan.js";
 
-/** A row of the scorecard, for all runs of a setting. `isExpected`: a recommendation needs it. */
+/**
+ * A row of the scorecard, for all runs of a setting. Here `isExpected` means that a setting needs
+ * the property to be recommended.
+ */
 export interface Property extends Score {
-  /** met: a limit on speed or availability, which only a measurement can decide. */
+  /** "met" is for a limit on speed or availability, which only a measurement can decide. */
   readonly state: "guaranteed" | "violated" | "not seen" | "met" | "not measured";
   /** Why it is guaranteed; null if it is not. */
   readonly guarantee: string | null;
-  /** A run that violates it. `dir`: its folder within `runs/`, if it has one. */
+  /** A run that violates the property, with its folder within `runs/` if it has one. */
   readonly example: (SweepTask & { readonly dir: string | null }) | null;
 }
 
 export interface SettingRuns {
   readonly runs: readonly MeasuredRun[];
-  /** One for each choice of faults. */
+  /** What the setting guarantees under each choice of faults. */
   readonly guarantees: readonly Guarantees[];
 }
 
@@ -98,7 +101,9 @@ function judgeProperty(name: string, { runs }: SettingRuns, guarantee: string | 
   return { ...score, state, guarantee, example: null };
 }
 
-/** The answer of the scorecard, in words that tell a guarantee from an observation. */
+/**
+ * Formats the answer of the scorecard so that a guarantee reads differently from an observation.
+ */
 export function formatProperty(property: Property): string {
   const { name, state, status, answer } = property;
   const isCount = name === STALE || name === LOST;
@@ -122,7 +127,10 @@ function findGuarantee(name: string, { guarantees }: SettingRuns): string | null
   return reasons.includes(undefined) ? null : (reasons[0] ?? null);
 }
 
-/** What would guarantee it. "limit": a measurement is enough. Null: nothing that kvtest knows. */
+/**
+ * Returns the guarantee that implies a property, "limit" if a measurement is enough, or null if
+ * kvtest knows no such guarantee.
+ */
 function findNeeded(name: string): "fresh" | "durable" | "linearizable" | "limit" | null {
   if (name === STALE) return "fresh";
   if (name === LOST) return "durable";

@@ -15,12 +15,12 @@ import type { SettingSummary, SweepSummary } from "./summary.js";
 export interface Recommendation {
   /**
    * Decides the exit code. Valid: a setting is named, and all its runs were valid. Invalid: there
-   * is evidence against every setting. Unknown: the runs cannot tell.
+   * is evidence against every setting. Unknown: the runs cannot decide.
    */
   readonly status: Validity;
   /** Index of the setting that is guaranteed to do what is expected; null: there is none. */
   readonly setting: number | null;
-  /** If there is none: the best one that showed no violation. */
+  /** If no setting is guaranteed, the index of the best one that showed no violation. */
   readonly unproven: number | null;
   readonly title: string;
   readonly sentences: readonly string[];
@@ -34,19 +34,82 @@ export interface SweepReport extends SweepSummary {
 /** Smaller ratios between the loads of two settings are chance. */
 const UNEQUAL_LOAD = 1.1;
 
-export function recommendSetting({
-  settings,
-  faults,
-  finished,
-  planned,
-}: SweepSummary): Recommendation {
+export function recommendSetting(summary: SweepSummary): Recommendation {
+  const { settings, finished, planned } = summary;
   const working = settings.filter(({ works }) => works);
   const intact = working.filter(
     (one) => one.invalid === null && count(one, "violated") + count(one, "not measured") === 0,
   );
   const candidates = keepLeast(intact, (one) => count(one, "not seen"));
   const chosen = chooseBest(candidates);
+  if (chosen === undefined) return recommendNone(summary);
+
   const goal = describeGoal(settings[0]);
+  const isGuaranteed = count(chosen, "not seen") === 0;
+  const sentences = [
+    isGuaranteed
+      ? describeGuarantees(chosen)
+      : `${nameOf(chosen)} is the best setting in which no violation of that was seen, which does not make it safe: ${describeRisks(chosen)}.`,
+  ];
+  if (isGuaranteed && chosen.assumes !== null) sentences.push(chosen.assumes);
+  if (candidates.length > 1) {
+    const among = chosen.trials.length === 0 ? "" : " among those that survive the most failures";
+    sentences.push(
+      `${candidates.length} settings are equally safe as to ${goal}. Of these, it is the fastest${among}.`,
+    );
+  }
+  for (const property of chosen.properties) {
+    if (property.isExpected || property.state !== "violated") continue;
+    sentences.push(
+      `You did not ask for ${describeWish(property)}, and it does not provide that: ${describeFinding(property)}.`,
+    );
+  }
+
+  const index = settings.indexOf(chosen);
+  return {
+    // A setting whose runs are missing may be better.
+    status: chosen.unknown === null && finished >= planned ? "valid" : "unknown",
+    setting: isGuaranteed ? index : null,
+    unproven: isGuaranteed ? null : index,
+    title: isGuaranteed
+      ? `Use ${chosen.name}`
+      : `Try ${chosen.name}, but no setting guarantees ${goal}`,
+    sentences: [...sentences, ...listNotes(summary)],
+  };
+}
+
+/** Explains why no setting can be recommended, and names the one that comes closest. */
+function recommendNone(summary: SweepSummary): Recommendation {
+  const { settings } = summary;
+  const isViolated = settings.every((one) => count(one, "violated") > 0);
+  const isInvalid = settings.every((one) => one.invalid !== null || count(one, "violated") > 0);
+  let title = "No recommendation";
+  if (isViolated) title = `No setting gives ${describeGoal(settings[0])}`;
+  else if (isInvalid) title = "No setting is valid";
+
+  const working = settings.filter(({ works }) => works);
+  const leastViolated = keepLeast(working, (one) => count(one, "violated"));
+  const closest = chooseBest(keepLeast(leastViolated, sumAmounts));
+  const [problem] = settings.flatMap(({ problems }) => problems);
+  const ending = problem === undefined ? "." : `: ${problem}`;
+  const sentences = [
+    closest === undefined
+      ? `No setting completed its runs with successful reads and writes and without a crash${ending}`
+      : `${nameOf(closest)} comes closest: ${describeRisks(closest)}.`,
+    ...listNotes(summary),
+  ];
+  if (isInvalid && !isViolated) {
+    sentences.push(
+      "If you do not need that promise, say what you need, such as --expect fresh,durable.",
+    );
+  }
+
+  const status = isInvalid ? "invalid" : "unknown";
+  return { status, setting: null, unproven: null, title, sentences };
+}
+
+/** Lists the caveats that apply whether or not a setting is recommended. */
+function listNotes({ settings, faults, finished, planned }: SweepSummary): readonly string[] {
   const notes = [
     // The table does not show every check of a run, so these say why a good row is passed over.
     ...groupByReason(settings, "invalid").map(
@@ -57,72 +120,14 @@ export function recommendSetting({
       ({ names, reason }) => `A run neither passed nor failed with ${names}: ${reason}`,
     ),
     ...describeUnequalLoad(settings),
-    ...(finished < planned ? [`Only ${finished} of ${planned} runs have a result.`] : []),
-    ...(faults.length === 0
-      ? [
-          "No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill.",
-        ]
-      : []),
   ];
-  if (chosen === undefined) {
-    const least = chooseBest(
-      keepLeast(
-        keepLeast(working, (one) => count(one, "violated")),
-        sumAmounts,
-      ),
+  if (finished < planned) notes.push(`Only ${finished} of ${planned} runs have a result.`);
+  if (faults.length === 0) {
+    notes.push(
+      "No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill.",
     );
-    const isViolated = settings.every((one) => count(one, "violated") > 0);
-    const isInvalid = settings.every((one) => one.invalid !== null || count(one, "violated") > 0);
-    const [problem] = settings.flatMap(({ problems }) => problems);
-    let title = "No recommendation";
-    if (isViolated) title = `No setting gives ${goal}`;
-    else if (isInvalid) title = "No setting is valid";
-
-    return {
-      status: isInvalid ? "invalid" : "unknown",
-      setting: null,
-      unproven: null,
-      title,
-      sentences: [
-        least === undefined
-          ? `No setting completed its runs with successful reads and writes and without a crash${problem === undefined ? "." : `: ${problem}`}`
-          : `${nameOf(least)} comes closest: ${describeRisks(least)}.`,
-        ...notes,
-        ...(isInvalid && !isViolated
-          ? ["If you do not need that promise, say what you need, such as --expect fresh,durable."]
-          : []),
-      ],
-    };
   }
-  const isGuaranteed = count(chosen, "not seen") === 0;
-  const index = settings.indexOf(chosen);
-  return {
-    // A setting whose runs are missing may be better.
-    status: chosen.unknown === null && finished >= planned ? "valid" : "unknown",
-    setting: isGuaranteed ? index : null,
-    unproven: isGuaranteed ? null : index,
-    title: isGuaranteed
-      ? `Use ${chosen.name}`
-      : `Try ${chosen.name}, but no setting guarantees ${goal}`,
-    sentences: [
-      isGuaranteed
-        ? describeGuarantees(chosen)
-        : `${nameOf(chosen)} is the best setting in which no violation of that was seen, which does not make it safe: ${describeRisks(chosen)}.`,
-      ...(isGuaranteed && chosen.assumes !== null ? [chosen.assumes] : []),
-      ...(candidates.length < 2
-        ? []
-        : [
-            `${candidates.length} settings are equally safe as to ${goal}. Of these, it is the fastest${chosen.trials.length === 0 ? "" : " among those that survive the most failures"}.`,
-          ]),
-      ...chosen.properties
-        .filter(({ isExpected, state }) => !isExpected && state === "violated")
-        .map(
-          (one) =>
-            `You did not ask for ${describeWish(one)}, and it does not provide that: ${describeFinding(one)}.`,
-        ),
-      ...notes,
-    ],
-  };
+  return notes;
 }
 
 const expectedOf = ({ properties }: SettingSummary): readonly Property[] =>
@@ -184,7 +189,7 @@ function describeFinding(property: Property): string {
   return name === LOST ? `it lost ${formatCount(measureHarm(property), "write")}` : detail;
 }
 
-/** What is expected and not guaranteed. */
+/** Describes the properties that are expected of a setting and not guaranteed. */
 function describeRisks(setting: SettingSummary): string {
   const risks = expectedOf(setting).flatMap((property) => {
     const { name, state, answer, total } = property;
@@ -198,15 +203,16 @@ function describeRisks(setting: SettingSummary): string {
     }
     return isCount ? describeFinding(property) : `${name} was violated`;
   });
-  return (
-    formatList(risks) ||
-    (setting.invalid === null
-      ? "it is slower"
-      : `it gives ${describeGoal(setting)}, but breaks another promise`)
-  );
+
+  const described = formatList(risks);
+  if (described !== "") return described;
+  if (setting.invalid === null) return "it is slower";
+  return `it gives ${describeGoal(setting)}, but breaks another promise`;
 }
 
-/** Says why the same answer in the table makes the runs of one setting invalid, and not of another. */
+/**
+ * Says why the same answer in the table makes the runs of one setting invalid, and not of another.
+ */
 function describeAllowed(settings: readonly SettingSummary[]): readonly string[] {
   const listViolated = ({ properties }: SettingSummary): readonly string[] =>
     properties.filter(({ state }) => state === "violated").map(({ name }) => name);
@@ -222,7 +228,7 @@ function describeAllowed(settings: readonly SettingSummary[]): readonly string[]
   });
 }
 
-/** Each reason for such a verdict once, with the names of all settings that have it. */
+/** Lists each reason for this verdict once, with the names of all settings that have it. */
 function groupByReason(
   settings: readonly SettingSummary[],
   verdict: "invalid" | "unknown",

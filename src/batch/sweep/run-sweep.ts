@@ -41,14 +41,15 @@ export function runSweep(options: RunSweepOptions): Promise<void> {
         const began = performance.now();
         const ended = await runner.evaluate(toRequest(options, task), "figures");
         if (ended === null) return;
-        // The run has a result already, which a failed repetition must not replace.
+
+        // A repetition for its report has a result already, which a failure must not replace.
         if (options.withReports === true && ended.result === null) continue;
         const done = {
           ...task,
           tookMs: Math.round(performance.now() - began),
           dir: ended.dir === null ? null : basename(ended.dir),
           result: ended.result,
-          ...(ended.error !== null && { error: ended.error }),
+          error: ended.error ?? undefined,
         };
         append(done);
         onEnd(done);
@@ -67,6 +68,7 @@ function toRequest(
     findTaskSeed(plan, task),
   );
   if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
+
   if (planned.value.test.simulated === true && !withReports) {
     return { test: planned.value, kept: null };
   }

@@ -1,4 +1,4 @@
-/** Gives all settings of a sweep the same trials, and enough to tell them apart. Pure. */
+/** Gives all settings of a sweep the same trials, and enough to show their differences. Pure. */
 
 import { PLAN_OPTIONS } from "../../config/options.js";
 import { createPlan } from "../../config/choose-plan.js";
@@ -50,6 +50,7 @@ export function equalizeTrials(
       .filter((family) => possible.every((families) => families.includes(family)))
       .join();
   };
+
   const chosen = new Map<string, string>();
   return settings.map((setting) => {
     if (PLAN_OPTIONS.some((option) => option in fixed || option in setting)) return setting;

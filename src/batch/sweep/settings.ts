@@ -62,13 +62,17 @@ export const SWEPT_OPTIONS: Options = Object.fromEntries(
   ),
 );
 
-/** `given`: as on the command line. Appends a problem for each option with invalid values. */
+/**
+ * Divides the options of the command line into axes, which have several values, and fixed options.
+ * Appends a problem for each option with invalid values.
+ */
 export function readAxes(
   given: Given,
   problems: string[],
 ): { readonly axes: readonly SweepAxis[]; readonly fixed: Setting } {
   const isReference = (given["db"] ?? REFERENCE) === REFERENCE;
   const { set = {} } = normalizeOptions({ set: given["set"] }, (problem) => problems.push(problem));
+
   const fields = [
     ...Object.entries(SWEPT_OPTIONS).flatMap(([name, schema]) =>
       name === "set" ? [] : { field: name, value: given[name], schema },
@@ -79,6 +83,7 @@ export function readAxes(
       schema: FAULT_SETTINGS[name] ?? (isReference ? findStoreSetting(name) : undefined),
     })),
   ];
+
   const axes: SweepAxis[] = [];
   const fixed: { [field: string]: string } = {};
   for (const { field, value, schema } of fields) {
@@ -90,6 +95,7 @@ export function readAxes(
       written === "" || field === "expect"
         ? [written]
         : parseValues(written, isRange, field.startsWith(SET));
+
     if ("problem" in values) {
       problems.push(`${formatArguments({ [field]: written })}: ${values.problem}`);
     } else if (values.length > 1) axes.push({ flag: field, values });
@@ -101,7 +107,10 @@ export function readAxes(
 /** The databases that settings name, by the value of `db`. */
 export type Databases = ReadonlyMap<string, LoadedTest>;
 
-/** Executes the code of the files that the settings name. @throws UsageError */
+/**
+ * Loads the databases that the settings name, which executes the code of their files.
+ * @throws UsageError if one cannot be loaded
+ */
 export async function loadDatabases(settings: readonly Setting[]): Promise<Databases> {
   const databases = new Map<string, LoadedTest>();
   for (const name of new Set(settings.map(({ db = REFERENCE }) => db))) {
@@ -110,7 +119,7 @@ export async function loadDatabases(settings: readonly Setting[]): Promise<Datab
   return databases;
 }
 
-/** The test that `kvtest run` makes of this setting. `databases`: has its database. */
+/** Plans the test that `kvtest run` makes of a setting. Its database must be in `databases`. */
 export const planSetting = (
   databases: Databases,
   setting: Setting,
@@ -129,8 +138,8 @@ export const SETTINGS_MAX = 10_000;
  * Parses the values of a flag, separated by commas. `1..5` means 1, 2, 3, 4, 5 and `100..500/100`
  * has a step of 100. `+` stands for a comma within one value: `none,partition+kill` are two values.
  *
- * `isRange`: values of this flag have the form a..b themselves and are not expanded. `isText`:
- * other values may have two dots, as paths do.
+ * @param isRange the values of this flag have the form a..b themselves, and are not expanded
+ * @param isText a value that is no range may contain two dots, as paths do
  */
 export function parseValues(
   text: string,
@@ -138,12 +147,12 @@ export function parseValues(
   isText = false,
 ): readonly string[] | { readonly problem: string } {
   const parts = text.split(",").map((part) => part.trim());
+
   // "eu=3,us=3" is a single value, and so is "read=90,write=10".
-  const values =
-    parts.length > 1 && parts.every((part) => /^[^+]+=[^+]+$/.test(part))
-      ? [parts.join("+")]
-      : parts;
+  const isListOfPairs = parts.length > 1 && parts.every((part) => /^[^+]+=[^+]+$/.test(part));
+  const values = isListOfPairs ? [parts.join("+")] : parts;
   if (values.some((value) => value === "")) return { problem: `empty value in "${text}"` };
+
   const all: string[] = [];
   for (const value of values) {
     const match = isRange ? null : RANGE.exec(value);
@@ -154,6 +163,7 @@ export function parseValues(
       all.push(value.replaceAll("+", ","));
       continue;
     }
+
     const from = Number(match[1]);
     const to = Number(match[2]);
     const step = Number(match[3] ?? 1);

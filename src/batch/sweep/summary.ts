@@ -21,11 +21,11 @@ import { hideInOptions } from "../../core/secrets.js";
 export interface MeanLatency {
   readonly p50: LatencyValue;
   readonly p99: LatencyValue;
-  /** Of all runs together. */
+  /** The number of samples in all runs together. */
   readonly samples: number;
 }
 
-/** Of reads or of writes. Null always means "not measured". */
+/** The figures of either reads or writes. Null always means "not measured". */
 interface KindSummary {
   readonly ok: number;
   readonly throughput: number | null;
@@ -49,31 +49,32 @@ interface TrialSummary extends ByKind<TrialServices> {
 }
 
 export interface SettingSummary extends ByKind<KindSummary> {
-  /** Only what differs between the settings. */
+  /** The options in which the settings differ. */
   readonly setting: Setting;
-  /** Such as `R=2 W=2`. */
+  /** A short name, such as `R=2 W=2`. */
   readonly name: string;
   /** What its quorums count, such as `2 followers and the leader`; empty if that is unknown. */
   readonly meaning: string;
-  /** Number of runs with a result, and of planned ones. */
+  /** The number of runs with a result. */
   readonly runs: number;
+  /** The number of planned runs. */
   readonly planned: number;
   readonly properties: readonly Property[];
   /** Why a run is no evidence, each reason once. */
   readonly problems: readonly string[];
-  /** Why one of its runs is neither valid nor invalid, and what to do about it; null: none is. */
+  /** If one of its runs is neither valid nor invalid: why, and what to do about it. */
   readonly unknown: string | null;
   /** Whether all its runs have ended with successful reads and writes, and without a crash. */
   readonly works: boolean;
-  /** The same for all settings, in the same order. */
+  /** Its results in the trials that all settings had. Each setting lists them in the same order. */
   readonly trials: readonly TrialSummary[];
-  /** What its guarantees rest on, as a sentence; null: nothing special. */
+  /** A sentence on what its guarantees rest on, if they need anything special. */
   readonly assumes: string | null;
-  /** Why one of its runs is invalid; null: none is. */
+  /** If one of its runs is invalid, the reason. */
   readonly invalid: string | null;
-  /** For the clients in each data centre, if there are several. */
+  /** The figures for the clients in each data centre, if there are several. */
   readonly datacenters: readonly (ByKind<PlaceSummary> & { readonly name: string })[];
-  /** The situations of all its runs. Null: they had no faults. */
+  /** The situations that its runs have reached. Null if they had no faults. */
   readonly reached: Reached | null;
   /** Folders of its runs within `runs/`. */
   readonly folders: readonly string[];
@@ -81,9 +82,9 @@ export interface SettingSummary extends ByKind<KindSummary> {
 
 /** An option or a setting of the database that has several values. */
 export interface Dimension {
-  /** As in `SettingSummary.setting`. */
+  /** The field of `SettingSummary.setting` that has its value. */
   readonly key: string;
-  /** With its meaning, if that is known. */
+  /** Its name, followed by its meaning if that is known. */
   readonly title: string;
 }
 
@@ -91,8 +92,9 @@ export interface SweepSummary {
   readonly format: 5;
   readonly plan: SweepPlan;
   readonly database: string;
-  /** Number of planned and of finished runs. */
+  /** The number of planned runs. */
   readonly planned: number;
+  /** The number of runs with a result. */
   readonly finished: number;
   /** The kinds of faults that were injected. */
   readonly faults: readonly string[];
@@ -113,7 +115,7 @@ export interface FailedRun {
   readonly error: string;
 }
 
-/** `described`: for each setting of the plan. */
+/** Summarizes the runs that have ended. `described` has an entry for each setting of the plan. */
 export function summarizeSweep(
   plan: SweepPlan,
   described: readonly Described[],
@@ -121,6 +123,8 @@ export function summarizeSweep(
 ): SweepSummary {
   const runs = ended.filter((run): run is MeasuredRun => !("error" in run));
   const failed = ended.filter((run) => "error" in run);
+
+  // Settings of the plan that differ only in their faults form a group, which is one row.
   const all = plan.settings;
   const varying = [...new Set(all.flatMap(Object.keys))].filter(
     (key) => new Set(all.map((one) => one[key])).size > 1,
@@ -132,6 +136,7 @@ export function summarizeSweep(
   const bySetting = groupBy(runs, ({ setting }) => setting);
   const runsOf = (indexes: readonly number[]): readonly MeasuredRun[] =>
     indexes.flatMap((index) => bySetting.get(index) ?? []);
+
   const properties = judgeProperties(
     plan,
     groups.map((group) => ({
@@ -140,6 +145,7 @@ export function summarizeSweep(
     })),
   );
   const trials = compareTrials(groups.map(runsOf));
+
   const settings = groups.map((group, i): SettingSummary => {
     const own = runsOf(group);
     const setting = hideInOptions(select(group[0]!, keys));
@@ -151,6 +157,12 @@ export function summarizeSweep(
       ...failed.filter((run) => group.includes(run.setting)).map(explainFailure),
       ...own.filter(({ status }) => status === "unknown").map(explainUnknown),
     ];
+    const works =
+      own.length >= planned &&
+      write.ok > 0 &&
+      (read.ok > 0 || own.every((run) => run.read === null)) &&
+      own.every(({ problem }) => problem?.isFailure !== true);
+
     return {
       setting,
       name: formatSettingShort(setting),
@@ -164,11 +176,7 @@ export function summarizeSweep(
       properties: properties[i]!,
       problems: [...new Set(own.flatMap(({ problem }) => problem?.because ?? []))],
       unknown,
-      works:
-        own.length >= planned &&
-        write.ok > 0 &&
-        (read.ok > 0 || own.every((run) => run.read === null)) &&
-        own.every(({ problem }) => problem?.isFailure !== true),
+      works,
       trials: trials[i]!,
       assumes,
       invalid: own.filter(({ status }) => status === "invalid").map(explainInvalid)[0] ?? null,
@@ -177,34 +185,31 @@ export function summarizeSweep(
       folders: own.flatMap(({ dir }) => dir ?? []),
     };
   });
+
   const planned = plan.settings.length * plan.repeat;
+  const injected = runs.flatMap(({ faults, config: { nemesis } }) => {
+    if (faults === 0) return [];
+    return nemesis.faults.length === 0 ? "faults" : nemesis.faults;
+  });
   return {
     format: 5,
     plan: hideInOptions(plan),
     database: [...new Set(described.map(({ database }) => database))].join("; "),
     planned,
     finished: runs.length,
-    faults: [
-      ...new Set(
-        runs.flatMap(({ faults, config: { nemesis } }) => {
-          if (faults === 0) return [];
-          return nemesis.faults.length === 0 ? "faults" : nemesis.faults;
-        }),
-      ),
-    ],
-    dimensions: keys.map((key) => {
-      const units = new Set(described.map(({ guarantees }) => guarantees.meanings?.[key]?.unit));
-      const [unit] = units.size === 1 ? units : [];
-      const name = key.startsWith("set ") ? key.slice(4) : toKebabCase(key);
-      let title: string;
-      if (unit === undefined) title = name;
-      else if (unit.includes("(")) title = `${name}: ${unit}`;
-      else title = `${name} (${unit})`;
-
-      return { key, title };
-    }),
+    faults: [...new Set(injected)],
+    dimensions: keys.map((key) => ({ key, title: nameDimension(key, described) })),
     settings,
   };
+}
+
+/** Names an option, with the unit of its values if all settings agree on one. */
+function nameDimension(key: string, described: readonly Described[]): string {
+  const name = key.startsWith("set ") ? key.slice(4) : toKebabCase(key);
+  const units = new Set(described.map(({ guarantees }) => guarantees.meanings?.[key]?.unit));
+  const [unit] = units.size === 1 ? units : [];
+  if (unit === undefined) return name;
+  return unit.includes("(") ? `${name}: ${unit}` : `${name} (${unit})`;
 }
 
 function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindSummary {
@@ -220,9 +225,9 @@ function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindS
 }
 
 /**
- * The trials that all settings had. Settings with other nodes or leaders call them differently.
- * Then, and if no node has a role, the trials that differ only in the node that they hit count as
- * one, such as "one node down".
+ * Summarizes, for each setting, the trials that all settings had. Settings with other nodes or
+ * leaders name their trials differently. In that case, or if no node has a role, trials that differ
+ * only in the node that they hit count as one, such as "one node down".
  */
 function compareTrials(
   settings: readonly (readonly MeasuredRun[])[],
@@ -233,6 +238,7 @@ function compareTrials(
     .map((runs) => [...listTrials(runs, "read"), ...listTrials(runs, "write")])
     .filter((trials) => trials.length > 0);
   const [first = []] = lists;
+
   const listNames = (trials: typeof first): string =>
     [...new Set(trials.map(({ name }) => name))].sort().join();
   const keepsRoles =
@@ -243,6 +249,7 @@ function compareTrials(
   const shared = [...new Set(first.map(generalize))]
     .sort()
     .filter((name) => lists.every((trials) => trials.map(generalize).includes(name)));
+
   return settings.map((runs) =>
     shared.map((name) => {
       const select = (kind: OperationKind) =>
@@ -309,6 +316,7 @@ const SAMPLES_MIN = { p50: 10, p99: 100 } as const;
 function meanLatency(latencies: readonly (MeanLatency | null)[]): MeanLatency | null {
   const all = latencies.filter((latency) => latency !== null);
   if (all.length === 0) return null;
+
   const samples = all.reduce((sum, latency) => sum + latency.samples, 0);
   const mean = (name: keyof typeof SAMPLES_MIN): LatencyValue => ({
     ms: all.reduce((sum, latency) => sum + latency[name].ms * latency.samples, 0) / samples,

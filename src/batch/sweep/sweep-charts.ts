@@ -38,7 +38,7 @@ interface Figure {
   readonly id: string;
   readonly title: string;
   readonly unit: string;
-  /** Null: not measured. */
+  /** Returns the value for a setting, or null if it was not measured. */
   readonly of: (setting: SettingSummary) => Value | null;
   /** What the table says of a setting without a value. Default: "not measured". */
   readonly explainGap?: (setting: SettingSummary) => string | undefined;
@@ -47,10 +47,11 @@ interface Figure {
   readonly colour: string;
 }
 
-/** In the order of the page. Figures that no setting has are left out. */
+/** Lists the charts in the order of the page. Figures that no setting has are left out. */
 export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
   const { settings, plan } = report;
   if (settings.length < 2) return [];
+
   const figures = [
     ...(isClosedLoop(plan) ? [THROUGHPUT] : []),
     latencyFigure("write"),
@@ -64,6 +65,7 @@ export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
       formatNumber(count),
     ]),
   ];
+
   return figures
     .filter((figure) => settings.some((one) => figure.of(one) !== null))
     .map((figure) => {
@@ -153,21 +155,13 @@ function drawFigure(figure: Figure, report: SweepReport, width: number): Drawing
     .filter((one) => valuesOf(one).every((value) => /^\d+(\.\d+)?$/.test(value)))
     .sort((a, b) => Number(b.key === "writeQuorum") - Number(a.key === "writeQuorum"));
   const [x, y] = numeric;
-  if (
-    x !== undefined &&
-    y !== undefined &&
-    dimensions.length === 2 &&
-    valuesOf(x).length <= GRID_COLUMNS_MAX
-  ) {
-    return drawGrid(figure, report, [x, y], width / valuesOf(x).length);
+  if (x === undefined) return drawBars(figure, settings);
+
+  const columns = valuesOf(x).length;
+  if (y !== undefined && dimensions.length === 2 && columns <= GRID_COLUMNS_MAX) {
+    return drawGrid(figure, report, [x, y], width / columns);
   }
-  if (
-    x !== undefined &&
-    valuesOf(x).length > 2 &&
-    settings.length / valuesOf(x).length <= LINES_MAX
-  ) {
-    return drawLines(figure, settings, x);
-  }
+  if (columns > 2 && settings.length / columns <= LINES_MAX) return drawLines(figure, settings, x);
   return drawBars(figure, settings);
 }
 
@@ -191,6 +185,7 @@ function drawGrid(
       isUnproven: found?.mark === "not seen",
     };
   });
+
   const axis = { labelAngle: 0, domain: false, ticks: false, labelColor: "var(--ink)" } as const;
   const encoding = {
     x: { field: "x", type: "ordinal", axis: { ...axis, title: across.title } },
@@ -241,6 +236,7 @@ function drawLines(
       found === null ? [] : { ...found, x: Number(x), group, line, width: group },
     );
   });
+
   const groups = [...new Set(values.map(({ group }) => group))];
   const marks = Object.entries(MARKS).filter(([mark]) => values.some((one) => one.mark === mark));
   const legend = { title: null, orient: "bottom", direction: "vertical" } as const;
@@ -256,6 +252,7 @@ function drawLines(
     [1, 0],
     [4, 4],
   ];
+
   return {
     height: 190,
     data: { values },

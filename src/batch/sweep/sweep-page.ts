@@ -31,13 +31,14 @@ const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
 export async function renderSweep(report: SweepReport): Promise<string> {
   const { settings, plan, recommendation, finished, planned, faults, database } = report;
   const [first = "", ...others] = recommendation.sentences;
+
   const charts: Html[] = [];
   for (const chart of listSweepCharts(report)) {
     charts.push(
       html`<figure><figcaption><h3>${chart.title}</h3></figcaption>${await renderChart(chart, CHART_WIDTHS)}</figure>`,
     );
   }
-  const folders = settings.flatMap((setting) => setting.folders);
+
   return renderExperimentPage({
     kind: "sweep",
     startedAt: plan.startedAt,
@@ -58,16 +59,7 @@ export async function renderSweep(report: SweepReport): Promise<string> {
     ],
     sections: [
       renderOverview(report),
-      ...(charts.length === 0
-        ? []
-        : [
-            renderSection(
-              "charts",
-              "Figures by setting",
-              describeCharts(report),
-              html`<div class="charts">${charts}</div>`,
-            ),
-          ]),
+      ...renderCharts(report, charts),
       renderSection("by-setting", "Details", DETAILS_NOTE, renderDetails(report)),
       ...renderParts("trials", "Available during each trial", TRIALS_NOTE, settings, (one) =>
         one.trials.map(({ name, read, write }) => [
@@ -82,20 +74,27 @@ export async function renderSweep(report: SweepReport): Promise<string> {
           html`${renderPlace("writes", write)}${renderPlace("reads", read)}`,
         ]),
       ),
-      renderSection(
-        "repeat",
-        "Repeat this sweep",
-        null,
-        html`<pre tabindex="0">${plan.command}</pre>${
-          folders.length === 0
-            ? null
-            : html`<details><summary>${formatCount(folders.length, "report")} of single runs</summary><ul class="plain">${folders.map(
-                (dir) => html`<li><a href="runs/${dir}/report.html">${dir}</a></li>`,
-              )}</ul></details>`
-        }`,
-      ),
+      renderHowToRepeat(report),
     ],
   });
+}
+
+function renderCharts(report: SweepReport, charts: readonly Html[]): readonly Html[] {
+  if (charts.length === 0) return [];
+  const content = html`<div class="charts">${charts}</div>`;
+  return [renderSection("charts", "Figures by setting", describeCharts(report), content)];
+}
+
+function renderHowToRepeat({ settings, plan }: SweepReport): Html {
+  const links = settings
+    .flatMap(({ folders }) => folders)
+    .map((dir) => html`<li><a href="runs/${dir}/report.html">${dir}</a></li>`);
+  const reports =
+    links.length === 0
+      ? null
+      : html`<details><summary>${formatCount(links.length, "report")} of single runs</summary><ul class="plain">${links}</ul></details>`;
+  const content = html`<pre tabindex="0">${plan.command}</pre>${reports}`;
+  return renderSection("repeat", "Repeat this sweep", null, content);
 }
 
 const describeCharts = ({ plan }: SweepReport): string =>
@@ -122,6 +121,7 @@ function renderOverview(report: SweepReport): Html {
       ...cells,
     ]),
   );
+
   const notes = legend.map(([words, meaning]) => html`<li><b>${words}:</b> ${meaning}</li>`);
   const content = html`${table}<ul class="plain note">${notes}</ul>`;
   return renderSection("settings", "Settings", null, content);
@@ -172,7 +172,7 @@ function renderProperty(property: Property, plan: SweepPlan): Html {
   return html`<details><summary>${label}</summary><pre tabindex="0">${command}</pre></details>${facts}`;
 }
 
-/** What each setting went through; nothing if there were no faults. */
+/** Renders the situations that each setting went through, or nothing if there were no faults. */
 function renderReached(settings: readonly SettingSummary[]): readonly Html[] {
   const lists = settings.flatMap(({ name, reached }) =>
     reached === null
@@ -196,6 +196,7 @@ function renderParts(
   const parts = settings.map((one) => new Map(partsOf(one)));
   const names = [...new Set(parts.flatMap((own) => [...own.keys()]))];
   if (names.length === 0) return [];
+
   const rows = settings.map((one, i) => [
     one.name,
     ...names.map((name) => parts[i]!.get(name) ?? NONE),

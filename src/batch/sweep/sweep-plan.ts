@@ -96,6 +96,7 @@ export function createSweep(
   );
   const dir = join(out, id);
   mkdirSync(join(dir, SWEEP_FILES.runs));
+
   const whole: SweepPlan = { format: 1, id, startedAt: startedAt.toISOString(), ...of };
   writePlan(dir, whole);
   return { dir, plan: whole };
@@ -108,18 +109,19 @@ export const writePlan = (dir: string, plan: SweepPlan): void =>
 export function readPlan(dir: string): SweepPlan | { readonly problem: string } {
   const file = join(dir, SWEEP_FILES.plan);
   if (!existsSync(file)) return { problem: `${file}: no such file` };
+
   const unsafe = readdirSync(dir, { withFileTypes: true }).find(
     (entry) => !entry.isFile() && !entry.isDirectory(),
   );
   if (unsafe !== undefined) {
     return { problem: `${join(dir, unsafe.name)}: expected a regular file or a directory` };
   }
+
   try {
     const parsed = plan.safeParse(JSON.parse(readInput(file)));
     if (parsed.success) return parsed.data;
-    return {
-      problem: `${file}: ${parsed.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`).join("; ")}`,
-    };
+    const issues = parsed.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`);
+    return { problem: `${file}: ${issues.join("; ")}` };
   } catch (error) {
     return { problem: `${file}: ${errorMessage(error)}` };
   }
@@ -135,6 +137,7 @@ export function readFinished<Result>(
 ): readonly FinishedTask<Result>[] {
   const file = join(dir, SWEEP_FILES.done);
   if (!existsSync(file)) return [];
+
   const byTask = new Map<string, FinishedTask<Result>>();
   for (const line of readResults(file, finishedTask(result)).lines) {
     if (line !== undefined) byTask.set(taskId(line), line);
@@ -146,8 +149,11 @@ export const findTaskSeed = ({ seed }: SweepPlan, { repeat }: SweepTask): number
   (seed + repeat) % 2 ** 32;
 
 /** The command that repeats one run of the plan. */
-export const formatTaskCommand = (plan: SweepPlan, task: SweepTask): string =>
-  `npx kvtest run ${formatArguments({ db: REFERENCE, ...plan.fixed, ...plan.settings[task.setting], seed: String(findTaskSeed(plan, task)) })}`;
+export function formatTaskCommand(plan: SweepPlan, task: SweepTask): string {
+  const seed = String(findTaskSeed(plan, task));
+  const options = { db: REFERENCE, ...plan.fixed, ...plan.settings[task.setting], seed };
+  return `npx kvtest run ${formatArguments(options)}`;
+}
 
 /**
  * Whether each client sends its next operation at once. Otherwise the throughput is only the rate

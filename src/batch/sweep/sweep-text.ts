@@ -14,7 +14,7 @@ import type { MeanLatency, SettingSummary, SweepSummary } from "./summary.js";
 
 interface SweepTable {
   readonly head: readonly string[];
-  /** One for each setting. */
+  /** A row for each setting. */
   readonly rows: readonly (readonly string[])[];
   /** Explains the words that the table has. */
   readonly legend: readonly (readonly [words: string, meaning: string])[];
@@ -51,6 +51,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
     ),
     ...(hasTrials ? [describeSurvival(one, failures)] : []),
   ]);
+
   const shown = [...head, ...rows.flat()];
   const legend = MEANINGS.flatMap(([words, meaning]) => {
     const used = words.filter((word) => shown.includes(word));
@@ -87,9 +88,9 @@ export function formatSweepTable(summary: SweepSummary, columns: number): readon
 const LAST_COLUMN_MIN = 20;
 
 /**
- * The trials that tell the settings apart, the most often survived first. Trials that the same
- * settings survive are named once, by the shortest name that says more than a kind of fault or the
- * number of a node.
+ * Lists the trials in which the settings differ, the most often survived first. Trials that the
+ * same settings survive are named once, by the shortest name that says more than a kind of fault or
+ * the number of a node.
  */
 function listFailures(
   settings: readonly SettingSummary[],
@@ -108,7 +109,9 @@ function listFailures(
   );
 }
 
-/** Such as `one node down, majority lost`, or `nothing: writes stop`. */
+/**
+ * Says which failures a setting survives: `one node down, majority lost`, `nothing: writes stop`.
+ */
 function describeSurvival({ trials }: SettingSummary, failures: readonly string[]): string {
   const named = failures.map((name) => trials.find((trial) => trial.name === name)!);
   const survived = named
@@ -118,6 +121,7 @@ function describeSurvival({ trials }: SettingSummary, failures: readonly string[
     const service = describeTrialService(named[0]!.read, named[0]!.write);
     return service === "" ? MISSING : `nothing: ${service}`;
   }
+
   const services = trials.flatMap(({ survives, read, write }) =>
     survives ? [...read, ...write] : [],
   );
@@ -125,7 +129,8 @@ function describeSurvival({ trials }: SettingSummary, failures: readonly string[
     (ms, { longestOutageMs }) => Math.max(ms, longestOutageMs ?? 0),
     0,
   );
-  return `${survived.join(", ")}${pauseMs === 0 ? "" : `, with pauses of up to ${formatDuration(pauseMs)}`}`;
+  const pauses = pauseMs === 0 ? "" : `, with pauses of up to ${formatDuration(pauseMs)}`;
+  return `${survived.join(", ")}${pauses}`;
 }
 
 export const formatPercentiles = (latency: MeanLatency | null): string | null =>
