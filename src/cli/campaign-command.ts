@@ -68,7 +68,8 @@ interface Flags extends Given {
 
 const DEFAULT_TIME = "10m";
 /**
- * Percent. Some drawn tests have a fault without effect, or a history that takes too long to check.
+ * The percentage of drawn tests that may end without a verdict. Some have a fault without effect,
+ * or a history that takes too long to check.
  */
 const DRAWN_UNKNOWN_MAX = "25";
 
@@ -98,6 +99,7 @@ export function campaignCommand(): Command {
     .option("--out <dir>", "directory for the results, which are continued")
     .option("--json", "print the results as JSON")
     .option("--quiet", "print no progress");
+
   return addHiddenOptions(command, SWEPT_OPTIONS)
     .addHelpText(
       "after",
@@ -126,6 +128,7 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
           process.exitCode = mergeShards(merge, own);
           return;
         }
+
         const isDescribed = givenRunFlags(command).length > 0 || own.withFaults !== undefined;
         const isDrawn = suite === undefined && (isDescribed || findSuiteFile(".") === null);
         if (isDrawn) await addProjectDatabase(command);
@@ -141,11 +144,8 @@ const parseUnknownMax = (text: string, problems: string[]): number =>
 const givenRunFlags = (command: Command): readonly string[] =>
   listGivenOptions(command).filter((name) => name in SWEPT_OPTIONS);
 
-async function run(
-  { suite, isDrawn }: { readonly suite: string | undefined; readonly isDrawn: boolean },
-  flags: Flags,
-  given: readonly string[],
-): Promise<number> {
+/** Parses the options of a shard. Throws a `UsageError` with all their problems. */
+function parseFlags({ suite, isDrawn }: TestSource, flags: Flags, given: readonly string[]) {
   const problems: string[] = [];
   const shard = readShard(flags.shard, process.env, problems);
   const seed =
@@ -161,14 +161,14 @@ async function run(
     flags.allowUnknown ?? (isDrawn ? DRAWN_UNKNOWN_MAX : "0"),
     problems,
   );
+
   if (shard.count > 1 && flags.html !== undefined) {
     problems.push("--html has no effect on one of several shards (add it to --merge)");
   }
   const hazards = parseValue("--with-faults", flags.withFaults, someOf(HAZARDS), problems) ?? [];
-  if (
-    hazards.length > 0 &&
-    (suite !== undefined || flags["faults"] !== undefined || flags["nemesis"] === "none")
-  ) {
+  const areFaultsFixed =
+    suite !== undefined || flags["faults"] !== undefined || flags["nemesis"] === "none";
+  if (hazards.length > 0 && areFaultsFixed) {
     problems.push(
       "--with-faults cannot be combined with a suite, --faults or --nemesis none (it adds to drawn faults)",
     );
@@ -182,6 +182,22 @@ async function run(
     );
   }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
+
+  return { shard, seed, runs, time, forMs, jobs, known, unknownMax, hazards };
+}
+
+/** Where the tests of a campaign come from. */
+interface TestSource {
+  readonly suite: string | undefined;
+  /** Whether each seed draws a test, instead of running those of a suite. */
+  readonly isDrawn: boolean;
+}
+
+async function run(source: TestSource, flags: Flags, given: readonly string[]): Promise<number> {
+  const { suite, isDrawn } = source;
+  const parsed = parseFlags(source, flags, given);
+  const { shard, seed, runs, time, forMs, jobs, known, unknownMax, hazards } = parsed;
+
   const { tests, databases, file } = isDrawn
     ? await readSettings(flags, seed, hazards)
     : await readSuite(suite);
@@ -197,13 +213,18 @@ async function run(
       ),
     );
   }
+
   const startedAt = new Date();
   const out = flags.out ?? join("runs", formatRunId(startedAt, ["campaign"]));
   const html = flags.html ?? join(out, PAGE_FILES.campaign);
   if (shard.count === 1) requireNoInputs(html);
+
   const quiet = flags.quiet === true || flags.json === true;
-  const log = (text: string): void => void (quiet || process.stderr.write(`${text}\n`));
-  log(describeStart(tests, shard, { forMs: time ?? null, runs: flags.runs ?? null, out }));
+  const log = (text: string): void => {
+    if (!quiet) say(text);
+  };
+  log(describeStart(tests, shard, { time, runs: flags.runs, out }));
+
   const shutdown = handleShutdown((name) => log(`\n${name}: stopping the runs in progress`));
   try {
     const done = await runShard({
@@ -233,6 +254,7 @@ async function run(
         "choose another --out, or delete this one",
       ]);
     }
+
     if (shard.count > 1) return reportShard(done.file, out, flags);
     const exitCode = mergeShards([done.file], { ...flags, html });
     if (flags.out === undefined) updateIndex("runs", { warning: warn });
@@ -256,24 +278,26 @@ function reportShard(file: string, out: string, { json }: Flags): number {
   return exitCodeOf(status);
 }
 
-const describeStart = (
+function describeStart(
   tests: readonly CampaignTest[],
   { index, count }: Shard,
-  {
-    forMs,
-    runs,
-    out,
-  }: { readonly forMs: string | null; readonly runs: string | null; readonly out: string },
-): string =>
-  [
-    tests.some(({ drawn }) => drawn)
-      ? `${tests.some(({ checklist }) => checklist !== null) ? "working through the checklist, then " : ""}drawing a test for each seed${tests.length === 1 ? "" : ` and each of ${tests.length} settings`}`
-      : `${formatCount(tests.length, "test")} of the suite`,
-    ...(count === 1 ? [] : [`shard ${index + 1} of ${count}`]),
-    ...(forMs === null ? [] : [`for ${forMs}`]),
-    ...(runs === null ? [] : [`${runs} runs each`]),
-    `results in ${relativePath(out)}`,
-  ].join(", ");
+  { time, runs, out }: { readonly time?: string; readonly runs?: string; readonly out: string },
+): string {
+  const parts = [describeTests(tests)];
+  if (count > 1) parts.push(`shard ${index + 1} of ${count}`);
+  if (time !== undefined) parts.push(`for ${time}`);
+  if (runs !== undefined) parts.push(`${runs} runs each`);
+  return [...parts, `results in ${relativePath(out)}`].join(", ");
+}
+
+function describeTests(tests: readonly CampaignTest[]): string {
+  if (!tests.some(({ drawn }) => drawn)) return `${formatCount(tests.length, "test")} of the suite`;
+
+  const hasChecklist = tests.some(({ checklist }) => checklist !== null);
+  const first = hasChecklist ? "working through the checklist, then " : "";
+  const settings = tests.length === 1 ? "" : ` and each of ${tests.length} settings`;
+  return `${first}drawing a test for each seed${settings}`;
+}
 
 interface CampaignSubject {
   readonly tests: readonly CampaignTest[];
@@ -290,6 +314,7 @@ async function readSuite(given: string | undefined): Promise<CampaignSubject> {
     all.map(({ planned }) => planned),
     say,
   );
+
   const tests = all.map(({ name, planned, expected }): CampaignTest => {
     const suite = { file, test: name };
     const command = `${formatSuiteCommand(suite)} --retries 0`;
@@ -323,6 +348,8 @@ async function readSettings(
     setting: { db: REFERENCE, ...fixed, ...own },
   }));
   const databases = await loadDatabases(settings.map(({ setting }) => setting));
+
+  // Drawing the first test of each setting finds invalid options before anything runs.
   const firsts = settings.flatMap(({ setting }) => {
     const all = [undefined, ...hazards].map((hazard) =>
       drawTest(databases.get(setting.db)!, setting, { seed, hazard }),
@@ -332,12 +359,13 @@ async function readSettings(
   });
   if (problems.length > 0) throw new UsageError("invalid options:", [...new Set(problems)]);
   await requireResourcesOfAll(firsts, say);
-  // Every second run has none, so that what it finds is a violation. The checklist has only those
-  // runs.
+
+  // Every second run has no hazard, so that what it finds is a violation. Only those runs work
+  // through the checklist.
   const findHazard = (one: number) =>
     one % 2 === 0 ? hazards[(one / 2) % hazards.length] : undefined;
   const tests = settings.map(({ own, setting }, i): CampaignTest => {
-    // Each setting has one, or else there was a problem.
+    // Each setting has a first test, or else a problem was thrown above.
     const { database, simulated } = firsts[i]!.test;
     const loaded = databases.get(setting.db)!;
     const checklist = createChecklist(loaded, setting);
@@ -370,6 +398,7 @@ function drawRun(loaded: LoadedTest, given: Setting, request: DrawRequest): Camp
   if (!drawn.ok) throw new UsageError(`cannot draw a test for seed ${seed}:`, drawn.problems);
   const { setting, planned } = drawn.value;
   const command = `npx kvtest run ${formatArguments(setting)} --seed ${seed}`;
+
   // With --expect, the user requires it under the faults that --nemesis names.
   if (hazard === undefined && given["expect"] !== undefined) {
     return { test: planned, command, listed };
@@ -381,7 +410,7 @@ function drawRun(loaded: LoadedTest, given: Setting, request: DrawRequest): Camp
 
 const locateFailures = (html: string): string => join(dirname(html), "failures.jsonl");
 
-/** The page comes with a list of failures. */
+/** Checks that neither the page nor the list of failures beside it would replace an input. */
 function requireNoInputs(html: string): void {
   for (const output of [html, locateFailures(html)]) requireNoInput(output);
 }
@@ -393,12 +422,14 @@ function mergeShards(paths: readonly string[], flags: Flags): number {
     .map((path) => `${path}: no such file or directory`);
   const unknownMax = parseUnknownMax(flags.allowUnknown ?? "0", invalid);
   if (invalid.length > 0) throw new UsageError("cannot merge:", invalid);
+
   const report = mergeResults(
     paths,
     html,
     flags.allowUnknown === undefined ? undefined : unknownMax,
   );
   if (html !== undefined) requireNoInputs(html);
+
   const failures = listKnownFailures(report);
   process.stdout.write(
     json === true
@@ -412,11 +443,12 @@ function mergeShards(paths: readonly string[], flags: Flags): number {
       writeOutput(failuresFile, failures.map((failure) => `${JSON.stringify(failure)}\n`).join(""));
     }
     if (json !== true) {
-      process.stdout.write(
-        `  page        ${relativePath(html)}\n${failures.length === 0 ? "" : `  failures    ${relativePath(failuresFile)}\n`}`,
-      );
+      const failuresLine =
+        failures.length === 0 ? "" : `  failures    ${relativePath(failuresFile)}\n`;
+      process.stdout.write(`  page        ${relativePath(html)}\n${failuresLine}`);
     }
   }
+
   const status = judgeCampaign(report);
   if (status === "unknown" && json !== true) {
     process.stdout.write(

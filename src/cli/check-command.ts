@@ -76,21 +76,28 @@ export function checkCommand(): Command {
     ({ helpGroupHeading }) => helpGroupHeading !== MORE_OPTIONS || command.args.includes("--all"),
   )
     .addHelpText("after", () => (command.args.includes("--all") ? NAMES_HELP : EXAMPLES))
-    .action(async (path: string, flags: CheckFlags) => {
-      const answer = await checkPath(path, flags, warn);
-      requireNoInput(flags.html);
-      const { input, config } = answer;
-      const { verdict, ...diagnosis } = await explain(path, answer);
-      const { violations, table } = diagnosis;
-      const style = readTerminalStyle();
-      process.stdout.write(
-        flags.json === true
-          ? `${JSON.stringify({ ...verdict, scorecard: scoreVerdict(verdict), violations: violations.map(({ violation }) => violation), table, input })}\n`
-          : `${formatSummary({ verdict, config, ...diagnosis }, style, flags.verbose)}\n\n${inputInWords(input)}\n`,
-      );
-      process.exitCode = exitCodeOf(verdict.status);
-      if (flags.html !== undefined) await writePage(flags.html, path, answer);
-    });
+    .action(check);
+}
+
+async function check(path: string, flags: CheckFlags): Promise<void> {
+  const answer = await checkPath(path, flags, warn);
+  requireNoInput(flags.html);
+  const { input, config } = answer;
+  const { verdict, ...diagnosis } = await explain(path, answer);
+
+  if (flags.json === true) {
+    const scorecard = scoreVerdict(verdict);
+    const violations = diagnosis.violations.map(({ violation }) => violation);
+    const json = { ...verdict, scorecard, violations, table: diagnosis.table, input };
+    process.stdout.write(`${JSON.stringify(json)}\n`);
+  } else {
+    const style = readTerminalStyle();
+    const summary = formatSummary({ verdict, config, ...diagnosis }, style, flags.verbose);
+    process.stdout.write(`${summary}\n\n${inputInWords(input)}\n`);
+  }
+
+  process.exitCode = exitCodeOf(verdict.status);
+  if (flags.html !== undefined) await writePage(flags.html, path, answer);
 }
 
 /** A page that cannot be written is an error, unless a violation was found. */
@@ -104,7 +111,10 @@ async function writePage(file: string, path: string, result: CheckResult): Promi
   }
 }
 
-/** Loads what it needs on demand, because that takes longer than checking most histories. */
+/**
+ * Diagnoses the result. The modules for that are loaded on demand, because loading them takes
+ * longer than checking most histories.
+ */
 async function explain(
   path: string,
   answer: CheckResult,
@@ -113,6 +123,7 @@ async function explain(
   if (verdict.status !== "invalid" && history.run === undefined) {
     return { verdict, violations: [], table: null };
   }
+
   const [{ readMessages }, { diagnose }] = await Promise.all([
     import("../directory/run-directory.js"),
     import("../diagnosis/violations.js"),

@@ -112,14 +112,18 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
 
 const INTERRUPTED = "kvtest was interrupted before this test ended";
 
-/** `ended` gets each result at once. */
+/**
+ * Runs the suite and returns the exit code. Each result is appended to `ended` at once, so that the
+ * caller has it even if this throws.
+ */
 async function gate(given: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
   const startedAt = new Date();
-  const seed = seedOf(flags.seed);
+  const seed = parseSeed(flags.seed);
   const suite = await loadSuite(given, seed);
   requireNoInput(flags.junit);
   const { file } = suite;
   const { repeat, shard, jobs } = parseSelection(flags);
+
   const all = suite.tests.map((test, index) => ({ index, test }));
   const named = withFlags(selectTests(all, flags.only), flags);
   if (named.length === 0) {
@@ -134,6 +138,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       `--shard ${flags.shard}: no test or trial is left for this shard (use fewer shards)`,
     ]);
   }
+
   if (flags.list === true) {
     for (const selected of tests) {
       const trials = listWantedTrials(selected).map((name) => `  ${name}`);
@@ -141,6 +146,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     }
     return EXIT.valid;
   }
+
   const quiet = flags.quiet === true || flags.json === true;
   const shutdown = handleShutdown((name) => {
     if (!quiet) {
@@ -153,8 +159,9 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
   const status = new ProgressLine(process.stderr, quiet, flags.verbose);
   const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
     `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`;
+
   const runs = tests.flatMap((test) =>
-    Array.from({ length: repeat * test.test.runs }, (_, time) => withSeedOf(test, time)),
+    Array.from({ length: repeat * test.test.runs }, (_, time) => withSeedOfRepetition(test, time)),
   );
   const listUnfinished = (): readonly SuiteTest[] =>
     runs.slice(ended.length).map(({ test }) => test);
@@ -195,8 +202,9 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
           writeUnfinishedJunit();
           status.summarize(null);
           if (!quiet) {
+            const retry = attempt > 1 ? `, attempt ${attempt}` : "";
             process.stderr.write(
-              `\n${test.name} (${index + 1} of ${suite.tests.length}${attempt > 1 ? `, attempt ${attempt}` : ""})\n`,
+              `\n${test.name} (${index + 1} of ${suite.tests.length}${retry})\n`,
             );
           }
         },
@@ -211,6 +219,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       command,
     });
     status.close();
+
     const skipped = selectShard(all, shard).filter(
       ({ index }) => !results.some((one) => one.index === index),
     ).length;
@@ -219,6 +228,7 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     // A CI server shows skipped tests as green, which is right only if another test has failed.
     if (interrupted) writeFiles(listAsInterrupted(), file, flags, listRemainingTrials());
     else writeFiles(results, file, flags, unfinished);
+
     const page = writeSuitePage(
       flags.out,
       { file, startedAt, seed, tests, results, interrupted },
@@ -255,6 +265,7 @@ function selectShard(tests: readonly Indexed[], shard: Shard): readonly Selected
   });
 }
 
+/** Selects the tests that --only names. If it names none, selects the trials that it names. */
 function selectTests(tests: readonly Indexed[], only: string | undefined): readonly Indexed[] {
   const exact = tests.filter(({ test }) => test.name === only);
   const named =
@@ -262,6 +273,7 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
       ? exact
       : tests.filter(({ test }) => only === undefined || test.name.includes(only));
   if (named.length > 0 || only === undefined) return named;
+
   return tests.flatMap(({ index, test }) => {
     // Only the baseline may find the leader that some trials need.
     const known = listTrials(test);
@@ -271,13 +283,14 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
       : known;
     const trials = names.includes(only) ? [only] : names.filter((name) => name.includes(only));
     if (trials.length === 0) return [];
+
     const { loaded, test: spec } = test.planned;
     const planned = requirePlan({ ...loaded, options: { ...loaded.options, trials } }, spec.seed);
     return { index, test: { ...test, name: only, planned } };
   });
 }
 
-/** Of a test that has `trials`. */
+/** Lists the names of the trials of a test. A test without `trials` has none to list. */
 const listTrials = (
   { planned }: SuiteTest,
   select = (trials: readonly Trial[]) => trials,
@@ -295,29 +308,27 @@ function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): r
   const most = parseValue("--retries", retries, integer({ min: 0, max: 100 }), problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return tests.map(({ index, test }) => {
-    const own =
-      seed === undefined || only === undefined || tests.length > 1
-        ? test
-        : withSeed(test, seedOf(seed));
+    const takesSeed = seed !== undefined && only !== undefined && tests.length === 1;
+    const own = takesSeed ? withSeed(test, parseSeed(seed)) : test;
     return { index, test: most === undefined ? own : { ...own, retries: most } };
   });
 }
 
 /** Repetitions use other seeds, unless the suite sets the seed. */
-const withSeedOf = (indexed: SelectedTest, time: number): SelectedTest => {
+const withSeedOfRepetition = (indexed: SelectedTest, time: number): SelectedTest => {
   const { test } = indexed;
   if (time === 0 || test.isSeeded) return indexed;
   const seed = (test.planned.test.seed + time * SEEDS_PER_REPETITION) % 2 ** 32;
   return { ...indexed, test: withSeed(test, seed) };
 };
 
-/** Its faults are drawn again when it runs. */
+/** Replaces only the seed. The faults are drawn again when the test runs. */
 const withSeed = (test: SuiteTest, seed: number): SuiteTest => ({
   ...test,
   planned: { ...test.planned, test: { ...test.planned.test, seed } },
 });
 
-/** Greater than the number of retries of any test. */
+/** This exceeds the retries of any test, so that no retry has the seed of the next repetition. */
 const SEEDS_PER_REPETITION = 101;
 
 function parseSelection(flags: Flags) {
@@ -332,7 +343,7 @@ function parseSelection(flags: Flags) {
   return selection;
 }
 
-function seedOf(text: string | undefined): number {
+function parseSeed(text: string | undefined): number {
   const seed = text === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(text);
   if (Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32 && text !== "") return seed;
   throw new UsageError("cannot run this suite:", [
@@ -346,7 +357,7 @@ interface Reporting {
   readonly interrupted: boolean;
   readonly seed: number;
   readonly skipped: number;
-  /** Null: it could not be written. */
+  /** The path of the page, or null if it could not be written. */
   readonly page: string | null;
 }
 
@@ -381,22 +392,33 @@ function report(
   const counts = (outcome: TestResult["outcome"]): number =>
     results.filter((one) => one.outcome === outcome).length;
   const flaky = results.filter(({ flaky }) => flaky).length;
+
   if (flags.json === true) {
-    process.stdout.write(
-      `${JSON.stringify({ format: 1, suite: suite.file, page, seed, interrupted, passed: counts("pass"), failed: counts("fail"), unknown: counts("unknown"), skipped, flaky, results })}\n`,
-    );
+    const json = {
+      format: 1,
+      suite: suite.file,
+      page,
+      seed,
+      interrupted,
+      passed: counts("pass"),
+      failed: counts("fail"),
+      unknown: counts("unknown"),
+      skipped,
+      flaky,
+      results,
+    };
+    process.stdout.write(`${JSON.stringify(json)}\n`);
   } else {
-    const parts = [
-      `${counts("pass")} passed${flaky > 0 ? ` (${flaky} flaky)` : ""}`,
-      ...(counts("fail") > 0 ? [`${counts("fail")} failed`] : []),
-      ...(counts("unknown") > 0 ? [`${counts("unknown")} unknown`] : []),
-      ...(skipped > 0 ? [`${skipped} ${interrupted ? "not finished" : "skipped"}`] : []),
-    ];
+    const parts = [`${counts("pass")} passed${flaky > 0 ? ` (${flaky} flaky)` : ""}`];
+    if (counts("fail") > 0) parts.push(`${counts("fail")} failed`);
+    if (counts("unknown") > 0) parts.push(`${counts("unknown")} unknown`);
+    if (skipped > 0) parts.push(`${skipped} ${interrupted ? "not finished" : "skipped"}`);
     const total = `${interrupted ? "interrupted: " : ""}${parts.join(", ")} (seed ${seed})`;
     process.stdout.write(
       ["", ...formatSuiteNotes(results, page, readTerminalStyle()), total, ""].join("\n"),
     );
   }
+
   if (process.env["GITHUB_ACTIONS"] !== "true") return;
   // With --json, annotations go to stderr. The runner reads both streams.
   const stream = flags.json === true ? process.stderr : process.stdout;

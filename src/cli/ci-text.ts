@@ -1,6 +1,6 @@
 /**
- * What `kvtest ci` prints of its results: the scorecard of each test, the details of one that did not pass,
- * and notes on all.
+ * What `kvtest ci` prints of its results: the scorecard of each test, the details of one that did
+ * not pass, and notes on all.
  */
 
 import { join, relative, resolve } from "node:path";
@@ -28,6 +28,7 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     outline === undefined
       ? name
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
+
   // Beside a counterexample the situations would only distract.
   const listSituations = isVerbose ? listSituationLines : summarizeSituations;
   const situations = verdict === "invalid" ? [] : listSituations(outline?.reached ?? null);
@@ -40,8 +41,10 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     .flat()
     .map((text) => INDENT + escapeInvisible(text));
   const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");
+
   // A suite may accept an unknown verdict, but it is still no pass of the database.
   if (outcome === "pass" && !flaky && outline?.reason === "" && !isVerbose) return head;
+
   const fill = (text: string): readonly string[] =>
     text
       .split("\n")
@@ -50,19 +53,19 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const [advice, ...more] = describeNextStep(
     outline === undefined ? "the-run-failed" : outline.nextStep,
   );
-  const lines = [
-    ...details,
-    // The details describe the defects.
-    ...(outcome === "fail" && verdict === "invalid" ? [] : fill(outline?.reason || because)),
-    ...(flaky
-      ? fill(`It passed only at attempt ${attempts.length}. Before: ${missed?.because}`)
-      : []),
-    ...(advice === undefined ? [] : [...fill(`what now: ${advice}`), ...more]),
-    ...(dir === null
-      ? []
-      : [`report: ${relative(process.cwd(), resolve(join(dir, RUN_FILES.report)))}`]),
-    ...(missed === undefined ? [] : [`reproduce: ${missed.command}`]),
-  ];
+
+  const lines = [...details];
+  // The details of a violation already give the reason.
+  const isViolation = outcome === "fail" && verdict === "invalid";
+  if (!isViolation) lines.push(...fill(outline?.reason || because));
+  if (flaky) {
+    lines.push(...fill(`It passed only at attempt ${attempts.length}. Before: ${missed?.because}`));
+  }
+  if (advice !== undefined) lines.push(...fill(`what now: ${advice}`), ...more);
+  if (dir !== null) {
+    lines.push(`report: ${relative(process.cwd(), resolve(join(dir, RUN_FILES.report)))}`);
+  }
+  if (missed !== undefined) lines.push(`reproduce: ${missed.command}`);
   return [head, ...lines.map((line) => line && INDENT + line)].join("\n");
 }
 
@@ -90,6 +93,7 @@ export function formatSuiteNotes(
   const untested = abbreviateUntested(
     [...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] })),
   );
+
   const scope = untested.length > 0 && outlines.length > 1 ? "in at least one of the tests:" : "";
   const lines = [
     ...formatField("not tested", [scope, ...untested], style),

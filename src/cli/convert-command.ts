@@ -69,6 +69,7 @@ async function convert(
   const format = formatOf(output, flags.to, problems);
   const mapping = await readMapping(flags.map, problems);
   if (problems.length > 0) throw new UsageError("cannot convert this history:", problems);
+
   const isRun = isRunDirectory(input);
   if (isRun) recordRunAsInput(input);
   const file = isRun ? join(input, RUN_FILES.history) : input;
@@ -76,6 +77,7 @@ async function convert(
   if (!read.ok) throw refusal(file, read);
   const history =
     flags.keys === undefined ? read.history : onlyKeys(read.history, flags.keys.split(","));
+
   const losses = lossesOf(history, format);
   if (losses.length > 0 && flags.lossy !== true) {
     throw new UsageError(
@@ -83,13 +85,10 @@ async function convert(
       [...losses, "--lossy leaves this out; the formats jsonl, json and edn have a place for it"],
     );
   }
+
   const notes = [...read.notes, ...losses.map((loss) => `omitted: ${loss}`)];
-  return {
-    text: writeHistory(history, format),
-    summary: [`${describeOperations(history)}, read as ${FORMATS[read.format]}`, ...notes].join(
-      "\n  ",
-    ),
-  };
+  const found = `${describeOperations(history)}, read as ${FORMATS[read.format]}`;
+  return { text: writeHistory(history, format), summary: [found, ...notes].join("\n  ") };
 }
 
 /** The format from --to, or from the file name. */
@@ -97,6 +96,7 @@ function formatOf(output: string, to: string | undefined, problems: string[]): O
   const name = to ?? extname(output).slice(1);
   const format = FORMAT_NAMES.find((one) => one === name);
   if (format !== undefined) return format;
+
   problems.push(
     to === undefined
       ? `${output === "-" ? "standard output" : output}: unknown format (add --to with one of ${FORMAT_NAMES.join(", ")})`

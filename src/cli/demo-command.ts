@@ -32,14 +32,15 @@ Examples:
 Every step can be repeated by hand in kvtest shell.`,
     )
     .action(async (name: string | undefined, flags: Flags) => {
-      process.exitCode = name === undefined ? listed(flags) : await runNamedScenario(name, flags);
+      process.exitCode =
+        name === undefined ? printList(flags) : await runNamedScenario(name, flags);
     });
 }
 
 const list = (): string =>
   SCENARIOS.map(({ name, title }) => `  ${name.padEnd(20)}${title}\n`).join("");
 
-function listed({ json }: Flags): number {
+function printList({ json }: Flags): number {
   const entries = SCENARIOS.map(({ name, title }) => ({ name, title }));
   process.stdout.write(
     json === true
@@ -55,7 +56,10 @@ async function runNamedScenario(name: string, { json }: Flags): Promise<number> 
     const known = SCENARIOS.map((one) => one.name).join(", ");
     throw new UsageError("unknown demonstration:", [`${name}: expected one of ${known}`]);
   }
-  const print = (text: string): void => void (json === true || process.stdout.write(text));
+
+  const print = (text: string): void => {
+    if (json !== true) process.stdout.write(text);
+  };
   const shutdown = handleShutdown(() => undefined);
   try {
     print(formatScenarioTitle(scenario));

@@ -35,6 +35,15 @@ const DEFINITION_OPTIONS = Object.fromEntries(
   Object.entries(TEST_OPTIONS).filter(([name]) => DATABASE_OPTIONS.includes(name)),
 );
 
+interface Flags {
+  readonly hosts?: string;
+  readonly via?: string;
+  /** True if --db is given without a name. */
+  readonly db?: string | true;
+  readonly dbBin?: string;
+  readonly json?: boolean;
+}
+
 export function doctorCommand(): Command {
   const doctor = addOptions(new Command(), { ...HOST_OPTIONS, ...DEFINITION_OPTIONS })
     .option(
@@ -57,71 +66,66 @@ the cluster and runs the preflight. Otherwise, or with --db reference, it tries
 out every feature of this machine. It installs nothing.
 Exit codes: 0 kvtest run works, 254 something is missing or wrong`,
     )
-    .action(
-      async (
-        flags: {
-          readonly hosts?: string;
-          readonly via?: string;
-          readonly db?: string | true;
-          readonly json?: boolean;
-        },
-        command: Command,
-      ) => {
-        const { hosts } = flags;
-        if (flags.db === undefined && hosts === undefined && (await hasOwnDefinition())) {
-          await addProjectDatabase(command);
-        }
-        const { db: named = REFERENCE } = command.opts<typeof flags>();
-        if (typeof named === "string" && /[./]/.test(named) && hosts === undefined) {
-          return tryDefinition(named, command.opts(), flags.json === true);
-        }
-        const db = named === REFERENCE ? null : named;
-        if (db === true) {
-          allowOnly(command, "db", []);
-          process.stdout.write(await describeDatabases(null));
-          return;
-        }
-        const problems = [
-          ...(db === null || DATABASES.has(db)
-            ? []
-            : [
-                invalidValue(
-                  "--db",
-                  db,
-                  `expected one of ${[...DATABASES.keys()].join(", ")}, or a file`,
-                ),
-              ]),
-          ...listGivenOptions(command)
-            .filter((name) => name in DEFINITION_OPTIONS && (name !== "dbBin" || db === null))
-            .map((name) => `--${toKebabCase(name)} requires --db with the file of a definition`),
-          ...(db === null || hosts === undefined ? [] : ["--db cannot be combined with --hosts"]),
-          ...(flags.via === undefined || hosts !== undefined
-            ? []
-            : [`--via "${flags.via}" requires --hosts`]),
-        ];
-        if (problems.length > 0) throw new UsageError("invalid options:", problems);
-        const { dbBin: bin } = command.opts<{ readonly dbBin?: string }>();
-        if (db !== null && bin !== undefined) {
-          await choosePrograms({ ...DATABASES.get(db)!(), bin }).catch((error: unknown) => {
-            throw error instanceof ProgramError
-              ? new UsageError("invalid options:", [error.message])
-              : error;
-          });
-        }
-        const where = hosts === undefined ? "this machine" : "these hosts";
-        const findings =
-          hosts === undefined ? await checkEnvironment(db) : await checkHosts(hosts, flags.via);
-        const run = db === null ? "kvtest run" : `kvtest run --db ${db}`;
-        const healthy = findings.every(({ kind, status }) => kind === "useful" || status === "ok");
-        process.stdout.write(
-          flags.json === true
-            ? `${JSON.stringify({ format: 1, healthy, findings })}\n`
-            : `${db === null ? "" : `${await describeDatabases(db)}\n`}${inWords(findings, healthy, run, where)}`,
-        );
-        process.exitCode = healthy ? EXIT.valid : EXIT.usage;
-      },
-    );
+    .action(diagnose);
   return hideUnlessAll(doctor, ["via", ...DATABASE_OPTIONS]);
+}
+
+async function diagnose(flags: Flags, command: Command): Promise<void> {
+  const { hosts } = flags;
+  if (flags.db === undefined && hosts === undefined && (await hasOwnDefinition())) {
+    await addProjectDatabase(command);
+  }
+
+  const { db: named = REFERENCE, dbBin: bin } = command.opts<Flags>();
+  if (named === true) {
+    allowOnly(command, "db", []);
+    process.stdout.write(await describeDatabases(null));
+    return;
+  }
+  const isFile = /[./]/.test(named);
+  if (isFile && hosts === undefined) {
+    return tryDefinition(named, command.opts(), flags.json === true);
+  }
+
+  const db = named === REFERENCE ? null : named;
+  const problems = findOptionProblems(db, flags, command);
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+  if (db !== null && bin !== undefined) {
+    await choosePrograms({ ...DATABASES.get(db)!(), bin }).catch((error: unknown) => {
+      if (error instanceof ProgramError) throw new UsageError("invalid options:", [error.message]);
+      throw error;
+    });
+  }
+
+  const findings =
+    hosts === undefined ? await checkEnvironment(db) : await checkHosts(hosts, flags.via);
+  const healthy = findings.every(({ kind, status }) => kind === "useful" || status === "ok");
+  if (flags.json === true) {
+    process.stdout.write(`${JSON.stringify({ format: 1, healthy, findings })}\n`);
+  } else {
+    const description = db === null ? "" : `${await describeDatabases(db)}\n`;
+    const run = db === null ? "kvtest run" : `kvtest run --db ${db}`;
+    const where = hosts === undefined ? "this machine" : "these hosts";
+    process.stdout.write(description + formatFindings(findings, healthy, run, where));
+  }
+  process.exitCode = healthy ? EXIT.valid : EXIT.usage;
+}
+
+/** Checks the options for a check of this machine or of hosts. `db` is null for the reference. */
+function findOptionProblems(db: string | null, { hosts, via }: Flags, command: Command): string[] {
+  const problems: string[] = [];
+  if (db !== null && !DATABASES.has(db)) {
+    const known = [...DATABASES.keys()].join(", ");
+    problems.push(invalidValue("--db", db, `expected one of ${known}, or a file`));
+  }
+  for (const name of listGivenOptions(command)) {
+    if (name in DEFINITION_OPTIONS && (name !== "dbBin" || db === null)) {
+      problems.push(`--${toKebabCase(name)} requires --db with the file of a definition`);
+    }
+  }
+  if (db !== null && hosts !== undefined) problems.push("--db cannot be combined with --hosts");
+  if (via !== undefined && hosts === undefined) problems.push(`--via "${via}" requires --hosts`);
+  return problems;
 }
 
 const hasOwnDefinition = async (): Promise<boolean> =>
@@ -138,6 +142,7 @@ async function tryDefinition(file: string, flags: object, isJson: boolean): Prom
     }
     return [started, ...describePreflight(result)];
   });
+
   const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE} checks this machine.`;
   const text = isJson
     ? JSON.stringify({ format: 1, healthy: true, facts })
@@ -145,7 +150,7 @@ async function tryDefinition(file: string, flags: object, isJson: boolean): Prom
   process.stdout.write(`${text}\n`);
 }
 
-/** `only`: the name of one of them; null: all. */
+/** Describes the known database named `only`, or all of them if it is null. */
 async function describeDatabases(only: string | null): Promise<string> {
   const chosen = [...DATABASES].filter(([name]) => name === (only ?? name));
   return (
@@ -153,7 +158,7 @@ async function describeDatabases(only: string | null): Promise<string> {
   ).join("\n");
 }
 
-function inWords(
+function formatFindings(
   findings: readonly EnvironmentCheck[],
   healthy: boolean,
   run: string,

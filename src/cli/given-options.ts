@@ -37,7 +37,7 @@ export const hideUnlessAll = (command: Command, names: readonly string[]): Comma
     command.args.includes("--all") ? "" : "More options: add --all to --help",
   );
 
-/** Lists of the commands that declare their options by hand. */
+/** The options whose values are lists, in commands that declare their options by hand. */
 const LISTS = "nemesis expect consistencyModels keys pgid".split(" ");
 
 /**
@@ -55,11 +55,13 @@ export function guardRepeatedOptions(command: Command): void {
       ]);
     }
   };
+
   for (const option of command.options) {
     const name = option.attributeName();
-    if (option.variadic || (option.parseArg !== undefined && option.argChoices === undefined)) {
-      continue;
-    }
+    const collectsValues =
+      option.variadic || (option.parseArg !== undefined && option.argChoices === undefined);
+    if (collectsValues) continue;
+
     if (LISTS.includes(name)) option.argParser(joinValues);
     else {
       command.on(`option:${option.name()}`, (value?: string) =>
@@ -77,8 +79,8 @@ export const listGivenOptions = (command: Command): readonly string[] =>
   Object.keys(command.opts()).filter((name) => isGiven(command, name));
 
 /**
- * For an option that changes what a command does, such as `--merge`. `kept`: the other options that
- * it uses.
+ * Guards an option that changes what a command does, such as `--merge`. `kept` names the other
+ * options that still apply with it.
  * @throws UsageError if the option is given together with any other
  */
 export function allowOnly(command: Command, name: string, kept: readonly string[]): void {
@@ -103,7 +105,8 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
   const project = await findProjectDatabase();
   if (project === null) return requireNoComposeFile(command);
   command.setOptionValueWithSource("db", project.file, "cli");
-  // The process outside has said it.
+
+  // In a private network, the parent process has already printed this.
   const { HAS_PRIVATE_NETWORK } = await import("../cluster/private-network.js");
   if (!HAS_PRIVATE_NETWORK) {
     process.stderr.write(

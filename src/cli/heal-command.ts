@@ -49,29 +49,27 @@ Examples:
 Healing twice is harmless. Faults of a kvtest that still runs are left to it.
 Exit codes: 0 nothing is left, 254 a fault is still in effect, or invalid input`,
     )
-    .action(async (runs: readonly string[], flags: Flags) => {
-      const problems = runs
-        .filter((run) => !isDirectory(run))
-        .map((run) => `${run}: expected a run directory`);
-      if (flags.via !== undefined && flags.hosts === undefined) {
-        problems.push(`--via "${flags.via}" requires --hosts`);
-      }
-      if (problems.length > 0) throw new UsageError("cannot heal:", problems);
-      const isLocal = flags.hosts === undefined;
-      let journals: readonly string[];
-      if (runs.length === 0) journals = isLocal ? listJournals(null) : [];
-      else journals = runs.flatMap((run) => listJournals(realpathSync(run)));
+    .action(healAll);
+}
 
-      const reports: Report[] =
-        flags.hosts === undefined ? [] : await healHosts(flags.hosts, flags.via);
-      for (const journal of journals) reports.push(await healJournal(journal));
-      process.stdout.write(
-        flags.json === true
-          ? `${JSON.stringify({ format: 1, reports })}\n`
-          : formatReports(reports),
-      );
-      process.exitCode = reports.every(({ left }) => left.length === 0) ? EXIT.valid : EXIT.usage;
-    });
+async function healAll(runs: readonly string[], { hosts, via, json }: Flags): Promise<void> {
+  const problems = runs
+    .filter((run) => !isDirectory(run))
+    .map((run) => `${run}: expected a run directory`);
+  if (via !== undefined && hosts === undefined) problems.push(`--via "${via}" requires --hosts`);
+  if (problems.length > 0) throw new UsageError("cannot heal:", problems);
+
+  const isEverythingLocal = runs.length === 0 && hosts === undefined;
+  const journals = isEverythingLocal
+    ? listJournals(null)
+    : runs.flatMap((run) => listJournals(realpathSync(run)));
+  const reports: Report[] = hosts === undefined ? [] : await healHosts(hosts, via);
+  for (const journal of journals) reports.push(await healJournal(journal));
+
+  process.stdout.write(
+    json === true ? `${JSON.stringify({ format: 1, reports })}\n` : formatReports(reports),
+  );
+  process.exitCode = reports.every(({ left }) => left.length === 0) ? EXIT.valid : EXIT.usage;
 }
 
 /**

@@ -129,6 +129,7 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
           there.map((file) => `${file}: already exists`),
         );
       }
+
       const { suite, steps, next, isOpen } =
         flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
       const written = writeProject(
@@ -138,15 +139,15 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       );
       process.stdout.write(`${written.done.join("\n")}\n`);
       if (isOpen) process.exitCode = EXIT.unknown;
+
       const commands = [
         ...(dir === "." ? [] : [`cd ${dir}`]),
         "npx kvtest run --nemesis partition,kill",
         "npx kvtest ci",
         ...written.next,
       ];
-      process.stdout.write(
-        `\nNext:\n${[...next, ...commands].map((step) => `  ${step}\n`).join("")}`,
-      );
+      const nextSteps = [...next, ...commands].map((step) => `  ${step}\n`);
+      process.stdout.write(`\nNext:\n${nextSteps.join("")}`);
     });
   return hideUnlessAll(command, RARE_OPTIONS);
 }
@@ -167,36 +168,55 @@ function describeBuiltIn(name: string) {
   };
 }
 
-async function describeOwnStore(dir: string, given: InitFlags) {
+/**
+ * Adds the Compose file of the folder to the flags, and in a terminal asks for what is missing.
+ * Also returns the value of --failover.
+ * @throws UsageError if the flags are incomplete or contradict each other
+ */
+async function completeFlags(dir: string, given: InitFlags) {
   if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
     throw new UsageError("invalid options:", [
       invalidValue("dir", dir, "expected the folder of the store"),
     ]);
   }
+
   const found = given.start === undefined ? findComposeFile(dir) : null;
   const compose = given.compose ?? (found === null ? undefined : relative(dir, found));
   const canAsk = process.stdin.isTTY && process.stdout.isTTY && !HAS_PRIVATE_NETWORK;
   const flags = { ...given, compose, ...(canAsk && (await askForMissing({ ...given, compose }))) };
-  const problems = [
-    ...(flags.compose === undefined && flags.start === undefined
-      ? [`found no Compose file: name one with --compose, or add --start "${START_EXAMPLE}"`]
-      : []),
-    ...(["start", "first", "router", "peer", "nodes", "ports"] as const).flatMap((name) =>
-      flags.compose !== undefined && flags[name] !== undefined
-        ? `--${name} cannot be combined with ${flags.compose}`
-        : [],
-    ),
-    ...(flags.programs === undefined || flags.compose !== undefined
-      ? []
-      : ["--programs requires a Compose file"]),
-    ...(["write", "read"] as const).flatMap((name) =>
-      flags[name] === undefined
-        ? `--${name} is missing (expected a command such as: ${EXAMPLES[name]})`
-        : [],
-    ),
-  ];
-  const stated = parseValue("--failover", flags.failover, FAILOVER, problems);
+
+  const problems = findFlagProblems(flags);
+  const statedFailoverMs = parseValue("--failover", flags.failover, FAILOVER, problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
+  return { flags, statedFailoverMs };
+}
+
+function findFlagProblems(flags: InitFlags): string[] {
+  const problems: string[] = [];
+  if (flags.compose === undefined) {
+    if (flags.start === undefined) {
+      problems.push(
+        `found no Compose file: name one with --compose, or add --start "${START_EXAMPLE}"`,
+      );
+    }
+    if (flags.programs !== undefined) problems.push("--programs requires a Compose file");
+  } else {
+    for (const name of ["start", "first", "router", "peer", "nodes", "ports"] as const) {
+      if (flags[name] === undefined) continue;
+      problems.push(`--${name} cannot be combined with ${flags.compose}`);
+    }
+  }
+
+  for (const name of ["write", "read"] as const) {
+    if (flags[name] !== undefined) continue;
+    problems.push(`--${name} is missing (expected a command such as: ${EXAMPLES[name]})`);
+  }
+  return problems;
+}
+
+/** Starts the user's store, learns its requests and its failover time, and drafts a suite. */
+async function describeOwnStore(dir: string, given: InitFlags) {
+  const { flags, statedFailoverMs } = await completeFlags(dir, given);
   const pasted = readCommands({
     write: flags.write!,
     read: flags.read!,
@@ -216,6 +236,8 @@ async function describeOwnStore(dir: string, given: InitFlags) {
         : [[field, value === "leader" ? value : value.split(",")] as const];
     }),
   );
+
+  // Starts the drafted cluster. If its nodes listen on other ports, adopts those and tries again.
   const tryDraft = async (): ReturnType<typeof learnReplies> => {
     const source = await loadDatabase({ ...draft, ...intended, ...tried }, resolve(dir));
     if (!source.ok) throw new UsageError("invalid options:", source.problems);
@@ -223,7 +245,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
       async (started, { definition, cwd }) => {
         process.stderr.write(`trying ${describeRequests(tried)}\n`);
-        // If it fails, the user goes on from what has been learned.
+        // If the preflight fails, the error shows the requests as they have been corrected so far.
         const preflight: typeof started.preflight = (corrected) => {
           const { name, requests } = findTemplates(corrected)!;
           tried = { [name]: requests };
@@ -238,6 +260,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
           ? adoptPorts(draft, cause.ports, pasted.port)
           : null;
       if (adopted === null) throw error;
+
       for (const [name, { port }] of Object.entries(adopted.nodes ?? {})) {
         if (port !== draft.nodes?.[name]?.port) {
           process.stderr.write(
@@ -249,6 +272,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
       return tryDraft();
     });
   };
+
   const { learned, result, facts, open } = await tryDraft().catch((error: unknown) => {
     // The flags cannot say everything, and the message names fields of the file.
     if (error instanceof UsageError) {
@@ -256,22 +280,27 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     }
     throw error;
   });
+
   // Replicas that clients cannot read cannot be compared, but the nodes that serve must still have
   // every write.
   if (flags.expect === "converges" && learned.clientNodes !== undefined) {
     draft = { ...draft, run: { expect: "durable" } };
   }
-  const expected = `runs will expect: ${draft.run?.["expect"]?.toString() ?? flags.expect?.replace(/^converges$/, "converges,durable") ?? "linearizable (--expect, or promises in the file, changes that)"}`;
-  process.stdout.write(
-    `${[...describePreflight(result), "", ...facts, ...(tried.shell === undefined ? [] : listShellLimits(tried.shell)), expected].join("\n")}\n\n`,
-  );
+
+  const expected =
+    draft.run?.["expect"]?.toString() ??
+    flags.expect?.replace(/^converges$/, "converges,durable") ??
+    "linearizable (--expect, or promises in the file, changes that)";
+  const shellLimits = tried.shell === undefined ? [] : listShellLimits(tried.shell);
+  const lines = [...describePreflight(result), "", ...facts, ...shellLimits];
+  process.stdout.write(`${lines.join("\n")}\nruns will expect: ${expected}\n\n`);
   if (open !== null) {
     process.stdout.write(`One thing is open: ${describeOpen(open).join("\n")}\n\n`);
   }
 
   const definition = { ...draft, ...learned };
-  let failoverMs = stated;
-  if (stated === undefined && open === null) {
+  let failoverMs = statedFailoverMs;
+  if (statedFailoverMs === undefined && open === null) {
     const run = {
       ...chooseRunDefaults(definition, result.slowestMs),
       ...(countNodes() !== null && { nodes: countNodes()! }),
@@ -297,7 +326,10 @@ async function describeOwnStore(dir: string, given: InitFlags) {
   };
 }
 
-/** Says what it has found. Undefined: nothing, so runs will measure it. */
+/**
+ * Measures and prints how long a failover takes. Returns null if none happened, and undefined if it
+ * could not be measured, in which case later runs measure it.
+ */
 async function learnFailover(
   definition: DatabaseDefinition,
   dir: string,
@@ -338,7 +370,7 @@ function describeRequests(fields: TemplateFields): string {
 }
 
 /**
- * Null: the key and the values of all requests can be found.
+ * Finds a request whose key or value cannot be recognised. Returns null if there is none.
  * @throws UsageError for any other mistake in them
  */
 function findUnclear(flags: InitFlags): UnclearRequest | null {
@@ -369,6 +401,7 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
   };
   const validate = (answer = ""): string | undefined =>
     answer.trim() === "" ? "An answer is required." : undefined;
+
   if (flags.compose !== undefined) log.info(`The nodes are the services of ${flags.compose}.`);
   else if (flags.start === undefined) {
     const message =
@@ -394,6 +427,7 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
       );
     }
   }
+
   if (flags.write === undefined) {
     const message =
       "Paste a command that writes a key (curl, grpcurl, redis-cli, nc, ...), on one line";
@@ -405,11 +439,10 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
       text({ message: "And one that reads it", placeholder: EXAMPLES.read, validate }),
     );
   }
-  for (
-    let unclear = findUnclear({ ...flags, ...answers });
-    unclear !== null;
-    unclear = findUnclear({ ...flags, ...answers })
-  ) {
+
+  for (;;) {
+    const unclear = findUnclear({ ...flags, ...answers });
+    if (unclear === null) break;
     const { operation, line, part } = unclear;
     await keep(
       operation,
@@ -420,10 +453,12 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
       }),
     );
   }
+
   if (flags.expect === undefined) {
     const options = Object.entries(EXPECTATIONS).map(([value, hint]) => ({ value, hint }));
     await keep("expect", select({ message: "What does the store promise?", options }));
   }
+
   process.argv.push(...Object.entries(answers).map(([name, answer]) => `--${name}=${answer}`));
   return answers;
 }

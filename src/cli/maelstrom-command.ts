@@ -62,13 +62,13 @@ export function maelstromCommand(): Command {
       for (const name of listGivenOptions(test)) {
         const reason = explainNoEffect(name, flags);
         if (reason !== null) {
-          printError(
-            `kvtest: --${toKebabCase(name === "ssh" ? "noSsh" : name)} has no effect ${reason}`,
-          );
+          const flag = toKebabCase(name === "ssh" ? "noSsh" : name);
+          printError(`kvtest: --${flag} has no effect ${reason}`);
         }
       }
       process.exitCode = await runTests(args, flags);
     });
+
   for (const flags of ["--node <name...>", ...IGNORED_OPTIONS]) {
     test.addOption(new Option(flags).hideHelp());
   }
@@ -99,8 +99,8 @@ const IGNORED_OPTIONS = [
 ];
 
 /**
- * A warning and not an error, so that command lines written for Maelstrom keep working. Null: the
- * option has an effect.
+ * Says why an option has no effect, or returns null if it has one. This leads to a warning and not
+ * to an error, so that command lines written for Maelstrom keep working.
  */
 function explainNoEffect(name: string, flags: Flags): string | null {
   const { nemesis, latency, nodeCount, node } = flags;
@@ -139,6 +139,7 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
   const { options, bin, testCount } = translateMaelstromOptions(flags, problems);
   const file = bin === undefined ? null : findNodeProgram(bin);
   if (bin !== undefined && file === null) problems.push(`--bin ${bin}: no such file`);
+
   const load = (seed: unknown, observer?: ClusterObserver): LoadedTest => {
     const database = createMaelstromDatabase({ file: file ?? "", args }, observer);
     return { database, faults: [], checkers: [], options: { ...options, seed }, origin: null };
@@ -147,6 +148,7 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
   if (!first.ok || problems.length > 0) {
     throw new UsageError("invalid options:", [...problems, ...(first.ok ? [] : first.problems)]);
   }
+
   const verdicts: MaelstromResult["verdict"][] = [];
   for (let i = 0; i < testCount; i++) {
     const seed = (first.value.test.seed + (options["seed"] === undefined ? i : 0)) % 2 ** 32;
@@ -155,6 +157,7 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
     verdicts.push(result.verdict);
     if (result.interrupted) break;
   }
+
   const invalid = verdicts.filter(({ status }) => status === "invalid").length;
   if (verdicts.length > 1 && flags.json !== true) {
     process.stdout.write(`${invalid} of ${verdicts.length} tests were invalid\n`);
@@ -166,7 +169,7 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
 
 type MaelstromResult = RunResult & { readonly measurements: Measurements };
 
-/** null: the nodes could not be started. */
+/** Runs one test and prints its result. Returns null if the nodes could not be started. */
 async function runOnce(
   plan: (observer: ClusterObserver) => PlannedTest,
   flags: Flags,
@@ -179,6 +182,7 @@ async function runOnce(
   });
   const progress = new ProgressLine(process.stderr, quiet);
   const problems = new ProblemPrinter();
+
   try {
     const planned = plan({
       problem: (problem) => problems.print(problem),
@@ -188,6 +192,7 @@ async function runOnce(
       ...(flags.logNetSend === true && { sent: ({ text }) => printError(`sent ${text}`) }),
       ...(flags.logNetRecv === true && { received: ({ text }) => printError(`received ${text}`) }),
     });
+
     let countMessages = (): number => 0;
     let messagesPerOperation: number | null = null;
     const finished = await runTest(planned, {
@@ -197,7 +202,7 @@ async function runOnce(
       observer: {
         ...progress.observe(shutdown),
         phase(name, detail) {
-          // Of the main phase only, as Maelstrom's challenges count them.
+          // Only the messages of the main phase count, as in Maelstrom's challenges.
           if (name === "recover" || name === "check") messagesPerOperation ??= countMessages();
           progress.phase(name, detail);
         },
@@ -209,6 +214,7 @@ async function runOnce(
         },
       },
     });
+
     const measurements = {
       messagesPerOperation: messagesPerOperation ?? 0,
       propagationMs: findPropagation(finished),
@@ -291,20 +297,21 @@ function formatResult(result: MaelstromResult): string {
 
 function formatMeasurements(measurements: Measurements, test: TestSpec): readonly string[] {
   const { messagesPerOperation, propagationMs } = measurements;
-  const lines = [
-    ...(test.nodes.length > 1
-      ? [`${messagesPerOperation.toFixed(1)} messages between nodes per operation`]
-      : []),
-    ...(propagationMs === null
-      ? []
-      : [
-          `on all nodes after ${Math.round(propagationMs.median)} ms (median), ${Math.round(propagationMs.max)} ms (maximum)`,
-        ]),
-    ...findTargets(test).map((target) => {
-      const missed = describeMissed(target, measurements);
-      return `challenge ${target.challenge}: ${missed.length === 0 ? "target met" : `target missed: ${missed.join(", ")}`}`;
-    }),
-  ];
+  const lines: string[] = [];
+  if (test.nodes.length > 1) {
+    lines.push(`${messagesPerOperation.toFixed(1)} messages between nodes per operation`);
+  }
+  if (propagationMs !== null) {
+    const median = Math.round(propagationMs.median);
+    const max = Math.round(propagationMs.max);
+    lines.push(`on all nodes after ${median} ms (median), ${max} ms (maximum)`);
+  }
+  for (const target of findTargets(test)) {
+    const missed = describeMissed(target, measurements);
+    const outcome = missed.length === 0 ? "target met" : `target missed: ${missed.join(", ")}`;
+    lines.push(`challenge ${target.challenge}: ${outcome}`);
+  }
+
   return lines.map((line, i) => `  ${(i === 0 ? "network" : "").padEnd(11)}${line}`);
 }
 

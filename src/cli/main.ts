@@ -12,7 +12,8 @@ import module from "node:module";
 const NODE_MIN = [20, 19] as const;
 
 /**
- * Node exits with 1 when a module cannot be loaded, which would mean that a violation was found.
+ * Returns an exit code if kvtest cannot start, or else null. Errors of loading are caught because
+ * Node would exit with 1, which means that a violation was found.
  */
 async function main(): Promise<number | null> {
   const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
@@ -28,7 +29,8 @@ async function main(): Promise<number | null> {
     );
     return 254;
   }
-  // Node 20 does not have it, and neither do its types.
+
+  // Node 20 does not have this function, and neither do its types.
   (module as { readonly enableCompileCache?: () => void }).enableCompileCache?.();
   try {
     const { runProgram } = await import("./program.js");

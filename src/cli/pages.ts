@@ -5,7 +5,8 @@ import { packageFile } from "../../nemesis/host/package-file.js";
 import { ADVICE, type NextStep } from "../diagnosis/next-step.js";
 
 /**
- * `page`: below src/docs. The path is relative if kvtest is installed below the working directory.
+ * Returns the path of a page below src/docs. It is relative if kvtest is installed below the
+ * working directory.
  */
 export function locatePage(page: string): string {
   const file = packageFile(`src/docs/${page}`);

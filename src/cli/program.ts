@@ -26,8 +26,8 @@ export async function runProgram(): Promise<void> {
 }
 
 /**
- * Returns the exit code of a command that failed. Null if it has ended, and set `process.exitCode`
- * unless it is 0.
+ * Runs a command, and returns the exit code if it has thrown. Otherwise returns null; the command
+ * has then set `process.exitCode` itself, unless that is 0.
  */
 export async function runArguments(args: readonly string[]): Promise<number | null> {
   forgetInputs();
@@ -39,11 +39,12 @@ export async function runArguments(args: readonly string[]): Promise<number | nu
   }
 }
 
-/** Returns the exit code. */
+/** Prints an error that ends kvtest, and returns the exit code for it. */
 function reportFailure(error: unknown): number {
   if (error instanceof AlreadyDone) return error.exitCode;
   // Commander has printed its errors already; its own 0 is for --help and --version.
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
+
   const { exitCode, text } = describeFailure(error);
   // A crash may come from the code of the user or of a library.
   const shown = exitCode === EXIT.crash ? hideValues(text) : hideInMessage(text);
@@ -78,6 +79,7 @@ async function parse(args: readonly string[]): Promise<void> {
     .usage("<command> [options]")
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .addHelpText("after", () => `${EXAMPLES}\nGuide: ${locatePage("README.md")}`);
+
   // `kvtest help run` is `kvtest run --help`.
   const words = args[0] === "help" ? [...args.slice(1), "--help"] : args;
   await addCommands(program, words);

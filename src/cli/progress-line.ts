@@ -8,6 +8,8 @@ import type { Shutdown } from "./signals.js";
 
 const TERMINAL_EVERY_MS = 100;
 const PLAIN_EVERY_MS = 10_000;
+/** The rate of operations is measured over about a second, not between two redraws. */
+const RATE_WINDOW_MS = 900;
 
 const PHASES = {
   start: "starting the cluster",
@@ -26,15 +28,17 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
   readonly #quiet: boolean;
   readonly #verbose: boolean;
   readonly #began = performance.now();
+  /** The kinds of the faults that are in effect, by their ids. */
   readonly #active = new Map<string, string>();
   readonly #notes = new Set<string>();
   #phase: keyof typeof PHASES = "start";
   #counts: Counts | null = null;
   #summary: string | null = null;
+  /** The time and the number of answered operations from which the current rate is measured. */
   #last = { at: performance.now(), answered: 0 };
   #timer: NodeJS.Timeout | null = null;
 
-  /** `verbose`: also print every phase and fault on a separate line. */
+  /** With `verbose`, every phase and fault is also printed on a line of its own. */
   constructor(out: NodeJS.WriteStream, quiet: boolean, verbose = false) {
     this.#out = out;
     this.#quiet = quiet;
@@ -99,7 +103,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
     this.#notes.add(text);
   }
 
-  /** What a run reports to. `shutdown` kills its cluster in an emergency. */
+  /** Returns an observer for a run. It lets `shutdown` kill the run's cluster in an emergency. */
   observe(shutdown: Shutdown): RunObserver {
     return {
       ...completeObserver(this),
@@ -122,6 +126,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
 
   #draw(): void {
     if (this.#timer === null || (this.#phase === "done" && this.#summary === null)) return;
+
     const parts = [`${this.#clock()}  ${this.#summary ?? PHASES[this.#phase]}`];
     if (this.#summary === null && this.#counts !== null && this.#phase === "run") {
       const { ok, fail, info } = this.#counts;
@@ -129,10 +134,11 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
       const answered = ok + fail + info;
       const rate =
         (Math.max(0, answered - this.#last.answered) / Math.max(1, now - this.#last.at)) * 1000;
-      if (now - this.#last.at > 900) this.#last = { at: now, answered };
+      if (now - this.#last.at > RATE_WINDOW_MS) this.#last = { at: now, answered };
       parts.push(`${rate.toFixed(0)} ops/s`, `${ok} ok`, `${fail + info} not ok`);
       parts.push([...new Set(this.#active.values())].join(", ") || "no fault");
     }
+
     const line = parts.join(" · ");
     if (this.#out.isTTY) {
       this.#out.write(`\r\u001B[2K${line.slice(0, (this.#out.columns ?? 80) - 1)}`);

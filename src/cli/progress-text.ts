@@ -19,12 +19,12 @@ export class TimeEstimate {
     return this.#tookMs.length;
   }
 
-  /** Counts a finished run. Returns "" after the last one. */
+  /** Counts a finished run, and describes the time that is left. Returns "" after the last run. */
   left({ tookMs }: FinishedTask, all: number): string {
     this.#tookMs.push(tookMs);
     const mean = this.#tookMs.reduce((sum, ms) => sum + ms, 0) / this.#tookMs.length;
     const left = Math.max(0, all - this.finished);
-    return left === 0 ? "" : `, about ${inWords((mean * left) / this.#jobs)} left`;
+    return left === 0 ? "" : `, about ${formatRoughly((mean * left) / this.#jobs)} left`;
   }
 }
 
@@ -33,13 +33,13 @@ export function describeTrials({ done, all, meanMs }: TrialProgress, clusters: n
   const left =
     meanMs === null || done === all
       ? ""
-      : `, about ${inWords(meanMs * Math.ceil((all - done) / clusters))} left`;
+      : `, about ${formatRoughly(meanMs * Math.ceil((all - done) / clusters))} left`;
   return `${done} of ${formatCount(all, "trial")} done, ${formatCount(clusters, "cluster")}${left}`;
 }
 
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";
 
-const inWords = (ms: number): string => {
+const formatRoughly = (ms: number): string => {
   const seconds = Math.ceil(ms / 1000);
   if (seconds < 90) return `${seconds} s`;
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;

@@ -48,7 +48,9 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
   const dir = relative(".", realpathSync(flags.like)) || ".";
   const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
   const isQuiet = flags.quiet === true || flags.json === true;
-  const print = (text: string): void => void (isQuiet || process.stderr.write(`${text}\n`));
+  const print = (text: string): void => {
+    if (!isQuiet) process.stderr.write(`${text}\n`);
+  };
   await requireResourcesOfAll([planned], print);
 
   const shutdown = handleShutdown((name) => print(`\n${name}: stopping the attempt in progress`));

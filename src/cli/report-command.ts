@@ -57,6 +57,7 @@ async function report(path: string | undefined, flags: Flags, command: Command):
   allowOnly(command, "list", ["json"]);
   if (flags.list === true) return printRuns(path ?? "runs", flags.json === true);
   if (flags.json === true) throw new UsageError("invalid options:", ["--json requires --list"]);
+
   const isOfRuns = path !== undefined && isDirectoryOfRuns(path);
   const file = isOfRuns
     ? await writeMissingReports(path, flags)
@@ -71,6 +72,7 @@ async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags):
       "a history from standard input requires --out",
     ]);
   }
+
   const result = await checkEverything(path, warn);
   const isRun = path !== "-" && isDirectory(path);
   const file = flags.out ?? (isRun ? join(path, RUN_FILES.report) : `${path}.html`);
@@ -83,8 +85,8 @@ const isDirectoryOfRuns = (path: string): boolean =>
   isDirectory(path) && !existsSync(join(path, RUN_FILES.config)) && listRuns(path).length > 0;
 
 /**
- * Returns the index. Other reports stay, because they may have findings of checkers that only their
- * tests have.
+ * Writes the reports that are missing, and returns the path of the index. Existing reports stay,
+ * because they may have findings of checkers that only their tests have.
  */
 async function writeMissingReports(out: string, flags: Flags): Promise<string> {
   if (flags.out !== undefined) {

@@ -117,25 +117,30 @@ async function planRepetition(
     new UsageError("cannot repeat this run:", problems);
   const recorded = readRecordedTest(dir);
   if (!recorded.ok) throw refuse(recorded.problems);
+
   const onHosts = recorded.value.test.network === "hosts";
   const unused = onHosts ? [] : ["hosts", "via"].filter((name) => name in options);
   if (unused.length > 0) {
     throw refuse(unused.map((name) => `--${name} has no effect on the test in ${dir}`));
   }
+
   const planned = await loadRecordedTest(recorded.value, db, options);
   if (planned.ok) return planned.value;
   throw refuse(planned.problems);
 }
 
-/** A simulation repeats itself exactly, and a limit is about the whole run. */
+/**
+ * Whether --like should count how often the violation of the run recurs. That does not apply to a
+ * simulation, which repeats itself exactly, or to a missed limit, which is about the whole run.
+ */
 function hasViolationToCount({ test, written }: PlannedTest, dir: string): boolean {
   const verdict = test.simulated === true || written === null ? null : readVerdict(dir);
   return verdict?.status === "invalid" && judgeWithoutLimits(verdict) === "invalid";
 }
 
 /**
- * The arguments of `kvtest run`, and the seed if it was drawn. Without the commands for nodes,
- * where any word may be a password.
+ * Builds the command that repeats a run: its arguments, and the seed if that was drawn. Commands
+ * for nodes are hidden, because any word in them may be a password.
  */
 export function repeatCommand(argv: readonly string[], seed: number): string {
   const hasSeed = argv.some((word) => word === "--seed" || word.startsWith("--seed="));
@@ -151,7 +156,7 @@ export function repeatCommand(argv: readonly string[], seed: number): string {
   return ["npx kvtest run", ...words.map(quoteArgument)].join(" ");
 }
 
-/** `args`: the arguments that describe the test. */
+/** Runs the test and returns the exit code. `args` are the arguments that describe the test. */
 async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
   const { like, db, out, failFast, messages } = flags;
   const options = readTestFlags(flags);
@@ -174,6 +179,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       );
     }
   });
+
   if (flags.verbose === true) process.stderr.write(`${describeTest(test)}\n`);
   try {
     const command =
@@ -211,7 +217,15 @@ function describeTest(test: TestSpec): string {
   const { workload, database } = test;
   const cas = workload.options["cas"] === false ? " without cas" : "";
   const store = [database.name, ...database.description].join("; ");
-  return `${workload.name}${cas} on ${test.nodes.length} nodes (${store}), ${nemesis}, ${test.nemesis.trials === undefined ? "" : "up to "}${test.timeLimitMs / 1000} s, ${test.concurrency} clients, ${rate}, seed ${test.seed}`;
+  const upTo = test.nemesis.trials === undefined ? "" : "up to ";
+  return [
+    `${workload.name}${cas} on ${test.nodes.length} nodes (${store})`,
+    nemesis,
+    `${upTo}${test.timeLimitMs / 1000} s`,
+    `${test.concurrency} clients`,
+    rate,
+    `seed ${test.seed}`,
+  ].join(", ");
 }
 
 function formatResult(result: RunResult, isVerbose: boolean): string {
@@ -229,17 +243,19 @@ function formatResult(result: RunResult, isVerbose: boolean): string {
   ].join("\n");
 }
 
-function formatJson({
-  dir,
-  config,
-  verdict,
-  violations,
-  table,
-  logs,
-  interrupted,
-}: RunResult): string {
-  const described = violations.map(({ violation }) => violation);
-  const { seed } = config;
-  const command = chooseCommand(config, verdict.status);
-  return `${JSON.stringify({ dir, seed, command, interrupted, subject: describeSubject(config, verdict), ...verdict, scorecard: scoreVerdict(verdict), violations: described, table, logs })}\n`;
+function formatJson(result: RunResult): string {
+  const { dir, config, verdict, violations, table, logs, interrupted } = result;
+  const json = {
+    dir,
+    seed: config.seed,
+    command: chooseCommand(config, verdict.status),
+    interrupted,
+    subject: describeSubject(config, verdict),
+    ...verdict,
+    scorecard: scoreVerdict(verdict),
+    violations: violations.map(({ violation }) => violation),
+    table,
+    logs,
+  };
+  return `${JSON.stringify(json)}\n`;
 }

@@ -66,7 +66,7 @@ export function shellCommand(): Command {
   return shortenHelp(command, CLUSTER_OPTIONS, EXAMPLES);
 }
 
-/** `about`: lines for a person at a terminal. */
+/** Runs a shell on a cluster. `about` has introductory lines for a person at a terminal. */
 type OpenShell = (
   control: Control,
   about: readonly string[],
@@ -85,6 +85,7 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
   const portBase =
     parseValue("--port", flags.port, integer({ min: 1024, max: 65_000 }), problems) ?? null;
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
+
   const dir = flags.dir ?? mkdtempSync(join(tmpdir(), "kvtest-"));
   const shutdown = handleShutdown(() => undefined);
   try {
@@ -95,6 +96,7 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
       describeProtocol(store.protocol, store.nodes.length).join("; "),
     );
     const served = await serveControl(control);
+
     const addresses = cluster.nodes.map(
       ({ name, ready }) => `  ${name}  http://127.0.0.1:${ready?.httpPort}`,
     );
@@ -117,15 +119,11 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
 async function joinCluster(id: string, problems: string[], open: OpenShell): Promise<void> {
   const up = await listClusters();
   if (!up.includes(id)) {
-    problems.push(
-      invalidValue(
-        "--join",
-        id,
-        up.length === 0 ? "no other shell is open" : `expected ${up.join(" or ")}`,
-      ),
-    );
+    const hint = up.length === 0 ? "no other shell is open" : `expected ${up.join(" or ")}`;
+    problems.push(invalidValue("--join", id, hint));
   }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
+
   const control = await connectControl(id);
   try {
     await open(control, []);
@@ -153,6 +151,7 @@ async function shell(
       `no node ${at} (expected one of ${names.join(", ")})`,
     ]);
   }
+
   const session = new ShellSession({ control, at, timeoutMs, signal });
   try {
     if (process.stdin.isTTY) print([title, ...about, "Type help for the commands, quit to leave."]);
@@ -164,7 +163,7 @@ async function shell(
   }
 }
 
-/** Reports an invalid line and reads the next one. */
+/** Reads commands from a terminal. An invalid line is reported, and the shell goes on. */
 async function runInteractively(
   session: ShellSession,
   names: readonly string[],
@@ -180,12 +179,14 @@ async function runInteractively(
     completer: (line: string) => completeLine(line, { nodes: names, keys: session.keys }),
     signal,
   });
+
   let isOpen = true;
   lines.once("close", () => (isOpen = false));
   const prompt = (): void => {
     lines.setPrompt(`${session.at}> `);
     if (isOpen) lines.prompt();
   };
+
   prompt();
   for await (const line of lines) {
     if (line.trim() !== "") history.push(line.trim());
@@ -194,6 +195,7 @@ async function runInteractively(
     print(parsed.ok ? await session.do(parsed.command) : [parsed.problem]);
     prompt();
   }
+
   lines.close();
   writeFileSync(past, `${history.slice(-HISTORY_MAX).join("\n")}\n`, { mode: 0o600 });
 }

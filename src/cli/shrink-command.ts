@@ -85,9 +85,9 @@ const refuse = (...problems: readonly string[]): never => {
 
 interface InvalidRun {
   readonly plannedTest: PlannedTest;
-  /** The most harmful one. A smaller test must show it too. */
+  /** The most harmful violation of the run. A smaller test must show it too. */
   readonly violation: FoundViolation;
-  /** Absent: the code does not come from a suite. */
+  /** The test of a suite that the code comes from, if any. */
   readonly suite?: SuiteTestReference;
 }
 
@@ -95,6 +95,7 @@ async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   if (!isDirectory(path)) {
     return refuse(`${path}: ${existsSync(path) ? "not a directory" : "no such directory"}`);
   }
+
   const recorded = readRecordedTest(path);
   if (!recorded.ok) return refuse(...recorded.problems);
   const verdict = readVerdict(path);
@@ -102,6 +103,7 @@ async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   if (verdict.status !== "invalid") {
     return refuse(`${path}: no claim was violated (the verdict is ${verdict.status})`);
   }
+
   const { db, dbBin, dbImage } = flags;
   const found = await loadRecordedTest(recorded.value, db, { dbBin, dbImage });
   if (!found.ok) return refuse(...found.problems);
@@ -119,15 +121,18 @@ async function shrinkRun(path: string, flags: Flags): Promise<number> {
     problems,
   );
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
+
   const invalidRun = await readInvalidRun(path, flags);
   await requireResourcesOfAll([invalidRun.plannedTest], (text) =>
     process.stderr.write(`${text}\n`),
   );
+
   const shutdown = handleShutdown(() => undefined);
   // Not AbortSignal.timeout: inside AbortSignal.any it can be garbage collected before it fires.
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), withinMs);
   const stop = AbortSignal.any([shutdown.signal, timeout.signal]);
+
   const { plannedTest, violation, suite } = invalidRun;
   const out = flags.out ?? dirname(resolve(path));
   const kept = { out, command: formatLikeCommand(plannedTest), suite };
@@ -144,8 +149,9 @@ async function shrinkRun(path: string, flags: Flags): Promise<number> {
 }
 
 function createProgress({ quiet, json }: Flags) {
-  const print = (text: string): void =>
-    void (quiet === true || json === true || process.stderr.write(`${text}\n`));
+  const print = (text: string): void => {
+    if (quiet !== true && json !== true) process.stderr.write(`${text}\n`);
+  };
   let mayWarn = true;
   return {
     onCandidate({ plannedTest, seed, count }: CandidateResult): void {
@@ -193,6 +199,7 @@ function printResult(
     }
     return EXIT.unknown;
   }
+
   const { plannedTest, seed, tried, isSmallest, isSimulated, runs, failures, tries, dir } = result;
   const faults = listPlannedFaults(plannedTest);
   const exitCode = dir === null || shutdown.signal.aborted ? EXIT.unknown : EXIT.valid;
@@ -221,12 +228,15 @@ function printResult(
     process.stdout.write(`${JSON.stringify(summary)}\n`);
     return exitCode;
   }
+
   const config = dir === null ? null : readConfig(dir);
+  const stopReason = shutdown.signal.aborted ? "interrupted" : "time limit reached";
+  const caveat = isSmallest ? "" : `   (${stopReason}: a smaller test may exist)`;
   process.stdout.write(
     [
       "",
       `before    ${describeSize(invalidRun.plannedTest)}`,
-      `smallest  ${describeSize(plannedTest)}${isSmallest ? "" : `   (${shutdown.signal.aborted ? "interrupted" : "time limit reached"}: a smaller test may exist)`}`,
+      `smallest  ${describeSize(plannedTest)}${caveat}`,
       ...listStepLines(plannedTest).map((line) => `          ${line}`),
       `shows     ${invalidRun.violation.title}; ${describeFailureRate(result)}`,
       `tried     ${formatCount(tried, "test")}, ${formatCount(tries, isSimulated ? "simulated run" : "run")} each`,

@@ -9,17 +9,22 @@ import { EXIT } from "./exit.js";
 export interface Shutdown {
   /** Aborted by the first signal. */
   readonly signal: AbortSignal;
-  /** Called at the second signal or a crash: must be synchronous. */
+  /** Registers an action for the second signal or a crash. It must be synchronous. */
   onEmergency(act: () => void): void;
   release(): void;
 }
 
+/**
+ * Listens for signals until `release` is called. The first one aborts `signal`, so that the command
+ * can end in order. The second one runs the emergency actions and exits.
+ */
 export function handleShutdown(onFirstSignal: (name: string) => void): Shutdown {
   const controller = new AbortController();
   const emergencyActions: (() => void)[] = [];
   const emergency = (): void => {
     for (const act of emergencyActions) act();
   };
+
   const onSignal = (name: string): void => {
     if (!controller.signal.aborted) {
       onFirstSignal(name);
@@ -31,11 +36,13 @@ export function handleShutdown(onFirstSignal: (name: string) => void): Shutdown 
   };
   const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   for (const signal of signals) process.on(signal, onSignal);
+
   const onCrash = (): void => {
     if (!isForeignCode()) emergency();
   };
-  // Before the listener of `runProgram`, which exits.
+  // This must run before the listener of `runProgram`, which exits.
   process.prependListener("uncaughtException", onCrash);
+
   return {
     signal: controller.signal,
     onEmergency: (act) => void emergencyActions.push(act),

@@ -31,7 +31,7 @@ import { formatChecks, paint, type Style } from "./verdict-text.js";
 /** A pass fits in 15 lines, of which the command adds two. */
 const PASS_LINES_MAX = 13;
 
-/** `isVerbose`: with the table of trials and every check, whatever the verdict is. */
+/** With `isVerbose`, the summary has the table of trials and every check, whatever the verdict. */
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
   const { verdict, violations, table, config } = run;
   const { status, verdicts } = verdict;
@@ -105,7 +105,10 @@ function listFailedTrials(table: TrialTable | null): string {
 const NAME_COLUMNS_MAX = 20;
 const DETAIL_COLUMNS_MIN = 30;
 
-/** A line for each property, or more if its detail is long. `verdict`: that of the whole test. */
+/**
+ * Formats a line for each property, or more if its detail is long. `verdict` is that of the whole
+ * test.
+ */
 export function formatScorecard(
   scorecard: Scorecard,
   verdict: Validity,
@@ -132,7 +135,8 @@ export function formatScorecard(
 const limitColumns = ({ columns }: Style): number => Math.max(40, Math.min(100, columns));
 
 /**
- * Such as `  settings   reads=linearizable`. Each text begins a line, and without any there is no line.
+ * Formats a labelled field, such as `  settings   reads=linearizable`. Each text begins a line. A
+ * field without any text has no lines.
  */
 export const formatField = (
   name: string,

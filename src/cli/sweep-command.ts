@@ -105,7 +105,7 @@ const PROBLEMS_MAX = 20;
 const WRITES_MIN = 1000;
 const REPEAT_MAX = 5;
 /**
- * Simulated runs have no folder. So many of those with a violation are repeated to get a report.
+ * Simulated runs have no folder. At most this many with a violation are repeated to get a report.
  */
 const REPORTS_MAX = 20;
 
@@ -164,19 +164,24 @@ Exit codes: 0 a setting is recommended, 1 no setting meets the expectation,
 }
 
 async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
-  const givenJobs = flags.jobs === undefined ? null : whole("--jobs", flags.jobs, JOBS_MAX);
+  const givenJobs =
+    flags.jobs === undefined ? null : requireInteger("--jobs", flags.jobs, JOBS_MAX);
   const quiet = flags.quiet === true || flags.json === true;
-  const log = (line: string): void => void (quiet || process.stderr.write(`${line}\n`));
+  const log = (line: string): void => {
+    if (!quiet) process.stderr.write(`${line}\n`);
+  };
   const prepared =
     flags.resume === undefined
       ? await planSweep(flags, args, log)
       : await readSweep(flags, flags.resume);
+
   if (flags.list === true) {
     for (const setting of prepared.plan.settings) {
       process.stdout.write(`${formatSetting(setting)}\n`);
     }
     return EXIT.valid;
   }
+
   requireNoInput(flags.plot);
   const { dir, plan } =
     "id" in prepared.plan
@@ -185,9 +190,8 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   const shutdown = handleShutdown((name) =>
     log(`\n${name}: stopping the runs in progress (repeat to exit immediately)`),
   );
-  const jobs =
-    givenJobs ??
-    (plan.fixed["simulate"] === undefined ? 1 : Math.min(JOBS_MAX, Math.ceil(countCores())));
+  const isSimulated = plan.fixed["simulate"] !== undefined;
+  const jobs = givenJobs ?? (isSimulated ? Math.min(JOBS_MAX, Math.ceil(countCores())) : 1);
   const control = {
     dir,
     jobs,
@@ -197,6 +201,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     databases: prepared.databases,
   };
   const report = await runAll(plan, prepared.tests, control).finally(() => shutdown.release());
+
   writeJson(join(dir, SWEEP_FILES.summary), report);
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
   if (flags.resume === undefined) updateIndex(flags.out, { warning: warn });
@@ -234,7 +239,7 @@ function formatResult(dir: string, report: SweepReport): string {
   return lines.map((line) => escapeInvisible(line.replaceAll("\u00a0", " "))).join("\n");
 }
 
-/** A setting of the plan, resolved. */
+/** A setting of the plan, with the test that it stands for. */
 interface PlannedSetting extends Described {
   readonly config: TestSpec;
 }
@@ -256,6 +261,7 @@ async function runAll(
 ): Promise<SweepReport> {
   const { dir, jobs, mayRepeat, signal, log } = control;
   let plan = first;
+
   const summarize = (): SweepReport => {
     // Parallel runs end in any order, which must not change the examples.
     const ended = readFinished(dir, runFigures).toSorted((a, b) => a.repeat - b.repeat);
@@ -271,6 +277,7 @@ async function runAll(
     const summary = summarizeSweep(plan, tests, runs);
     return { ...summary, recommendation: recommendSetting(summary) };
   };
+
   while (true) {
     const earlier = readFinished(dir, runFigures);
     const tasks = remainingTasks(plan, earlier);
@@ -281,34 +288,29 @@ async function runAll(
       ...control,
       plan,
       tasks,
-      onEnd: progressOf(plan, new TimeEstimate(jobs, earlier), log),
+      onEnd: createProgressPrinter(plan, new TimeEstimate(jobs, earlier), log),
     });
+
+    // Add repetitions until the setting with the fewest writes has enough for its median.
     const { settings, finished, planned } = summarize();
     const fewest = Math.min(...settings.map(({ write }) => write.latency?.samples ?? WRITES_MIN));
     const repeat = Math.min(REPEAT_MAX, Math.ceil((plan.repeat * WRITES_MIN) / fewest));
     const isSimulated = plan.fixed["simulate"] !== undefined;
-    if (
-      !mayRepeat ||
-      !isSimulated ||
-      signal.aborted ||
-      finished < planned ||
-      repeat <= plan.repeat
-    ) {
-      break;
-    }
+    const isComplete = !signal.aborted && finished >= planned;
+    if (!mayRepeat || !isSimulated || !isComplete || repeat <= plan.repeat) break;
     plan = { ...plan, repeat };
     writePlan(dir, plan);
   }
+
+  // A simulated run with a violation has no folder, so it runs again to write its report.
   const examples = summarize().settings.flatMap(({ properties }) =>
     properties.flatMap(({ example }) => example ?? []),
   );
   const missing = examples
     .filter((one) => one.dir === null)
     .map(({ setting, repeat }) => ({ setting, repeat }));
-  const tasks = [...new Map(missing.map((task) => [JSON.stringify(task), task])).values()].slice(
-    0,
-    REPORTS_MAX,
-  );
+  const distinct = new Map(missing.map((task) => [JSON.stringify(task), task]));
+  const tasks = [...distinct.values()].slice(0, REPORTS_MAX);
   if (tasks.length > 0 && !signal.aborted) {
     log(`writing the reports of ${formatCount(tasks.length, "run")} with a violation`);
   }
@@ -318,7 +320,7 @@ async function runAll(
 
 interface Prepared {
   readonly databases: Databases;
-  /** Without an id, it has no folder yet. */
+  /** A plan without an id has no folder yet. */
   readonly plan: SweepPlan | Omit<SweepPlan, "format" | "id" | "startedAt">;
   readonly tests: readonly PlannedSetting[];
   readonly mayRepeat: boolean;
@@ -327,15 +329,17 @@ interface Prepared {
 async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   const stored = readPlan(dir);
   if ("problem" in stored) throw new UsageError("cannot continue this sweep:", [stored.problem]);
+
   // Secrets were not stored, so the user repeats them.
   const secrets = Object.entries(readAxes(flags, []).fixed).filter(([field]) =>
     stored.fixed[field]?.includes(HIDDEN),
   );
   const plan = { ...stored, fixed: { ...stored.fixed, ...Object.fromEntries(secrets) } };
+
   const settings = plan.settings.map((setting) => ({ ...plan.fixed, ...setting }));
   const foreign = [...findForeignFlags(plan), ...findUnnamedPrograms(settings, flags)];
   if (foreign.length > 0) throw new UsageError("cannot continue this sweep:", foreign);
-  const problems = [...problemsOfPlot(flags.plot, plan)];
+  const problems = [...findPlotProblems(flags.plot, plan)];
   const databases = await loadDatabases(settings);
   const tests = resolveSettings(databases, plan, problems);
   if (problems.length > 0) {
@@ -344,7 +348,7 @@ async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   return { plan, databases, tests, mayRepeat: false };
 }
 
-/** Appends each problem once, for the first setting that has it. */
+/** Plans the test of each setting. Appends each problem once, for the first setting that has it. */
 function resolveSettings(
   databases: Databases,
   { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
@@ -375,6 +379,10 @@ function resolveSettings(
  */
 const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set", "isolation"];
 
+/**
+ * Checks that the flags repeat every stored option that can run a program, and name no value that
+ * the sweep does not test. Returns the problems.
+ */
 function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readonly string[] {
   const problems: string[] = [];
   const { axes, fixed } = readAxes(flags, problems);
@@ -391,6 +399,7 @@ function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readon
       .flatMap(Object.keys)
       .filter((field) => PROGRAM_OPTIONS.includes(field.split(" ")[0]!)),
   );
+
   for (const field of fields) {
     const named = listValues(given, field);
     for (const value of named) {
@@ -398,6 +407,7 @@ function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readon
         problems.push(`${formatArguments({ [field]: value })}: the sweep does not test it`);
       }
     }
+
     // A user's definition may put a setting into a command. Built-in databases only accept listed
     // values.
     const isSetting = field.startsWith("set ") || field === "isolation";
@@ -417,8 +427,8 @@ function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readon
 }
 
 /**
- * What a directory from somebody else may set. Other ways to place nodes are refused, also those
- * that are added later.
+ * The options that the directory of a sweep may set, since it may come from somebody else. Other
+ * ways to place nodes are refused, including any that are added to kvtest later.
  */
 const RESUMED_OPTIONS = [
   ...Object.keys({ ...LOAD_OPTIONS, ...NEMESIS_OPTIONS, ...CLUSTER_OPTIONS }).filter(
@@ -440,11 +450,12 @@ async function planSweep(
   log: (line: string) => void,
 ): Promise<Prepared> {
   const problems: string[] = [];
-  const repeat = whole("--runs", flags.runs ?? "1", 10_000);
+  const repeat = requireInteger("--runs", flags.runs ?? "1", 10_000);
   const seed =
     flags.seed === undefined
       ? Math.floor(Math.random() * 2 ** 31)
-      : whole("--seed", flags.seed, 2 ** 32 - 1, 0);
+      : requireInteger("--seed", flags.seed, 2 ** 32 - 1, 0);
+
   const databases = await loadDatabases(
     (flags.db ?? REFERENCE).split(",").map((db) => ({ db: db.trim() })),
   );
@@ -454,6 +465,7 @@ async function planSweep(
         loaded.options["workload"] ??
         configureCluster(loaded, 0, [])?.database.workloads) !== undefined,
   );
+
   const isReference = (flags.db ?? REFERENCE) === REFERENCE;
   const usual = isReference ? chooseUsualSweep(flags) : {};
   const isDefault = !hasWorkload && flags["workload"] === undefined;
@@ -485,11 +497,12 @@ async function planSweep(
   const limit = chooseTimeLimit(databases, { fixed: withFaults, settings: combined, seed });
   const fixed = { ...withFaults, ...limit };
   const settings = equalizeTrials(databases, { fixed, settings: combined, seed });
-  problems.push(...problemsOfPlot(flags.plot, { settings }));
+  problems.push(...findPlotProblems(flags.plot, { settings }));
   const tests = resolveSettings(databases, { fixed, settings, seed }, problems);
   if (problems.length > 0) {
     throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
   }
+
   if (Object.keys(usual).length > 0) {
     log(`no setting has several values, so adding ${formatArguments(usual)}`);
   }
@@ -504,6 +517,7 @@ async function planSweep(
       "other trials would fit into the time limit of each setting, so all get the same ones, however long they take",
     );
   }
+
   const given = [
     ...args,
     ...formatOptions(toOptions(usual)),
@@ -523,7 +537,7 @@ async function planSweep(
 }
 
 /**
- * If the user names nothing to compare: the sensible settings of the mode. Given options stay.
+ * Chooses the usual settings of the mode if the user names nothing to compare. Given options stay.
  */
 function chooseUsualSweep(flags: Flags): Setting {
   const { mode = "leader", nodes, datacenters, hosts, set } = flags;
@@ -532,17 +546,13 @@ function chooseUsualSweep(flags: Flags): Setting {
   )[0];
   const isComparing = readAxes(flags, []).axes.some(({ flag }) => !isAboutFaults(flag));
   const count = Number(nodes ?? usual?.nodes);
-  if (
-    usual === undefined ||
-    isComparing ||
-    !(count > 1) ||
-    (datacenters ??
-      hosts ??
-      Object.keys(splitSettings(normalizeOptions({ set }, () => undefined)).database)[0]) !==
-      undefined
-  ) {
-    return {};
-  }
+  if (usual === undefined || isComparing || !(count > 1)) return {};
+
+  const { database } = splitSettings(normalizeOptions({ set }, () => undefined));
+  const isCustomized =
+    datacenters !== undefined || hosts !== undefined || Object.keys(database).length > 0;
+  if (isCustomized) return {};
+
   const axes = usual.axes(count);
   if (Object.keys(axes).some((option) => option in flags)) return {};
   const all = { nodes: String(count), ...axes };
@@ -599,20 +609,19 @@ function followersFor({ mode = "leader", nodes, writeQuorum }: Flags): { readonl
 }
 
 /** Problems that would prevent the plot, checked before anything runs. */
-function problemsOfPlot(
+function findPlotProblems(
   file: string | undefined,
   plan: Pick<SweepPlan, "settings">,
 ): readonly string[] {
   if (file === undefined) return [];
-  return [
-    ...(file.endsWith(".svg") ? [] : [`--plot ${file}: expected a file name that ends in .svg`]),
-    ...(existsSync(dirname(resolve(file)))
-      ? []
-      : [`--plot ${file}: no such directory: ${dirname(file)}`]),
-    ...(plan.settings.length < 2
-      ? [`--plot ${file}: there is only one setting (expected an option with several values)`]
-      : []),
-  ];
+
+  const problems: string[] = [];
+  if (!file.endsWith(".svg")) problems.push("expected a file name that ends in .svg");
+  if (!existsSync(dirname(resolve(file)))) problems.push(`no such directory: ${dirname(file)}`);
+  if (plan.settings.length < 2) {
+    problems.push("there is only one setting (expected an option with several values)");
+  }
+  return problems.map((problem) => `--plot ${file}: ${problem}`);
 }
 
 async function drawPlot(file: string, summary: SweepReport): Promise<void> {
@@ -624,7 +633,7 @@ async function drawPlot(file: string, summary: SweepReport): Promise<void> {
   } else writeOutput(file, await renderSvgFile(chart));
 }
 
-function whole(flag: string, text: string, max: number, min = 1): number {
+function requireInteger(flag: string, text: string, max: number, min = 1): number {
   const problems: string[] = [];
   const value = parseValue(flag, text, integer({ min, max }), problems);
   if (value === undefined) throw new UsageError("invalid options:", problems);
@@ -632,7 +641,7 @@ function whole(flag: string, text: string, max: number, min = 1): number {
 }
 
 /** Prints a line for each finished run, with the remaining runs and time. */
-function progressOf(
+function createProgressPrinter(
   plan: SweepPlan,
   pace: TimeEstimate,
   log: (line: string) => void,
@@ -645,8 +654,8 @@ function progressOf(
     const setting = Object.entries(plan.settings[done.setting] ?? {}).filter(([field]) =>
       plan.axes.includes(field),
     );
-    log(
-      `${String(pace.finished).padStart(String(all).length)}/${all}  ${formatSettingShort(Object.fromEntries(setting))}  ${(done.tookMs / 1000).toFixed(1)} s  ${what}${left}`,
-    );
+    const count = `${String(pace.finished).padStart(String(all).length)}/${all}`;
+    const name = formatSettingShort(Object.fromEntries(setting));
+    log(`${count}  ${name}  ${(done.tookMs / 1000).toFixed(1)} s  ${what}${left}`);
   };
 }

@@ -41,7 +41,7 @@ export function addOptions(command: Command, options: Options): Command {
   return command;
 }
 
-/** Adds them to a command whose own options are the only ones in its help. */
+/** Adds options to a command without listing them in its help. */
 export const addHiddenOptions = (command: Command, options: Options): Command =>
   filterHelp(addOptions(command, options), (option) => !(option.attributeName() in options));
 
@@ -69,7 +69,7 @@ function describe(schema: Options[string]): string {
 /** The flag and its values that an option requires. */
 interface Topic {
   readonly flag: "mode" | "workload" | "nemesis";
-  /** Empty: any value. */
+  /** If this is empty, any value will do. */
   readonly values: readonly string[];
 }
 
@@ -95,6 +95,7 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
     option.helpGroupHeading ||=
       (specs[name] && readMeta(specs[name]).group) ?? headingOf(topicOf(name));
   }
+
   const isAll = (): boolean => command.args.includes("--all");
   const valuesOf = (flag: Topic["flag"]): readonly string[] =>
     command.getOptionValueSource(flag) === "cli"
@@ -102,6 +103,7 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
       : [];
   const hasTopic = (): boolean =>
     (["mode", "workload", "nemesis"] as const).some((flag) => valuesOf(flag).length > 0);
+
   return filterHelp(command, (option) => {
     if (isAll()) return true;
     if (!hasTopic()) return !/^(With|More) /.test(option.helpGroupHeading ?? "");
@@ -163,11 +165,12 @@ export function formatWorkloads(): string {
   return `${formatTable([["WORKLOAD", "OPERATIONS", "FINDS"], ...rows]).join("\n")}\n`;
 }
 
-/** `mode`: only the bugs of this mode. */
+/** Lists the planted bugs, or only those of `mode` if it is given. */
 export function formatBugs(mode: string | undefined): string {
   const bugs: readonly PlantedBug[] = PLANTED_BUGS.filter(
     (bug) => mode === undefined || bug.mode === findMode(mode),
   );
+
   if (bugs.length === 0) {
     throw new UsageError("invalid options:", [
       invalidValue("--mode", mode ?? "", `expected one of ${MODE_NAMES.join(", ")}`),

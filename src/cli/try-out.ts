@@ -14,7 +14,8 @@ import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 
 /**
- * The command may start again in private namespaces, so nothing should be printed before.
+ * Starts the cluster of a definition and calls `work` with it. The command may start again in
+ * private namespaces, so nothing should be printed before this.
  * @throws UsageError
  */
 export async function tryOut<T>(
@@ -26,15 +27,19 @@ export async function tryOut<T>(
   if (!("chosen" in database)) {
     throw new UsageError("invalid database:", [`${database.info.name} has no definition`]);
   }
-  const { chosen } = database as DefinedDatabase; // it has that field
-  // The process outside has said the same.
-  const say = (text: string): void =>
-    void (HAS_PRIVATE_NETWORK || process.stderr.write(`${text}\n`));
+  // Only a defined database has the field `chosen`.
+  const { chosen } = database as DefinedDatabase;
+
+  // In a private network, the parent process has already printed the same notes.
+  const say = (text: string): void => {
+    if (!HAS_PRIVATE_NETWORK) process.stderr.write(`${text}\n`);
+  };
   const programs = await requireResources(planned, say);
   const network = await chooseNetwork(planned.test, null, say);
   if (network === "outside") {
     throw new AlreadyDone(await continueInPrivateNetwork(programs?.env ?? {}));
   }
+
   const test = { ...planned.test, network };
   process.stderr.write(`starting ${test.nodes.join(", ")}\n`);
   const shutdown = handleShutdown(() => undefined);
@@ -56,6 +61,6 @@ async function continueInPrivateNetwork(env: PreparedPrograms["env"]): Promise<n
   for (const signal of signals) process.on(signal, forward);
   const [code, signal] = (await once(child, "close")) as [number | null, NodeJS.Signals | null];
   for (const one of signals) process.off(one, forward);
-  // As a shell reports it. 1 would mean a violation.
+  // A signal is reported as a shell does it, because the exit code 1 would mean a violation.
   return code ?? 128 + constants.signals[signal!];
 }

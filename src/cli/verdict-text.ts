@@ -50,34 +50,34 @@ export function paint(style: Style, status: Validity, text: string): string {
 /** One line per checker, the smallest counterexample, and the first anomaly. */
 export function formatChecks(verdict: RunVerdict, style: Style): string {
   const isClaimed = ({ checker }: Verdict<unknown>): boolean => verdict.claims.includes(checker);
-  const lines = verdict.verdicts.filter(isClaimed).map((one) => row(one, style));
+  const lines = verdict.verdicts.filter(isClaimed).map((one) => formatCheck(one, style));
   const others = verdict.verdicts.filter((one) => !isClaimed(one));
-  if (others.length > 0) lines.push("", "Not required:", ...others.map((one) => row(one, style)));
-  const picture = counterexample(verdict, style);
+  if (others.length > 0) {
+    lines.push("", "Not required:", ...others.map((one) => formatCheck(one, style)));
+  }
+
+  const picture = formatCounterexample(verdict, style);
   if (picture !== null) lines.push("", picture);
-  const explanation = anomaly(verdict, style);
+  const explanation = formatAnomaly(verdict, style);
   if (explanation !== null) lines.push("", explanation);
   return lines.join("\n");
 }
 
-function row(verdict: Verdict<unknown>, style: Style): string {
+function formatCheck(verdict: Verdict<unknown>, style: Style): string {
   const { status, checker, because } = verdict;
   const head = `  ${paint(style, status, status.padEnd(8))} ${checker.padEnd(CHECKER_COLUMNS)}`;
   const indent = 2 + 8 + 1 + CHECKER_COLUMNS;
   // Keys and values come from the database, and may contain control characters.
-  return (
-    head +
-    wrap(escapeInvisible(because), Math.max(30, style.columns - indent)).join(
-      `\n${" ".repeat(indent)}`,
-    )
-  );
+  const lines = wrap(escapeInvisible(because), Math.max(30, style.columns - indent));
+  return head + lines.join(`\n${" ".repeat(indent)}`);
 }
 
-function counterexample(verdict: RunVerdict, style: Style): string | null {
+function formatCounterexample(verdict: RunVerdict, style: Style): string | null {
   const found = verdict.verdicts.find(
     ({ checker, status }) => checker === "linearizable" && status === "invalid",
   );
   if (found === undefined) return null;
+
   // Created by this version of the checker, or read from verdict.json, where parts may be missing.
   const first = (found.details as Partial<LinearizabilityDetails> | null)?.counterexamples?.[0];
   if (first === undefined) return null;
@@ -88,13 +88,13 @@ function counterexample(verdict: RunVerdict, style: Style): string | null {
   }
   if (first.operations.length <= DRAWN_MAX) {
     const columns = Math.min(100, style.columns);
-    return [drawCounterexample(first, columns), ...stepsOf(first, columns)].join("\n");
+    return [drawCounterexample(first, columns), ...formatSteps(first, columns)].join("\n");
   }
   return `  (the smallest counterexample found has ${first.operations.length} operations, too many to draw here: see the HTML report)`;
 }
 
 /** Explains why there is no order, if one sentence is not sufficient. */
-function stepsOf(example: Counterexample, columns: number): readonly string[] {
+function formatSteps(example: Counterexample, columns: number): readonly string[] {
   const lines = listSteps(example).flatMap(({ title, steps }) => [
     "",
     ...indented(title, "  ", columns),
@@ -113,7 +113,7 @@ const indented = (text: string, first: string, columns: number): readonly string
   );
 
 /** The clearest anomaly in full, the number of others, and the models that remain possible. */
-function anomaly(verdict: RunVerdict, style: Style): string | null {
+function formatAnomaly(verdict: RunVerdict, style: Style): string | null {
   const refuted = verdict.verdicts.find(
     ({ checker, status }) => checker === "isolation" && status === "invalid",
   );
@@ -121,34 +121,36 @@ function anomaly(verdict: RunVerdict, style: Style): string | null {
   const details = (refuted?.details ?? null) as IsolationDetails | null;
   const first = details?.anomalies[0];
   if (details === null || first === undefined) return null;
+
   const width = Math.max(40, Math.min(100, style.columns));
   const wrapDetail = (text: string): readonly string[] =>
     wrap(escapeInvisible(text), width - 2).map((line) => `  ${line}`);
   const [name = "", ...lines] = escapeInvisible(drawAnomalyText(first, width)).split("\n");
   const pattern = nameAnomaly(first);
   const { definition: meaning } = explainPattern(pattern);
-  const others = Object.entries(details.counts).filter(([type]) => type !== first.type);
-  const also = details.alsoNot.length === 0 ? "" : ` (and ${details.alsoNot.length} stronger)`;
-  return [
-    `  ${name}`,
-    ...(meaning === null ? [] : wrapDetail(`${pattern}: ${meaning}`)),
-    ...shortened(lines),
-    "",
-    ...(others.length === 0
-      ? []
-      : wrapDetail(`also found: ${names(others.map(([type, times]) => `${type} ${times}`))}`)),
-    ...(details.not.length === 0 ? [] : wrapDetail(`rules out: ${names(details.not)}${also}`)),
-    ...(details.strongest.length === 0
-      ? []
-      : wrapDetail(`strongest that holds: ${names(details.strongest)}`)),
-  ].join("\n");
+  const output = [`  ${name}`];
+  if (meaning !== null) output.push(...wrapDetail(`${pattern}: ${meaning}`));
+  output.push(...shorten(lines), "");
+
+  const others = Object.entries(details.counts)
+    .filter(([type]) => type !== first.type)
+    .map(([type, times]) => `${type} ${times}`);
+  if (others.length > 0) output.push(...wrapDetail(`also found: ${names(others)}`));
+  if (details.not.length > 0) {
+    const also = details.alsoNot.length === 0 ? "" : ` (and ${details.alsoNot.length} stronger)`;
+    output.push(...wrapDetail(`rules out: ${names(details.not)}${also}`));
+  }
+  if (details.strongest.length > 0) {
+    output.push(...wrapDetail(`strongest that holds: ${names(details.strongest)}`));
+  }
+  return output.join("\n");
 }
 
 const names = (all: readonly string[]): string =>
   all.slice(0, NAMES_MAX).join(", ") +
   (all.length > NAMES_MAX ? ` and ${all.length - NAMES_MAX} more` : "");
 
-function shortened(lines: readonly string[]): readonly string[] {
+function shorten(lines: readonly string[]): readonly string[] {
   if (lines.length <= ANOMALY_LINES_MAX) return lines;
   const first = ANOMALY_LINES_MAX - ANOMALY_LAST_LINES - 1;
   return [

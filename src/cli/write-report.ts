@@ -8,7 +8,7 @@ import { writeOutput } from "../directory/create-run.js";
 import { readNodeLogs } from "../directory/node-logs.js";
 import { readMessages, readTraces } from "../directory/run-directory.js";
 
-/** `path`: the run directory or history, or - for standard input. */
+/** Writes the report to `file`. `path` is the run directory or history, or - for standard input. */
 export async function writeReport(file: string, path: string, result: CheckResult): Promise<void> {
   const { config } = result;
   const isRun = path !== "-" && isDirectory(path);
