@@ -37,6 +37,7 @@ import type { NodeProgram, RunningNode } from "./node-program.js";
 import { ClusterNode, NodeStartError } from "./node.js";
 import type { RemoteHost } from "./remote-host.js";
 
+/** Why a node may exit while it is not a member. */
 const REMOVED = "it was removed from the cluster";
 
 /** The distance between data centres is a delay of their links. */
@@ -44,9 +45,18 @@ const addDistance = (needs: FaultNeeds): FaultNeeds =>
   mergeNeeds(needs, { kinds: ["delay"], distributions: ["uniform"], clients: [] });
 
 /**
- * How long a node waits for those in its `soonAfter`, and until it can join those in its `after`.
+ * The longest that a node waits for a node in its `soonAfter` to become ready, or for a node in its
+ * `after` to become joinable.
  */
 const HEAD_START_MS = 5_000;
+const POLL_INTERVAL_MS = 100;
+
+/** The progress of the first start of a node. */
+interface NodeStart {
+  /** Resolves when the node no longer waits for other nodes. */
+  readonly begun: Promise<unknown>;
+  readonly ready: Promise<void>;
+}
 
 export interface ClusterOptions {
   readonly nodes: readonly string[];
@@ -79,7 +89,7 @@ export interface ClusterOptions {
 }
 
 export class Cluster implements TestCluster {
-  /** Without the helpers. */
+  /** The nodes of the database, without helpers and tasks. */
   readonly nodes: readonly ClusterNode[];
   readonly #all: readonly ClusterNode[];
   readonly #network: ClusterNetwork;
@@ -108,8 +118,8 @@ export class Cluster implements TestCluster {
   }
 
   /**
-   * Starts each node as soon as it may. Resolves when all are ready. If one fails, stops all of
-   * them and throws.
+   * Starts each node as soon as the nodes that it depends on allow. Resolves when all are ready. If
+   * one fails, stops all of them and throws.
    */
   static async start(
     options: ClusterOptions,
@@ -127,6 +137,8 @@ export class Cluster implements TestCluster {
       log,
     } = options;
     const { framing, unixSockets = false } = program;
+    const needs = options.needs ?? NO_NEEDS;
+
     const ports = await program.ports(names.length);
     const network = await openClusterNetwork(networkKind, {
       nodes: names,
@@ -138,15 +150,13 @@ export class Cluster implements TestCluster {
       recordMessages,
       loopbackPorts: program.expectsLoopback === true ? ports : undefined,
       hosts: options.hosts ?? [],
-      needs:
-        datacenters === undefined
-          ? (options.needs ?? NO_NEEDS)
-          : addDistance(options.needs ?? NO_NEEDS),
+      needs: datacenters === undefined ? needs : addDistance(needs),
     }).catch(async (error: unknown) => {
       await Promise.all(hosts.map((host) => host.close()));
       throw error;
     });
     if (datacenters !== undefined) await setDistances(network, names, datacenters);
+
     const portOf = (node: string): number => ports[names.indexOf(node)] ?? 0;
     const logFileOf = (name: string): string => join(dir, "logs", `${name}.log`);
     const specs = names.map((name, index): NodeSpec => {
@@ -156,6 +166,8 @@ export class Cluster implements TestCluster {
         .map((peer) => ({ name: peer, ...network.address(name, peer, portOf(peer)) }));
       return { name, index, host: network.hostOf(name), port: portOf(name), dataDir, peers };
     });
+
+    // The hardware refers to the nodes, which can be created only after it.
     let nodes: readonly ClusterNode[] = [];
     const runners = await Promise.all(
       names.map((name, index) => hosts[index]!.openNode(name, logFileOf(name))),
@@ -172,6 +184,7 @@ export class Cluster implements TestCluster {
       await Promise.all(hosts.map((host) => host.close()));
       throw error;
     });
+
     nodes = hardware.map(([spec, opened]) => {
       const { name } = spec;
       return new ClusterNode({
@@ -189,8 +202,10 @@ export class Cluster implements TestCluster {
         onExit: () => void network.setListenAddress(name, null).catch(() => undefined),
       });
     });
+
     const cluster = new Cluster(nodes, network, hosts, program, options);
     onCreated(cluster);
+
     const form = async (): Promise<void> => {
       await cluster.#awaitUp(cluster.#startInOrder());
       await Promise.all(nodes.map((node) => node.setUp()));
@@ -198,6 +213,7 @@ export class Cluster implements TestCluster {
       await program.prepare?.();
       await Promise.all(hardware.map(async ([, opened]) => opened.formed?.()));
     };
+
     try {
       await Promise.race([form(), failWhenCancelled(options.cancelStart)]);
     } catch (error) {
@@ -224,6 +240,7 @@ export class Cluster implements TestCluster {
         describe: () => countMissing(this.nodes.length, listDown()),
       },
     );
+
     await starting.finally(() => {
       if (listDown().length === 0) logEnd("finished");
       else logEnd(signal?.aborted === true ? "stopped" : "gave up");
@@ -231,17 +248,14 @@ export class Cluster implements TestCluster {
   }
 
   async #startInOrder(): Promise<void> {
-    const starts = new Map<
-      string,
-      { readonly begun: Promise<unknown>; readonly ready: Promise<void> }
-    >();
-    const start = (
-      name: string,
-    ): { readonly begun: Promise<unknown>; readonly ready: Promise<void> } => {
+    const starts = new Map<string, NodeStart>();
+    const start = (name: string): NodeStart => {
       const known = starts.get(name);
       if (known !== undefined) return known;
+
       const node = this.#nodeNamed(name);
       const { after = [], soonAfter = [] } = node.definition;
+
       const headStarts = soonAfter
         .map(start)
         .map(({ begun, ready }) =>
@@ -250,21 +264,24 @@ export class Cluster implements TestCluster {
       const earlier = after.map((other) =>
         start(other).ready.then(() => this.#awaitJoinable(other)),
       );
+
       const begun = Promise.all([...earlier, ...headStarts]);
       const ready = begun.then(() => (this.#stopped === null ? node.startFirst() : undefined));
       starts.set(name, { begun, ready });
       return { begun, ready };
     };
+
     await Promise.all(this.#all.map(({ name }) => start(name).ready));
   }
 
   /** A node that joins another one may ask only once, and needs a leader there. */
   async #awaitJoinable(node: string): Promise<void> {
-    const ask = async (): Promise<true | null> =>
-      this.#stopped !== null || (await this.#program.isJoinable?.(this.endpointOf(node))) !== false
-        ? true
-        : null;
-    await poll(HEAD_START_MS, ask, REAL_TIME, 100);
+    const ask = async (): Promise<true | null> => {
+      if (this.#stopped !== null) return true;
+      const isJoinable = await this.#program.isJoinable?.(this.endpointOf(node));
+      return isJoinable === false ? null : true;
+    };
+    await poll(HEAD_START_MS, ask, REAL_TIME, POLL_INTERVAL_MS);
   }
 
   async #awaitFormed(): Promise<void> {
@@ -276,13 +293,15 @@ export class Cluster implements TestCluster {
         describe: () => countMissing(1, ["a formed cluster"]),
       },
     );
+
     const formed = await poll(
       readyTimeoutMs,
       async () => ((await this.isFormed()) ? true : null),
       REAL_TIME,
-      100,
+      POLL_INTERVAL_MS,
     );
     logEnd(formed === null ? "gave up" : "finished");
+
     if (formed === null) {
       throw new NodeStartError(
         `the nodes formed no cluster within ${readyTimeoutMs / 1000} s; their logs: ${join(this.#dir, "logs")}${ALLOW_MORE_TIME}`,
@@ -307,11 +326,12 @@ export class Cluster implements TestCluster {
 
   async restartNodes(signal: AbortSignal, timeoutMs: number): Promise<readonly string[]> {
     for (const node of this.nodes) node.waitsUntilMs = performance.now() + timeoutMs;
-    // A signal of its own, which takes the listener with it.
+    // The listener is put on a derived signal, so that it does not stay on the caller's.
     const aborted = once(AbortSignal.any([signal]), "abort");
-    // A failure is reported as an exit.
+    // A node that fails to start is reported as an exit, so rejections are ignored here.
     const starting = Promise.allSettled(this.nodes.map((node) => node.start()));
     await this.#awaitUp(Promise.race([starting, aborted]), signal);
+
     for (const node of this.nodes) node.waitsUntilMs = 0;
     return this.nodes.filter(({ pid }) => pid === null).map(({ name }) => name);
   }
@@ -325,14 +345,14 @@ export class Cluster implements TestCluster {
 
   readonly inspectFiles = () => this.#program.files?.inspect();
 
-  /** That of the programs of clients. */
+  /** The limits on the files that the programs of clients can reach. */
   get boundary(): SharedBoundary | undefined {
     return this.#program.clientFiles?.boundary;
   }
 
   /**
-   * A stream to the node. `from`: the node or single client whose links it takes. Default: the
-   * links of the clients.
+   * Opens a stream to the node. It takes the links of `from`, which is a node or a single client,
+   * and by default the links that all clients share.
    */
   connect(node: string, from?: string): Duplex {
     return this.#network.dial(node, this.#portOf(node), from);
@@ -350,7 +370,7 @@ export class Cluster implements TestCluster {
     };
   }
 
-  /** The address of that link. */
+  /** The address of the link from the client to the node. */
   addressOf(node: string, client: string = CLIENTS): Address {
     return this.#network.address(client, node, this.#portOf(node));
   }
@@ -376,6 +396,7 @@ export class Cluster implements TestCluster {
       start: async () => void (await node.start()),
       allowExit: (reason, forMs) => node.allowExit(reason, forMs),
     }));
+
     const { faults: network } = this.#network;
     const { leader, maintain, administer } = this.#program;
     const listNodes = (): readonly RunningNode[] => this.#runningNodes();
@@ -413,8 +434,8 @@ export class Cluster implements TestCluster {
       },
       add: async (name) => {
         const node = this.#nodeNamed(name);
-        // After a change that failed half-way it may be a member, whose data must stay. Another
-        // fault may have started it.
+        // After a change that failed half-way, the node may still be a member, and then its data
+        // must stay. If it is not, another fault may have started it, so it is killed first.
         if (!(await membership.members()).includes(name)) {
           await node.kill();
           await node.hardware.faults.wipe?.();
@@ -452,7 +473,7 @@ export class Cluster implements TestCluster {
     return this.#network;
   }
 
-  /** 0 before the first start; a link is told the port when the node is ready. */
+  /** The port of the node, or 0 before its first start. A link gets it once the node is ready. */
   #portOf(node: string): number {
     return this.nodes.find(({ name }) => name === node)?.ready?.port ?? 0;
   }
@@ -482,16 +503,15 @@ export class Cluster implements TestCluster {
 
   async #stop(): Promise<void> {
     const killed = await Promise.allSettled(this.#all.map((node) => node.stop()));
-    // Earlier files may be why the nodes did not start.
+    // Files left by an earlier run may be why the nodes did not start, so they are inspected.
     this.inspectFiles();
     (this.#program.files ?? this.#program.clientFiles)?.close();
+
     const hardware = await Promise.allSettled(this.#all.map((node) => node.hardware.close()));
-    const results = [
-      ...killed,
-      ...hardware,
-      ...(await Promise.allSettled([this.#network.close()])),
-    ];
+    const network = await Promise.allSettled([this.#network.close()]);
     await Promise.all(this.#hosts.map((host) => host.close()));
+
+    const results = [...killed, ...hardware, ...network];
     const failed = results.find((result) => result.status === "rejected");
     if (failed?.status === "rejected") throw failed.reason;
   }
@@ -556,7 +576,7 @@ export const describePlacement = ({
   clients: needs.clients,
   dir,
   journal,
-  // `connectHosts` opened them.
+  // The hosts come from `connectHosts`, which opens remote hosts.
   hosts: hosts as readonly RemoteHost[] | undefined,
   recordMessages,
   cancelStart,

@@ -16,15 +16,16 @@ export interface CommandEvent {
   readonly time: string;
   /** The program and its arguments. Their secrets are not hidden yet. */
   readonly words: readonly string[];
-  /** Absent: it could not be started. */
+  /** Absent if the program could not be started. */
   readonly pid?: number;
-  /** Absent: it runs on this machine. */
+  /** Absent if the program runs on this machine. */
   readonly host?: string;
-  /** Absent: it has just been started. `error`: why it could not be. */
+  /** How the program ended. Absent in the event that reports its start. */
   readonly end?: {
     readonly code: number | null;
     readonly signal: string | null;
     readonly tookMs: number;
+    /** Why the program could not be started. */
     readonly error?: string;
   };
 }
@@ -35,8 +36,8 @@ const listeners = new Set<Listener>();
 const labels = new WeakMap<object, readonly string[] | null>();
 
 /**
- * Calls `listener` until the result is called. If a process has several runs at once, each gets the
- * commands of all.
+ * Calls `listener` for each start and exit, until the returned function is called. If a process has
+ * several runs at once, each gets the commands of all.
  */
 export function watchCommands(listener: Listener): () => void {
   if (listeners.size === 0) subscribe("child_process", onChild);
@@ -57,9 +58,9 @@ export async function collectCommands<T>(
 }
 
 /**
- * Call it at once after the start. `words` are logged in place of the real ones: the command without
- * its wrappers, or a name for one that is secret. Null: it is not logged here, because it is an
- * operation or a node.
+ * Sets the words that are logged for a child process in place of the real ones: the command without
+ * its wrappers, or a name for a secret command. With null the child is not logged here, which suits
+ * operations and nodes. Call this immediately after starting the child.
  */
 export function labelCommand(child: object, words: readonly string[] | null): void {
   labels.set(child, words);
@@ -70,7 +71,7 @@ export function reportCommand(event: CommandEvent): void {
 }
 
 function onChild(message: unknown): void {
-  // The channel is documented to carry this. The child has no command yet.
+  // Node.js documents this shape for the channel. The child has no command yet.
   const { process: child } = message as { readonly process: ChildProcess };
   const startMs = performance.now();
   // The code of a user's client may start a program for each operation.

@@ -6,30 +6,30 @@ import type { Address } from "../core/endpoint.js";
 
 const OUTPUT_LINES = 8;
 
-/** Lines that follow the message of an error. */
-export const formatLastOutput = (log: readonly string[]): string =>
-  log.length === 0
-    ? ""
-    : `\n  its last output:${log
-        .slice(-OUTPUT_LINES)
-        .map((line) => `\n    ${line}`)
-        .join("")}`;
+/** Formats the last output of a node as lines that follow the message of an error. */
+export function formatLastOutput(log: readonly string[]): string {
+  if (log.length === 0) return "";
+  const lines = log.slice(-OUTPUT_LINES).map((line) => `\n    ${line}`);
+  return `\n  its last output:${lines.join("")}`;
+}
 
 export const ALLOW_MORE_TIME =
   "\n  if it is only slow, allow more time with `readyWithinMs` in the definition (kvtest init: --ready-within)";
 
-/** The addresses at which the processes accept TCP connections; null: they cannot be seen. */
+/** The addresses at which the processes accept TCP connections, or null if they cannot be seen. */
 export async function findListeners(processes: ProcessTarget): Promise<readonly Address[] | null> {
   const pids = (await processes.processes()).map(({ pid }) => pid);
   const [sockets] = (await listSockets([pids], pids.at(-1))) ?? [];
-  return (
-    sockets?.flatMap(({ protocol, local, remote }) =>
-      protocol === "TCP" && remote === null ? local : [],
-    ) ?? null
+  if (sockets === undefined) return null;
+  return sockets.flatMap(({ protocol, local, remote }) =>
+    protocol === "TCP" && remote === null ? local : [],
   );
 }
 
-/** A line that follows the message of an error. `expected`: where kvtest connects. */
+/**
+ * Formats a line for an error message that compares where the node listens with `expected`, where
+ * kvtest connects.
+ */
 export function formatListeners(listeners: readonly Address[], expected: Address): string {
   if (listeners.length === 0) return "\n  it listens on no port";
   const places = new Set(

@@ -34,24 +34,31 @@ export interface ExternalHardwareOptions extends NodeHardwareOptions {
   readonly keyPrefix?: string;
 }
 
-/** @throws when libfaketime is not installed */
+/**
+ * Sets up the clock, the disk and the file faults of a node.
+ * @throws when libfaketime is not installed
+ */
 export async function openExternalHardware(
   options: ExternalHardwareOptions,
 ): Promise<NodeHardware> {
   const { spec, config, faultKinds } = options;
   const address: Address = { host: spec.host, port: spec.port };
-  // The library is loaded only for faults in the schedule.
-  const clock =
-    config.clock === undefined || !faultKinds.has("clock") ? null : createClock(options, address);
+
+  // libfaketime is loaded only if the schedule has clock faults.
+  const needsClock = config.clock !== undefined && faultKinds.has("clock");
+  const clock = needsClock ? createClock(options, address) : null;
   const canLoseUnsynced = explainNoDataDisk() === null;
   const dataDisk =
     canLoseUnsynced && faultKinds.has("damage") ? await openDataDisk(resolve(spec.dataDir)) : null;
+
   let formedMs: number | undefined;
   const dataDir = realpathSync(spec.dataDir);
   const disk = createFaultyDisk(dataDir, options.processes, (path) => locateInRoot(dataDir, path));
   const mounts: ReturnType<typeof keepMounts>[] = [];
-  const release = async (): Promise<void> =>
-    void (await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close())));
+  const release = async (): Promise<void> => {
+    await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close()));
+  };
+
   return {
     faults: {
       ...clock?.faults,
@@ -92,7 +99,7 @@ function createClock(options: ExternalHardwareOptions, address: Address): FakeCl
     env,
     faults: {
       setClock,
-      ...(readClock === undefined ? {} : { readClock: () => read(readClock, address) }),
+      ...(readClock && { readClock: () => readClock(address, PROBE_TIMEOUT_MS) }),
     },
     processEnded: removeFaketimeFiles,
   };
@@ -112,6 +119,7 @@ function createFileFaults(
       if (damage.kind === "lose-unsynced" && cutPower !== null) {
         return { description: await cutPower(), restore: () => Promise.resolve() };
       }
+
       damages += 1;
       const pick = createDraw(seed + spec.index, damages, "damage");
       let draws = 0;
@@ -130,11 +138,9 @@ function createFileFaults(
 
 const PROBE_TIMEOUT_MS = 2_000;
 
-const read = (probe: NonNullable<HardwareAccess["readClock"]>, address: Address): Promise<number> =>
-  probe(address, PROBE_TIMEOUT_MS);
-
 /**
- * Libraries in an existing LD_PRELOAD are kept. `folder` has the files that control the new one.
+ * Adds a library to LD_PRELOAD, before those that are there already. `folder` has the files that
+ * control the library.
  */
 function addLibrary(launch: LaunchCommand, added: FakeClock["env"], folder: string): LaunchCommand {
   const inherited = launch.env?.["LD_PRELOAD"] ?? process.env["LD_PRELOAD"];

@@ -15,7 +15,7 @@ import { CUT_MODES } from "../../nemesis/system.js";
 import type { NetworkKind } from "../core/network.js";
 import type { NodeAction } from "./launch.js";
 
-/** How clock faults are injected into the nodes of an external database. Absent: they cannot be. */
+/** How clock faults are injected into the nodes of an external database, if they can be. */
 export interface ExternalHardware {
   readonly clock?: "libfaketime";
 }
@@ -54,7 +54,7 @@ const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
   },
 };
 
-/** Of nodes that kvtest starts. */
+/** The faults that nodes support if kvtest starts them. */
 export function describeProcessSupport(options: ProcessSupportOptions): FaultSupport {
   const network = NETWORKS[options.network];
   const hardware = describeHardware(options);
@@ -79,19 +79,15 @@ export function describeProcessSupport(options: ProcessSupportOptions): FaultSup
  * program.
  */
 export function addClientKinds(support: FaultSupport, { isProgram = false } = {}): FaultSupport {
-  const possible: readonly FaultKind[] = [
-    "partition",
-    "delay",
-    "bandwidth",
-    ...(isProgram ? ["pause" as const] : []),
-  ];
+  const possible: FaultKind[] = ["partition", "delay", "bandwidth"];
+  if (isProgram) possible.push("pause");
   return { ...support, clientKinds: support.kinds.filter((kind) => possible.includes(kind)) };
 }
 
 const ATTACHED_HINT =
   "a running cluster supports kill and pause, with --node-command kill=... and start=..., or pause=... and resume=...";
 
-/** Of a running cluster, for whose nodes there are commands with these actions. */
+/** The faults that a running cluster supports, if its nodes have commands for these actions. */
 export function describeAttachedSupport(
   actions: readonly NodeAction[],
   hasLeader: boolean,
@@ -104,6 +100,7 @@ export function describeAttachedSupport(
       kind === "pause" ? findMissing("pause", "resume") : findMissing("kill", "start");
     return missing === undefined ? null : `no way to ${missing} a node`;
   };
+
   const kinds = BUILT_IN_KINDS.filter((kind) => explain(kind) === null);
   const missing = BUILT_IN_KINDS.filter((kind) => !kinds.includes(kind));
   const reasons = Object.fromEntries(
@@ -116,6 +113,7 @@ export function describeAttachedSupport(
 function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOptions): PartSupport {
   if (hardware === "reference") return { kinds: ["clock", "disk", "damage", "wipe"] };
   if (network === "hosts") return { kinds: ["wipe"] };
+
   const undeclared =
     hasOwnFiles === true
       ? "no library can be loaded into the programs of a container image"
@@ -124,13 +122,12 @@ function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOpti
   const noClock = hardware.clock === undefined ? undeclared : uninstalled;
   const noDisk = explainNoDiskFaults();
   const noPowerFailure = explainNoDataDisk();
+
+  const kinds: FaultKind[] = [];
+  if (noClock === null) kinds.push("clock");
+  if (noDisk === null) kinds.push("disk");
   return {
-    kinds: [
-      ...(noClock === null ? ["clock" as const] : []),
-      ...(noDisk === null ? ["disk" as const] : []),
-      "damage",
-      "wipe",
-    ],
+    kinds: [...kinds, "damage", "wipe"],
     damages: noPowerFailure === null ? [...FILE_DAMAGES, "lose-unsynced"] : FILE_DAMAGES,
     reasons: {
       ...(noClock !== null && { clock: `${explainMissingKind("clock")} (${noClock})` }),

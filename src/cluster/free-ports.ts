@@ -3,15 +3,15 @@
 import { createServer, type ListenOptions, type Server } from "node:net";
 
 /**
- * Below the ephemeral port ranges of Linux and other systems: another process could otherwise be
- * given the port of a node that is down or does not listen yet.
+ * The range of ports lies below the ephemeral ranges of Linux and other systems. Another process
+ * could otherwise be given the port of a node that is down or does not listen yet.
  */
 const FIRST = 10_000;
 const COUNT = 10_000;
 /** Processes start at different offsets, and reuse a port only after all others. */
 let next = (process.pid * 97) % COUNT;
 
-/** Those of the latest clusters of this process, the oldest first. */
+/** The sockets that reserve the ports of the latest clusters of this process, the oldest first. */
 const reservations: Server[] = [];
 const RESERVATIONS_MAX = 256;
 
@@ -24,7 +24,8 @@ async function reserve(port: number): Promise<boolean> {
   if (process.platform !== "linux") return true;
   const reservation = await tryListen({ path: `\0kvtest-port-${port}` });
   if (reservation === null) return false;
-  if (reservations.push(reservation.unref()) > RESERVATIONS_MAX) reservations.shift()?.close();
+  reservations.push(reservation.unref());
+  if (reservations.length > RESERVATIONS_MAX) reservations.shift()?.close();
   return true;
 }
 

@@ -15,10 +15,13 @@ for await (const line of createInterface({ input: process.stdin })) {
   if (message.watched === null) watchedByPid.delete(message.pid);
   else watchedByPid.set(message.pid, message.watched);
 }
+
+// The input has closed, so kvtest has ended or is done with its nodes.
 await Promise.allSettled([...watchedByPid.values()].map(killWatched));
 const hostDir = process.argv[4];
 if (hostDir !== undefined) {
-  await (await import("./host-directory.js")).cleanUpHostDirectory(hostDir);
+  const { cleanUpHostDirectory } = await import("./host-directory.js");
+  await cleanUpHostDirectory(hostDir);
 }
 
 function killWatched(watched: Watched): Promise<void> {
@@ -27,10 +30,10 @@ function killWatched(watched: Watched): Promise<void> {
   return killProcesses(() => processes.list());
 }
 
-/** Null for a line that was cut off when kvtest was killed. */
+/** Returns null for a line that was cut off when kvtest was killed. */
 function parseMessage(line: string): GuardianMessage | null {
   try {
-    // Written by `Guardian`.
+    // `Guardian` wrote the line.
     return JSON.parse(line) as GuardianMessage;
   } catch {
     return null;

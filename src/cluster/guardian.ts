@@ -2,8 +2,8 @@
  * A process that kills the nodes when kvtest ends in any way, SIGKILL included.
  *
  * On POSIX, child processes survive their parent, and a stopped child cannot react to its end. So
- * kvtest tells the guardian over a pipe how to find the processes of each node. When that pipe
- * closes, the guardian kills everything that it was not told to forget (`guardian-process.ts`).
+ * kvtest sends the guardian over a pipe how to find the processes of each node. When that pipe
+ * closes, the guardian kills everything that it still watches (`guardian-process.ts`).
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -27,35 +27,29 @@ export class Guardian {
   #closed: Promise<void> | null = null;
 
   /**
-   * `label` appears in the process list, to identify the run. `hostDir`: a directory of
-   * `host-directory.ts` that the guardian cleans up after the end of this process.
+   * `label` appears in the process list, to identify the run. `hostDir` is a directory of
+   * `host-directory.ts`, which the guardian cleans up after the end of this process.
    */
   constructor(label: string, hostDir?: string) {
-    // Not execa, which would end the guardian together with kvtest.
-    // Detached: Ctrl-C in the terminal must not reach it.
-    this.#process = spawn(
-      process.execPath,
-      [
-        packageFile("dist/src/cluster/guardian-process.js"),
-        "kvtest-guardian",
-        label,
-        ...(hostDir === undefined ? [] : [hostDir]),
-      ],
-      {
-        detached: true,
-        stdio: ["pipe", "ignore", "ignore"],
-      },
-    );
+    const args = [packageFile("dist/src/cluster/guardian-process.js"), "kvtest-guardian", label];
+    if (hostDir !== undefined) args.push(hostDir);
+
+    // execa would end the guardian together with kvtest. The guardian is detached, because Ctrl-C
+    // in the terminal must not reach it.
+    this.#process = spawn(process.execPath, args, {
+      detached: true,
+      stdio: ["pipe", "ignore", "ignore"],
+    });
     this.#process.stdin?.on("error", () => undefined);
     this.#process.unref();
   }
 
-  /** `pid`: the first process. Call this again when more is known. */
+  /** Watches the node whose first process is `pid`. Call this again when more is known about it. */
   watch(pid: number, watched: Watched): void {
     this.#send({ pid, watched });
   }
 
-  /** Call this when nothing is left, since process numbers are reused. */
+  /** Call this when no process of the node is left, since process numbers are reused. */
   forget(pid: number): void {
     this.#send({ pid, watched: null });
   }
@@ -68,9 +62,10 @@ export class Guardian {
     this.#process.stdin?.destroy();
   }
 
-  /** May be called again. */
+  /** Makes the guardian kill what is left, and waits until it has ended. Idempotent. */
   close(): Promise<void> {
-    return (this.#closed ??= this.#close());
+    this.#closed ??= this.#close();
+    return this.#closed;
   }
 
   async #close(): Promise<void> {

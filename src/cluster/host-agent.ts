@@ -42,7 +42,7 @@ const SSH_PORT = 22;
 const READ_BYTES_MAX = 2 ** 22;
 
 export interface HostDescription {
-  /** Of Node.js. */
+  /** The version of Node.js. */
   readonly version: string;
   readonly dir: string;
   readonly replica: ReplicaCommand;
@@ -58,10 +58,10 @@ export interface HostAgent {
   /** Wall clock, ms since 1970. */
   now(): Promise<number>;
   /**
-   * Accepts one connection on the port, and tells the other end its address as the host sees it.
+   * Accepts one connection on the port, and sends the other end its address as the host sees it.
    */
   reflect(port: number): Promise<void>;
-  /** Writes a file in the agent's directory. `content`: in base64. `mode`: permissions. */
+  /** Writes a file in the agent's directory. `content` is in base64; `mode` has the permissions. */
   writeFile(path: string, content: string, mode: number): Promise<void>;
   /** Creates the objects "node NAME", a `NodeRunner`, and "processes NAME", its processes. */
   openNode(name: string): Promise<void>;
@@ -78,8 +78,8 @@ export interface HostAgent {
   /** Why packets cannot be delayed; null if they can. */
   explainNoNetem(): Promise<string | null>;
   /**
-   * At most `READ_BYTES_MAX` bytes of a node's log, in base64. They start at `offset`, or at 0 if the
-   * log has become shorter than that.
+   * At most `READ_BYTES_MAX` bytes of a node's log, in base64. They start at `offset`, or at 0 if
+   * the log has become shorter than that.
    */
   readLog(
     name: string,
@@ -113,13 +113,16 @@ const dir = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "
 mkdirSync(join(dir, WORKING_DIRECTORY));
 // Nodes may run as another user.
 chmodSync(dir, 0o711);
+
 const addresses = Object.values(networkInterfaces())
   .flatMap((all) => all ?? [])
   .filter(({ internal }) => !internal);
+
 const journal = await openUndoJournal(undoJournalOf(dir));
 const host = openLocalHost(dir, { journal, isRemote: true });
 const logFileOf = (node: string): string => join(dir, "logs", `${node}.log`);
-let filters: number | null = null;
+/** The entry of the journal that removes kvtest's firewall table, once there is one. */
+let firewallEntry: number | null = null;
 
 const agent: HostAgent = {
   async describe() {
@@ -152,14 +155,14 @@ const agent: HostAgent = {
     objects.set(`hardware ${name}`, await host.openReferenceHardware(name, seed));
   },
   async nft(args, input) {
-    const isFirst = filters === null;
-    if (input !== undefined) filters ??= journal.begin({ undo: "firewall" });
+    const isFirst = firewallEntry === null;
+    if (input !== undefined) firewallEntry ??= journal.begin({ undo: "firewall" });
     try {
       return await runSystemTool(findExecutable("nft") ?? "nft", args, input);
     } catch (error) {
-      if (isFirst && filters !== null) {
-        journal.end(filters);
-        filters = null;
+      if (isFirst && firewallEntry !== null) {
+        journal.end(firewallEntry);
+        firewallEntry = null;
       }
       throw error;
     }
@@ -193,14 +196,17 @@ const objects = new Map<string, object>([["agent", agent]]);
 
 process.title = "kvtest-host";
 process.stdout.on("error", () => undefined);
+
 let heardAtMs = performance.now();
 let ending: Promise<void> | null = null;
 setInterval(() => {
   if (performance.now() - heardAtMs > LEASE_MS) ending ??= end();
 }, LEASE_CHECK_MS);
+
 for await (const line of createInterface({ input: process.stdin })) {
   heardAtMs = performance.now();
-  void answer(JSON.parse(line) as AgentCall); // Written by `remote-host.ts`.
+  // `remote-host.ts` wrote the line.
+  void answer(JSON.parse(line) as AgentCall);
 }
 ending ??= end();
 
@@ -225,9 +231,9 @@ async function end(): Promise<void> {
 }
 
 /**
- * Where the SSH server accepted the connection of kvtest; null: unknown, or there is none. sudo
- * removes the variable from its child, and outside of SSH it may have been inherited from the
- * machine of kvtest.
+ * Where the SSH server accepted the connection of kvtest, or null if that is unknown. The ancestors
+ * of this process are searched too, because sudo removes SSH_CONNECTION from its child. The address
+ * must be one of this host, because without SSH the variable may come from the machine of kvtest.
  */
 async function findSshServer(): Promise<{
   readonly address: string;

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { heal, type HealResult } from "../../nemesis/heal.js";
 
-/** Also in `LOADER` (`remote-host.ts`), which creates the directory. */
+/** `LOADER` in `remote-host.ts` creates the directory, and repeats this prefix. */
 const PREFIX = "kvtest-host-";
 
 /** The working directory of external databases. */
@@ -27,7 +27,8 @@ export async function cleanUpHostDirectory(dir: string): Promise<HealResult | nu
 }
 
 /**
- * Directories of this user on this machine. Others are not trusted, since healing kills processes.
+ * Lists the host directories that belong to this user. Those of other users are not trusted, since
+ * healing kills processes.
  */
 export function listHostDirectories(): readonly string[] {
   return readdirSync(tmpdir())
@@ -35,8 +36,7 @@ export function listHostDirectories(): readonly string[] {
     .map((name) => join(tmpdir(), name))
     .filter((dir) => {
       const status = lstatSync(dir);
-      return (
-        status.isDirectory() && status.uid === process.getuid?.() && (status.mode & 0o066) === 0
-      );
+      const isPrivate = status.uid === process.getuid?.() && (status.mode & 0o066) === 0;
+      return status.isDirectory() && isPrivate;
     });
 }

@@ -23,8 +23,9 @@ const FOLDERS: readonly string[] = ["/usr/lib/rabbitmq/bin"];
 const POSTGRESQL = "/usr/lib/postgresql";
 
 /**
- * Such folders. Of several versions of PostgreSQL, the latest comes first. `locate`: where a folder
- * is on this machine; null: it does not exist.
+ * Lists the folders outside of PATH that may have programs of databases. Of several versions of
+ * PostgreSQL, the latest comes first. `locate` returns where a folder is on this machine, or null
+ * if it does not exist.
  */
 export function listProgramFolders(
   locate: (path: string) => string | null = (path) => path,
@@ -42,7 +43,8 @@ type FindProgram = (command: string) => string | null;
 let findElsewhere: FindProgram | null = null;
 
 /**
- * Until the next call, `findProgram` looks there, for example in an image. Null: on this machine.
+ * Makes `findProgram` use `find`, for example to look in an image, until the next call. With null
+ * it looks on this machine again.
  */
 export const findProgramsWith = (find: FindProgram | null): void => void (findElsewhere = find);
 
@@ -84,10 +86,11 @@ export async function readVersion(
 ): Promise<string | null> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-"));
   const launch = { command: findProgram(command) ?? command, args };
-  // A run warns if there is no boundary.
+  // There is no `warn` here, because a run warns by itself if there is no boundary.
   const files = image
     ? null
     : await NodeFiles.open({ dir, project: ".", commands: JSON.stringify(launch) });
+
   try {
     const { words, env } = wrapProgram({
       words: [launch.command, ...args],

@@ -8,7 +8,7 @@ import type { Build } from "./container/dockerfile.js";
 
 /** The parameters of a node. */
 export interface NodeSpec {
-  /** n1, n2, ... */
+  /** The name of the node: n1, n2, ... */
   readonly name: string;
   /** 0 for n1, 1 for n2, ... */
   readonly index: number;
@@ -17,7 +17,7 @@ export interface NodeSpec {
   readonly port: number;
   /** Its further ports, by the names in `ports` of the definition. */
   readonly ports?: { readonly [name: string]: number };
-  /** It has been ready before. */
+  /** Whether the node has been ready before. */
   readonly isRestart?: boolean;
   /** The node's own directory. It exists before the first start and is kept across restarts. */
   readonly dataDir: string;
@@ -57,7 +57,8 @@ export interface LaunchCommand {
 
 /**
  * A command on this machine, or an HTTP request, with the placeholders of the node that has
- * started. `to`: the node that gets the request; default: that node. `method`: default POST.
+ * started. A request goes to that node unless `to` names another, and its `method` is POST by
+ * default.
  */
 export type AfterStart = Pick<LaunchTemplate, "peer" | "separator"> &
   (
@@ -175,23 +176,27 @@ export interface ClusterDefinition {
  * separate arguments. `\{` is a brace.
  */
 export interface LaunchTemplate extends Partial<Omit<LaunchCommand, "root" | "writable">> {
-  /** Follow `args` at the first start only, such as --bootstrap. */
+  /** Arguments that follow `args` at the first start only, such as --bootstrap. */
   readonly firstArgs?: readonly string[];
   /** Added to `env` at the first start only. */
   readonly firstEnv?: LaunchCommand["env"];
-  /** By name: the text of a file that is written to the data directory before every start. */
+  /** The texts of files, by name, that are written to the data directory before every start. */
   readonly files?: { readonly [name: string]: string };
   /**
-   * One node in {peers} and {nodes}. A list is several arguments. Default "{name}={host}:{port}".
+   * The format of one node in {peers} and {nodes}. A list is several arguments. Default
+   * "{name}={host}:{port}".
    */
   readonly peer?: string | readonly string[];
-  /** Default ",". */
+  /** The text between the nodes in {peers} and {nodes}. Default ",". */
   readonly separator?: string;
 }
 
 /**
- * replica: holds data. router: clients connect to the routers only. helper: runs without clients
- * and faults. task: a helper that runs once, to its end, before the test. none: is not started.
+ * - A replica holds data.
+ * - If there is a router, clients connect to the routers only.
+ * - A helper runs without clients and faults.
+ * - A task is a helper that runs once, to its end, before the test.
+ * - A node with the role "none" is not started.
  */
 export const NODE_ROLES = ["replica", "router", "helper", "task", "none"] as const;
 
@@ -205,7 +210,7 @@ export interface NodeDefinition
   readonly ready?: ReadyCheck;
   /** Nodes that must be ready before its first start. */
   readonly after?: readonly string[];
-  /** The same, but it waits for at most 5 s, because they may need this node to become ready. */
+  /** Like `after`, but it waits at most 5 s, because they may need this node to become ready. */
   readonly soonAfter?: readonly string[];
   /** Further names under which other nodes reach it. */
   readonly hostNames?: readonly string[];
@@ -224,13 +229,13 @@ export interface NodeDefinition
  */
 export interface Container {
   readonly image?: string;
-  /** Has precedence over `image`. */
+  /** The Dockerfile to build. It has precedence over `image`. */
   readonly build?: Build;
   /** Built instead of an `image` that cannot be pulled. */
   readonly fallback?: Build;
   /**
-   * By absolute path inside: a file or folder of this machine, of which the node gets a copy; null:
-   * an empty folder.
+   * For each absolute path inside the container, a file or folder of this machine, of which the
+   * node gets a copy. Null gives an empty folder.
    */
   readonly volumes?: { readonly [path: string]: string | null };
   /**
@@ -249,7 +254,9 @@ export interface RequiredProgram {
   readonly notLinkTo?: string;
 }
 
-/** For kvtest's own log. Any variable may hold a secret, so only their names are given. */
+/**
+ * Describes a command for kvtest's log. Any variable may hold a secret, so only names are given.
+ */
 export function describeCommand({ command, args = [], cwd, env = {} }: LaunchCommand) {
   // A secret would no longer be recognised after it has been quoted.
   const words = [command, ...args].map((word) => quoteArgument(hideSecrets(word)));

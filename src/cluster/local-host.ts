@@ -47,11 +47,11 @@ export interface Host {
   /** Directory on the host with the nodes' files: `data/NODE/`, `logs/NODE.log`, `hardware/`. */
   readonly dir: string;
   /**
-   * The processes of a node. Creates its data directory. Their output is appended to `logFile`,
-   * which is on this machine.
+   * Creates the data directory of a node, and the runner of its processes. Their output is appended
+   * to `logFile`, which is on this machine.
    */
   openNode(name: string, logFile: string): Promise<NodeRunner>;
-  /** Hardware faults of a node of the reference store. `seed`: determines how files are damaged. */
+  /** Opens the hardware faults of a reference-store node. `seed` decides how files are damaged. */
   openReferenceHardware(name: string, seed: number): Promise<ReferenceHardware>;
   /** Kills all nodes synchronously. */
   killNow(): void;
@@ -112,7 +112,7 @@ export interface NodeRunner {
   hasForeignListener(at: Address): Promise<boolean>;
 }
 
-/** Of the first process. Both are null if that only started the others. */
+/** How the first process of a node ended. Both fields are null if it only started the others. */
 export type ExitStatus = { readonly code: number | null; readonly signal: string | null };
 
 const NO_STATUS: ExitStatus = { code: null, signal: null };
@@ -188,10 +188,12 @@ export function createNodeRunner(
   ): Promise<ExitStatus> => {
     const endLimit = limitLog(logFile);
     const { code, signal } = await program.exited;
-    // Nothing can talk to the other processes of such a node any more.
+
+    // Nothing can talk to the other processes of a node whose pipes have closed.
     if (hasPipes) await killProcesses(listMembers);
     const isAlone = (await processes.state()) === "gone";
     while ((await processes.state()) !== "gone") await sleep(END_POLL_INTERVAL_MS);
+
     program.release();
     if (hasPipes) await readRemainingOutput(program.child);
     endLimit();
@@ -215,11 +217,13 @@ export function createNodeRunner(
       ...where
     }) {
       if (pid !== null) throw new Error(`${name} is already running`);
+
       for (const [path, text] of Object.entries(files)) {
         if (existsSync(path)) continue;
         mkdirSync(dirname(path), { recursive: true });
         writeFileSync(path, text, { mode: withoutRoot ? 0o600 : 0o666 });
       }
+
       const user = withoutRoot ? changeUser(where.dataDir ?? dataDir, resolve(cwd), where) : {};
       const log = openSync(logFile, "a");
       const words = [command, ...args];
@@ -232,18 +236,20 @@ export function createNodeRunner(
         stderr: pipes?.hasStderr === true ? "pipe" : log,
       });
       closeSync(log);
+
       labelCommand(program.child, null);
       pipes?.open(program.child);
       const { pid: started = null, stdout } = program.child;
       pid = started;
       if (started !== null) guardian.watch(started, { group: started });
       if (hasReadyLine) readyLine = readReadyLine(stdout ?? null);
+
       members = await program.members.catch((error: unknown) => {
         throw new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`, {
           cause: error,
         });
       });
-      // Without a number, `members` has thrown.
+      // A process that got no number has made `program.members` reject above.
       ended = awaitEnd(program, started!, pipes !== undefined);
       record();
       return started!;
@@ -259,8 +265,9 @@ export function createNodeRunner(
       const isTaken = (): boolean =>
         readSocketTable("self", ["TCP"]).some((socket) => listensAt(socket, at));
       if (!isTaken()) return false;
-      const [own] =
-        (await listSockets([(await processes.processes()).map((one) => one.pid)])) ?? [];
+
+      const pids = (await processes.processes()).map((one) => one.pid);
+      const [own] = (await listSockets([pids])) ?? [];
       // The node may have closed its own listener meanwhile.
       return own?.some((socket) => listensAt(socket, at)) === false && isTaken();
     },
@@ -274,7 +281,7 @@ async function readRemainingOutput({ stdout, stderr }: ChildProcess): Promise<vo
   for (const stream of outputs) stream.destroy();
 }
 
-/** What starts a program without root's rights to files. */
+/** Returns the options that start a program without root's rights to files. */
 function changeUser(
   dataDir: string,
   cwd: string,
@@ -282,12 +289,11 @@ function changeUser(
 ): Partial<ProgramOptions> {
   const asUser = prepareWithoutRoot(dataDir, cwd);
   if (asUser.length === 0) return {};
-  // The boundary does it for an image, and for root in a user namespace.
+
+  // For an image, and for root in a user namespace, the boundary changes the user.
   const user = boundary?.user ?? (canChangeUser() ? undefined : "mapped");
-  const own = { TMPDIR: "/tmp", HOME: dataDir, ...env };
-  return boundary === undefined || user === undefined
-    ? { asUser, env: own }
-    : { boundary: { ...boundary, user } };
+  if (boundary !== undefined && user !== undefined) return { boundary: { ...boundary, user } };
+  return { asUser, env: { TMPDIR: "/tmp", HOME: dataDir, ...env } };
 }
 
 /** Never resolves if the stream ends without a ready line. */

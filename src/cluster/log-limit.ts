@@ -17,8 +17,8 @@ const INTERVAL_MS = 50;
 export const OMISSION = "kvtest: the log was too long, so lines are left out here\n";
 
 /**
- * Until the result is called, a log that exceeds the limit is cut down to its first and its last
- * lines, a quarter of it each.
+ * Watches a log until the returned function is called. A log that exceeds the limit is cut down to
+ * its first and its last lines, each a quarter of the limit.
  */
 export function limitLog(file: string, bytesMax = LOG_BYTES_MAX): () => void {
   const fd = openSync(file, constants.O_RDWR | constants.O_CREAT);
@@ -26,23 +26,29 @@ export function limitLog(file: string, bytesMax = LOG_BYTES_MAX): () => void {
     const buffer = Buffer.allocUnsafe(length);
     return buffer.subarray(0, readSync(fd, buffer, 0, length, from));
   };
+
   const shorten = (): void => {
     const { size } = fstatSync(fd);
     if (size <= bytesMax) return;
+
     const kept = Math.floor(bytesMax / 4);
     const start = read(0, kept);
+    // The start ends where an earlier omission is, or else after its last whole line.
     const cut = start.includes(OMISSION)
       ? start.indexOf(OMISSION)
       : start.lastIndexOf("\n") + 1 || kept;
     const end = read(size - kept, kept);
+
     let length = cut + writeSync(fd, OMISSION, cut);
-    const append = (bytes: Buffer): void =>
-      void (length += writeSync(fd, bytes, 0, bytes.length, length));
+    const append = (bytes: Buffer): void => {
+      length += writeSync(fd, bytes, 0, bytes.length, length);
+    };
     append(end.subarray(end.indexOf("\n") + 1));
-    // What the program has written meanwhile.
+    // The program may have written more in the meantime.
     append(read(size, kept));
     ftruncateSync(fd, length);
   };
+
   const check = (): void => {
     try {
       shorten();

@@ -29,24 +29,24 @@ import { HAS_PRIVATE_NETWORK } from "./private-network.js";
 import { findOwnAddress, type RemoteHost } from "./remote-host.js";
 
 export interface ClusterNetwork {
-  /** The network faults that can be injected; null: none. */
+  /** The network faults that can be injected, or null if there are none. */
   readonly faults: Network | null;
   /** Whether nodes can reach each other in ways that faults do not affect. Default: false. */
   readonly canBeBypassed?: boolean;
   /** The address that a node listens on. */
   hostOf(node: string): string;
   /**
-   * The address at which `from` (a node, CLIENTS, or one of `clients`) reaches `to`. `port`: the
-   * port of `to` if it is known already, or 0.
+   * The address at which `from` (a node, CLIENTS, or one of `clients`) reaches `to`. `port` is the
+   * port of `to`, or 0 if that is not known yet.
    */
   address(from: string, to: string, port: number): Address;
   /**
-   * Opens a client connection to the node from this process. `from`: over the link of one of
-   * `clients`, or, with links, of a node.
+   * Opens a client connection to the node from this process. It takes the link of `from`, which is
+   * one of `clients` or, in a network of links, a node.
    */
   dial(to: string, port: number, from?: string): Duplex;
   place(node: string): NodePlacement;
-  /** Tells the links where the node listens; null: it is down. */
+  /** Points the links at the address where the node listens. Null means that the node is down. */
   setListenAddress(node: string, at: Omit<Address, "host"> | null): Promise<void>;
   /** The messages recorded since `sinceMs`. Empty when messages are not recorded. */
   messages(sinceMs?: number): Promise<readonly LinkMessage[]>;
@@ -78,13 +78,15 @@ export async function openClusterNetwork(
   options: ClusterNetworkOptions,
 ): Promise<ClusterNetwork> {
   const { nodes, clients = [] } = options;
-  const network = await {
+  const open = {
     links: openLinkNetwork,
     namespaces: openNamespaceNetwork,
     hosts: openHostNetwork,
     direct: openDirectNetwork,
-  }[kind](options);
+  }[kind];
+  const network = await open(options);
   if (clients.length === 0) return network;
+
   // In namespaces, ports of 127.0.0.1 may lead to nodes, and only the subnet is closed to other
   // users.
   const host = kind === "namespaces" ? network.hostOf(CLIENTS) : HOST;
@@ -183,13 +185,10 @@ async function openNamespaceNetwork({
     isPrivate: HAS_PRIVATE_NETWORK,
   }).catch((error: unknown) => {
     const hint = "a program gets the right to it with: unshare -Urn PROGRAM";
-    throw new HostError(
-      HAS_PRIVATE_NETWORK ? errorMessage(error) : `${errorMessage(error)}; ${hint}`,
-      {
-        cause: error,
-      },
-    );
+    const message = HAS_PRIVATE_NETWORK ? errorMessage(error) : `${errorMessage(error)}; ${hint}`;
+    throw new HostError(message, { cause: error });
   });
+
   // Relaying a request costs as much as sending it, so clients connect directly unless a fault
   // needs their links.
   const links = needs.slowsClients === true ? network.links : null;
@@ -198,6 +197,7 @@ async function openNamespaceNetwork({
       [network.hostOf(node), ...new Set([node, ...(hostNames?.[i] ?? [])])].join(" "),
     )
     .join("\n");
+
   return {
     faults: network.faults,
     hostOf: (node) => network.hostOf(node),
@@ -236,6 +236,7 @@ async function openHostNetwork({
   const clientAddresses = await Promise.all(
     hosts.map((host) => findOwnAddress(host, OWN_PORT_BASE)),
   );
+
   if (closed !== undefined) {
     await prepareHosts(hosts, async ({ name, agent }, index) => {
       const rules = formatAdmissionRules({
@@ -252,6 +253,7 @@ async function openHostNetwork({
       });
     });
   }
+
   const needsShaping = faultKinds.has("delay") || faultKinds.has("bandwidth");
   const needsFaults = needsShaping || faultKinds.has("partition") || faultKinds.has("packet");
   const addressOf = (node: string, other: string): string =>
@@ -260,6 +262,7 @@ async function openHostNetwork({
     ...nodes.filter((other) => other !== node),
     CLIENTS,
   ];
+
   const devices = needsShaping
     ? await prepareHosts(hosts, async (host) => {
         const why = faultKinds.has("delay") ? await host.agent.explainNoNetem() : null;
@@ -270,6 +273,7 @@ async function openHostNetwork({
         );
       })
     : null;
+
   const network = new KernelNetwork({
     nodes,
     match: (node, other, way) => {
@@ -294,6 +298,7 @@ async function openHostNetwork({
       throw new HostError(errorMessage(error), { cause: error });
     });
   }
+
   return {
     faults: needsFaults ? network : null,
     hostOf: (node) => hostOf(node).address,

@@ -28,13 +28,13 @@ export function resolveNode(database: ClusterDefinition, name: string): NodeDefi
   const { start, port, ready, restart, afterStart, nodes = {} } = database;
   const own = (Object.hasOwn(nodes, name) && nodes[name]) || {};
   if (own.role === "helper" || own.role === "task") return own;
-  return mergeNodes(
-    { start, port, ready, restart, ...(own.role !== "router" && afterStart && { afterStart }) },
-    own,
-  );
+
+  const common = { start, port, ready, restart };
+  const inheritsAfterStart = own.role !== "router" && afterStart !== undefined;
+  return mergeNodes(inheritsAfterStart ? { ...common, afterStart } : common, own);
 }
 
-/** `own` has precedence. Variables and files are merged by name. */
+/** Merges two definitions of a node. `own` has precedence; variables and files merge by name. */
 export function mergeNodes(common: NodeDefinition, own: NodeDefinition): NodeDefinition {
   const below = common.start;
   const above = own.start;
@@ -85,10 +85,11 @@ export function explainDaemonClient({
   args = [],
 }: Partial<LaunchCommand>): string | null {
   const client = DAEMON_CLIENT.exec([command, ...args].join(" "))?.[1];
-  return client === undefined
-    ? null
-    : `"${client}" asks a daemon to start the database, so kvtest could not kill, pause or stop it ` +
-        "(expected the database program itself, for example redis-server --port {port}; `compose` takes it from a Compose file, `image` from a container image)";
+  if (client === undefined) return null;
+  return (
+    `"${client}" asks a daemon to start the database, so kvtest could not kill, pause or stop it ` +
+    "(expected the database program itself, for example redis-server --port {port}; `compose` takes it from a Compose file, `image` from a container image)"
+  );
 }
 
 /**
@@ -113,17 +114,17 @@ function requireOwnProcess({ name }: ClusterDefinition, launch: LaunchCommand): 
 type Values = { readonly [placeholder: string]: string };
 type Peer = NodeSpec["peers"][number];
 
-/** Not the ${VARIABLE} of a shell, unless it is known. */
+/** Matches an escaped brace or a placeholder. The ${VARIABLE} of a shell is kept unless known. */
 const PLACEHOLDER = /\\\{|\{([A-Za-z0-9][\w.-]*)\}/g;
 
-/** Text in which nothing is a placeholder. */
+/** Escapes a text so that nothing in it is a placeholder. */
 export const escapeBraces = (text: string): string => text.replaceAll("{", "\\{");
 
 /**
- * `command` is empty if the template has none.
+ * Fills the placeholders of a template for one node. `command` is empty if the template has none.
  *
- * @param onUnknown called with each placeholder that has no value, and those that have one; it
- * stays as it is
+ * @param onUnknown called with each placeholder that has no value, and with the names that have
+ * one. The placeholder stays in the text.
  */
 export function fillLaunchTemplate(
   database: ClusterDefinition,
@@ -138,6 +139,7 @@ export function fillLaunchTemplate(
       if (text[at - 1] !== "$" && !/^\d+$/.test(name)) onUnknown(whole, Object.keys(values));
       return whole;
     });
+
   const {
     command = "",
     args = [],
@@ -147,6 +149,7 @@ export function fillLaunchTemplate(
     peer = "{name}={host}:{port}",
     separator = ",",
   } = template;
+
   const all = node.peers.toSpliced(node.index, 0, node);
   const describe = (one: Peer): Values => ({
     name: one.name,
@@ -166,6 +169,7 @@ export function fillLaunchTemplate(
       .flatMap((one) => [peer].flat().map((text) => fill(text, describe(one))));
   const peers = list(node.peers);
   const nodes = list(all);
+
   const values: Values = {
     ...describe(node),
     data: node.dataDir,
@@ -177,6 +181,7 @@ export function fillLaunchTemplate(
       ),
     ),
   };
+
   const fillAll = (texts: Values = {}): Values =>
     Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, fill(text, values)]));
   const { firstArgs = [], firstEnv } = node.isRestart === true ? {} : template;
@@ -188,6 +193,7 @@ export function fillLaunchTemplate(
     }),
     env: fillAll({ ...env, ...firstEnv }),
     files: fillAll(files),
-    ...(cwd === undefined ? {} : { cwd }),
+    // An undefined `cwd` would override the default that callers spread this over.
+    ...(cwd !== undefined && { cwd }),
   };
 }

@@ -13,6 +13,7 @@ import {
   accessSync,
   constants,
   cpSync,
+  type Dirent,
   existsSync,
   lstatSync,
   mkdirSync,
@@ -69,7 +70,7 @@ export const READ_ONLY_ADVICE =
 
 let isAnnounced = false;
 
-/** The consequence, for a warning. No other one follows in this process. */
+/** Returns the consequence of a missing boundary for a warning, and prevents further warnings. */
 export function announceNoBoundary(): string {
   isAnnounced = true;
   return "clients and nodes can change your files, and share those outside of their {data}";
@@ -79,12 +80,12 @@ export class NodeFiles {
   readonly #options: NodeFilesOptions;
   /** Why the nodes have no boundary; null: they have one. */
   readonly obstacle: string | null;
-  /** That of the other programs. Absent: there is none. */
+  /** The boundary of the other programs, if there is one. */
   readonly boundary?: SharedBoundary;
-  /** File systems have a coarser clock. */
+  /** Set 2 s back, because file systems have a coarser clock. */
   readonly #startedMs = Date.now() - 2000;
   #findings: FileFindings | null = null;
-  /** By node: its latest start. */
+  /** The latest start of each node. */
   readonly #launches = new Map<string, LaunchCommand & { readonly boundary?: FileBoundary }>();
 
   private constructor(options: NodeFilesOptions, opened: SharedBoundary | string) {
@@ -106,25 +107,29 @@ export class NodeFiles {
     };
     const { dir, commands = "", keepsSockets } = options;
     for (const mount of listSharedMounts(options)) copyShared(mount, dir);
+
     const opened = await openSharedBoundary(() => ({
       ...describeBoundary(options, { command: commands }, join(dir, "data")),
       folder: join(dir, SHARED_FOLDER),
       isVolatile: true,
       keepsSockets,
     }));
+
     if (typeof opened === "string" && !isAnnounced) {
       given.warn?.(`no file boundary (${opened}), so ${announceNoBoundary()}`);
     }
     return new NodeFiles(options, opened);
   }
 
-  /** Call it when the programs have ended. Idempotent. */
+  /**
+   * Closes the boundary and removes its files. Call it when the programs have ended. Idempotent.
+   */
   close(): void {
     this.boundary?.close();
     const { dir } = this.#options;
     // A client may have made a folder read-only, as Go does with its cache.
     attempt(() => rmSync(join(dir, SHARED_FOLDER), { recursive: true }), undefined);
-    // It is empty if the nodes run elsewhere.
+    // The data folder is empty if the nodes run elsewhere.
     attempt(() => rmdirSync(join(dir, "data")), undefined);
   }
 
@@ -135,13 +140,16 @@ export class NodeFiles {
     return dataDir;
   }
 
-  /** Adds the boundary. A node with a `root` gets one in any case, or does not start. */
+  /**
+   * Adds the boundary to a launch. A node with a `root` gets one in any case, or does not start.
+   */
   confine<Launch extends LaunchCommand>(
     node: string,
     launch: Launch,
   ): Launch & { readonly boundary?: FileBoundary } {
     this.#launches.set(node, launch);
     if (this.obstacle !== null && launch.root === undefined) return launch;
+
     const folder = join(this.#options.dir, "data", node);
     const boundary = {
       ...describeBoundary(this.#options, launch, this.createDataDir(node)),
@@ -152,10 +160,12 @@ export class NodeFiles {
   }
 
   /**
-   * Call it when the nodes have done their work, or have failed. Later calls give the same result.
+   * Finds files from before the run, and files that nodes shared. Call it when the nodes have done
+   * their work, or have failed. Later calls give the same result.
    */
   inspect(): FileFindings {
     if (this.#findings !== null) return this.#findings;
+
     const { project, warn } = this.#options;
     const shorten = (paths: readonly string[]) =>
       [...new Set(paths)].toSorted().slice(0, FILES_MAX);
@@ -166,39 +176,50 @@ export class NodeFiles {
         `nodes started with files from before the run: ${earlier.join(", ")} (to start without them, list them or their folder in "hide" of the definition)`,
       );
     }
-    return (this.#findings = { earlier, shared: shorten(this.#listSharedFiles()) });
+
+    this.#findings = { earlier, shared: shorten(this.#listSharedFiles()) };
+    return this.#findings;
   }
 
   /**
-   * What the boundary has kept from the nodes, as far as their files and this output of theirs show
-   * it. Null: nothing.
+   * Explains what the boundary has kept from the nodes, as far as their files and their output show
+   * it. Returns null if they show nothing.
    */
   explainFailure(output: string): string | null {
     if (this.obstacle !== null) return null;
     if (READ_ONLY.test(output)) return READ_ONLY_ADVICE;
-    const share = (path: string): string =>
-      `to give all nodes the same folder, add \`shared: [${isWithin(path, this.#options.project) ? relative(this.#options.project, dirname(path)) || "." : dirname(path)}]\` to the definition (kvtest init: --shared)`;
+
+    const { dir, project } = this.#options;
+    const share = (path: string): string => {
+      const folder = isWithin(path, project)
+        ? relative(project, dirname(path)) || "."
+        : dirname(path);
+      return `to give all nodes the same folder, add \`shared: [${folder}]\` to the definition (kvtest init: --shared)`;
+    };
     const complaints = output
       .split("\n")
       .filter((line) => /no such file|ENOENT|refused/i.test(line));
+
+    // One node may have created a socket or a file that the others look for.
+    const isMissed = (entry: Dirent): boolean =>
+      entry.isFile() &&
+      entry.name.length > 1 &&
+      complaints.some((line) => line.includes(`/${entry.name}`));
     for (const [node, { boundary }] of this.#launches) {
       if (boundary === undefined) continue;
       const files = join(boundary.folder, "files");
-      const own = attempt(
+      const entries = attempt(
         () => readdirSync(files, { recursive: true, withFileTypes: true }),
         [],
-      ).find(
-        (entry) =>
-          entry.isSocket() ||
-          (entry.isFile() &&
-            entry.name.length > 1 &&
-            complaints.some((line) => line.includes(`/${entry.name}`))),
       );
-      const path = own && join(own.parentPath, own.name).slice(files.length);
-      if (path !== undefined) {
-        return `only ${node} sees ${path}, because every node has its own files; ${share(path)}`;
-      }
+      const own = entries.find((entry) => entry.isSocket() || isMissed(entry));
+      if (own === undefined) continue;
+
+      const path = join(own.parentPath, own.name).slice(files.length);
+      return `only ${node} sees ${path}, because every node has its own files; ${share(path)}`;
     }
+
+    // Otherwise the output may name a socket or a temporary file of this machine.
     const named = complaints.flatMap((line) => line.match(/\/[\w./-]*\w/g) ?? []);
     const socket = named.find((path) => attempt(() => statSync(path).isSocket(), false));
     if (socket !== undefined) {
@@ -207,8 +228,8 @@ export class NodeFiles {
     const hidden = named.find(
       (path) =>
         TEMPORARY.some((folder) => isWithin(dirname(path), folder)) &&
-        !isWithin(path, this.#options.dir) &&
-        !isWithin(path, this.#options.project) &&
+        !isWithin(path, dir) &&
+        !isWithin(path, project) &&
         existsSync(path),
     );
     return hidden === undefined
@@ -217,12 +238,13 @@ export class NodeFiles {
   }
 
   /**
-   * Without a boundary: the files with keys of the test that are not named after one node, where
-   * the nodes may have written.
+   * Lists the files that nodes without a boundary may have shared: those with keys of the test that
+   * are not named after one node, in the places where the nodes may have written.
    */
   #listSharedFiles(): readonly string[] {
     const { dir, project, keyPrefix } = this.#options;
     if (this.obstacle === null || keyPrefix === undefined || this.#launches.size < 2) return [];
+
     const names = [...this.#launches.keys()].map(
       (node) => new RegExp(`(?<![a-z\\d])${node}(?!\\d)`),
     );
@@ -231,11 +253,13 @@ export class NodeFiles {
     const hasKeys = (path: string): boolean =>
       statSync(path).mtimeMs >= this.#startedMs &&
       (path.includes(keyPrefix) || findAll(path, keyPrefix).length > 0);
+
     const places = [...this.#launches.values()].flatMap(({ cwd = project, args = [], env = {} }) =>
       [".", ...args, ...Object.values(env)].map((word) =>
         resolveLinks(resolve(cwd, word.replace(/^-[\w-]+=/, ""))),
       ),
     );
+
     let folders = 0;
     return [...new Set(places)]
       .flatMap((path) =>
@@ -249,7 +273,8 @@ export class NodeFiles {
 }
 
 /**
- * What a program sees. `dataDir`: the only part of the run directory that it sees, and may change.
+ * Describes what a program sees. `dataDir` is the only part of the run directory that it sees, and
+ * it may change that part.
  */
 function describeBoundary(
   options: NodeFilesOptions,
@@ -260,6 +285,7 @@ function describeBoundary(
   const { root } = launch;
   const cwd = root?.cwd ?? resolveLinks(launch.cwd ?? project);
   const shared = listSharedMounts(options);
+
   // A folder that does not exist yet is created in a copy of the one above it.
   const above = [
     ...writable.map((path) => locateFolder(project, path)),
@@ -276,32 +302,32 @@ function describeBoundary(
     copies.some((copy) => isWithin(path, copy))
       ? [path]
       : (root?.layers ?? []).map((layer) => join(layer, path));
+
   const hidden = hide
     .map((path) => resolve(cwd, path.replace(/^~(?=\/)/, homedir())))
     .map((path) => (root === undefined ? resolveLinks(path) : path))
     .filter((path) => locate(path).some(existsSync));
-  // The run directory has the data of the others.
+
+  // The run directory is hidden, because it has the data of the other nodes.
   const data: readonly Mount[] = [
     { kind: "empty", path: dir },
     { kind: "write", path: dataDir },
   ];
+
+  const temporary =
+    root?.mounts ?? TEMPORARY.filter(isFolder).map((path): Mount => ({ kind: "empty", path }));
+  const copied = copies
+    .filter((path) => !isWithin(path, dir))
+    .map((path): Mount => ({ kind: "copy", path }));
   const mounts: readonly Mount[] = [
-    ...(root?.mounts ??
-      TEMPORARY.filter(isFolder).map((path) => ({ kind: "empty", path }) as const)),
+    ...temporary,
     // Inner folders come later, so that they are not covered.
-    ...[
-      ...copies
-        .filter((path) => !isWithin(path, dir))
-        .map((path) => ({ kind: "copy", path }) as const),
-      ...shared,
-    ].toSorted((a, b) => a.path.length - b.path.length),
+    ...[...copied, ...shared].toSorted((a, b) => a.path.length - b.path.length),
     ...hidden.map(
-      (path) => ({ kind: locate(path).some(isFolder) ? "empty" : "absent", path }) as const,
+      (path): Mount => ({ kind: locate(path).some(isFolder) ? "empty" : "absent", path }),
     ),
     ...(root?.cwd === undefined ? data : []),
-    ...(launch.writable ?? []).map(
-      (path) => ({ kind: "write", path: realpathSync(path) }) as const,
-    ),
+    ...(launch.writable ?? []).map((path): Mount => ({ kind: "write", path: realpathSync(path) })),
   ];
   return { layers: root?.layers, user: root?.user, mounts, cwd };
 }
@@ -341,8 +367,9 @@ function copyShared({ path, from }: Required<Mount>, runDir: string): void {
   }
 }
 
+/** The most files that a finding lists. */
 const FILES_MAX = 20;
-/** The project may be a whole home folder. */
+/** Limits the search for shared files, because the project may be a whole home folder. */
 const FOLDERS_MAX = 5000;
 /** What interpreters and build tools write by themselves. */
 const CACHE = /^(?:__pycache__|node_modules|target|\.(?:cache|npm|git))$/;
@@ -368,15 +395,16 @@ function listEarlierFiles(
 ): readonly string[] {
   const files = join(folder, "files");
   const written = listFiles(files, () => true).map((path) => path.slice(files.length));
+
   const locate = (path: string): readonly string[] => {
     const kind = mounts.findLast((mount) => isWithin(path, mount.path))?.kind;
     if (kind !== undefined) return kind === "copy" ? [path] : [];
     // The lowest layer is the system, unless an engine has built the project into it.
-    return (cwd !== "/" && isWithin(path, cwd) ? layers : layers.slice(0, -1)).map((layer) =>
-      join(layer, path),
-    );
+    const searched = cwd !== "/" && isWithin(path, cwd) ? layers : layers.slice(0, -1);
+    return searched.map((layer) => join(layer, path));
   };
-  // Programs are there too.
+
+  // These folders hold programs too, so their other files say nothing about earlier data.
   const general = [cwd, project, dirname(project), resolveLinks(homedir()), "/", ...TEMPORARY];
   const neighbours = [...new Set(written.map((path) => dirname(path)))]
     .filter((path) => !general.includes(path))
@@ -390,12 +418,15 @@ function listEarlierFiles(
     .map((path) => (isWithin(path, cwd) ? relative(cwd, path) : path));
 }
 
-/** In the run directory. It takes what the other programs write. */
+/** The folder of the run directory that takes what the other programs write. */
 const SHARED_FOLDER = ".clients";
 
+/** A file or folder directly in /tmp or /var/tmp, within a longer text. */
+const TEMPORARY_PATH = /(?<![\w./-])(?:\/var)?\/tmp\/(?!\.\.?\/)(?:[^/\n]+(?=\/)|[^/\s:,;"']+)/g;
+
 /**
- * The home folder, the given ones, and what the command or its variables name in /tmp. None
- * contains another.
+ * Lists the paths of which a program gets a copy: the home folder, the given folders, and what the
+ * command or its variables name in /tmp. None contains another.
  */
 function listCopies(
   { command, args = [], env }: LaunchCommand,
@@ -404,6 +435,7 @@ function listCopies(
   const given = [resolveLinks(homedir()), ...folders].filter(
     (path) => path !== "/" && isFolder(path),
   );
+
   const { TMPDIR: _, ...inherited } = process.env;
   const texts = [
     command,
@@ -412,9 +444,7 @@ function listCopies(
     ...given,
     ...folders,
   ].join("\n");
-  const named = [
-    ...texts.matchAll(/(?<![\w./-])(?:\/var)?\/tmp\/(?!\.\.?\/)(?:[^/\n]+(?=\/)|[^/\s:,;"']+)/g),
-  ]
+  const named = [...texts.matchAll(TEMPORARY_PATH)]
     .flatMap(([path]) => [path, path.split(/[\s:,;"']/)[0]!])
     .filter((path) => TEMPORARY.includes(dirname(resolve(path))) && isOpen(path));
   return omitNested([...given, ...named]);

@@ -12,7 +12,7 @@ import type { ExitStatus, NodeLaunch } from "./local-host.js";
 export type RunningNode = Address & { readonly name: string };
 
 export interface NodeProgram {
-  /** `ready`: the latest ready line of the node; null at its first start. */
+  /** The command of a node. `ready` is its latest ready line, or null at its first start. */
   launch(
     spec: NodeSpec,
     ready: ReadyLine | null,
@@ -20,8 +20,8 @@ export interface NodeProgram {
   /** Default: the nodes have the files of their host. */
   readonly files?: NodeFiles;
   /**
-   * Those of clients and of the commands after a start. The cluster closes them. Default: there are
-   * no such programs.
+   * The files of clients and of the commands after a start. The cluster closes them. Default: there
+   * are no such programs.
    */
   readonly clientFiles?: NodeFiles;
   /**
@@ -73,11 +73,11 @@ export interface NodeProgram {
   /** Whether others can join this node, which is ready. Never rejects. Default: always. */
   isJoinable?(node: Endpoint): Promise<boolean>;
   /**
-   * Follows a start. `signal`: aborted when the process ends. Rejects only after the first start,
-   * if it does not succeed.
+   * Runs after a start. `signal` is aborted when the process ends. A failure rejects only at the
+   * first start.
    */
   afterStart?(spec: NodeSpec, signal: AbortSignal): Promise<void>;
-  /** Called when nothing runs for a node any more. `status`: null if kvtest ended it. */
+  /** Called when nothing runs for a node any more. `status` is null if kvtest ended the node. */
   afterEnd?(name: string, status: ExitStatus | null): void;
   /**
    * Whether the nodes have formed a cluster. Never rejects. Default: as soon as all of them are

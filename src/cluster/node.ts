@@ -56,14 +56,15 @@ const ERROR_LINE = /error|fatal|panic|denied|cannot|not found|no such file|usage
 const ERROR_LENGTH_MAX = 200;
 const LINES_MAX = 50;
 
+/** How much of the end of a log is read. */
 const LOG_BYTES = 16_384;
 /** Lines of the log in the record of an exit. */
 const EXIT_LINES = 20;
-/** As a supervisor, which does not restart a crashing program in a tight loop. */
+/** Like a supervisor, kvtest does not restart a crashing program in a tight loop. */
 const RESTART_DELAY_MS = 500;
 const FIRST_STARTS_MAX = 12;
 
-/** The last lines from the byte `from` on, unless the log was shortened. */
+/** Reads the last lines after the byte `from`, or of the whole log if it has become shorter. */
 export function readLogEnd(
   logFile: string,
   from: number,
@@ -105,8 +106,8 @@ export const describeStatus = ({ code, signal }: ExitStatus): string => {
 /** The program of a node did not start, which is not a defect of kvtest. */
 export class NodeStartError extends Error {
   /**
-   * By node: the TCP ports that it listened on when the start was given up, and the one that kvtest
-   * tried.
+   * For each node, the TCP ports that it listened on when the start was given up, and the one that
+   * kvtest tried.
    */
   ports: {
     readonly [node: string]: { readonly open: readonly number[]; readonly expected: number };
@@ -138,7 +139,7 @@ export class ClusterNode {
   #exited: Promise<ExitStatus | null> = Promise.resolve(null);
   #spawned: Promise<number> = Promise.resolve(0);
   #started: Promise<ReadyLine> | null = null;
-  /** stopping: kvtest ends the processes, or has ended them. */
+  /** The state is "stopping" while kvtest ends the processes, and after it has ended them. */
   #state: "starting" | "running" | "stopping" = "stopping";
   #isStopped = false;
   #isSetUp = false;
@@ -146,7 +147,7 @@ export class ClusterNode {
   #alive = new AbortController();
   /** Where the output of the current process begins in the log. */
   #logFrom = 0;
-  /** Those that it had when it was killed for not being ready. */
+  /** The addresses that the node listened on when it was killed for not being ready. */
   #lastListeners: readonly Address[] = [];
   /** Why the node may exit, and until when (`performance.now`). */
   readonly #allowances = new Map<string, number>();
@@ -185,7 +186,9 @@ export class ClusterNode {
    * nothing if it is running.
    */
   start(): Promise<ReadyLine> {
-    const started: Promise<ReadyLine> = (this.#started ??= this.#start().catch((error: unknown) => {
+    if (this.#started !== null) return this.#started;
+
+    const started: Promise<ReadyLine> = this.#start().catch((error: unknown) => {
       if (this.#started === started) this.#started = null;
       if (this.definition.role !== "task") {
         this.#options.log?.(
@@ -195,18 +198,20 @@ export class ClusterNode {
         );
       }
       throw error;
-    }));
+    });
+    this.#started = started;
     return started;
   }
 
   /**
-   * The first start. A node with `restart` may end a few times, for example until others are up.
-   * Resolves when a task has ended.
+   * Starts the node for the first time. A node with `restart` may end a few times, for example
+   * until others are up. For a task, this resolves when the task has ended.
    */
   async startFirst(): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return void (await this.start());
+        await this.start();
+        return;
       } catch (error) {
         if (!(error instanceof EarlyExit)) throw error;
         if (this.definition.role === "task" && error.status.code === 0) return;
@@ -217,20 +222,20 @@ export class ClusterNode {
     }
   }
 
-  /** Runs what follows the first start. From now on that follows every restart too. */
+  /** Runs `afterStart` for the first start. From now on it runs after every restart too. */
   async setUp(): Promise<void> {
     this.#isSetUp = true;
     const { program, spec } = this.#options;
     if (this.#state === "running") await program.afterStart?.(spec, this.#alive.signal);
   }
 
-  /** Kills it for good. */
+  /** Kills the node for good. */
   stop(): Promise<void> {
     this.#isStopped = true;
     return this.kill();
   }
 
-  /** Exits within this time are correct behaviour. */
+  /** Declares that exits within the next `forMs` are correct behaviour. */
   allowExit(reason: string, forMs: number): void {
     this.#allowances.set(reason, performance.now() + forMs);
   }
@@ -240,6 +245,7 @@ export class ClusterNode {
     const startMs = performance.now();
     this.#state = "starting";
     this.#logFrom = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
+
     const command = hardware.wrapLaunch(program.launch(spec, this.#ready));
     const launch = program.files?.confine(this.name, command) ?? command;
     const hasReadyLine = program.readyBy === "ready line";
@@ -247,8 +253,10 @@ export class ClusterNode {
     this.#spawned = runner.start({ ...launch, ...this.#options.placement, hasReadyLine });
     const pid = await this.#spawned;
     this.#pid = pid;
-    const { signal } = (this.#alive = new AbortController());
+    this.#alive = new AbortController();
+    const { signal } = this.#alive;
     this.#exited = this.#awaitEnd(pid);
+
     // Some databases are ready only after the other nodes have reached them, so the links need the
     // port now.
     if (!hasReadyLine) await onReady(this.#buildReadyLine(pid));
@@ -259,10 +267,11 @@ export class ClusterNode {
     this.#ready = ready;
     const tookMs = Math.round(performance.now() - startMs);
     log?.(`${this.name} is ready`, { port: ready.port, tookMs });
+
     if (this.#state === "starting") this.#state = "running";
     if (hasReadyLine) await onReady(ready);
     await Promise.all([runner.recordProcesses(), hardware.processReady?.()]);
-    // It may need other nodes, which a fault still keeps away.
+    // `afterStart` is not awaited: it may need other nodes, which a fault still keeps away.
     if (this.#isSetUp) void program.afterStart?.({ ...spec, isRestart: true }, signal);
     return ready;
   }
@@ -274,6 +283,7 @@ export class ClusterNode {
     this.#alive.abort();
     this.#pid = null;
     onExit();
+
     const state = this.#state;
     this.#started = null;
     program.afterEnd?.(this.name, state === "stopping" ? null : status);
@@ -293,18 +303,21 @@ export class ClusterNode {
     this.onUnexpectedExit?.({ node: this.name, state, status, log, allowed });
   }
 
-  /** `status`: null if the node did not exit, but did not become ready either. */
+  /**
+   * Returns the reason why an exit is allowed, or null. `status` is null if the node did not exit,
+   * but did not become ready either.
+   */
   #findAllowance(status: ExitStatus | null, log: readonly string[]): string | null {
     const [byFault] =
       [...this.#allowances].find(([, untilMs]) => performance.now() < untilMs) ?? [];
     if (byFault !== undefined || status === null) return byFault ?? null;
+
     const { mayExit, restart = false } = this.definition;
     if (mayExit === undefined) return restart ? "its definition asks for restarts" : null;
     const { codes, log: text } = mayExit;
     const hasCode = codes === undefined || (status.code !== null && codes.includes(status.code));
-    return hasCode && (text === undefined || log.some((line) => line.includes(text)))
-      ? "its definition allows that"
-      : null;
+    const hasText = text === undefined || log.some((line) => line.includes(text));
+    return hasCode && hasText ? "its definition allows that" : null;
   }
 
   async #restartLater(): Promise<void> {
@@ -346,7 +359,7 @@ export class ClusterNode {
     return this.processes.state();
   }
 
-  /** The TCP ports that it listens on, or did when it was given up. */
+  /** The TCP ports that the node listens on, or listened on when its start was given up. */
   async listPorts(): Promise<NodeStartError["ports"][string]> {
     const listeners = [...((await this.#findListeners()) ?? []), ...this.#lastListeners];
     const open = [...new Set(listeners.map(({ port }) => port))].toSorted((a, b) => a - b);
@@ -371,20 +384,21 @@ export class ClusterNode {
   }
 
   /**
-   * `readyLine`: null if `isReady` is polled. If the node does not become ready, all its processes
-   * are killed.
+   * Waits for `readyLine`, or polls `isReady` if that is null. If the node does not become ready,
+   * all its processes are killed.
    */
   async #awaitReady(readyLine: Promise<ReadyLine> | null, pid: number): Promise<ReadyLine> {
     const { logFile, program } = this.#options;
     const over = new AbortController();
+
     const failure = (why: string) => {
       const log = readLogEnd(logFile, this.#logFrom, dropUsage);
       const line = log.find((text) => ERROR_LINE.test(text));
       const more = log.length === 1 && line !== undefined ? "" : formatLastOutput(log);
-      return new NodeStartError(
-        `${this.name} ${why}; its log: ${logFile}${line === undefined ? "" : `: ${line}`}${more}`,
-      );
+      const quoted = line === undefined ? "" : `: ${line}`;
+      return new NodeStartError(`${this.name} ${why}; its log: ${logFile}${quoted}${more}`);
     };
+
     const timeout = new Promise<never>((_, reject) => {
       const giveUp = (waitedMs: number): void => {
         const moreMs = this.waitsUntilMs - performance.now();
@@ -401,15 +415,15 @@ export class ClusterNode {
       let late = setTimeout(giveUp, program.readyTimeoutMs, program.readyTimeoutMs);
       over.signal.addEventListener("abort", () => clearTimeout(late));
     });
+
     const ended = this.#exited.then((status) => {
       const missing =
         status?.code === 0 ? null : findMissingDependency(readLogEnd(logFile, this.#logFrom));
       if (missing !== null) throw failure(`lacks ${missing}`);
-      throw new EarlyExit(
-        failure(this.definition.role === "task" ? "failed" : "ended before it was ready").message,
-        status!,
-      );
+      const why = this.definition.role === "task" ? "failed" : "ended before it was ready";
+      throw new EarlyExit(failure(why).message, status!);
     });
+
     try {
       if (this.definition.role === "task") return await Promise.race([timeout, ended]);
       return await Promise.race([

@@ -34,19 +34,19 @@ const PACKAGES: {
   "util-linux": { brew: null },
 };
 
-/** Most distributions do not have these, and conda-forge has many versions. */
+/** Packages that most distributions do not have, while conda-forge has many versions of them. */
 const FROM_CONDA_FORGE: ReadonlySet<string> = new Set(["mongodb", "mysql-server"]);
 
 const createEnvironment = (tool: string, what: string): string =>
   `${tool} create -y -p ~/${what} --override-channels -c conda-forge ${what}`;
 
-/** The commands that install it on GitHub's runners, which have conda. */
+/** The commands that install a package on GitHub's runners, which have conda. */
 export const listWorkflowCommands = (what: string): readonly string[] =>
   FROM_CONDA_FORGE.has(what)
     ? [createEnvironment("conda", what), `echo ~/${what}/bin >> "$GITHUB_PATH"`]
     : [installCommand(what, "apt-get", false)];
 
-/** Detected from /etc/os-release; null: unknown. */
+/** Detects the package manager from the text of /etc/os-release. Returns null if it is unknown. */
 export function detectPackageManager(
   osRelease: string | null,
   platform: string,
@@ -59,6 +59,7 @@ export function detectPackageManager(
         (line) => /^ID(?:_LIKE)?=(.*)$/.exec(line)?.[1]?.replaceAll('"', "").split(" ") ?? [],
       ),
   );
+
   const has = (...names: readonly string[]): boolean => names.some((name) => ids.has(name));
   if (has("debian", "ubuntu")) return "apt-get";
   if (has("fedora", "rhel", "centos")) return "dnf";
@@ -75,13 +76,15 @@ export function installCommand(
   if (FROM_CONDA_FORGE.has(what)) {
     return `${createEnvironment("micromamba", what)} && PATH=~/${what}/bin:$PATH`;
   }
-  const name = manager === null ? what : PACKAGES[what]?.[manager];
   if (manager === null) return `install ${what} with the package manager of this system`;
+
+  const name = PACKAGES[what]?.[manager];
   if (name === null) return `not packaged for ${manager}: see the website of ${what}`;
-  return `${isRoot || manager === "brew" ? "" : "sudo "}${COMMANDS[manager]} ${name ?? what}`;
+  const sudo = isRoot || manager === "brew" ? "" : "sudo ";
+  return `${sudo}${COMMANDS[manager]} ${name ?? what}`;
 }
 
-/** The command that installs it on this machine. */
+/** The command that installs a package on this machine. */
 export function installHere(what: string): string {
   const release = existsSync("/etc/os-release") ? readFileSync("/etc/os-release", "utf8") : null;
   return installCommand(

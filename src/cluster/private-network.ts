@@ -19,16 +19,19 @@ import {
 import { NODES_MAX } from "../core/test-spec.js";
 
 /**
- * The number of the process that waits outside. Children inherit it, but they have another parent.
+ * This variable holds the number of the process that waits outside. Further children inherit it,
+ * but they have another parent.
  */
 const VARIABLE = "KVTEST_OUTSIDE";
 
 export const HAS_PRIVATE_NETWORK = process.env[VARIABLE] === String(process.ppid);
 
 /**
- * Containers protect /proc/sys. Shared mounts let nodes see the disks that are mounted and
- * unmounted later. From Linux 6.1 on, each node can have its own table of TCP connections.
- * Otherwise every look at its sockets searches the table of the whole machine.
+ * Prepares the namespaces:
+ * - It mounts /proc again if /proc/sys is protected, as it is in containers.
+ * - Shared mounts let nodes see the disks that are mounted and unmounted later.
+ * - From Linux 6.1 on, each node can have its own table of TCP connections. Otherwise every look at
+ *   its sockets searches the table of the whole machine.
  */
 const SET_UP = `
 PATH=$PATH:/usr/sbin:/sbin
@@ -38,7 +41,10 @@ ip link set lo up
 { echo 16384 >/proc/sys/net/ipv4/tcp_child_ehash_entries; } 2>/dev/null || true
 ${ALLOW_TRANSLATION}`;
 
-/** Exit code 1 of a failed command would mean a violation. */
+/**
+ * The arguments of unshare that run a script in the namespaces. A failed command exits with 255,
+ * because exit code 1 would mean a violation.
+ */
 const enter = (script: string): readonly string[] => [
   ...listUserOptions(),
   "--net",
@@ -59,13 +65,13 @@ export function startInPrivateNetwork(
   env: { readonly [name: string]: string },
   stdio: IOType = "inherit",
 ): ChildProcess {
-  // Nodes may tell clients their host names.
-  const hosts = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`).join(
-    "\n",
-  );
-  // Unless this process has ended before the signal was arranged.
+  // Nodes may refer clients to their host names.
+  const lines = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`);
+  const hosts = lines.join("\n");
+
+  // The check of $PPID covers the case that this process ends before the signal is arranged.
   const script = `${addHosts(`"${hosts}"`)}\nexec setpriv --pdeathsig KILL sh -c '[ $PPID = $${VARIABLE} ] && exec "$@"' sh "$@"`;
-  // Detached: it must get Ctrl-C only once, from this process.
+  // The child is detached, because it must get Ctrl-C only once, from this process.
   return spawn("unshare", [...enter(script), process.execPath, ...args], {
     env: { ...process.env, ...env, [VARIABLE]: String(process.pid) },
     stdio: [stdio, stdio, stdio, "ipc"],
@@ -76,7 +82,9 @@ export function startInPrivateNetwork(
 
 export interface Obstacle {
   readonly why: string;
-  /** A command or instruction that removes it; null: `packages` must be installed. */
+  /**
+   * A command or instruction that removes the obstacle, or null if `packages` must be installed.
+   */
   readonly fix: string | null;
   readonly packages: readonly string[];
 }
@@ -102,6 +110,7 @@ export async function findObstacle(): Promise<Obstacle | null> {
       packages: [],
     };
   }
+
   const missing = [...NAMESPACE_PROGRAMS, "setpriv"].filter(
     (program) => findExecutable(program) === null,
   );
@@ -109,6 +118,7 @@ export async function findObstacle(): Promise<Obstacle | null> {
     const packages = [...new Set(missing.map((program) => PACKAGES[program] ?? "util-linux"))];
     return { why: `not installed: ${missing.join(", ")}`, fix: null, packages };
   }
+
   const [noSandbox, noNetwork] = await Promise.all([
     explainNoSandbox(),
     runSystemTool("unshare", enter(PROBE)).then(
@@ -136,12 +146,14 @@ function suggestFix(why: string): string {
   const isContainer = existsSync("/.dockerenv") || existsSync("/run/.containerenv");
   const status = existsSync("/proc/self/status") ? readFileSync("/proc/self/status", "utf8") : "";
   if (isContainer && /^Seccomp:\s*2/m.test(status)) return PRIVILEGED;
+
   for (const [name, forbidding, allowing] of SETTINGS) {
     const file = `/proc/sys/${name.replace(".", "/")}`;
     if (existsSync(file) && readFileSync(file, "utf8").trim() === forbidding) {
       return `sudo sysctl -w ${name}=${allowing}`;
     }
   }
+
   if (!/permitted|denied|space left/i.test(why)) {
     return "sudo modprobe -a veth nf_tables nft_chain_nat nft_nat";
   }

@@ -30,7 +30,7 @@ interface ReferenceHardwareOptions {
   readonly seed: number;
 }
 
-/** `http`: the current address of the node's HTTP server. */
+/** The faults of a node. `http` returns the current address of the node's HTTP server. */
 export const createReferenceFaults = (
   { damage, restore, ...hardware }: ReferenceHardware,
   http: () => Address,
@@ -61,12 +61,13 @@ export function createReferenceHardware({
   mkdirSync(dirname(file), { recursive: true });
   const state: { clock: object | null; disk: object | null } = { clock: null, disk: null };
   const write = async (): Promise<void> => {
-    // Renamed into place, so that the node never reads half of it. Then wait until the node has
-    // read it.
+    // The file is renamed into place, so that the node never reads half of it. The wait gives the
+    // node time to read it.
     writeFileSync(`${file}.new`, JSON.stringify(state));
     renameSync(`${file}.new`, file);
     await new Promise((resolve) => void setTimeout(resolve, NODE_POLL_MS));
   };
+
   const restores: (() => Promise<void>)[] = [];
   return {
     setClock(clock) {

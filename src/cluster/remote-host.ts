@@ -31,7 +31,8 @@ import type { Host, NodeRunner } from "./local-host.js";
 import type { ReferenceHardware } from "./reference-hardware.js";
 
 /**
- * Asks no questions. Ends 15 s after the host has become unreachable, even if kvtest is gone too.
+ * The default command. It asks no questions, and it ends 15 s after the host has become
+ * unreachable, even if kvtest is gone too.
  */
 const SSH =
   "ssh -o BatchMode=yes -o ConnectTimeout=10 -o ServerAliveInterval=5 -o ServerAliveCountMax=3 {}";
@@ -39,15 +40,17 @@ const SSH =
 const CONNECT_TIMEOUT_MS = 30_000;
 const REFLECT_TIMEOUT_MS = 5_000;
 const CLOSE_TIMEOUT_MS = 20_000;
-/** Both are less than the lease of the agent. */
+/** The interval of pings and the longest silence are both less than the lease of the agent. */
 const PING_INTERVAL_MS = 5_000;
 const SILENCE_MAX_MS = 20_000;
 const CLOCK_SAMPLES = 5;
-/** As often as a run looks at the logs, to give their lines a time. */
+/** Logs are copied as often as a run looks at them, to give their lines a time. */
 const COPY_INTERVAL_MS = 20;
+/** How much of the end of standard error is kept, to explain why a connection ended. */
+const STDERR_LENGTH_MAX = 2000;
 
 export interface RemoteHost extends Host, HostDescription {
-  /** As the user named it. */
+  /** The name that the user gave. */
   readonly name: string;
   readonly agent: HostAgent;
   /** Aborted when the connection ends before it is closed. */
@@ -57,7 +60,7 @@ export interface RemoteHost extends Host, HostDescription {
 }
 
 /**
- * `via`: the command that runs a program on the host `{}`.
+ * Connects to all hosts, or to none. `via` is the command that runs a program on the host `{}`.
  * @throws AggregateError with a HostError for each host that failed
  */
 export async function connectHosts(
@@ -119,7 +122,8 @@ async function followLog<T>(end: Promise<T>, copy: () => Promise<void>): Promise
   let hasEnded = false;
   end.finally(() => (hasEnded = true)).catch(() => undefined);
 
-  for (let isLast = false; !isLast; ) {
+  let isLast = false;
+  while (!isLast) {
     await sleep(COPY_INTERVAL_MS);
     isLast = hasEnded;
     // A full disk must not hide the end of the node, and `end` reports a lost host.
@@ -164,6 +168,7 @@ export async function findOwnAddress(
       `${name}: port ${port} is in use, probably by another run; a host can serve one run at a time`,
     );
   });
+
   const socket = connect({ host: address, port, timeout: REFLECT_TIMEOUT_MS });
   socket.on("timeout", () => socket.destroy(new Error("timeout")));
   try {
@@ -171,14 +176,12 @@ export async function findOwnAddress(
   } catch (error) {
     throw new HostError(
       `${name}: this machine cannot connect to ${address}:${port}, so clients could not either`,
-      {
-        cause: error,
-      },
+      { cause: error },
     );
   }
 }
 
-// Records, so that the compiler reports a missing method.
+// The methods are listed in records, so that the compiler reports a missing one.
 const AGENT_METHODS: Record<keyof HostAgent, true> = {
   describe: true,
   now: true,
@@ -285,7 +288,7 @@ class Connection {
     this.#process = spawnShell(via.replaceAll("{}", name));
     this.#process.stdin.on("error", () => undefined);
     this.#process.stderr.on("data", (chunk: Buffer) => {
-      this.#stderr = (this.#stderr + chunk.toString()).slice(-2000);
+      this.#stderr = (this.#stderr + chunk.toString()).slice(-STDERR_LENGTH_MAX);
     });
     this.#ended = new Promise((resolve) => {
       this.#process.on("close", () => {
@@ -326,6 +329,7 @@ class Connection {
         resolve(Number(line.slice(HELLO.length)));
       });
     });
+
     stdin.write(`exec node --input-type=module -e '${LOADER}'\n`);
     // The shell may read ahead, so the program must not follow before Node.js runs.
     const major = await Promise.race([greeted, this.#ended]);
@@ -335,8 +339,11 @@ class Connection {
         `${this.#name}: Node.js ${major} is too old (expected ${NODE_MAJOR_MIN} or newer)`,
       );
     }
-    lines.on("line", (line) => this.#receive(JSON.parse(line) as AgentMessage)); // Written by the agent.
+
+    // The agent writes all further lines.
+    lines.on("line", (line) => this.#receive(JSON.parse(line) as AgentMessage));
     stdin.write(`${JSON.stringify(readProgram())}\n`);
+
     this.#heardAtMs = performance.now();
     const ping = setInterval(() => {
       if (performance.now() - this.#heardAtMs > SILENCE_MAX_MS) this.#giveUp(SILENCE_MAX_MS);
@@ -403,11 +410,10 @@ function explainEnd(stderr: string): string {
   }
   const lines = hideSecrets(stderr).trim().split("\n");
   // Node.js prints an error before its stack trace.
-  return (
-    (lines.find((line) => line.includes("Error: ")) ?? lines.at(-1)) || "the connection was closed"
-  );
+  const line = lines.find((one) => one.includes("Error: ")) ?? lines.at(-1);
+  return line || "the connection was closed";
 }
 
-/** Detached: Ctrl-C in the terminal must not reach it. */
+/** The shell is detached, because Ctrl-C in the terminal must not reach it. */
 const spawnShell = (command: string) =>
   spawn("sh", ["-c", `exec ${command} sh`], { detached: true, stdio: ["pipe", "pipe", "pipe"] });

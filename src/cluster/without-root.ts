@@ -40,7 +40,8 @@ exec "$@"`;
 export function prepareWithoutRoot(dataDir: string, cwd: string): readonly string[] {
   chmodSync(dataDir, 0o700);
   if (process.getuid?.() !== 0) return [];
-  // Some servers refuse the number 0 all the same.
+
+  // If the user cannot be changed, it is mapped: some servers refuse the number 0 all the same.
   if (!canChangeUser()) {
     return ["unshare", "--ipc", `--map-user=${USER_ID}`, `--map-group=${USER_ID}`];
   }
@@ -49,6 +50,7 @@ export function prepareWithoutRoot(dataDir: string, cwd: string): readonly strin
       "a database must not run as root, and setpriv is missing: install util-linux, or do not use root",
     );
   }
+
   changeOwner(dataDir, USER_ID);
   if (!canMount()) {
     const closed = findClosedAncestor(realpathSync(dataDir));
@@ -58,6 +60,7 @@ export function prepareWithoutRoot(dataDir: string, cwd: string): readonly strin
         "keep its data elsewhere (--out, or TMPDIR on a remote host), or do not use root",
     );
   }
+
   const steps = listSteps([...listProgramTrees(), cwd, dataDir]);
   // In an IPC namespace of its own no shared memory is left when the server is killed.
   return [
@@ -87,12 +90,14 @@ function listSteps(paths: readonly string[]): readonly string[] {
   const hidden = [...new Set(paths.flatMap((path) => [path, realpathSync(path)]))].filter(
     (path) => findClosedAncestor(path) !== null,
   );
+
   // A folder that is shown brings its contents, unless some of them are in another closed folder.
   const contains = (folder: string, path: string): boolean => path.startsWith(`${folder}/`);
   const isUseless = (folder: string): boolean =>
     hidden.some((path) => contains(folder, path) && findClosedAncestor(path, folder) !== null);
   const useful = hidden.filter((folder) => !isUseless(folder));
   const shown = useful.filter((path) => !useful.some((folder) => contains(folder, path)));
+
   return [...new Set(shown.map((path) => findClosedAncestor(path)!))].flatMap((closed) => [
     "cover",
     closed,

@@ -9,7 +9,7 @@ import { closeSync, openSync } from "node:fs";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import type { wrapProgram } from "../../../nemesis/host/sandbox.js";
 
-/** Reserved for documentation, so it hides no real network. */
+/** This subnet is reserved for documentation, so it hides no real network. */
 const SUBNET = "--cidr=198.51.100.0/24";
 /**
  * slirp4netns passes queries on to the name server of this machine, which may listen on its
@@ -18,8 +18,8 @@ const SUBNET = "--cidr=198.51.100.0/24";
 export const RESOLV_CONF = "nameserver 198.51.100.3\n";
 
 /**
- * The first line of the output says that the namespaces exist. The command starts when its input
- * ends.
+ * A script that prints a line to show that the namespaces exist, and starts the command when its
+ * own input ends.
  */
 const AWAIT_NETWORK = 'PATH=$PATH:/usr/sbin:/sbin ip link set lo up; echo; read -r _; exec "$@"';
 const END_WITH_PARENT = ["--pdeathsig", "KILL"];
@@ -29,16 +29,22 @@ export interface StepResult {
   readonly output: string;
 }
 
-/** In a PID namespace, everything that the command starts ends with it, and with this process. */
+/**
+ * Runs a command in its own network and PID namespaces. Everything that the command starts ends
+ * with it, and with this process.
+ */
 export async function runContained({
   words,
   env,
 }: ReturnType<typeof wrapProgram>): Promise<StepResult> {
   const { execa } = await import("execa");
+
   const unshare = ["unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"];
   const args = [...END_WITH_PARENT, ...unshare, "sh", "-c", AWAIT_NETWORK, "sh", ...words];
   const step = execa("setpriv", args, { reject: false, all: true, env, extendEnv: false });
   await Promise.race([once(step.stdout, "data"), step]);
+
+  // The namespaces exist now, so slirp4netns can connect them.
   const connect = [
     "slirp4netns",
     "--configure",
@@ -53,6 +59,8 @@ export async function runContained({
     stdio: ["ignore", "ignore", "pipe", "pipe"],
   });
   await Promise.race([once(slirp.stdio[3], "data"), slirp]);
+
+  // The network is ready, so the command may start.
   step.stdin.end();
   const { failed, all } = await step;
   slirp.kill("SIGKILL");
@@ -60,7 +68,7 @@ export async function runContained({
   return { failed, output: all };
 }
 
-/** Why steps cannot reach other machines; null: they can. */
+/** Says why build steps cannot reach other machines, or returns null if they can. */
 export function explainOfflineBuild(): string | null {
   if (findExecutable("slirp4netns") === null) return "slirp4netns is not installed";
   try {

@@ -26,7 +26,7 @@ const NOT_COPIED = /^(?:runs|\.git|node_modules|__pycache__|kvtest\.config\.\w+)
 const isEnvironment = (folder: string): boolean =>
   ["pyvenv.cfg", "CACHEDIR.TAG", "conda-meta"].some((name) => fs.existsSync(join(folder, name)));
 
-/** A file, or a folder with everything in it that `isWanted`. */
+/** Lists the copies for a file, or for a folder and everything in it that `isWanted` accepts. */
 export function listCopies(from: string, to: string, isWanted = isProjectFile): readonly Copy[] {
   const names = fs.lstatSync(from).isDirectory() ? fs.readdirSync(from) : [];
   const inside = names.filter((name) => isWanted(join(from, name)));
@@ -39,7 +39,7 @@ export function listCopies(from: string, to: string, isWanted = isProjectFile): 
 const isProjectFile = (path: string): boolean =>
   !NOT_COPIED.test(basename(path)) && !isEnvironment(path);
 
-/** Changes whenever the result of copying does. */
+/** A cache key for the copies: it changes whenever the result of copying them does. */
 export const describeCopies = (copies: readonly Copy[]): unknown =>
   copies.map(({ from, to }) => {
     const status = fs.lstatSync(from);
@@ -51,6 +51,7 @@ export function copyFiles(copies: readonly Copy[], layer: string): void {
     const status = fs.lstatSync(from);
     createFolder(layer, status.isDirectory() ? to : dirname(to));
     if (!status.isFile() && !status.isSymbolicLink()) continue;
+
     const target = join(layer, to);
     fs.rmSync(target, { force: true, recursive: true });
     if (status.isSymbolicLink()) fs.symlinkSync(fs.readlinkSync(from), target);
@@ -61,23 +62,27 @@ export function copyFiles(copies: readonly Copy[], layer: string): void {
   }
 }
 
-/** `pattern`: relative to the folder, with * and ? in any part. */
+/**
+ * Lists the existing paths in `folder` that match `pattern`, which may have * and ? in any part.
+ */
 function matchPaths(folder: string, pattern: string): readonly string[] {
   const match = (paths: readonly string[], part: string): readonly string[] => {
     if (!/[*?[]/.test(part)) return paths.map((path) => join(path, part));
-    const name = new RegExp(
-      `^${part
-        .replace(/[.+^$(){}|]/g, "\\$&")
-        .replaceAll("*", ".*")
-        .replaceAll("?", ".")}$`,
-    );
+    const source = part
+      .replace(/[.+^$(){}|]/g, "\\$&")
+      .replaceAll("*", ".*")
+      .replaceAll("?", ".");
+    const name = new RegExp(`^${source}$`);
     const list = (path: string) => fs.readdirSync(path).filter((one) => name.test(one));
     return paths.filter(isFolder).flatMap((path) => list(path).map((one) => join(path, one)));
   };
   return join("/", pattern).split("/").reduce(match, [folder]).filter(fs.existsSync);
 }
 
-/** What the machine is expected to have already, and what needs no doing for one user. */
+/**
+ * Commands that are left out of a build: they install what this machine is expected to have
+ * already, or they manage users and permissions, which a single user does not need.
+ */
 const INSTALLERS = [
   "apt(?:-get)?|apk|yum|dnf|microdnf|dpkg|update-ca-certificates",
   "(?:python[\\d.]* -m |\\S*/)?(?:pip[\\d.]*|venv|virtualenv)|uv|poetry|pipenv|conda",
@@ -88,12 +93,15 @@ const INSTALLATION = new RegExp(
   String.raw`(^|&&|\|\||;|\n)\s*(?:\w+=\S* +)*(?:${INSTALLERS.join("|")})(?=\s|$)(?:'[^']*'|"[^"]*"|>&|[^&;|\n])*`,
   "g",
 );
-/** Without these steps an old program would be tested, or none. */
+/** A script that does nothing but remove temporary files, once its installations are left out. */
+const NOTHING_TO_RUN = /^(?:\s|&&|;|true|rm -\w+(?: \/(?:var|tmp|root)\S*)+)*$/;
+/** Commands that must not be skipped if they fail: an old program would be tested, or none. */
 const COMPILER =
   /\b(?:build|make|cmake|gcc|g\+\+|clang|javac|mvnw?|gradlew?|tsc|dotnet|go|cargo)(?:\s|$)/;
 const NETWORK_SETTING = /^(?:(?:https?_|all_|no_|GO)proxy|GOSUMDB|SSL_CERT_(?:FILE|DIR))$/i;
-/** Kept between builds. */
+/** Where a build step sees the caches of compilers, which are kept between builds. */
 const CACHES = "/.cache";
+const CACHE_VARIABLES = ["XDG_CACHE_HOME", "GOMODCACHE", "CARGO_HOME", "npm_config_cache"];
 
 export interface BuiltLayer {
   readonly layer: string;
@@ -102,7 +110,7 @@ export interface BuiltLayer {
 }
 
 /**
- * `say` is called before anything that can take long.
+ * Builds a stage into a cached layer. `say` is called before anything that can take long.
  * @throws ProgramError if a file is missing or a compiler fails
  */
 export async function buildOnMachine(
@@ -117,6 +125,7 @@ export async function buildOnMachine(
   const trees = root.listProgramTrees([modules]);
   const offline = explainOfflineBuild();
 
+  /** Lists the files that a COPY step takes from the folder `from`. */
   const listStep = (
     step: BuildStep & { kind: "copy" },
     from: string,
@@ -129,49 +138,50 @@ export async function buildOnMachine(
           `${file}, line ${step.line}: ${join(relative(".", from), source)} does not exist`,
         );
       }
-      const isInto = step.to.endsWith("/") || (layer !== null && isFolder(join(layer, step.to)));
+
+      const isIntoFolder =
+        step.to.endsWith("/") || (layer !== null && isFolder(join(layer, step.to)));
       const isWanted =
         step.from === null ? (path: string) => isProjectFile(path) && !isIgnored(path) : () => true;
       return matches.flatMap((path) => {
-        const to = join("/", step.to, isInto && !isFolder(path) ? basename(path) : "").replace(
-          /(?<=.)\/$/,
-          "",
-        );
+        const name = isIntoFolder && !isFolder(path) ? basename(path) : "";
+        const to = join("/", step.to, name).replace(/(?<=.)\/$/, "");
         return listCopies(step.from === null ? fs.realpathSync(path) : path, to, isWanted);
       });
     });
 
+  /** Carries out a RUN step. Resolves with a note if it failed and was skipped, else with null. */
   const run = async (step: BuildStep & { kind: "run" }, folder: string): Promise<string | null> => {
     const isShell = step.words[0] === "/bin/sh";
-    const script = (isShell ? step.words[2]! : step.words.join(" ")).replace(
-      INSTALLATION,
-      "$1 true ",
-    );
-    if (/^(?:\s|&&|;|true|rm -\w+(?: \/(?:var|tmp|root)\S*)+)*$/.test(script)) return null;
+    const original = isShell ? step.words[2]! : step.words.join(" ");
+    const script = original.replace(INSTALLATION, "$1 true ");
+    if (NOTHING_TO_RUN.test(script)) return null;
     const shown = script.replace(/\s+/g, " ").trim();
     if (COMPILER.test(script)) say(`${file}, line ${step.line}: ${shown.slice(0, 100)}`);
+
     const machine = join(folder, "machine");
     fs.rmSync(machine, { recursive: true, force: true });
     root.linkMachine(machine, trees, [join(folder, "files")]);
-    // It is a link to the file of this machine.
+    // The file is a link to that of this machine, so it is removed before it is written.
     fs.rmSync(join(machine, "etc/resolv.conf"), { force: true });
     fs.writeFileSync(join(machine, "etc/resolv.conf"), RESOLV_CONF);
+
     const compilers = join(locateCache(), "compilers");
     fs.mkdirSync(compilers, { recursive: true });
     const mounts = [
       ...root.mountTrees(trees),
       { kind: "write", from: compilers, path: CACHES } as const,
     ];
+
     // Compilers download libraries.
     const network = Object.entries(process.env).filter(([name]) => NETWORK_SETTING.test(name));
-    const caches = ["XDG_CACHE_HOME", "GOMODCACHE", "CARGO_HOME", "npm_config_cache"].map(
-      (name) => [name, join(CACHES, name)],
-    );
+    const caches = CACHE_VARIABLES.map((name) => [name, join(CACHES, name)]);
     const env = {
       ...root.listLocations(),
       ...Object.fromEntries([...network, ...caches]),
       ...step.env,
     };
+
     const { failed, output } = await runContained(
       wrapProgram({
         words: isShell ? ["sh", "-c", script] : step.words,
@@ -180,8 +190,10 @@ export async function buildOnMachine(
       }),
     );
     if (!failed) return null;
+
     const lines = output.trim().split("\n");
-    const problem = `${file}, line ${step.line} failed with the programs of this machine${offline === null ? "" : ` and without a network (${offline})`}`;
+    const withoutNetwork = offline === null ? "" : ` and without a network (${offline})`;
+    const problem = `${file}, line ${step.line} failed with the programs of this machine${withoutNetwork}`;
     if (COMPILER.test(script)) {
       throw new ProgramError(
         [`${problem}: ${shown}`, ...lines.slice(-10).map(hideSecrets)].join("\n    "),
@@ -197,6 +209,7 @@ export async function buildOnMachine(
         sources.set(step.from, await buildStage(step.from));
       }
     }
+
     const describe = (step: BuildStep): unknown =>
       step.kind === "copy"
         ? describeCopies(listStep(step, sources.get(step.from)!.layer, null))
@@ -210,9 +223,10 @@ export async function buildOnMachine(
         }
         if (step.kind === "run") notes.push(await run(step, folder));
         if (step.kind !== "copy") continue;
+
         const copies = listStep(step, sources.get(step.from)!.layer, layer);
         copyFiles(copies, layer);
-        // In the place of `npm install`.
+        // A link to the project's own node_modules takes the place of `npm install`.
         for (const { from, to } of copies) {
           const own = join(dirname(from), "node_modules");
           const link = join(layer, dirname(to), "node_modules");
@@ -223,41 +237,41 @@ export async function buildOnMachine(
       }
       return notes.filter((note) => note !== null);
     });
-    return {
-      ...cached,
-      notes: [...[...sources.values()].flatMap(({ notes }) => notes), ...cached.notes],
-    };
+
+    const earlierNotes = [...sources.values()].flatMap(({ notes }) => notes);
+    return { ...cached, notes: [...earlierNotes, ...cached.notes] };
   };
+
   return buildStage(stage).catch((error: unknown) => {
-    // From a pattern of COPY.
+    // A pattern of COPY may not translate to a valid regular expression.
     throw error instanceof SyntaxError ? new ProgramError(`${file}: ${error.message}`) : error;
   });
 }
 
-/** `create` fills the layer and resolves with the notes. */
+/** Finds a layer in the cache. If it is missing, `create` fills it and resolves with the notes. */
 async function findStage(
   content: unknown,
   create: (folder: string, layer: string) => Promise<readonly string[]>,
 ): Promise<BuiltLayer> {
   const cached = await root.findCached(content, async (folder) => {
     fs.mkdirSync(join(folder, "files"));
-    fs.writeFileSync(
-      join(folder, "notes"),
-      (await create(folder, join(folder, "files"))).join("\n"),
-    );
+    const created = await create(folder, join(folder, "files"));
+    fs.writeFileSync(join(folder, "notes"), created.join("\n"));
   });
   const notes = fs.readFileSync(join(cached, "notes"), "utf8").split("\n");
   return { layer: join(cached, "files"), notes: notes.filter((note) => note !== "") };
 }
 
-/** Whether .dockerignore excludes a path. */
+/** Reads .dockerignore, and returns a function that says whether it excludes a path. */
 function readIgnored(context: string): (path: string) => boolean {
   const file = join(context, ".dockerignore");
   if (!fs.existsSync(file)) return () => false;
+
   const require = createRequire(import.meta.url);
   const create = require("@balena/dockerignore") as typeof import("@balena/dockerignore").default;
   const text = fs.readFileSync(file, "utf8");
   const rules = create({ ignorecase: false }).add(text);
+
   // An exception may be for a file in an excluded folder.
   const hasExceptions = /^!.*\//m.test(text);
   const real = fs.realpathSync(context);

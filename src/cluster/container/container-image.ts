@@ -22,9 +22,9 @@ import { type Build, type ImageConfig, locateDockerfile, readTcpPorts } from "./
 import { hideSecrets } from "../../core/secrets.js";
 
 export interface ContainerImage extends ImageConfig {
-  /** As the user named it. */
+  /** The name that the user gave. */
   readonly name: string;
-  /** Identifies its content: 64 hexadecimal digits. */
+  /** Identifies the content of the image, in 64 hexadecimal digits. */
   readonly id: string;
   /** The environment that it sets for its programs, without PATH. */
   readonly env: { readonly [name: string]: string };
@@ -37,16 +37,19 @@ export interface ContainerImage extends ImageConfig {
 export const locateCache = (): string =>
   join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "kvtest");
 
-/** In the order of preference. */
+/** The supported engines, in the order of preference. */
 export const CONTAINER_ENGINES = ["docker", "podman"];
 /** Names of processor architectures in images, where Node.js has another one. */
 const ARCHITECTURES: { readonly [name: string]: string } = { x64: "amd64", ppc64: "ppc64le" };
 
-/** Of images without PATH. */
+/** The PATH of an image that sets none. */
 const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
 const IMAGES_VARIABLE = "KVTEST_IMAGES";
-/** By what was asked for: the image, or why there is none. Written by `exportImages`. */
+/**
+ * For each image that was asked for, the image or the reason why there is none. A parent process
+ * passes its entries on with `exportImages`.
+ */
 const opened = new Map(
   JSON.parse(process.env[IMAGES_VARIABLE] ?? "[]") as readonly [string, ContainerImage | string][],
 );
@@ -71,7 +74,7 @@ async function openOnce(key: string, open: () => Promise<ContainerImage>): Promi
   return image;
 }
 
-/** In the environment of the engines that this process runs. */
+/** This variable marks the environment of the engines that this process runs. */
 const ENGINE_MARKER = "KVTEST_ENGINE";
 
 /**
@@ -82,7 +85,7 @@ const END_PAUSE = `for file in $(grep -lzx "${ENGINE_MARKER}=$${ENGINE_MARKER}" 
   if grep -qzx _PODMAN_PAUSE=1 "$file"; then kill "$(basename "$(dirname "$file")")"; fi
 done`;
 
-/** No process of the engine is left when kvtest has ended. */
+/** Runs `work`, and arranges that no process of the engine is left when kvtest has ended. */
 function withEngine<T>(work: () => Promise<T>): Promise<T> {
   if (process.env[ENGINE_MARKER] === undefined) {
     process.env[ENGINE_MARKER] = randomUUID();
@@ -92,13 +95,16 @@ function withEngine<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /**
- * Pulls the image if necessary. `say` is called before anything that can take long.
- * @throws ProgramError
+ * Copies an image to the cache, and pulls it first if necessary. `say` is called before anything
+ * that can take long.
+ * @throws ProgramError if the image cannot be pulled, copied or run on this machine
  */
 export const openImage = (name: string, say: (text: string) => void): Promise<ContainerImage> =>
   openOnce(name, () => copyImage(name, say));
 
-/** The same for the image of a Dockerfile. The engine keeps the latest one, as kvtest-build:ID. */
+/**
+ * Builds the image of a Dockerfile and opens it. The engine keeps the latest as kvtest-build:ID.
+ */
 export const buildImage = (build: Build, say: (text: string) => void): Promise<ContainerImage> => {
   const id = createHash("sha256").update(JSON.stringify(build)).digest("hex").slice(0, 16);
   return openOnce(id, async () => {
@@ -109,6 +115,7 @@ export const buildImage = (build: Build, say: (text: string) => void): Promise<C
       "--build-arg",
       pair.join("="),
     ]);
+
     const problems: string[] = [];
     for (const engine of requireEngines(file)) {
       say(`building ${file} with ${engine}`);
@@ -140,11 +147,13 @@ async function copyImage(
   if (process.platform !== "linux") {
     throw new ProgramError(`${name}: the programs of container images require Linux`);
   }
+
   const { engine, Id, Architecture, Config } = await findImage(
     name,
     say,
     engines ?? requireEngines(name),
   );
+
   const architecture = ARCHITECTURES[process.arch] ?? process.arch;
   if (Architecture !== architecture) {
     throw new ProgramError(
@@ -155,6 +164,7 @@ async function copyImage(
   if (obstacle !== null) {
     throw new ProgramError(`programs of container images require user namespaces: ${obstacle}`);
   }
+
   const id = Id.replace(/^sha256:/, "");
   const images = join(locateCache(), "images");
   mkdirSync(images, { recursive: true });
@@ -168,6 +178,7 @@ async function copyImage(
       throw new ProgramError(`${name} cannot be copied: ${quoteError(error)}`);
     });
   }
+
   const variables = (Config.Env ?? []).map((text) => {
     const at = text.indexOf("=");
     return [text.slice(0, at), text.slice(at + 1)] as const;
@@ -186,7 +197,7 @@ async function copyImage(
   };
 }
 
-/** What `docker image inspect` prints, and podman too. */
+/** What `docker image inspect` and `podman image inspect` print. */
 interface InspectedImage {
   readonly Id: string;
   readonly Architecture: string;
@@ -199,6 +210,7 @@ interface InspectedImage {
   };
 }
 
+/** Inspects the image with the first engine that has it. If none has, pulls it. */
 async function findImage(
   name: string,
   say: (text: string) => void,
@@ -210,10 +222,12 @@ async function findImage(
     const [image] = JSON.parse(stdout) as readonly [InspectedImage];
     return { ...image, engine };
   };
+
   for (const engine of engines) {
     const image = await inspect(engine).catch(() => null);
     if (image !== null) return image;
   }
+
   const problems: string[] = [];
   for (const engine of engines) {
     try {
@@ -246,8 +260,8 @@ function quoteError(error: unknown): string {
 const REPLACED_FOLDERS = ["dev", "proc", "sys", "tmp"];
 
 /**
- * Creates a container, which is never started. Some images have no command, so it gets one. Prints
- * "exported" on success.
+ * A script that creates a container and extracts its files. The container is never started, but it
+ * is given a command, because some images have none. The script prints "exported" on success.
  */
 const COPY = [
   'exec 3>&1; "$1" create --name "$2" "$3" - >/dev/null && { "$1" export "$2" && echo exported >&3; } |',
@@ -255,7 +269,7 @@ const COPY = [
   ...REPLACED_FOLDERS.map((folder) => `--exclude="${folder}/*"`),
   "&& cat >/dev/null; }",
 ].join(" ");
-/** podman does not end by itself when nobody reads its output. */
+/** Kills the copying first, because podman does not end by itself when nobody reads its output. */
 const CLEAN_UP = 'kill -s KILL -- "-$1"; "$2" rm --volumes "$3"; rm -rf "$4"';
 
 async function exportImage(engine: string, id: string, root: string): Promise<void> {
@@ -267,31 +281,23 @@ async function exportImage(engine: string, id: string, root: string): Promise<vo
     detached: true,
   });
   const cleanUp = runAtEnd(CLEAN_UP, String(copying.pid), engine, container, incomplete);
+
   try {
     const { stdout, stderr } = await copying;
     if (stdout !== "exported") throw new Error(stderr.trim() || `${engine} export failed`);
-    // Neither follows links. Some distributions protect folders even from their owner.
+
+    // Neither chmod nor find follows links. Some distributions protect folders even from their
+    // owner.
     await execa("chmod", ["-R", "a-st,u+w,go-w,a+rX", incomplete]);
-    await execa("find", [
-      incomplete,
-      "!",
-      "-type",
-      "f",
-      "!",
-      "-type",
-      "d",
-      "!",
-      "-type",
-      "l",
-      "-delete",
-    ]);
+    const isSpecialFile = ["f", "d", "l"].flatMap((type) => ["!", "-type", type]);
+    await execa("find", [incomplete, ...isSpecialFile, "-delete"]);
     renameIntoPlace(incomplete, root);
   } finally {
     cleanUp.runNow();
   }
 }
 
-/** Another process may have done the same in the meantime. */
+/** Renames a folder, unless another process has put the same one in place in the meantime. */
 function renameIntoPlace(from: string, to: string): void {
   try {
     renameSync(from, to);
@@ -314,6 +320,7 @@ export function findInImage(image: ContainerImage, program: string): string | nu
   return paths.find((one) => locateInImage(image.root, one) !== null) ?? null;
 }
 
+/** Linux gives up on a path after this many symbolic links. */
 const LINKS_MAX = 40;
 
 /**
@@ -323,16 +330,19 @@ const LINKS_MAX = 40;
 function locateInImage(root: string, path: string): string | null {
   const rest = path.split("/");
   let reached = "/";
-  for (let links = 0; rest.length > 0; ) {
+  let links = 0;
+  while (rest.length > 0) {
     const next = join(reached, rest.shift()!);
     const status = lstatSync(join(root, next), { throwIfNoEntry: false });
     if (status === undefined || links > LINKS_MAX || (status.isFile() && rest.length > 0)) {
       return null;
     }
+
     if (!status.isSymbolicLink()) {
       reached = next;
       continue;
     }
+
     links += 1;
     const target = readlinkSync(join(root, next));
     if (target.startsWith("/")) reached = "/";

@@ -33,10 +33,10 @@ const SYSTEM_TREES = [
 ];
 /** Libraries and toolchains, without the credentials next to them. */
 const HOME_TREES = [".local/lib", ".rustup", ".gem/ruby"];
-/** Have credentials or data besides their `bin`. */
+/** These folders of the home directory have credentials or data next to their `bin`. */
 const MIXED_FOLDERS = [".local", ".cargo"];
 const SEARCH_PATHS = ["PATH", "PYTHONPATH", "NODE_PATH", "GOPATH", "LD_LIBRARY_PATH"];
-/** With these, the programs of this machine find their parts. */
+/** The variables with which the programs of this machine find their parts. */
 const LOCATIONS = [
   ...SEARCH_PATHS,
   "HOME",
@@ -58,14 +58,15 @@ export const listLocations = (): { readonly [name: string]: string } =>
   );
 
 /**
- * What programs of this machine need: the system, and what is around the folders of PATH. None
- * contains another.
+ * Lists the folders that the programs of this machine need: the system, and the installations
+ * around the folders of PATH. No folder in the result contains another.
  */
 export function listProgramTrees(more: readonly string[]): readonly string[] {
   const searched = SEARCH_PATHS.flatMap((name) => process.env[name]?.split(delimiter) ?? []).filter(
     isAbsolute,
   );
   const inHome = (name: string): string => join(homedir(), name);
+
   // The interpreter of a virtual environment is a link, and so are the programs of pipx and uv.
   const local = inHome(".local/bin");
   const links = [
@@ -76,15 +77,17 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
     .flat()
     .filter(fs.existsSync)
     .map((link) => dirname(fs.realpathSync(link)));
+
   const isPrivate = (folder: string): boolean =>
     isWithin(homedir(), folder) || MIXED_FOLDERS.map(inHome).includes(folder);
   const around = [...searched, ...linked]
-    .map((folder) =>
-      /^(?:\.?bin|shims)$/.test(basename(folder)) && !isPrivate(dirname(folder))
-        ? dirname(folder)
-        : folder,
-    )
+    .map((folder) => {
+      const isInInstallation =
+        /^(?:\.?bin|shims)$/.test(basename(folder)) && !isPrivate(dirname(folder));
+      return isInInstallation ? dirname(folder) : folder;
+    })
     .filter((folder) => !isPrivate(folder));
+
   const existing = [
     ...SYSTEM_TREES,
     ...HOME_TREES.map(inHome),
@@ -95,17 +98,15 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
   const all = [
     ...new Set(existing.flatMap((path) => [path.replace(/\/+$/, ""), fs.realpathSync(path)])),
   ];
-  return all.filter(
-    (path) =>
-      path.length > 1 &&
-      !all.some((other) => other.length > 1 && other !== path && isWithin(path, other)),
-  );
+  const isInsideAnother = (path: string): boolean =>
+    all.some((other) => other.length > 1 && other !== path && isWithin(path, other));
+  return all.filter((path) => path.length > 1 && !isInsideAnother(path));
 }
 
 /** Dockerfiles and programs create files here. */
 const WRITABLE = ["/usr", "/usr/local", "/usr/local/bin", "/usr/src", "/etc", "/opt"];
 const EMPTY_FOLDERS = ["/run", "/var/lib", "/var/log", "/var/run", "/var/tmp", "/home", "/root"];
-/** At the end of PATH. */
+/** A folder at the end of PATH. It offers this machine's python3 under the name python. */
 export const STAND_INS = "/.kvtest";
 
 /**
@@ -123,10 +124,12 @@ export function linkMachine(
     fs.mkdirSync(join(layer, path), { recursive: true });
     for (const name of fs.readdirSync(path)) link(join(path, name));
   };
+
   for (const tree of trees) {
     fs.mkdirSync(dirname(join(layer, tree)), { recursive: true });
     link(tree);
   }
+
   for (const path of [...EMPTY_FOLDERS, STAND_INS]) {
     if (!trees.includes(path)) fs.mkdirSync(join(layer, path), { recursive: true });
   }
@@ -147,25 +150,21 @@ export async function findCached(
   const layers = join(locateCache(), "layers");
   fs.mkdirSync(layers, { recursive: true });
   fs.chmodSync(layers, 0o700);
-  const folder = join(
-    layers,
-    createHash("sha256").update(JSON.stringify(content)).digest("hex").slice(0, 32),
-  );
+
+  const key = createHash("sha256").update(JSON.stringify(content)).digest("hex").slice(0, 32);
+  const folder = join(layers, key);
   const remove = (path: string): void => fs.rmSync(path, { recursive: true, force: true });
   if (!fs.existsSync(folder)) {
     for (const other of fs.readdirSync(layers).map((name) => join(layers, name))) {
-      if (
-        Date.now() - (fs.statSync(other, { throwIfNoEntry: false })?.mtimeMs ?? Date.now()) >
-        UNUSED_MS
-      ) {
-        remove(other);
-      }
+      const usedAtMs = fs.statSync(other, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+      if (Date.now() - usedAtMs > UNUSED_MS) remove(other);
     }
+
     const incomplete = `${folder}-${randomUUID()}`;
     try {
       fs.mkdirSync(incomplete);
       await create(incomplete);
-      // Another process may have done the same in the meantime.
+      // Another process may have created the same folder in the meantime.
       await fs.promises.rename(incomplete, folder).catch((error: unknown) => {
         if (!fs.existsSync(folder)) throw error;
       });
@@ -173,6 +172,7 @@ export async function findCached(
       remove(incomplete);
     }
   }
+
   fs.utimesSync(folder, new Date(), new Date());
   return folder;
 }

@@ -25,7 +25,7 @@ import { chooseImageUser, ProgramError } from "../installed-program.js";
 import { fillLaunchTemplate, listNodes, resolveNode } from "../node-definition.js";
 
 export interface PreparedContainers<Definition> {
-  /** Its nodes have commands that enter their file systems. */
+  /** The definition, with start commands that enter the file systems of the nodes. */
   readonly definition: Definition;
   /** For the user: where the programs come from, and what was left out. */
   readonly notes: readonly string[];
@@ -34,7 +34,7 @@ export interface PreparedContainers<Definition> {
 /** What nodes with the same image or Dockerfile share. */
 interface Programs {
   readonly config: ImageConfig;
-  /** Null: the programs are those of this machine. */
+  /** Null if the programs are those of this machine. */
   readonly image: ContainerImage | null;
   readonly layers: readonly string[];
   readonly notes: readonly string[];
@@ -43,8 +43,9 @@ interface Programs {
 type Say = (text: string) => void;
 
 /**
- * Paths must be absolute. `say` is called before anything that can take long.
- * @throws ProgramError
+ * Builds the file system of each node that has a container. The paths in the definition must be
+ * absolute. `say` is called before anything that can take long.
+ * @throws ProgramError if the programs, the port or a volume of a node cannot be found
  */
 export async function prepareContainers<Definition extends ClusterDefinition>(
   definition: Definition,
@@ -53,12 +54,14 @@ export async function prepareContainers<Definition extends ClusterDefinition>(
   if (process.platform !== "linux") {
     throw new ProgramError(`the containers of ${definition.name} require Linux`);
   }
+
   const nodes = { ...definition.nodes };
   const shared = new Map<string, Programs>();
   const namesByNote = new Map<string, readonly string[]>();
   for (const name of listNodes(definition, "replica", "router", "helper", "task")) {
     const node = resolveNode(definition, name);
     if (node.container === undefined) continue;
+
     const source: Container = {
       ...(definition.bin !== undefined && { programs: "machine" }),
       ...node.container,
@@ -69,6 +72,7 @@ export async function prepareContainers<Definition extends ClusterDefinition>(
     for (const note of programs.notes) {
       namesByNote.set(note, [...(namesByNote.get(note) ?? []), name]);
     }
+
     const [exposed] = programs.config.exposed;
     const port = node.port ?? (node.role === "task" ? undefined : exposed);
     if (port === undefined && node.role !== "helper" && node.role !== "task") {
@@ -82,10 +86,20 @@ export async function prepareContainers<Definition extends ClusterDefinition>(
       start: await prepareStart({ definition, name, node, programs }),
     };
   }
+
   const notes = [...namesByNote].map(([note, names]) => `${names.join(", ")}: ${note}`);
   return { definition: { ...definition, nodes }, notes };
 }
 
+/** How much of the reason why an image is not used fits into a note. */
+const REASON_LENGTH_MAX = 120;
+
+function shortenReason(text: string): string {
+  if (text.length <= REASON_LENGTH_MAX) return text;
+  return `${text.slice(0, REASON_LENGTH_MAX).replace(/\s\S*$/, "")} ...`;
+}
+
+/** Prefers the image, then the fallback Dockerfile, then the programs of this machine. */
 async function findPrograms(
   { image: name = "", build, fallback, programs }: Container,
   say: Say,
@@ -100,20 +114,25 @@ async function findPrograms(
       if ((programs === "image" && fallback === undefined) || !(error instanceof ProgramError)) {
         throw error;
       }
-      why = ` (${error.message.length > 120 ? `${error.message.slice(0, 120).replace(/\s\S*$/, "")} ...` : error.message})`;
+      why = ` (${shortenReason(error.message)})`;
     }
   }
+
   if (build === undefined && fallback !== undefined) {
-    const note = `${name} was not pulled${why}, so ${relative(".", locateDockerfile(fallback))} is built instead, from the files of ${relative(".", fallback.context) || "this folder"}`;
+    const dockerfile = relative(".", locateDockerfile(fallback));
+    const context = relative(".", fallback.context) || "this folder";
+    const note = `${name} was not pulled${why}, so ${dockerfile} is built instead, from the files of ${context}`;
     const built = await findPrograms({ build: fallback, programs }, say).catch((error: unknown) => {
       throw error instanceof ProgramError ? new ProgramError(`${note}: ${error.message}`) : error;
     });
     return { ...built, notes: [note, ...built.notes] };
   }
+
   const note = (base: string): string => `the programs of this machine stand in for ${base}${why}`;
   if (build === undefined) {
     return { config: guessConfig(name), image: null, layers: [], notes: [note(name)] };
   }
+
   let stage;
   try {
     stage = readDockerfile(build);
@@ -125,7 +144,8 @@ async function findPrograms(
 }
 
 /**
- * By the name of a common image: its program, which takes the options of a command, and its port.
+ * The program and the port of some common images, by name. The program takes the options that a
+ * command gives.
  */
 const KNOWN_IMAGES: { readonly [name: string]: readonly [string, number] } = {
   redis: ["redis-server", 6379],
@@ -134,7 +154,7 @@ const KNOWN_IMAGES: { readonly [name: string]: readonly [string, number] } = {
   nats: ["nats-server", 4222],
 };
 
-/** Whether the image is named after a common program, or one of this machine. */
+/** Whether the image is named after a common program, or after a program of this machine. */
 export function isImageOfProgram(image: string): boolean {
   const { cmd, exposed } = guessConfig(image);
   return exposed.length > 0 || findExecutable(cmd[0]!) !== null;
@@ -143,7 +163,8 @@ export function isImageOfProgram(image: string): boolean {
 /** An image usually runs the program that it is named after. */
 function guessConfig(image: string): ImageConfig {
   const name = basename(image).replace(/[:@].*/, "");
-  const [program = name, port] = (Object.hasOwn(KNOWN_IMAGES, name) && KNOWN_IMAGES[name]) || [];
+  const known = Object.hasOwn(KNOWN_IMAGES, name) ? KNOWN_IMAGES[name] : undefined;
+  const [program = name, port] = known ?? [];
   return {
     env: {},
     workdir: "/",
@@ -160,6 +181,7 @@ interface ContainerNode {
   readonly programs: Programs;
 }
 
+/** Creates the layers of a node's file system, and returns the function that gives its command. */
 async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) => LaunchCommand> {
   const { definition, name, node, programs } = container;
   const volumes = Object.entries(node.container?.volumes ?? {});
@@ -169,6 +191,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
     throw new ProgramError(`${name} has a container, so its start must be a template`);
   }
   const workdir = resolve("/", config.workdir, template.cwd ?? ".");
+
   const missing = volumes.find(([, from]) => from !== null && !existsSync(from));
   if (missing !== undefined) {
     throw new ProgramError(`the volume ${missing[0]} of ${name}: ${missing[1]} does not exist`);
@@ -177,6 +200,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
     from === null ? [] : listCopies(realpathSync(from), path),
   );
   const empty = volumes.flatMap(([path, from]) => (from === null ? [path] : [])).toSorted();
+
   const context = (node.container?.build ?? node.container?.fallback)?.context;
   const trees =
     image === null
@@ -192,6 +216,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
       }
     },
   );
+
   const layers = [
     join(own, "top"),
     ...programs.layers,
@@ -213,6 +238,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
       (template.args === undefined || (image === null && isOptionsOnly(config, args)));
     const words =
       command === "" ? [...config.entrypoint, ...(keepsCmd ? config.cmd : []), ...given] : given;
+
     // Output that waits in a buffer is lost at a kill, and has the wrong time in the report.
     const defaults = { HOSTNAME: name, PYTHONUNBUFFERED: "1", PYTHONDONTWRITEBYTECODE: "1" };
     const all: Variables = {
@@ -221,6 +247,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
       ...config.env,
       ...env,
     };
+
     const [program = "", ...rest] = image === null ? adaptToMachine(words, layers) : words;
     const mounts = [
       ...root.mountTrees(trees),
@@ -246,7 +273,10 @@ const isOptionsOnly = ({ entrypoint }: ImageConfig, args: readonly string[]): bo
 const LAUNCHER =
   /^(?:(?:uv|poetry|pipenv) run(?: --[\w-]+)*|(?:\S*\/)?(?:tini|dumb-init)(?: --)?) /;
 
-/** Also finds a program that the image has in another folder than this machine. */
+/**
+ * Removes a launcher from the front of a command, and finds a program that the image has in another
+ * folder than this machine.
+ */
 function adaptToMachine(words: readonly string[], layers: readonly string[]): readonly string[] {
   const skipped = LAUNCHER.exec(words.join(" "))?.[0].trim().split(" ").length ?? 0;
   const [program = "", ...args] = words.slice(skipped);
@@ -274,11 +304,12 @@ const MISSING: readonly (readonly [RegExp, (name: string) => string])[] = [
   [/loading shared libraries: ([^:]+)/, (name) => `the library ${name}`],
 ];
 
-/** What the output of a node that did not start says is not installed; null: nothing. */
+/** Names what is not installed, according to the output of a node that did not start, or null. */
 export function findMissingDependency(log: readonly string[]): string | null {
   for (const [pattern, describe] of MISSING) {
-    const [, name, other] = pattern.exec(log.join("\n")) ?? [];
-    if ((name ?? other) !== undefined) return describe(name ?? other!);
+    const groups = pattern.exec(log.join("\n"));
+    const name = groups?.[1] ?? groups?.[2];
+    if (name !== undefined) return describe(name);
   }
   return null;
 }

@@ -10,7 +10,7 @@ import { expandVariables } from "./variables.js";
 
 type Variables = { readonly [name: string]: string };
 
-/** As `build` in a Compose file. */
+/** What to build, with the fields of `build` in a Compose file. */
 export interface Build {
   /** The folder that COPY reads. */
   readonly context: string;
@@ -27,20 +27,18 @@ export interface ImageConfig {
   readonly workdir: string;
   readonly entrypoint: readonly string[];
   readonly cmd: readonly string[];
-  /** TCP ports. */
+  /** The TCP ports that the image exposes. */
   readonly exposed: readonly number[];
 }
 
 export type BuildStep = { readonly line: number } & (
   | { readonly kind: "workdir"; readonly path: string }
-  /**
-   * `from`: null for the context. `to` is absolute; it ends with a slash if it is certainly a
-   * folder.
-   */
   | {
       readonly kind: "copy";
+      /** The stage that has the sources, or null for the context. */
       readonly from: Stage | null;
       readonly sources: readonly string[];
+      /** An absolute path. It ends with a slash if it is certainly a folder. */
       readonly to: string;
     }
   | {
@@ -49,14 +47,14 @@ export type BuildStep = { readonly line: number } & (
       readonly env: Variables;
       readonly workdir: string;
     }
-  /** It needs another image or a download. */
+  /** A step that needs another image or a download. */
   | { readonly kind: "foreign"; readonly text: string }
 );
 
 export interface Stage extends ImageConfig {
   /** The image at the bottom. */
   readonly base: string;
-  /** With those of the stages that it is built on. */
+  /** The steps of this stage, after those of the stages that it is built on. */
   readonly steps: readonly BuildStep[];
   /** The command of HEALTHCHECK; empty without one. */
   readonly healthCheck: string;
@@ -66,19 +64,21 @@ export const locateDockerfile = ({ context, dockerfile = "Dockerfile" }: Build):
   resolve(context, dockerfile);
 
 /**
- * The stage that is built. Its base image counts as empty, with the PATH of this machine.
- * @throws if there is none
+ * Returns the stage that is built. Its base image counts as empty, with the PATH of this machine.
+ * @throws if the file is not text or has no such stage
  */
 export function readDockerfile(build: Build): Stage {
   const { DockerfileParser } = loadParser();
   const file = locateDockerfile(build);
+  const content = readInput(file);
+  if (/\0|\\u0000/.test(content)) throw new Error(`${file} has a null byte (expected text)`);
+
   const stages = new Map<string, Stage>();
   const globalArgs: Record<string, string> = {};
   let args: Record<string, string> = globalArgs;
+  // The current stage is known by its number, and by its name if it has one.
   let names: readonly string[] = [];
   let count = 0;
-  const content = readInput(file);
-  if (/\0|\\u0000/.test(content)) throw new Error(`${file} has a null byte (expected text)`);
   for (const instruction of DockerfileParser.parse(content).getInstructions()) {
     const stage = stages.get(names[0] ?? "");
     const variables = { ...args, ...stage?.env };
@@ -87,12 +87,15 @@ export function readDockerfile(build: Build): Stage {
         text,
         (name) => variables[name] ?? (name === "PATH" ? process.env["PATH"] : undefined),
       );
+
     let next = stage;
     if (instruction.getKeyword() === "FROM") {
       const [image = "", , name] = (instruction.getArgumentsContent() ?? "").split(/\s+/);
       const base = expandVariables(image, (one) => globalArgs[one]);
       next = stages.get(base.toLowerCase()) ?? { ...EMPTY_STAGE, base };
-      [args, names] = [{}, [String(count++), ...(name === undefined ? [] : [name.toLowerCase()])]];
+      const number = String(count++);
+      names = name === undefined ? [number] : [number, name.toLowerCase()];
+      args = {};
     } else if (instruction.getKeyword() === "ARG") {
       for (const [name, value] of readProperties(instruction, expand)) {
         const chosen = build.args?.[name] ?? value ?? globalArgs[name];
@@ -103,6 +106,7 @@ export function readDockerfile(build: Build): Stage {
     }
     if (next !== undefined) for (const name of names) stages.set(name, next);
   }
+
   const built = stages.get(build.target?.toLowerCase() ?? names[0] ?? "");
   if (built === undefined) {
     throw new Error(`${file} has no stage ${build.target ?? "(expected FROM)"}`);
@@ -110,7 +114,7 @@ export function readDockerfile(build: Build): Stage {
   return built;
 }
 
-/** Late, because most commands never need it. */
+/** Loads the parser on demand, because most commands never need it. */
 function loadParser() {
   const require = createRequire(import.meta.url);
   return require("dockerfile-ast") as typeof import("dockerfile-ast");
@@ -128,7 +132,7 @@ const EMPTY_STAGE: Stage = {
 };
 
 interface Scope {
-  /** By number and by name. */
+  /** The stages so far, by number and by name. */
   readonly stages: ReadonlyMap<string, Stage>;
   readonly variables: Variables;
   readonly expand: (text: string) => string;
@@ -144,6 +148,7 @@ function applyInstruction(
   const add = (step: BuildStep): Stage => ({ ...stage, steps: [...stage.steps, step] });
   const list = readList(text);
   const words = list ?? ["/bin/sh", "-c", text.startsWith("<<") ? `sh -e ${text}` : text];
+
   switch (instruction.getKeyword()) {
     case "ENV": {
       const added = readProperties(instruction, expand).map(
@@ -163,6 +168,7 @@ function applyInstruction(
       if (from === undefined || /^(?:<<|\w+:\/\/)/.test(text)) {
         return add({ kind: "foreign", line, text });
       }
+
       const paths = (list ?? split(text)).map(expand);
       const isFolder = paths.length > 2 || /(?:\/|^\.|\/\.)$/.test(paths.at(-1) ?? "");
       const to = `${posix.resolve(stage.workdir, paths.at(-1) ?? ".")}${isFolder ? "/" : ""}`;
@@ -183,20 +189,20 @@ function applyInstruction(
   }
 }
 
-/** `texts`: such as 80, 80/tcp and 53/udp. */
+/** Picks the TCP ports from texts such as 80, 80/tcp and 53/udp. */
 export const readTcpPorts = (texts: readonly string[]): readonly number[] =>
   texts
     .filter((text) => /^\d+(?:-\d+)?(?:\/tcp)?$/.test(text))
     .map((text) => Number.parseInt(text, 10))
     .filter((port) => port > 0 && port < 2 ** 16);
 
-/** Null: the text is in shell form. */
+/** Reads arguments that are written as a JSON list. Returns null if they are in shell form. */
 function readList(text: string): readonly string[] | null {
   const list = parseJson(text);
   return Array.isArray(list) && list.every((word) => typeof word === "string") ? list : null;
 }
 
-/** Of ARG and ENV. */
+/** Reads the names and values of an ARG or ENV instruction. */
 const readProperties = (instruction: Instruction, expand: Scope["expand"]) =>
   (instruction instanceof loadParser().PropertyInstruction ? instruction.getProperties() : []).map(
     (property) => {

@@ -1,9 +1,12 @@
 /** Replaces variables as Compose files and Dockerfiles do. */
 
-/** `hasDefault`: the text says what holds without the variable. Undefined: it is not set. */
+/**
+ * Returns the value of a variable, or undefined if it is not set. `hasDefault` is true where the
+ * text says what holds without the variable.
+ */
 export type LookUp = (name: string, hasDefault: boolean) => string | undefined;
 
-/** Up to three levels of braces. */
+/** Matches $$ or a variable, with up to three levels of braces. */
 const VARIABLE =
   /\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?[-+?])((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*))?\})/g;
 
@@ -22,6 +25,7 @@ export function expandVariables(
   return text.replace(VARIABLE, (_, plain?: string, braced?: string, operator = "", word = "") => {
     const name = plain ?? braced;
     if (name === undefined) return "$";
+
     const given = lookUp(name, operator !== "");
     const isSet = given !== undefined && (given !== "" || !operator.startsWith(":"));
     const expandWord = (): string => expandVariables(word, lookUp, onValue);
@@ -31,6 +35,7 @@ export function expandVariables(
         `${name} is required${word === "" ? "" : `: ${word}`} (set it with --set ${name}=VALUE)`,
       );
     }
+
     const value = isSet ? given : expandWord();
     onValue(name, value);
     return value;
