@@ -44,9 +44,9 @@ export interface AdapterClientOptions {
   readonly mapping?: TxnMapping | null;
   /** The operations of a custom workload. */
   readonly operations?: OperationKinds;
-  /** Only if the library of the client renews its locks. */
+  /** Given only if the library of the client renews its locks. */
   readonly locks?: HeldLocks;
-  /** Only for the workload `jobs`: the length of a lease, ms. */
+  /** The length of a lease in ms. Given only for the workload `jobs`. */
   readonly jobLeaseMs?: number;
   /** Default: keys and values are sent as they are. */
   readonly encoding?: Encoding;
@@ -62,19 +62,21 @@ export interface AdapterClientOptions {
    */
   readonly onUncaught: (message: string) => void;
   /**
-   * Called after each request of a template. `operation`: the index of its invocation in the
+   * Called after each request of a template. `operation` is the index of its invocation in the
    * history, if it has one.
    */
   readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
 }
 
 /**
- * Nodes that are down or refuse operations answer at once. Their clients would take most operations
- * from the others. checker/run/samples.ts allows for this pause.
+ * The pause after a refusal. Nodes that are down or refuse operations answer at once, so without it
+ * their clients would take most operations from the others. checker/run/samples.ts allows for it.
  */
 const REFUSED_DELAY_MS = 200;
 const REFUSALS: ReadonlySet<ErrorName> = new Set(["not-leader", "unreachable", "reset", "error"]);
 const ERROR_LENGTH_MAX = 2_000;
+/** How much of an error message is searched for secrets, before it is cut to its final length. */
+const SEARCHED_LENGTH_MAX = 10_000;
 const CONNECT_TIMEOUT_MS = 10_000;
 const PLAIN = new Encoding();
 
@@ -107,7 +109,8 @@ export class AdapterClient implements Client {
   }
 
   async connect(): Promise<OpenedClient> {
-    const opened = (this.#opened ??= this.#open());
+    this.#opened ??= this.#open();
+    const opened = this.#opened;
     if (opened.connected !== null) {
       await awaitConnected(opened.connected, this.#time).catch((error: unknown) => {
         // The next operation connects again.
@@ -142,6 +145,7 @@ export class AdapterClient implements Client {
     // A read-only transaction has no effect, whatever its outcome.
     const isRead =
       steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
+
     const { abort, options } = this.#createOptions(onExchange?.bind(null, operation), onRedirect);
     let cancelTimeout = (): void => undefined;
     try {
@@ -152,6 +156,7 @@ export class AdapterClient implements Client {
           : transact(client, steps, encoding.prefix, abort.signal).then(
               (results) => mapping?.result(op.f, op.value, results) ?? null,
             );
+
       const isWatched = !isRead && operation !== undefined && this.#countWrite(op.f);
       const result = await new Promise<Json | void>((resolve, reject) => {
         this.#fail = reject;
@@ -164,6 +169,7 @@ export class AdapterClient implements Client {
           reject,
         );
       });
+
       const value = result ?? null;
       if (isNestedTooDeeply(value)) {
         throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
@@ -174,12 +180,15 @@ export class AdapterClient implements Client {
       // A probe is not part of the history, so it only fails.
       if (error instanceof ClientMistake && operation !== undefined) throw error;
       const name = toErrorName(error);
-      // A delete found nothing. A stale node may have ignored it, or may pass it on to nodes that
-      // have the key. A node that knows the latest write has had nothing to do.
-      if (name === "mismatch" && steps === null && op.f === "write" && op.value === null) {
+
+      // A delete found nothing. A node that knows the latest write had nothing to do, so the delete
+      // failed. A stale node may have ignored it, or may pass it on to nodes that have the key.
+      const isDelete = steps === null && op.f === "write" && op.value === null;
+      if (name === "mismatch" && isDelete) {
         const type = this.#options.isFresh === true ? "fail" : "info";
         return { type, value: null, node: home, error: describeError(error) };
       }
+
       // A late reply on this client could be taken for the reply to the next operation.
       if (!(error instanceof DefiniteError)) this.close();
       if (REFUSALS.has(name)) await sleep(REFUSED_DELAY_MS, this.#time);
@@ -238,9 +247,9 @@ export class AdapterClient implements Client {
   }
 
   /**
-   * Returns whether to watch this call, which is too slow for all of them. The first call may wait
-   * for a connection, so it is the second one. Libraries for locks and jobs work in the background
-   * by design.
+   * Counts a write, and returns whether to check that it waits for its reply. The check is too slow
+   * for every call, and the first call may wait for a connection, so it is done for the second.
+   * Libraries for locks and jobs are exempt, because they work in the background by design.
    */
   #countWrite(f: string): boolean {
     const { checksWaiting = false, locks, jobLeaseMs } = this.#options;
@@ -263,7 +272,8 @@ export class AdapterClient implements Client {
     if (leaseMs !== undefined && !isOfKey) {
       return performJob(client, op, `${encoding.prefix}jobs`, { ...options, leaseMs });
     }
-    return (operations === undefined ? performBuiltIn : perform)(client, op, encoding, options);
+    if (operations === undefined) return performBuiltIn(client, op, encoding, options);
+    return perform(client, op, encoding, options);
   }
 
   #open(): OpenedClient {
@@ -277,6 +287,7 @@ export class AdapterClient implements Client {
       );
       this.close();
     };
+
     const client = this.#run(onError, this.#options.open);
     const connected =
       client.connect === undefined ? null : this.#run(onError, () => client.connect?.() ?? null);
@@ -287,7 +298,10 @@ export class AdapterClient implements Client {
 
 export class TimedOut extends Error {}
 
-/** @throws DefiniteError("unreachable"): the operation has not been sent yet */
+/**
+ * Waits for a client to connect.
+ * @throws DefiniteError("unreachable"), because the operation has not been sent yet
+ */
 export async function awaitConnected(connected: Promise<void>, time: Time): Promise<void> {
   let cancelTimeout = (): void => undefined;
   const timeout = new Promise<never>((_, reject) => {
@@ -318,12 +332,14 @@ async function transact(
     // Only the key changes, so each step keeps its type.
     return step.with(1, keyPrefix + step[1]) as unknown as MicroOp;
   });
+
   const results = await client.transact(prefixed, { signal });
   if (!Array.isArray(results) || results.length !== steps.length) {
     throw new Error(
       `invalid result of transact (expected ${steps.length} steps): ${JSON.stringify(results)}`,
     );
   }
+
   return results.map((result: Json, i) => {
     if (!Array.isArray(result)) {
       throw new Error(`invalid result of a step: ${JSON.stringify(result)}`);
@@ -347,7 +363,10 @@ function removeKeyPrefix(rows: Json | undefined, prefix: string): Json {
   );
 }
 
-/** Often a field that the response of the database lacks, for example because it is an error. */
+/**
+ * Rejects undefined. It often stands for a field that the response of the database lacks, for
+ * example because the response is an error.
+ */
 export function requireJson(value: Json | undefined): Json {
   if (value === undefined) {
     throw new Error("the client returned undefined (null means that the key does not exist)");
@@ -356,8 +375,8 @@ export function requireJson(value: Json | undefined): Json {
 }
 
 /**
- * A custom workload may use the same names for other operations. A test is refused if the client
- * lacks a method.
+ * Performs an operation of a built-in workload. These are kept apart because a custom workload may
+ * use the same names for other operations. The methods exist, or the test would have been refused.
  */
 async function performBuiltIn(
   client: DatabaseClient,
@@ -366,7 +385,7 @@ async function performBuiltIn(
   options: OperationOptions,
 ): Promise<Json | void> {
   const name = encoding.prefix + (op.key ?? "");
-  // The workloads have generated the values.
+  // The casts are safe, because the workloads have generated the values.
   switch (op.f) {
     case "acquire": {
       const { owner, leaseMs } = op.value as LockRequest;
@@ -398,7 +417,8 @@ async function performBuiltIn(
     case "replay": {
       const from = op.f === "poll" ? (op.value as number) : 0;
       const messages: LogEntry[] = [];
-      for (let next = from; ; ) {
+      let next = from;
+      for (;;) {
         const entries = requireEntries(await client.readLog!(name, next, options));
         for (const entry of entries) messages.push(entry);
         const [last = -1] = entries.at(-1) ?? [];
@@ -420,7 +440,7 @@ async function holdLock(
   { f, value }: Invocation,
   { name, ...options }: OperationOptions & { readonly name: string },
 ): Promise<Json> {
-  // The workload has generated it.
+  // The cast is safe, because the workload has generated the value.
   const { owner, leaseMs } = value as LockRequest;
   if (f === "acquire") {
     return locks.acquire(client, name, { ...options, owner: String(owner), leaseMs });
@@ -436,17 +456,18 @@ async function performJob(
   queue: string,
   given: OperationOptions & { readonly leaseMs: number },
 ): Promise<Json> {
-  // The workload has generated the values.
+  // The casts are safe, because the workload has generated the values.
   if (f === "enqueue") return client.addJob!(queue, value as number, given).then(() => value);
+
   const { owner, job } = value as JobRequest;
   const options = { ...given, owner: String(owner) };
   if (f !== "take") {
-    return client[f === "renew" ? "renewJob" : "completeJob"]!(queue, job, options).then(
-      () => value,
-    );
+    const method = f === "renew" ? "renewJob" : "completeJob";
+    return client[method]!(queue, job, options).then(() => value);
   }
+
   const taken: unknown = await client.takeJob!(queue, options);
-  // As a text, it would look like a job that nobody has added.
+  // A number that is returned as text would look like a job that nobody has added.
   if (taken === null || typeof taken === "number") return taken;
   throw new Error(
     `invalid result of takeJob (expected the number of a job, or null): ${JSON.stringify(taken)}`,
@@ -454,12 +475,8 @@ async function performJob(
 }
 
 function requireEntries(entries: readonly LogEntry[]): readonly LogEntry[] {
-  if (
-    Array.isArray(entries) &&
-    entries.every((entry: Json) => isPair(entry) && Number.isSafeInteger(entry[0]))
-  ) {
-    return entries;
-  }
+  const isEntry = (entry: Json): boolean => isPair(entry) && Number.isSafeInteger(entry[0]);
+  if (Array.isArray(entries) && entries.every(isEntry)) return entries;
   throw new Error(
     `invalid result of readLog (expected [[offset, message], ...]): ${JSON.stringify(entries)}`,
   );
@@ -532,15 +549,18 @@ async function perform(
 const isPair = (value: Json): value is readonly [Json, Json] =>
   Array.isArray(value) && value.length === 2;
 
-/** As in the history: the name of the error, and its message. */
-export const describeError = (error: unknown): string =>
-  `${toErrorName(error)}: ${hideSecrets(errorMessage(error).slice(0, 10_000)).slice(0, ERROR_LENGTH_MAX)}`;
+/** Formats an error as the history records it: its name, and its message without secrets. */
+export function describeError(error: unknown): string {
+  const message = hideSecrets(errorMessage(error).slice(0, SEARCHED_LENGTH_MAX));
+  return `${toErrorName(error)}: ${message.slice(0, ERROR_LENGTH_MAX)}`;
+}
 
 function toErrorName(error: unknown): ErrorName {
   if (error instanceof DefiniteError) return error.error;
   if (error instanceof TimedOut) return "timeout";
-  // Not definite, even for a refused connection: the client may have sent part of the operation
-  // over another one.
+
+  // Other errors are not definite, even a refused connection: the client may have sent part of the
+  // operation over another one.
   const code = error instanceof Error && "code" in error ? error.code : null;
   return code === "ECONNRESET" || code === "EPIPE" || code === "ECONNREFUSED" ? "reset" : "error";
 }

@@ -19,11 +19,12 @@ import { fillLaunchTemplate, resolveNode } from "../cluster/node-definition.js";
 import { shorten } from "../core/exchange-text.js";
 import type { Log } from "../core/log.js";
 
+/** The pause between attempts doubles from the first to the longest. */
 const PAUSE_MS = { first: 100, longest: 2000 };
 
 /**
- * Its texts in the form whose placeholders can be filled. Of a request: `args` are path and body,
- * and `env` the headers.
+ * Puts the texts of a step into a launch template, so that their placeholders can be filled. For a
+ * request, `args` holds the path and the body, and `env` the headers.
  */
 export function toLaunchTemplate(
   step: AfterStart,
@@ -44,14 +45,15 @@ export interface AfterStartOptions {
   readonly withinMs: number;
   readonly log?: Log;
   /**
-   * Called once, with the problem, if it has not succeeded within that time. The attempts go on
-   * unless it throws.
+   * Called once, with the problem, if the step has not succeeded within `withinMs`. The attempts go
+   * on unless this throws.
    */
   readonly onLate: (problem: string) => void;
 }
 
 /**
- * Repeats it until it succeeds, because a store may refuse it during an election or a partition.
+ * Repeats the step until it succeeds, because a store may refuse it during an election or a
+ * partition.
  */
 export async function runAfterStart(
   definition: ClusterDefinition,
@@ -64,11 +66,8 @@ export async function runAfterStart(
   log?.(`running afterStart of ${node.name}`, "command" in step ? {} : { path: step.path });
 
   let lateMs = performance.now() + withinMs;
-  for (
-    let pauseMs = PAUSE_MS.first;
-    !signal.aborted;
-    pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest)
-  ) {
+  let pauseMs = PAUSE_MS.first;
+  while (!signal.aborted) {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(Math.ceil(withinMs))]);
     const attempt =
       "command" in step
@@ -86,10 +85,11 @@ export async function runAfterStart(
       );
     }
     await sleep(pauseMs, null, { signal }).catch(() => null);
+    pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest);
   }
 }
 
-/** Resolves with the problem; null: there was none. */
+/** Resolves with the problem, or with null if the command succeeded. */
 async function runCommand(
   launch: LaunchCommand,
   boundary: SharedBoundary | undefined,
@@ -98,7 +98,8 @@ async function runCommand(
   const { execa } = await import("execa");
   signal.throwIfAborted();
   const { file, words, options } = wrapCommand(launch, boundary);
-  // In a process group of its own, so that the programs of a script end with it.
+
+  // The command gets a process group of its own, so that the programs of a script end with it.
   const child = execa(file, words, {
     ...options,
     extendEnv: false,
@@ -108,11 +109,12 @@ async function runCommand(
     detached: true,
   });
   labelCommand(child, [launch.command, ...(launch.args ?? [])]);
+
   const end = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
     } catch {
-      // Nothing of it is left.
+      // No process of the group is left.
     }
   };
   signal.addEventListener("abort", end);
@@ -121,12 +123,14 @@ async function runCommand(
   signal.removeEventListener("abort", end);
   process.off("exit", end);
   end();
+
   if (!failed) return null;
   const status =
     exitCode === undefined ? (originalMessage ?? "did not end") : `exit code ${exitCode}`;
   return `${launch.command}: ${status} ${all.trim().split("\n").slice(-3).join(" ")}`;
 }
 
+/** Resolves with the problem, or with null if the request succeeded. */
 async function send(
   { method = "POST", to }: Exclude<AfterStart, LaunchCommand>,
   { args: [path, body = ""] = [], env = {} }: LaunchCommand,
@@ -137,6 +141,7 @@ async function send(
   const type =
     parseJson(body) === undefined ? "application/x-www-form-urlencoded" : "application/json";
   const headers = { "content-type": type, "content-length": Buffer.byteLength(body), ...env };
+
   const reply = await new Promise<IncomingMessage>((onReply, onError) => {
     request({ host, port, method, path, headers, signal, agent: false }, onReply)
       .on("error", onError)

@@ -24,6 +24,7 @@ import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./defi
 const READY_TIMEOUT_MS = 3_000;
 const STATE_TIMEOUT_MS = 500;
 const COMMAND_TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 100;
 
 /** The action that reverts another one. */
 const REVERTING: { readonly [action in NodeAction]?: NodeAction } = {
@@ -37,28 +38,22 @@ export class AttachedCluster implements TestCluster {
   readonly system: System;
   readonly #database: DatabaseDefinition;
   #files: NodeFiles | undefined;
-  /** By action and node: runs the command that reverts a fault if kvtest ends before. */
+  /** The commands that revert the faults in effect if kvtest ends first, by action and node. */
   readonly #reverting = new Map<string, EndCommand>();
 
   private constructor(nodes: readonly NamedAddress[], database: DatabaseDefinition) {
     this.nodes = nodes;
     this.#database = database;
+    this.system = { targets: nodes.map((node) => this.#createTarget(node)) };
+
     const { leader } = database;
-    this.system = {
-      targets: nodes.map((node) => this.#createTarget(node)),
-      ...(leader === undefined
-        ? {}
-        : {
-            leader: () =>
-              runForeignCode(ignoreLaterErrors, async () =>
-                typeof leader === "string" ? leader : leader(nodes),
-              ),
-          }),
-    };
+    if (leader === undefined) return;
+    const findLeader = async () => (typeof leader === "string" ? leader : leader(nodes));
+    this.system = { ...this.system, leader: () => runForeignCode(ignoreLaterErrors, findLeader) };
   }
 
   /**
-   * `openFiles`: those of client programs.
+   * Connects to the nodes and prepares them. `openFiles` opens the files of client programs.
    *
    * @throws NodeStartError if a node does not answer, or the nodes have not formed a cluster
    */
@@ -72,6 +67,7 @@ export class AttachedCluster implements TestCluster {
       (name, i): NamedAddress => ({ name, ...parseEndpoint(endpoints[i] ?? "") }),
     );
     const cluster = new AttachedCluster(nodes, database);
+
     const problems = await Promise.all(
       nodes.map(async ({ host, port }) => {
         const problem = await explainNotReady(
@@ -86,6 +82,7 @@ export class AttachedCluster implements TestCluster {
     if (!(await cluster.isFormed())) {
       throw new NodeStartError("the nodes have not formed a cluster");
     }
+
     await runForeignCode(ignoreLaterErrors, () => database.prepare?.(nodes));
     cluster.#files = await openFiles?.();
     return cluster;
@@ -122,6 +119,7 @@ export class AttachedCluster implements TestCluster {
         ? null
         : fillTemplate(commands[action], { name, host, port: String(port) });
     let last: NodeAction = "start";
+
     const actions = (["kill", "start", "pause", "resume"] as const).flatMap((action) => {
       const command = commandFor(action);
       if (command === null) return [];
@@ -134,9 +132,12 @@ export class AttachedCluster implements TestCluster {
           labelCommand(atEnd.shell, `the command to ${key} if kvtest ends`.split(" "));
           this.#reverting.set(key, atEnd);
         }
+
         await runCommand(`the command to ${action} ${name}`, command);
         last = action;
         if (revertingAction !== undefined) return;
+
+        // This action has reverted a fault, so nothing is left to revert at the end.
         if (action === "start") await this.#awaitReady(name);
         // A restarted node is not paused any more.
         for (const reverted of action === "start" ? ["start", "resume"] : [action]) {
@@ -146,6 +147,7 @@ export class AttachedCluster implements TestCluster {
       };
       return [[action, act] as const];
     });
+
     return {
       name,
       ...Object.fromEntries(actions),
@@ -163,7 +165,7 @@ export class AttachedCluster implements TestCluster {
   async #awaitReady(name: string): Promise<void> {
     const withinMs = this.#database.readyWithinMs ?? COMMAND_TIMEOUT_MS;
     const ready = async () => ((await this.isResponding(name, READY_TIMEOUT_MS)) ? true : null);
-    if ((await poll(withinMs, ready, REAL_TIME, 100)) === null) {
+    if ((await poll(withinMs, ready, REAL_TIME, POLL_INTERVAL_MS)) === null) {
       throw new Error(`${name} does not answer after its start command`);
     }
   }
@@ -188,8 +190,8 @@ export class AttachedCluster implements TestCluster {
 }
 
 /**
- * Removes the keys of a run from a running cluster. Returns a warning if they stay; null: they are
- * gone, or it is not attached.
+ * Removes the keys of a run from a running cluster. Returns a warning if they stay, and null if
+ * they are gone or the cluster is not attached.
  */
 export async function removeOwnKeys(
   { attach, cleanUp }: DatabaseDefinition,
@@ -197,6 +199,7 @@ export async function removeOwnKeys(
 ): Promise<string | null> {
   if (attach === undefined) return null;
   let why = "its definition has no cleanUp";
+
   for (const [i, endpoint] of cleanUp === undefined ? [] : attach.endpoints.entries()) {
     const node = { name: `n${i + 1}`, ...parseEndpoint(endpoint) };
     try {
@@ -213,27 +216,22 @@ export async function removeOwnKeys(
   return `the keys that begin with ${prefix} stay in the database: ${why}`;
 }
 
-/** `host:port`, validated with the definition. */
+/** Splits `host:port`. The text was validated with the definition. */
 function parseEndpoint(text: string): { readonly host: string; readonly port: number } {
   const at = text.lastIndexOf(":");
   return { host: text.slice(0, at), port: Number(text.slice(at + 1)) };
 }
 
-/** The command may have a password in any place, so the error and the log name it only as `what`. */
+/**
+ * The command may have a password in any place, so the error and the log name it only as `what`.
+ */
 const runCommand = (what: string, command: string): Promise<void> =>
   new Promise((resolve, reject) => {
-    const child = execFile(
-      "sh",
-      ["-c", command],
-      { timeout: COMMAND_TIMEOUT_MS },
-      (error, _, stderr) =>
-        error === null
-          ? resolve()
-          : reject(
-              new Error(
-                `${what} failed (${error.code ?? error.signal}): ${hideSecrets(stderr.trim())}`,
-              ),
-            ),
-    );
+    const options = { timeout: COMMAND_TIMEOUT_MS };
+    const child = execFile("sh", ["-c", command], options, (error, _, stderr) => {
+      if (error === null) return resolve();
+      const status = error.code ?? error.signal;
+      reject(new Error(`${what} failed (${status}): ${hideSecrets(stderr.trim())}`));
+    });
     labelCommand(child, what.split(" "));
   });

@@ -28,7 +28,7 @@ import {
 import { hasContainers, resolveLaunchCommand } from "../cluster/node-definition.js";
 
 export interface ChosenPrograms {
-  /** Starts the chosen programs. */
+  /** The definition, changed so that it starts the chosen programs. */
   readonly definition: DatabaseDefinition;
   readonly image: ContainerImage | null;
   /** For the user: where the programs of containers come from. */
@@ -41,10 +41,12 @@ const PATH = [
 ].join(delimiter);
 
 /**
- * Changes PATH, which nodes and client programs inherit, until the next call. `say` is called
- * before anything that can take long. `context`: the folder whose Dockerfile is built if the image
- * cannot be pulled.
- * @throws ProgramError
+ * Chooses the programs of a database. It changes PATH, which nodes and client programs inherit,
+ * until the next call.
+ *
+ * @param say called before anything that can take long
+ * @param context the folder whose Dockerfile is built if the image cannot be pulled
+ * @throws ProgramError if the directory or the image does not provide the programs
  */
 export async function choosePrograms(
   definition: DatabaseDefinition,
@@ -54,6 +56,7 @@ export async function choosePrograms(
   const { bin, image: name, attach } = definition;
   process.env["PATH"] = PATH;
   findProgramsWith(null);
+
   if (bin !== undefined) {
     if (statSync(bin, { throwIfNoEntry: false })?.isDirectory() !== true) {
       throw new ProgramError(`${bin} is not a directory with programs`);
@@ -61,6 +64,7 @@ export async function choosePrograms(
     process.env["PATH"] = `${resolve(bin)}${delimiter}${PATH}`;
     requireProgramsIn(bin, definition);
   }
+
   if (hasContainers(definition) && attach === undefined) {
     if (name !== undefined) {
       throw new ProgramError(`${name}: the containers of ${definition.name} have their own images`);
@@ -70,14 +74,13 @@ export async function choosePrograms(
   if (bin !== undefined || name === undefined || attach !== undefined) {
     return { definition, image: null };
   }
+
   const image = await openImage(name, say).catch((error: unknown) => {
-    if (
-      !(error instanceof ProgramError) ||
-      context === undefined ||
-      !existsSync(locateDockerfile({ context }))
-    ) {
-      throw error;
-    }
+    const canBuild =
+      error instanceof ProgramError &&
+      context !== undefined &&
+      existsSync(locateDockerfile({ context }));
+    if (!canBuild) throw error;
     say(
       `${name} was not pulled (${error.message}), so the Dockerfile beside the definition is built instead`,
     );
@@ -95,7 +98,10 @@ export const exportChoices = (): { readonly [name: string]: string } => ({
   ...exportImages(),
 });
 
-/** Otherwise the version on PATH would be tested in place of the one that the user means. */
+/**
+ * Checks that the directory has the programs. Otherwise the version on PATH would be tested in
+ * place of the one that the user means.
+ */
 function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinition): void {
   const commands = programs
     .map(({ command }) => command)
@@ -104,15 +110,15 @@ function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinit
   if (commands.length > 0 && present.length === 0) {
     throw new ProgramError(`--db-bin ${dir}: expected a directory with ${commands.join(" or ")}`);
   }
-  if (
-    commands.length === 0 &&
-    !readdirSync(dir).some((file) => findExecutable(file) === resolve(dir, file))
-  ) {
+
+  const isProgram = (file: string): boolean => findExecutable(file) === resolve(dir, file);
+  if (commands.length === 0 && !readdirSync(dir).some(isProgram)) {
     throw new ProgramError(
       `--db-bin ${dir}: expected a directory with the programs of ${name}, but it has none`,
     );
   }
-  const skipped = present.find((command) => findExecutable(command) !== resolve(dir, command));
+
+  const skipped = present.find((command) => !isProgram(command));
   if (skipped !== undefined) {
     throw new ProgramError(
       `--db-bin ${dir}: ${skipped} is not executable (chmod +x ${join(dir, skipped)})`,
@@ -130,14 +136,16 @@ function startFromImage(definition: DatabaseDefinition, image: ContainerImage): 
       `${image.name}: the definition of ${name} does not list its programs (expected programs)`,
     );
   }
+
   const missing = commands.filter((command) => findInImage(image, command) === null);
   if (missing.length > 0) {
     throw new ProgramError(`${image.name} does not contain ${missing.join(", ")}`);
   }
+
   findProgramsWith((command) => findInImage(image, command));
   return {
     ...definition,
-    // `start` below has their commands.
+    // The nodes lose their own `start`, because the function below resolves their commands.
     nodes:
       definition.nodes &&
       Object.fromEntries(
@@ -170,16 +178,16 @@ export function listProgramFiles(
     (one) => one ?? [],
   );
   const from = resolve(cwd, launch?.cwd ?? ".");
-  const named = commands.flatMap((one) => [
-    ...[one.command ?? "", ...(("args" in one && one.args) || [])].map((word) =>
-      resolve(from, word),
-    ),
-    (bin === undefined ? findProgram(one.command ?? "") : resolve(bin, one.command ?? "")) ?? "",
-  ]);
+  const named = commands.flatMap((one) => {
+    const command = one.command ?? "";
+    const args = ("args" in one && one.args) || [];
+    const program = bin === undefined ? findProgram(command) : resolve(bin, command);
+    return [...[command, ...args].map((word) => resolve(from, word)), program ?? ""];
+  });
   return [...named, ...files.map((file) => resolve(from, file))];
 }
 
-/** The function may write to the node's directory. */
+/** Calls a `start` function with a temporary data directory, because it may write there. */
 function askForCommand(start: (node: NodeSpec) => LaunchCommand): LaunchCommand | null {
   const dataDir = mkdtempSync(join(tmpdir(), "kvtest-"));
   try {

@@ -24,6 +24,7 @@ export function checkResult(f: string, result: unknown, isRead: boolean): void {
       `${f} returned nothing (expected what it has read, or null if it found nothing)`,
     );
   }
+
   const found = findNonJson(result);
   if (found === null) return;
   const hint =
@@ -41,17 +42,14 @@ function findNonJson(value: unknown): string | null {
   if (typeof value !== "object" || value === null || "toJSON" in value) return null;
   const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
   if (kind !== "Object" && kind !== "Array") return `a ${kind}`;
-  return (
-    Object.values(value)
-      .map(findNonJson)
-      .find((found) => found !== null) ?? null
-  );
+  const findings = Object.values(value).map(findNonJson);
+  return findings.find((found) => found !== null) ?? null;
 }
 
 /**
- * Calls a write. No reply can arrive before the event loop goes on. So a write that succeeds
- * sooner, while a promise that it has created is still pending, did not wait for its request. A
- * client with blocking calls leaves no such promise.
+ * Calls a write, and checks that it waits for its reply. No reply can arrive before the event loop
+ * goes on. So a write that succeeds sooner, while a promise that it has created is still pending,
+ * did not wait for its request. A client with blocking calls leaves no such promise.
  *
  * @throws ClientMistake
  */
@@ -65,16 +63,19 @@ export async function requireWaiting<Result>(
     init: (promise) => void (isInWrite.getStore() && pending.add(promise)),
     settled: (promise) => void pending.delete(promise),
   });
+
   const done = isInWrite.run(true, write);
   let hasSucceeded = false;
   done.then(
     () => (hasSucceeded = true),
     () => undefined,
   );
+
   // A tick that is requested by a microtask runs after all microtasks, and before any I/O.
   await new Promise((resolve) => queueMicrotask(() => process.nextTick(resolve)));
   stopWatching();
   isInWrite.disable();
+
   if (!hasSucceeded || pending.size === 0) return done;
   throw new ClientMistake(
     `${f} returned before its request was answered (an await or a return is missing; if that is intended, set preflight: false)`,

@@ -34,7 +34,7 @@ export interface DefinitionSource {
   /** Where its nodes and client programs start, unless it says otherwise. */
   readonly cwd: string;
   /**
-   * The file and line of a field of the definition, such as "db.yaml:4". Absent: it has no file.
+   * Finds the file and line of a field, such as "db.yaml:4". Absent if the definition has no file.
    */
   readonly locate?: (field: readonly string[]) => string;
 }
@@ -42,9 +42,9 @@ export interface DefinitionSource {
 /** A definition with its settings applied. */
 export interface ChosenDatabase extends Omit<DefinitionSource, "definition"> {
   readonly definition: DatabaseDefinition;
-  /** As they are recorded. */
+  /** The settings as the run records them, with secrets hidden. */
   readonly settings: { readonly [name: string]: string };
-  /** The variables among them that the definition does not mention. */
+  /** The settings that become variables although the definition does not mention them. */
   readonly undeclared: readonly string[];
   /** Whether its image is that of a user's definition, and not one that `--db-image` asks for. */
   readonly hasOwnImage: boolean;
@@ -53,7 +53,9 @@ export interface ChosenDatabase extends Omit<DefinitionSource, "definition"> {
 /** A value that a shell or an interpreter cannot take for code, an option or a path. */
 export const PLAIN_VALUE = /^(?:\w[\w.+-]{0,99}|-[\d.]+|)$/;
 
-/** Null after adding problems. */
+const RECORDED_LENGTH_MAX = 100;
+
+/** Applies settings and placement to a definition. Returns null if it has added to `problems`. */
 export function applySettings(
   { definition: written, ...source }: DefinitionSource,
   given: Given,
@@ -78,6 +80,7 @@ export function applySettings(
     }
   }
   if (problems.length > before) return null;
+
   showValues(Object.values(texts));
   const parsed = parseDefinition({
     ...(isPreset ? written.create(values) : written),
@@ -93,6 +96,7 @@ export function applySettings(
     problems.push(...expanded.problems);
     return null;
   }
+
   const { definition } = expanded.value;
   // What comes from a Compose file or a setting must be as valid as what was written.
   const { notes: _, ...translated } = definition;
@@ -101,15 +105,16 @@ export function applySettings(
     problems.push(...again.problems);
     return null;
   }
+
   addSecrets(texts, "named");
   const recorded = Object.entries(isPreset ? texts : expanded.value.settings)
     .filter(
       ([name, value]) => Object.hasOwn(texts, name) || (value !== "" && PLAIN_VALUE.test(value)),
     )
-    .map(
-      ([name, value]) =>
-        [name, isSecretName(name) ? HIDDEN : hideSecrets(value).slice(0, 100)] as const,
-    );
+    .map(([name, value]) => {
+      const shown = isSecretName(name) ? HIDDEN : hideSecrets(value).slice(0, RECORDED_LENGTH_MAX);
+      return [name, shown] as const;
+    });
   return {
     ...source,
     definition: bin === undefined ? definition : { ...definition, bin },
@@ -121,6 +126,9 @@ export function applySettings(
 
 const DEFAULT_NODES = 3;
 
+/**
+ * Chooses the names of the nodes and their network. Adds the options that conflict to `problems`.
+ */
 export function placeNodes(
   definition: DatabaseDefinition,
   placement: Placement,
@@ -128,12 +136,14 @@ export function placeNodes(
 ): Pick<ConfiguredDatabase, "nodes" | "network"> {
   const { name, attach, bin, image, run = {} } = definition;
   const isOnHosts = placement.network === "hosts";
-  const refuse = (isWrong: boolean, problem: string): void =>
-    void (isWrong && problems.push(problem));
+  const refuse = (isWrong: boolean, problem: string): void => {
+    if (isWrong) problems.push(problem);
+  };
   refuse(
     placement.simulated === true,
     `--simulate applies to the reference store only, not to ${name} (--db reference selects it)`,
   );
+
   const unattachable = {
     "--hosts": isOnHosts || undefined,
     "--db-bin": placement.bin,
@@ -153,6 +163,7 @@ export function placeNodes(
     placement.bin !== undefined && placement.image !== undefined,
     "--db-bin cannot be combined with --db-image",
   );
+
   const named = attach
     ? nameNodes(attach.endpoints.length)
     : definition.nodes && listNodes(definition, "replica", "router");
@@ -168,6 +179,7 @@ export function placeNodes(
       "--datacenters cannot be combined with named nodes",
     );
   }
+
   const usual = parseValue(
     `run.nodes of ${name}`,
     run["nodes"],
@@ -176,6 +188,7 @@ export function placeNodes(
   );
   const nodes = named ?? placement.nodes ?? nameNodes(usual ?? DEFAULT_NODES);
   problems.push(...findNodeProblems(definition, nodes));
+
   const needsThisMachine =
     nodes.some((node) => resolveNode(definition, node).port !== undefined) ||
     hasContainers(definition) ||
@@ -185,6 +198,7 @@ export function placeNodes(
     isOnHosts && needsThisMachine,
     "--hosts cannot be combined with compose, port, ports or helpers in the definition",
   );
+
   for (const field of ["clientNodes", "writeNodes"] as const) {
     const some = definition[field] ?? [];
     const unknown = some === "leader" ? [] : some.filter((node) => !nodes.includes(node));
@@ -193,6 +207,7 @@ export function placeNodes(
       invalidValue(field, unknown.join(","), `expected some of ${nodes.join(", ")}`),
     );
   }
+
   let required: "links" | "namespaces" | "direct" | "hosts" | undefined;
   if (attach) required = "direct";
   else if (isOnHosts) required = "hosts";
@@ -220,10 +235,10 @@ export function describeDefinitionSupport(
   const { attach, leader, membership, maintain, clientNodes = nodes } = definition;
   const findsLeaderByWrites = leader === undefined && isLeaderFoundByWrites(definition);
   const hasLeader = leader !== undefined || findsLeaderByWrites;
-  const more: FaultKind[] = [
-    ...(membership !== undefined && nodes.length > 1 ? (["remove", "add"] as const) : []),
-    ...(maintain === undefined ? [] : (["maintenance"] as const)),
-  ];
+  const more: FaultKind[] = [];
+  if (membership !== undefined && nodes.length > 1) more.push("remove", "add");
+  if (maintain !== undefined) more.push("maintenance");
+
   const actions = NODE_ACTIONS.filter((action) => attach?.commands?.[action] !== undefined);
   const isAddressed = (f: string): boolean => nodes.length === 1 || addressesNode(definition, f);
   let addressedNodes: DatabaseSupport["clientNodes"] = "some";
@@ -284,14 +299,20 @@ export function describePromises(
   };
 }
 
-/** Data that was synced and is then destroyed can only come back from a majority of other nodes. */
+/**
+ * Lists the faults that the database is not expected to survive. Data that was synced and is then
+ * destroyed can only come back from a majority of other nodes.
+ */
 function listUnpromised(
   { membership, campaign }: DatabaseDefinition,
   nodes: readonly string[],
 ): NonNullable<TestSpec["unpromised"]> {
-  // A wiped member is replaced through the database's own interface.
-  const survived =
-    nodes.length > 2 ? [...(campaign?.withFaults ?? []), ...(membership ? ["wipe"] : [])] : [];
+  const survived: string[] = [];
+  if (nodes.length > 2) {
+    survived.push(...(campaign?.withFaults ?? []));
+    // A wiped member is replaced through the database's own interface.
+    if (membership) survived.push("wipe");
+  }
   return (["damage", "wipe"] as const).filter(
     (kind) => !survived.includes(kind === "damage" ? "file-damage" : kind),
   );

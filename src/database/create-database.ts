@@ -102,11 +102,15 @@ function configure(
 ): DefinedDatabase {
   const { definition: written, settings, isBuiltIn, cwd } = chosen;
   const { name, image, bin, attach, run: { nodes: _, network: __, ...defaults } = {} } = written;
+
   let programs: Promise<ChosenPrograms> | null = null;
-  const findPrograms = (say?: (text: string) => void): Promise<ChosenPrograms> =>
-    (programs ??= choosePrograms(written, say, chosen.hasOwnImage ? cwd : undefined));
+  const findPrograms = (say?: (text: string) => void): Promise<ChosenPrograms> => {
+    programs ??= choosePrograms(written, say, chosen.hasOwnImage ? cwd : undefined);
+    return programs;
+  };
   const listFiles = (): readonly string[] => listProgramFiles(written, cwd);
   recordInput(listFiles);
+
   return {
     chosen,
     ...placed,
@@ -135,12 +139,14 @@ function configure(
         ]);
       }
       for (const note of written.notes ?? []) say(note);
+
       // Another test may have changed PATH since the last call.
       programs = null;
       const found = await findPrograms(say).catch((error: unknown) => {
         throw error instanceof ProgramError ? refuse([error.message]) : error;
       });
       for (const note of found.notes ?? []) say(note);
+
       const missing = listMissing({
         programs: placed.network === "hosts" ? [] : written.programs,
         packages: [
@@ -149,6 +155,7 @@ function configure(
         ],
       });
       if (missing.length > 0) throw refuse(missing);
+
       const { version: command } = found.definition;
       const version =
         command === undefined ? null : await readVersion(command, found.image ?? undefined);
@@ -173,15 +180,16 @@ function openCluster(
 ): Promise<ReachableCluster> {
   const { test, dir, keyPrefix, observer } = context;
   const warn = observer.warning;
-  if (
+  const couldReachOwnServers =
     definition.shell !== undefined &&
     lacksAddress(definition.shell) &&
-    test.network !== "namespaces"
-  ) {
+    test.network !== "namespaces";
+  if (couldReachOwnServers) {
     throw new UsageError("invalid database:", [
       "shell: expected {host}, {port} or {nodes} in each command; without a private network, it could reach your own servers",
     ]);
   }
+
   if (definition.attach !== undefined) {
     return AttachedCluster.open(test.nodes, definition, () =>
       openFiles({ dir, project: cwd, warn }, definition, false),
@@ -197,19 +205,20 @@ function openCluster(
   });
 }
 
+/** After this many harmful shapes, further harm is taken to have another cause. */
 const HARMFUL_MAX = 5;
 
 /** What earlier clusters of this run have shown. */
 interface EarlierHarm {
   readonly harmful: readonly Remark[];
-  /** The exits that no shape explains so far. Null: no cluster was harmed. */
+  /** The exits that no shape explains so far, or null if no cluster was harmed. */
   readonly exits: readonly NodeExit[] | null;
 }
 
 /**
  * Starts the cluster and connects its clients. If a key or value of the preflight harms it, a new
  * cluster tries the shapes one by one to find out which. The run then gets a fresh cluster, and
- * goes on without that shape. `running`: the cluster of an earlier run.
+ * goes on without that shape. `running` is the cluster of an earlier run, if it is used again.
  */
 async function startUnharmed(
   chosen: ChosenDatabase,
@@ -217,7 +226,8 @@ async function startUnharmed(
   running?: ReachableCluster,
 ): Promise<StartedDatabase> {
   const canRestart = chosen.definition.attach === undefined && context.hosts === undefined;
-  for (let earlier: EarlierHarm = { harmful: [], exits: null }; ; ) {
+  let earlier: EarlierHarm = { harmful: [], exits: null };
+  for (;;) {
     // The harm to an earlier cluster must reach the verdict, so a later start is never cancelled.
     const cluster =
       earlier.exits === null
@@ -232,18 +242,18 @@ async function startUnharmed(
     );
     const exits = [...(earlier.exits ?? []), ...(started.exits ?? [])];
     if (harm === null) return { ...started, exits, reconnect };
+
     // Harm that no shape explains, or that follows ever more of them, has another cause. The run
     // judges what is left of the cluster.
     const hasOtherCause =
       (harm.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
-    if (
+    const isFinal =
       !canRestart ||
       hasOtherCause ||
       isDiskFull(context.dir, [harm.why]) ||
-      READ_ONLY.test(harm.why)
-    ) {
-      return { ...started, exits, reconnect };
-    }
+      READ_ONLY.test(harm.why);
+    if (isFinal) return { ...started, exits, reconnect };
+
     await cluster.stop();
     rmSync(join(context.dir, "data"), { recursive: true, force: true });
     const found = harm.shape === null ? [] : [{ what: harm.shape, why: harm.why }];
@@ -252,8 +262,9 @@ async function startUnharmed(
 }
 
 /**
- * Runs the preflight on a cluster that is ready, and makes its clients. They wait in its time.
- * @throws DefinitionError
+ * Runs the preflight on a cluster that is ready, and makes its clients. Their timeouts use the
+ * cluster's clock.
+ * @throws DefinitionError if the preflight shows that the definition is wrong
  */
 export async function connectClients(
   cluster: ReachableCluster,
@@ -264,6 +275,7 @@ export async function connectClients(
   const { definition, cwd } = chosen;
   const { time } = cluster;
   const { test, keyPrefix, failedShapes = [] } = context;
+
   // Workloads of users choose their own data.
   const hasShapes = test.workload.isBuiltIn && isRegister(test.workload);
   const wanted = (hasShapes ? listWantedShapes(definition) : []).filter(
@@ -280,6 +292,7 @@ export async function connectClients(
   if (harm !== null) {
     context.observer.warning(`unusual keys and values (\`shapes: []\` sends none): ${harm.why}`);
   }
+
   const encoding = new Encoding(keyPrefix, shaped.shapes);
   const direct = {
     ...describeClients(context, cluster, { definition, cwd, encoding }),
@@ -297,6 +310,7 @@ export async function connectClients(
         : ((await cluster.system.leader?.()) ?? null),
     warn: context.observer.warning,
   });
+
   const addressed = test.nodes.length === 1 ? routed : forgetUnaddressedNodes(routed, definition);
   const {
     clients,
@@ -340,7 +354,7 @@ function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] 
   );
 }
 
-/** What a register workload sends, and what it leaves out. `tried`: what the preflight found. */
+/** Describes what a register workload sends and leaves out. `tried` is what the preflight found. */
 function describeData(
   definition: DatabaseDefinition,
   { test, failedShapes = [] }: StartContext,
@@ -354,6 +368,7 @@ function describeData(
       ? wanted.map((what) => ({ what, why: "the first requests, which try them, ended early" }))
       : [],
   };
+
   const { deleteRate, cas } = test.workload.options;
   const operations = listOperations(definition);
   const explain = (f: string, otherwise = "the workload leaves them out"): string =>
@@ -363,11 +378,17 @@ function describeData(
     wanted.length === 0
       ? ["unusual keys and values"]
       : SHAPE_NAMES.filter((one) => !wanted.includes(one));
+
+  const operationsLeftOut: Remark[] = [];
+  if (!deleteRate) {
+    const why = explain("delete", isWeak ? UNDECIDED_WITH_DELETES : undefined);
+    operationsLeftOut.push({ what: "deletes", why });
+  }
+  if (cas === false) {
+    operationsLeftOut.push({ what: "compare-and-set operations", why: explain("cas") });
+  }
   const untested: readonly Remark[] = [
-    ...(deleteRate
-      ? []
-      : [{ what: "deletes", why: explain("delete", isWeak ? UNDECIDED_WITH_DELETES : undefined) }]),
-    ...(cas === false ? [{ what: "compare-and-set operations", why: explain("cas") }] : []),
+    ...operationsLeftOut,
     ...excluded.map((what) => ({
       what,
       why: "the field shapes of the definition leaves them out",
@@ -375,7 +396,8 @@ function describeData(
     ...refused,
     ...failedShapes.map((what) => ({ what, why: "an earlier cluster has failed with them" })),
   ];
-  // One that came back changed would only repeat that, and hide other defects.
+
+  // A shape that came back changed is not sent: it would repeat that defect, and hide others.
   const failed = [...refused, ...(changed ?? []), ...harmful].map(({ what }) => what);
   return {
     shapes: wanted.filter((name) => !failed.includes(name) && !failedShapes.includes(name)),
@@ -388,22 +410,18 @@ function describeData(
 const UNDECIDED_WITH_DELETES =
   "with them, kvtest could not decide a model that is weaker than linearizable";
 
-const listOffered = ({
-  campaign: { nodes, set = {} } = {},
-  attach,
-}: DatabaseDefinition): Choices =>
-  attach !== undefined
-    ? {}
-    : {
-        ...(nodes && { nodes: nodes.map(String) }),
-        ...Object.fromEntries(
-          Object.entries(set).map(([name, values]) => [`set ${name}`, values.map(String)]),
-        ),
-      };
+/** The numbers of nodes and the settings that a definition offers to campaigns. */
+function listOffered({ campaign: { nodes, set = {} } = {}, attach }: DatabaseDefinition): Choices {
+  if (attach !== undefined) return {};
+  const settings = Object.entries(set).map(
+    ([name, values]) => [`set ${name}`, values.map(String)] as const,
+  );
+  return { ...(nodes && { nodes: nodes.map(String) }), ...Object.fromEntries(settings) };
+}
 
 /**
- * A run expects everything of a user's database that promises nothing. That is no promise, so only
- * what it states counts.
+ * Lists the guarantees of a database. If a user's database promises nothing, a run expects
+ * everything of it. But that is no promise, so only what its definition states counts here.
  */
 function listPromises({
   definition: { name, promises = {} },
@@ -438,6 +456,7 @@ function describeClients(
     typeof definition.client === "object"
       ? needs.clients.map((name) => new ClientProcesses(name))
       : [];
+
   const clients: ClusterClients = {
     homes: clientNodes === "leader" ? test.nodes : clientNodes,
     serving: clientNodes === "leader" ? "leader" : "each",
@@ -473,6 +492,7 @@ function describeClients(
       }),
     replicas: null,
   };
+
   const dump = (node: string) => {
     const client = clients.open(node, null);
     return client

@@ -9,9 +9,9 @@ import type { MicroOp } from "../../checker/base/micro-op.js";
 export interface OperationOptions {
   /** Aborted when the client's timeout expires. The operation is then indefinite. */
   readonly signal: AbortSignal;
-  /** The clients of templates call it after each request. */
+  /** Clients made from templates call this after each request. */
   readonly onExchange?: (exchange: Exchange) => void;
-  /** They call it before they repeat a request at the node to which a redirect leads. */
+  /** Clients made from templates call this before they follow a redirect to another node. */
   readonly onRedirect?: (node: string) => void;
 }
 
@@ -66,9 +66,9 @@ export interface DatabaseClient {
   watch?(prefix: string, options: WatchOptions): AsyncIterable<ChangeBatch>;
   /**
    * For the workload `lock`: takes the lock for at least `leaseMs`, without waiting for it or
-   * renewing it. Resolves with the fencing token, an integer that grows with each holder; null:
-   * there is none. Throws DefiniteError("mismatch") if it is held, and "conflict" if the attempt
-   * may have failed for another reason.
+   * renewing it. Resolves with the fencing token, an integer that grows with each holder, or with
+   * null if there is none. Throws DefiniteError("mismatch") if the lock is held, and "conflict" if
+   * the attempt may have failed for another reason.
    */
   acquireLock?(name: string, options: LeaseOptions): Promise<number | null>;
   /**
@@ -79,10 +79,10 @@ export interface DatabaseClient {
   /** Frees the lock if this owner holds it. Throws DefiniteError("mismatch") if not. */
   releaseLock?(name: string, options: LockOptions): Promise<void>;
   /**
-   * For the workload `lock`, instead of those three, if a library renews the lock by itself: takes
-   * the lock, calls `work(lost, token)` with the signal that it is lost and the fencing token if
-   * there is one, and releases it when `work` resolves. If it does not get the lock soon, it
-   * returns or throws without calling `work`.
+   * For the workload `lock`, instead of `acquireLock`, `renewLock` and `releaseLock`, if a library
+   * renews the lock by itself. Takes the lock, calls `work(lost, token)` with the signal that it is
+   * lost and the fencing token if there is one, and releases it when `work` resolves. If it does
+   * not get the lock soon, it returns or throws without calling `work`.
    *
    * @example
    * withLock: (name, work, { leaseMs }) => redlock.using([name], leaseMs, work)
@@ -102,8 +102,8 @@ export interface DatabaseClient {
     options: OperationOptions & { readonly leaseMs: number },
   ): Promise<unknown>;
   /**
-   * Takes a job for at least `leaseMs`, without waiting for one. Resolves with its number; null:
-   * none is free.
+   * Takes a job for at least `leaseMs`, without waiting for one. Resolves with its number, or with
+   * null if no job is free.
    */
   takeJob?(queue: string, options: LeaseOptions): Promise<number | null>;
   /**
@@ -131,7 +131,7 @@ export type LogEntry = readonly [offset: number, message: Json];
 
 /** Passed to the methods for locks and jobs. */
 export interface LockOptions extends OperationOptions {
-  /** Different for each holder. */
+  /** A name that is different for each holder. */
   readonly owner: string;
 }
 
@@ -148,8 +148,8 @@ export interface LossSignal {
 /** Passed to `watch`. */
 export interface WatchOptions {
   /**
-   * The token of a batch, possibly from another node: continue with the change after it. Null:
-   * begin now.
+   * The token of a batch, possibly from another node. The stream continues with the change after
+   * that batch. With null it begins now.
    */
   readonly after: Json;
   /** Aborted when the stream must be closed. */
@@ -172,8 +172,12 @@ export type DefiniteErrorName = {
 export class DefiniteError extends Error {
   readonly error: DefiniteErrorName;
 
+  /**
+   * @param error why the operation had no effect, such as "mismatch" or "conflict"
+   * @param message the text that the history records
+   */
   constructor(error: DefiniteErrorName, message: string) {
-    // It is an answer, which comes thousands of times a second. Nobody sees its stack.
+    // No stack is captured: this is an answer that may come thousands of times a second.
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;
     super(message);
@@ -194,7 +198,7 @@ export const fillTemplate = (
 
 /**
  * A method of a client for an operation of a custom workload. It gets the operation's value, and
- * resolves with its result. Only a write may have none. `process`: the logical client, which
+ * resolves with its result. Only a write may have none. `process` is the logical client, which
  * changes after an unknown outcome. Throw a `DefiniteError` only if the operation certainly had no
  * effect.
  */

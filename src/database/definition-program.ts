@@ -33,19 +33,19 @@ import { compileProbes } from "./templates/probe.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;
-/** Shorter than the nemesis waits for an injection. */
+/** The limit for a change of members. It is shorter than the nemesis waits for an injection. */
 const CHANGE_TIMEOUT_MS = 20_000;
 const CHANGE_INTERVAL_MS = 100;
 
 interface ExternalProgramOptions {
   readonly database: DatabaseDefinition;
-  /** With the helpers. */
+  /** The names of all nodes, including the helpers. */
   readonly nodes: readonly string[];
   /** Working directory of the nodes, unless the database definition has one. */
   readonly cwd: string;
   /** The run directory. */
   readonly dir: string;
-  /** Absent on remote hosts. */
+  /** The files of the nodes. Absent on remote hosts. */
   readonly files?: NodeFiles;
   readonly clientFiles?: NodeFiles;
   readonly seed: number;
@@ -81,7 +81,8 @@ export function createExternalProgram({
   // Images are untrusted.
   const withoutRoot =
     database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
-  /** By node that has joined again: the members at that time. */
+
+  /** For each node that has joined again, the members at that time. */
   const joined = new Map<string, readonly string[]>();
   const join = (spec: NodeSpec): NodeSpec => {
     const members = joined.get(spec.name);
@@ -92,6 +93,7 @@ export function createExternalProgram({
       peers: spec.peers.filter(({ name }) => members.includes(name)),
     };
   };
+
   const namedPorts = new Map<string, NodeSpec["ports"]>();
   const addPorts = <T extends NamedAddress>(node: T): T => ({
     ...node,
@@ -103,10 +105,12 @@ export function createExternalProgram({
       dataDir: files?.createDataDir(spec.name) ?? spec.dataDir,
       peers: spec.peers.map(addPorts),
     });
+
   const readyTimeoutMs = database.readyWithinMs ?? READY_TIMEOUT_MS;
   const refuse = (problem: string): never => {
     throw new NodeStartError(problem + ALLOW_MORE_TIME);
   };
+
   let findLeader: ((nodes: readonly RunningNode[]) => Promise<string | null>) | null;
   if (leader === undefined) {
     findLeader = isLeaderFoundByWrites(database)
@@ -124,7 +128,7 @@ export function createExternalProgram({
       const node = { ...complete(spec), isRestart: earlier !== null };
       const command = resolveLaunchCommand(database, node);
       const { env = {}, args = [] } = command;
-      // The node may log them without their names.
+      // The node may log these values without their names.
       addSecrets(env);
       for (const [i, flag] of args.entries()) {
         if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] }, "named");
@@ -155,7 +159,7 @@ export function createExternalProgram({
     },
     isJoinable: async (at) => {
       const { role = "replica", container } = resolveNode(database, at.name);
-      // Compose does not wait for that either.
+      // A node with a container is not asked, because Compose does not wait for a leader either.
       if (database.client !== undefined || role !== "replica" || container !== undefined) {
         return true;
       }
@@ -173,33 +177,23 @@ export function createExternalProgram({
     openHardware: (spec, options) =>
       openExternalHardware({ ...options, spec, config, faultKinds, dir, seed, keyPrefix }),
     leader: findLeader,
-    ...(formed === undefined
-      ? {}
-      : { isFormed: () => answersTrue(() => formed(addresses()), FORMED_REQUEST_TIMEOUT_MS) }),
-    ...(membership === undefined
-      ? {}
-      : {
-          membership: {
-            members: () => retry("no list of members", () => membership.list(addresses())),
-            remove: async (node) =>
-              void (await changeMembers(membership, addresses(), node, false)),
-            add: async (node) =>
-              void joined.set(node, await changeMembers(membership, addresses(), node, true)),
-          },
-        }),
-    ...(maintain === undefined
-      ? {}
-      : {
-          maintain: async (name) => {
-            const node = addresses().find((one) => one.name === name);
-            return node === undefined
-              ? null
-              : runForeignCode(ignoreLaterErrors, () => maintain(node));
-          },
-        }),
-    ...(prepare === undefined
-      ? {}
-      : { prepare: () => runForeignCode(ignoreLaterErrors, () => prepare(addresses())) }),
+    isFormed: formed && (() => answersTrue(() => formed(addresses()), FORMED_REQUEST_TIMEOUT_MS)),
+    membership: membership && {
+      members: () => retry("no list of members", () => membership.list(addresses())),
+      remove: async (node) => {
+        await changeMembers(membership, addresses(), node, false);
+      },
+      add: async (node) => {
+        joined.set(node, await changeMembers(membership, addresses(), node, true));
+      },
+    },
+    maintain:
+      maintain &&
+      (async (name) => {
+        const node = addresses().find((one) => one.name === name);
+        return node === undefined ? null : runForeignCode(ignoreLaterErrors, () => maintain(node));
+      }),
+    prepare: prepare && (() => runForeignCode(ignoreLaterErrors, () => prepare(addresses()))),
   };
 }
 
@@ -210,7 +204,7 @@ type Store = {
   readonly boundary?: SharedBoundary;
 };
 
-/** Without following a redirect. Never rejects. */
+/** Whether the node accepts a write itself, without a redirect. Never rejects. */
 function acceptsWrite({ database, cwd, boundary }: Store, at: Endpoint): Promise<boolean> {
   const client = createTemplateClient(findTemplates(database)!, at, { cwd, boundary });
   const signal = AbortSignal.timeout(FORMED_REQUEST_TIMEOUT_MS);
@@ -219,7 +213,7 @@ function acceptsWrite({ database, cwd, boundary }: Store, at: Endpoint): Promise
   return answersTrue(write, FORMED_REQUEST_TIMEOUT_MS, run).finally(() => client.close());
 }
 
-/** The node that is the first to accept a write; null: none does. */
+/** The first node that accepts a write, or null if none does. */
 function findWriter(store: Store, nodes: readonly RunningNode[]): Promise<string | null> {
   const ask = async (node: RunningNode): Promise<string> => {
     if (await acceptsWrite(store, { ...node, connect: () => connect(node.port, node.host) })) {
@@ -231,8 +225,8 @@ function findWriter(store: Store, nodes: readonly RunningNode[]): Promise<string
 }
 
 /**
- * Databases refuse changes while they elect a leader, or shortly after another change. Resolves
- * with the members.
+ * Adds or removes a member, and resolves with the members. It retries, because databases refuse
+ * changes while they elect a leader, or shortly after another change.
  */
 function changeMembers(
   membership: Membership,
@@ -265,8 +259,8 @@ async function retry<T>(what: string, request: () => Promise<T | null>): Promise
 }
 
 /**
- * What such a function throws in a callback only means that it does not answer; its callers have
- * timeouts.
+ * Ignores what a function of a definition throws later, in a callback. That only means that the
+ * function does not answer, and its callers have timeouts.
  */
 export const ignoreLaterErrors = (): void => undefined;
 
@@ -276,7 +270,7 @@ export const isReady = async (
   timeoutMs: number,
 ): Promise<boolean> => (await explainNotReady(ready, address, timeoutMs)) === null;
 
-/** Null if the node is ready. */
+/** Says why the node is not ready, or resolves with null if it is. */
 export async function explainNotReady(
   ready: ReadyCheck,
   address: Address,
@@ -285,6 +279,7 @@ export async function explainNotReady(
   if (ready === "tcp") {
     return (await acceptsConnections(address, timeoutMs)) ? null : "no connection";
   }
+
   if (typeof ready === "function") {
     let problem = "no answer";
     const ask = () =>
@@ -294,6 +289,7 @@ export async function explainNotReady(
       });
     return (await answersTrue(ask, timeoutMs)) ? null : problem;
   }
+
   return new Promise((resolve) => {
     const request = get(
       { ...address, path: ready.http, timeout: timeoutMs, agent: false },
@@ -308,7 +304,7 @@ export async function explainNotReady(
   });
 }
 
-/** False when the function fails or takes too long. */
+/** Whether `ask` resolves with true in time. A failure counts as false. */
 export function answersTrue(
   ask: () => Promise<boolean>,
   timeoutMs: number,

@@ -39,6 +39,8 @@ import { RESERVED } from "./node-definitions.js";
  * of any type.
  */
 const code = z.custom<never>((value) => typeof value === "function", "expected a function");
+
+// Requests as data, and the rules for their replies.
 const status = z.int().min(100).max(599);
 const replies = z
   .array(
@@ -62,12 +64,14 @@ const replies = z
     "expected a list of replies, such as [404] or [{ /found: false }]",
   )
   .exactOptional();
+
 const headers = z
   .record(
     z.string().regex(/^[\w-]+$/),
     z.union([z.string().regex(/^[ -~]*$/), z.number()]).transform(String),
   )
   .exactOptional();
+
 const replyRules = {
   value: z
     .string()
@@ -92,6 +96,7 @@ const replyRules = {
     )
     .exactOptional(),
 };
+
 const requestsOf = <Request extends z.ZodType>(one: Request) => ({
   read: one,
   write: one,
@@ -99,6 +104,7 @@ const requestsOf = <Request extends z.ZodType>(one: Request) => ({
   cas: one.exactOptional(),
   dump: one.exactOptional(),
 });
+
 const line = z.string('expected a text in quotes, such as "GET {key}"').min(1);
 const hasWords = (text: string): boolean => {
   try {
@@ -107,6 +113,7 @@ const hasWords = (text: string): boolean => {
     return false;
   }
 };
+
 const grpcRequest = z.strictObject({
   method: z.string().regex(/^[\w.]+\/\w+$/, "expected a method such as kv.Store/Get"),
   body: z
@@ -116,6 +123,7 @@ const grpcRequest = z.strictObject({
   headers,
   ...replyRules,
 });
+
 const request = z.strictObject({
   method: z
     .string()
@@ -131,9 +139,11 @@ const request = z.strictObject({
   body: z.string(`expected a text in quotes, such as '{"value":"{value}"}'`).exactOptional(),
   ...replyRules,
 });
+
 const someNodes = z
   .union([z.array(z.string()).min(1), z.literal("leader")], 'expected names of nodes, or "leader"')
   .exactOptional();
+
 const reading = z.union(
   [
     z.strictObject({
@@ -148,6 +158,8 @@ const hardware = z.strictObject({
   clock: z.literal("libfaketime").exactOptional(),
   readClock: reading.exactOptional(),
 } satisfies FieldsOf<HardwareFaultConfig>);
+
+// How nodes and client programs start.
 const word = z
   .union(
     [z.string(), z.number(), z.boolean()],
@@ -156,6 +168,7 @@ const word = z
   .transform(String)
   .refine((text) => !text.includes("\0"), "expected text without a null byte");
 const variables = z.record(z.string().regex(/^[^=\0]+$/), word);
+
 const launchTemplate = z
   .strictObject({
     command: z
@@ -177,6 +190,7 @@ const launchTemplate = z
     const message = explainDaemonClient(launch);
     if (message !== null) context.addIssue({ code: "custom", message });
   });
+
 const clientProgram = z.strictObject({
   command: z.string().min(1),
   args: z.array(z.union([z.string(), z.number()]).transform(String)).exactOptional(),
@@ -184,11 +198,13 @@ const clientProgram = z.strictObject({
   cwd: z.string().exactOptional(),
   operations: z.array(z.enum(CLIENT_OPERATIONS)).min(1).exactOptional(),
 } satisfies FieldsOf<ClientProgram>);
+
 const port = z.int().min(1).max(65_535);
 const nodeName = z
   .string()
   .regex(NODE_NAME, "expected letters, digits and . - _")
   .refine((name) => name !== "clients", "reserved name");
+
 const { command, args, env, cwd, peer, separator } = launchTemplate.shape;
 const afterStart = z.union(
   [
@@ -208,15 +224,15 @@ const afterStart = z.union(
   ],
   'expected { command, args, env, cwd }, or a request such as { method: PUT, path: /view, body: "{nodes}" } with headers and to',
 );
+
 const commonToNodes = {
   afterStart: afterStart.exactOptional(),
-  // Not a union, whose error would not say which field is wrong.
+  // This is not a union, because the error of a union would not say which field is wrong.
   start: z
     .unknown()
     .transform((start, context) => {
-      const { data, error } = (typeof start === "function" ? code : launchTemplate).safeParse(
-        start,
-      );
+      const schema = typeof start === "function" ? code : launchTemplate;
+      const { data, error } = schema.safeParse(start);
       for (const { path, message } of error?.issues ?? []) {
         context.addIssue({ code: "custom", path, message });
       }
@@ -231,6 +247,7 @@ const commonToNodes = {
     .exactOptional(),
   restart: z.boolean().exactOptional(),
 };
+
 const programs = z.enum(["image", "machine"]).exactOptional();
 const imageName = z.string().regex(/^\w[!-~]*$/, "expected the name of an image");
 const build = z
@@ -241,6 +258,7 @@ const build = z
     args: variables.exactOptional(),
   })
   .exactOptional();
+
 const container = z.strictObject({
   image: imageName.exactOptional(),
   build,
@@ -248,6 +266,7 @@ const container = z.strictObject({
   volumes: z.record(z.string().regex(/^\/[^\0]*$/), word.nullable()).exactOptional(),
   programs,
 } satisfies FieldsOf<Container>);
+
 const node = z.preprocess(
   (given) => given ?? {},
   z.strictObject({
@@ -260,10 +279,12 @@ const node = z.preprocess(
     container: container.exactOptional(),
   } satisfies FieldsOf<NodeDefinition>),
 );
+
 const model = z
   .string({ error: "expected a model such as linearizable or serializable, or null" })
   .nullable()
   .exactOptional();
+
 export const databaseDefinition = z
   .strictObject({
     name: z.string().min(1),
@@ -450,7 +471,8 @@ export const databaseDefinition = z
   );
 
 /**
- * `input`: the default export of a module, the content of a YAML file, or what `define` returned.
+ * Validates a definition. `input` is the default export of a module, the content of a YAML file, or
+ * what `define` returned.
  */
 export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition> {
   const parsed = databaseDefinition.safeParse(input);

@@ -39,9 +39,9 @@ export { applySteps, runSteps, type TransactionAccess } from "./run-steps.js";
 export type HardwareFaultConfig = HardwareAccess<Probe>;
 
 /**
- * What the documentation of a database promises. A run claims this by default. null: nothing.
- * Default: registers are linearizable, transactions strictly serializable, and no acknowledged
- * write is lost.
+ * What the documentation of a database promises. A run claims this by default. A model of null
+ * promises nothing. Default: registers are linearizable, transactions strictly serializable, and no
+ * acknowledged write is lost.
  */
 export interface Promises {
   /**
@@ -51,15 +51,15 @@ export interface Promises {
   readonly registers?: string | null;
   /** Isolation level of transactions, such as "strict-serializable" or "snapshot-isolation". */
   readonly transactions?: string | null;
-  /** false: subscribers may miss changes, or receive them twice or out of order. */
+  /** If false, subscribers may miss changes, or receive them twice or out of order. */
   readonly watch?: boolean;
-  /** false: a lock may get a second holder within a lease, or fencing tokens out of order. */
+  /** If false, a lock may get a second holder within a lease, or fencing tokens out of order. */
   readonly lock?: boolean;
-  /** false: a job may be lost, or get a second worker within a lease. */
+  /** If false, a job may be lost, or get a second worker within a lease. */
   readonly jobs?: boolean;
-  /** false: a log may lose, duplicate or reorder messages. */
+  /** If false, a log may lose, duplicate or reorder messages. */
   readonly log?: boolean;
-  /** false: acknowledged writes may be lost after a fault, so a run with faults claims nothing. */
+  /** If false, a fault may lose acknowledged writes, so a run with faults claims nothing. */
   readonly underFaults?: boolean;
 }
 
@@ -74,8 +74,8 @@ interface CampaignOffer extends Tolerance {
    */
   readonly nodes?: readonly number[];
   /**
-   * Values of settings that make rare paths common, such as fast timers or { "snapshot-count": [10,
-   * 100000] }.
+   * Values of settings that make rare paths common, such as fast timers or
+   * { "snapshot-count": [10, 100000] }.
    */
   readonly set?: { readonly [setting: string]: readonly (string | number | boolean)[] };
 }
@@ -95,28 +95,28 @@ export interface AttachConfig {
 }
 
 /**
- * Changes the members of the cluster through the database's own interface. `members`: the current
- * ones.
+ * Changes the members of the cluster through the database's own interface. `remove` and `add` get
+ * the current members.
  */
 export interface Membership {
   /** The names of the members, as any of the nodes reports them. */
   readonly list: (nodes: readonly NamedAddress[]) => Promise<readonly string[]>;
-  /** The node is stopped afterwards. */
+  /** Removes the node from the cluster. kvtest stops it afterwards. */
   readonly remove: (node: NamedAddress, members: readonly NamedAddress[]) => Promise<void>;
-  /** The node is started afterwards, without any data. */
+  /** Adds the node to the cluster. kvtest starts it afterwards, without any data. */
   readonly add: (node: NamedAddress, members: readonly NamedAddress[]) => Promise<void>;
 }
 
 /**
- * How to start a database and talk to it. `F`: the operations that its client has for a custom
+ * How to start a database and talk to it. `F` names the operations that its client has for a custom
  * workload.
  */
 export interface DatabaseDefinition<F extends string = never>
   extends ClusterDefinition,
     TemplateFields {
   /**
-   * A Compose file, relative to the definition. Its services become `nodes`. `programs`: see
-   * `Container`.
+   * A Compose file, relative to the definition. Its services become `nodes`. `programs` says
+   * whether their programs come from their images or from this machine.
    */
   readonly compose?: string | { readonly file: string; readonly programs?: "image" | "machine" };
   /** How long a node may take to become ready, ms. Default 15000. */
@@ -141,11 +141,11 @@ export interface DatabaseDefinition<F extends string = never>
   /** Default: no clock faults. */
   readonly hardware?: HardwareFaultConfig;
   /**
-   * Returns the name of the current leader, so that faults can target it. A name: the leader is
-   * fixed.
+   * Returns the name of the current leader, so that faults can target it. If the leader is fixed,
+   * give its name instead of a function.
    */
   readonly leader?: string | ((nodes: readonly NamedAddress[]) => Promise<string | null>);
-  /** For the fault `remove`. It is retried until `list` shows the change. */
+  /** Changes the members, for the fault `remove`. A change is retried until `list` shows it. */
   readonly membership?: Membership;
   /** Test this running cluster instead of starting one. */
   readonly attach?: AttachConfig;
@@ -168,12 +168,12 @@ export interface DatabaseDefinition<F extends string = never>
    */
   readonly clientChoosesNode?: boolean;
   /**
-   * The shapes of keys and values that register workloads send, such as ["large values"] or {
-   * except: ["very long keys"] }. Default: all that the store accepts in the preflight; none for a
-   * `client`, or without a preflight.
+   * The shapes of keys and values that register workloads send, such as ["large values"] or
+   * { except: ["very long keys"] }. Default: all that the store accepts in the preflight; none for
+   * a `client`, or without a preflight.
    */
   readonly shapes?: readonly ShapeName[] | { readonly except: readonly ShapeName[] };
-  /** false: the requests or the client are not tried out before a run. */
+  /** If false, the requests or the client are not tried out before a run. */
   readonly preflight?: boolean;
   /**
    * Whether the nodes have formed a cluster, for example whether all replicas follow a primary.
@@ -194,7 +194,7 @@ export interface DatabaseDefinition<F extends string = never>
   readonly cleanUp?: (node: NamedAddress, prefix: string) => Promise<void>;
   /**
    * Runs the database's own maintenance on a node, for the fault `maintenance`. Resolves to what
-   * the node reports; null: it had nothing to do.
+   * the node reports, or to null if it had nothing to do.
    */
   readonly maintain?: (node: NamedAddress) => Promise<string | null>;
   /** The workloads that `transact` supports, such as ["total-queue"]. Default: all. */
@@ -269,14 +269,17 @@ export function defineDatabase(
 }
 
 interface ClientContext extends ClientFiles {
-  /** Of all nodes. */
+  /** The endpoints of all nodes. */
   readonly endpoints: readonly Endpoint[];
   readonly findEndpoint?: FindEndpoint;
-  /** Of a client program that faults can pause. */
+  /** The processes of a client program, if faults can pause it. */
   readonly processes?: ClientProcesses;
 }
 
-/** A client of this node. @throws when the definition has neither a client nor a template */
+/**
+ * Creates a client of one node.
+ * @throws when the definition has neither a client nor a template
+ */
 export function createDatabaseClient(
   definition: DatabaseDefinition,
   node: string,
@@ -285,10 +288,12 @@ export function createDatabaseClient(
   const { name, client, url } = definition;
   const nodes = url === undefined ? endpoints : endpoints.map((one) => ({ ...one, url: url(one) }));
   const at = nodes.find((one) => one.name === node)!;
+
   const templates = findTemplates(definition);
   if (templates !== null) {
     return createTemplateClient(templates, at, { cwd, boundary, nodes, findEndpoint });
   }
+
   if (client === undefined) {
     throw new Error(`invalid database ${name}: expected a client or request templates`);
   }
@@ -309,13 +314,14 @@ function refuseToConnect(): never {
   throw new Error("a database client must not connect before its first operation");
 }
 
-/** Creates a client in code to see which methods it has. */
+/** Lists the operations of a definition. A client in code is created to see its methods. */
 export function listOperations(definition: DatabaseDefinition): readonly string[] {
   const { client } = definition;
   if (client === undefined) {
     return OPERATIONS.filter((f) => findTemplates(definition)?.requests[f] !== undefined);
   }
   if (typeof client !== "function") return client.operations ?? ["read", "write"];
+
   const address = { name: "n1", host: "127.0.0.1", port: 0, connect: refuseToConnect };
   const at = { ...address, url: definition.url?.(address) };
   const created = client(at, [at]);
@@ -329,13 +335,13 @@ export function listOperations(definition: DatabaseDefinition): readonly string[
       `client returned ${String(created)} (expected an object with methods, as in (at) => ({ ... }))`,
     );
   }
+
+  // The methods of a class are on its prototypes.
   const names: string[] = [];
-  for (
-    let part: object = created;
-    part !== null && part !== Object.prototype;
-    part = Object.getPrototypeOf(part)
-  ) {
+  let part: object | null = created;
+  while (part !== null && part !== Object.prototype) {
     names.push(...Object.getOwnPropertyNames(part));
+    part = Object.getPrototypeOf(part);
   }
   const methods = names.filter((name) => typeof Reflect.get(created, name) === "function");
   created.close?.();

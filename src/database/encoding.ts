@@ -6,7 +6,7 @@ import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import { PROBE_PREFIX } from "../run/prober.js";
 import { hideSecrets } from "../core/secrets.js";
 
-/** A store of texts returns 5 as "5". */
+/** A value as a store of texts holds it. Such a store returns 5 as "5". */
 export const formatText = (value: Json): string =>
   typeof value === "string" ? value : JSON.stringify(value);
 
@@ -16,13 +16,14 @@ const SHOWN_LENGTH = 40;
 export function previewValue(value: Json): string {
   const text = hideSecrets(JSON.stringify(value));
   if (text.length <= SHOWN_LENGTH) return text;
-  return `${text.slice(0, SHOWN_LENGTH / 4)}… (${formatCount(formatText(value).length, "character")})`;
+  const length = formatCount(formatText(value).length, "character");
+  return `${text.slice(0, SHOWN_LENGTH / 4)}… (${length})`;
 }
 
 /** Limits the memory for the values of a key that is written throughout a long run. */
 const SHAPED_MAX = 1000;
 
-/** No built-in workload writes it, and it fits in 32 bits. */
+/** Stands in for 0. No built-in workload writes this number, and it fits in 32 bits. */
 const INSTEAD_OF_ZERO = 1_000_000_000;
 
 interface ShapedKey {
@@ -34,8 +35,8 @@ interface ShapedKey {
 }
 
 /**
- * Shared by all clients of a run. Different keys stay different, and so do different values of one
- * key.
+ * The encoding that all clients of a run share. Different keys stay different, and so do different
+ * values of one key.
  */
 export class Encoding {
   /** Put before every key, so that runs on the same database do not see each other's data. */
@@ -51,8 +52,9 @@ export class Encoding {
   }
 
   /**
-   * Keys that are cut collide, because they differ only at the end. There they look like any other,
-   * for searches in logs.
+   * Adds the prefix, and the pad of the key's shape. Keys that are padded in front differ only at
+   * the end, so they collide if the database cuts them. Their end looks like any other key, for
+   * searches in logs.
    */
   encodeKey(key: string): string {
     const { pads: [pad] = [], isPaddedAtEnd = false } = this.#find(key)?.shape ?? {};
@@ -71,6 +73,7 @@ export class Encoding {
     if (shaped === null || shaped.shape.pads !== undefined || typeof n !== "number") {
       return this.#avoidZero(n);
     }
+
     const { shape, sent } = shaped;
     const [first = n] = sent.values();
     // Some values stay small, so that a long one is also replaced by a short one. If 0 is taken,
@@ -94,7 +97,7 @@ export class Encoding {
     return shaped.sent.get(formatText(value)) ?? `changed to ${previewValue(value)}`;
   }
 
-  /** Zero is the only shape that is also a plain number. Its own inverse. */
+  /** Swaps 0, which is the only shape that is also a plain number. This is its own inverse. */
   #avoidZero(value: Json): Json {
     if (this.#shapes.length === 0 || this.#shapes.includes("zero")) return value;
     if (value === 0) return INSTEAD_OF_ZERO;

@@ -13,7 +13,7 @@ import {
   type LossSignal,
 } from "./database-client.js";
 
-/** Looks for stalls this often per lease. */
+/** How many times per lease a holder looks for a stall of the event loop. */
 const TICKS = 50;
 
 /**
@@ -35,6 +35,7 @@ export class HeldLocks {
   async acquire(client: DatabaseClient, name: string, options: LeaseOptions) {
     const id = `${name} ${options.owner}`;
     const hold = new Hold(client, options.leaseMs, this.#time);
+
     this.#holds.get(id)?.end();
     this.#holds.set(id, hold);
     try {
@@ -84,21 +85,27 @@ class Hold {
   /** Why the holder no longer relies on the lock, although it was not notified. */
   #doubt: string | null = null;
   #returned: Promise<unknown> = Promise.resolve();
+  /** When the event loop was last seen running. */
   #tickMs: number;
+  /** When the workload last used the lock. */
   #checkedMs = Number.POSITIVE_INFINITY;
   #cancelTick = (): void => undefined;
   #endWork = (): void => undefined;
 
   constructor(client: DatabaseClient, leaseMs: number, time: Time) {
-    [this.client, this.#leaseMs, this.#time] = [client, leaseMs, time];
+    this.client = client;
+    this.#leaseMs = leaseMs;
+    this.#time = time;
     this.#tickMs = time.nowMs();
     this.#tick();
   }
 
   begin(name: string, options: LeaseOptions): Promise<number | null> {
-    const workEnded = new Promise<void>((resolve) => (this.#endWork = resolve));
+    const workEnded = new Promise<void>((resolve) => {
+      this.#endWork = resolve;
+    });
     return new Promise((resolve, reject) => {
-      const work = (lost: LossSignal, second: unknown = null): Promise<void> => {
+      const work = (lost: LossSignal, token: unknown = null): Promise<void> => {
         this.#checkedMs = this.#time.nowMs();
         // Without a signal, a correct library would be accused.
         if (typeof lost?.aborted !== "boolean") {
@@ -106,19 +113,21 @@ class Hold {
         } else if (lost.aborted) {
           reject(new DefiniteError("mismatch", "the lock was lost before the work began"));
         }
+
         this.#lost = lost;
-        // A library that calls `work` directly may pass an object of its own.
-        if (typeof second === "object") resolve(null);
-        else if (typeof second === "number") resolve(second);
-        else {
-          reject(
-            new Error(
-              `invalid fencing token from withLock: a ${typeof second} (expected a number)`,
-            ),
-          );
+
+        // A library that calls `work` directly may pass an object of its own in place of a token.
+        if (typeof token === "object") {
+          resolve(null);
+        } else if (typeof token === "number") {
+          resolve(token);
+        } else {
+          const type = typeof token;
+          reject(new Error(`invalid fencing token from withLock: a ${type} (expected a number)`));
         }
         return workEnded;
       };
+
       const refuse = (why: string): void => {
         this.#doubt ??= `withLock has returned: ${why}`;
         reject(new DefiniteError("mismatch", why));
@@ -131,7 +140,7 @@ class Hold {
     });
   }
 
-  /** Null: the holder may still rely on the lock. */
+  /** Says why the holder may no longer rely on the lock, or returns null if it may. */
   findDoubt(): string | null {
     this.#measureStall();
     this.#checkedMs = this.#time.nowMs();
@@ -154,14 +163,14 @@ class Hold {
 
   #tick(): void {
     this.#measureStall();
-    // After the last trial nobody releases the lock.
+    // After the last trial nobody releases the lock, so an unused one ends after a lease.
     if (this.#tickMs - this.#checkedMs > this.#leaseMs) this.end();
     else this.#cancelTick = this.#time.after(this.#leaseMs / TICKS, () => this.#tick());
   }
 
   /**
    * The library shares the event loop of kvtest. While that stands still, it can neither renew the
-   * lock nor tell its holder.
+   * lock nor notify its holder.
    */
   #measureStall(): void {
     const gapMs = this.#time.nowMs() - this.#tickMs;

@@ -58,8 +58,9 @@ function collectFiles<T>(
   dataDir: string,
   act: () => T,
 ): { result: T; files: { [path: string]: string } } {
-  // A container may share its files with this machine.
+  // The directory exists already if the host is a container that shares files with this machine.
   if (existsSync(dataDir)) return { result: act(), files: {} };
+
   const topmost = mkdirSync(dataDir, { recursive: true }) ?? dataDir;
   try {
     const result = act();

@@ -30,18 +30,20 @@ import { OPERATIONS } from "./templates/template.js";
 type Variables = { readonly [name: string]: string };
 
 export interface ExpandedDefinition {
-  /** Has `nodes` instead of `compose`, and no `settings`. */
+  /** The definition, with `nodes` instead of `compose`, and without `settings`. */
   readonly definition: DatabaseDefinition;
   /**
    * The settings that were given, the declared ones, and the variables of the Compose file that are
    * numbers.
    */
   readonly settings: Variables;
-  /** The variables among them that the definition does not mention. */
+  /** The settings that become variables although the definition does not mention them. */
   readonly undeclared: readonly string[];
 }
 
 /**
+ * Applies settings to a definition, and translates its Compose file.
+ *
  * A setting fills {NAME} and the ${NAME} of a Compose file. Otherwise it is an environment
  * variable: of the nodes that have it, or of all nodes if it is declared, set by a Dockerfile, or
  * written in capitals.
@@ -58,11 +60,14 @@ export function expandDefinition(
     ...Object.fromEntries(Object.entries(declared).map(([name, value]) => [name, String(value)])),
     ...given,
   };
+
   declareSecrets(written.secrets ?? []);
   for (const values of [settings, process.env]) addSecrets(values, "named");
-  // The nodes may read it themselves.
+  // The nodes may read .env themselves.
   const dotEnv = resolve(cwd, ".env");
   if (isOpen(dotEnv) && !isFolder(dotEnv)) addSecrets(parseEnv(readInput(dotEnv)), "any");
+
+  // Fill the placeholders of settings, and note which settings that uses.
   const used = new Set<string>();
   const filled = mapTexts(rest, (text) =>
     text.replace(/(?<![\\$])\{([\w-]+)\}/g, (whole, name: string) => {
@@ -71,6 +76,7 @@ export function expandDefinition(
       return settings[name]!;
     }),
   );
+
   const translated = compose === undefined ? null : addServices(filled, compose, settings, cwd);
   if (translated?.ok === false) return translated;
   const {
@@ -79,24 +85,12 @@ export function expandDefinition(
     imageVariables = [],
     notes = [],
   } = translated?.value ?? {};
+
   const parts = [definition, ...Object.values(definition.nodes ?? {})];
   const envs = parts.map(({ start }) => (typeof start === "object" ? start.env : undefined));
-  const hostNames = Object.entries(definition.nodes ?? {}).flatMap(([name, node]) => [
-    name,
-    ...(node.hostNames ?? []),
-  ]);
-  showValues([definition.name, ...hostNames, ...Object.values(settings)]);
-  const client = typeof definition.client === "object" ? definition.client.env : undefined;
-  const builds = Object.values(definition.nodes ?? {}).map(
-    ({ container }) => container?.build?.args,
-  );
-  const isLiteral = ([, value]: readonly [string, string]): boolean => !/\{[\w.]+\}/.test(value);
-  for (const texts of [variables, ...envs, ...builds, client]) {
-    addSecrets(Object.fromEntries(Object.entries(texts ?? {}).filter(isLiteral)));
-  }
-  for (const [name, value] of listFields(definition).filter(isLiteral)) {
-    addSecrets({ [name]: value }, /^\d+$/.test(value) ? "unusual" : "any");
-  }
+  registerSecrets(definition, settings, [variables, ...envs]);
+
+  // The settings that fill no placeholder become environment variables.
   const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
   const open = Object.entries(settings).filter(
     ([name]) => !used.has(name) && !Object.hasOwn(variables, name),
@@ -117,6 +111,7 @@ export function expandDefinition(
       ),
     );
   if (problems.length > 0) return { ok: false, problems };
+
   const others = known.length === 0 ? "" : ` (it has ${known.join(", ")})`;
   const allNotes = [
     ...notes,
@@ -142,11 +137,14 @@ export function expandDefinition(
     };
     return { ...part, start: launch };
   };
+
   const nodes = Object.entries(definition.nodes ?? {}).map(
     ([name, node]) =>
       [name, locateFiles(setVariables(node, typeof node.start === "function"), cwd)] as const,
   );
-  // Other variables may be secrets with unusual names.
+
+  // Only short numbers and booleans are recorded. Other variables may be secrets with unusual
+  // names.
   const numbers = Object.entries(variables).filter(([, text]) =>
     /^(?:-?[\d.]{1,5}|true|false)$/.test(text),
   );
@@ -154,7 +152,7 @@ export function expandDefinition(
   const replicas = listNodes(definition, "replica");
   const value: DatabaseDefinition = {
     ...(routers.length > 0 && { clientNodes: routers }),
-    // In a schedule of faults the word means the current leader.
+    // A replica named "leader" must be the leader, because schedules of faults use that word.
     ...(replicas.includes("leader") && { leader: "leader" }),
     ...setVariables(definition, true),
     ...(allNotes.length > 0 && { notes: allNotes }),
@@ -170,6 +168,30 @@ export function expandDefinition(
   };
 }
 
+/**
+ * Registers the values in a definition that may be secrets, and the names that must stay visible.
+ * `environments` are the variables of its Compose file and its nodes.
+ */
+function registerSecrets(
+  definition: DatabaseDefinition,
+  settings: Variables,
+  environments: readonly (Variables | undefined)[],
+): void {
+  const nodes = Object.entries(definition.nodes ?? {});
+  const hostNames = nodes.flatMap(([name, node]) => [name, ...(node.hostNames ?? [])]);
+  showValues([definition.name, ...hostNames, ...Object.values(settings)]);
+
+  const client = typeof definition.client === "object" ? definition.client.env : undefined;
+  const builds = nodes.map(([, { container }]) => container?.build?.args);
+  const isLiteral = ([, value]: readonly [string, string]): boolean => !/\{[\w.]+\}/.test(value);
+  for (const texts of [...environments, ...builds, client]) {
+    addSecrets(Object.fromEntries(Object.entries(texts ?? {}).filter(isLiteral)));
+  }
+  for (const [name, value] of listFields(definition).filter(isLiteral)) {
+    addSecrets({ [name]: value }, /^\d+$/.test(value) ? "unusual" : "any");
+  }
+}
+
 /** The headers of request templates, and the fields of their queries and bodies. */
 function listFields(
   definition: DatabaseDefinition,
@@ -183,6 +205,7 @@ function listFields(
     Object.values(request).filter((part) => typeof part === "string"),
   );
   const texts = [http?.greet, typeof ready === "object" ? ready.http : "", ...sent];
+
   const fields = [...texts.join("\n").matchAll(FIELD)].map(
     ([, inJson, text, inForm, encoded]) => [inJson ?? inForm!, text ?? encoded!] as const,
   );
@@ -190,9 +213,10 @@ function listFields(
   return [...all.flatMap(({ headers = {} }) => Object.entries(headers)), ...fields, ...decoded];
 }
 
-/** "name": "value" or name=value. */
+/** Matches "name": "value" in JSON, or name=value in a query or a form. */
 const FIELD = /"([^"]+)"\s*:\s*"?((?<=")(?:[^"\\]|\\.)*|\d+)|([\w.-]+)=([^&\s"]+)/g;
 
+/** Makes the paths of a node's container absolute. */
 function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
   if (node.container === undefined) return node;
   const { build, fallback, volumes = {} } = node.container;
@@ -218,13 +242,14 @@ function mapTexts<T>(data: T, change: (text: string) => string): T {
     if (typeof value !== "object" || value === null) return value;
     return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, map(inner)]));
   };
-  // Only texts have changed.
+  // The cast is safe, because only texts have changed.
   return map(data) as T;
 }
 
-/** Many interpreters start at once, and nobody has chosen a limit for them. */
+/** Services get longer by default, because many interpreters start at once. */
 const SERVICE_READY_MS = 45_000;
 
+/** Turns the services of a Compose file into nodes. The definition's own `nodes` correct them. */
 function addServices(
   { nodes: corrections = {}, port, ready, restart, ...definition }: DatabaseDefinition,
   compose: NonNullable<DatabaseDefinition["compose"]>,
@@ -237,6 +262,7 @@ function addServices(
   if (!existsSync(resolve(cwd, file))) {
     return refuse([invalidValue("compose", file, `no such file in ${cwd}`)]);
   }
+
   try {
     const common = {
       ...(port && { port }),
@@ -257,6 +283,7 @@ function addServices(
         unknown.map((name) => invalidValue("nodes", name, `expected one of ${names.join(", ")}`)),
       );
     }
+
     const nodes = Object.entries(services).map(([name, node]) => {
       const isTested = node.role === "replica" || node.role === "router";
       const correction = corrections[name] ?? corrections[node.hostNames?.[0] ?? name];
@@ -279,13 +306,13 @@ function addServices(
   }
 }
 
-/** Whether the nodes cannot share the network of this machine. `names`: the nodes of the test. */
+/** Whether the nodes with these names cannot share the network of this machine. */
 export function needsNamespaces(definition: DatabaseDefinition, names: readonly string[]): boolean {
   const ports = names.flatMap((name) => resolveNode(definition, name).port ?? []);
   return hasContainers(definition) || new Set(ports).size < ports.length;
 }
 
-/** `tested`: the nodes of the test, which has no helpers. */
+/** Finds mistakes in the definitions of nodes. `tested` names the nodes, without the helpers. */
 export function findNodeProblems(
   definition: DatabaseDefinition,
   tested: readonly string[],
@@ -295,6 +322,7 @@ export function findNodeProblems(
       ? []
       : ["afterStart cannot be combined with a cluster that runs already"];
   }
+
   const names = [...tested, ...listNodes(definition, "helper", "task")];
   const problems = new Set<string>();
   const requireNode = (field: string, name: string): void => {
@@ -303,6 +331,7 @@ export function findNodeProblems(
     }
   };
   if (typeof definition.leader === "string") requireNode("leader", definition.leader);
+
   const ports = Object.fromEntries((definition.ports ?? []).map((name) => [name, 1]));
   const all = names.map((name) => ({ name, host: name, port: 1, ports }));
   const listEarlier = (name: string): readonly string[] => {
@@ -312,6 +341,7 @@ export function findNodeProblems(
   for (const [index, node] of all.entries()) {
     const { start, container, afterStart } = resolveNode(definition, node.name);
     for (const other of listEarlier(node.name)) requireNode(`nodes.${node.name}.after`, other);
+
     const earlier = new Set(listEarlier(node.name));
     for (const other of earlier) for (const next of listEarlier(other)) earlier.add(next);
     if (earlier.has(node.name)) {
@@ -319,23 +349,26 @@ export function findNodeProblems(
         `nodes.${node.name}.after: it waits for itself, through ${[...earlier].join(", ")}`,
       );
     }
+
     const spec = { ...node, index, dataDir: "", peers: all.filter((other) => other !== node) };
-    const checkPlaceholders = (field: string, template: LaunchTemplate): void =>
-      void fillLaunchTemplate(definition, template, spec, (placeholder, known) => {
-        const general = known.filter((name) => !names.some((one) => name.startsWith(`${one}.`)));
-        const examples = [...general, ...known.filter((name) => name === `${names[0]}.host`)].map(
-          (name) => `{${name}}`,
-        );
-        problems.add(
-          `${field}: unknown placeholder ${placeholder} (expected ${examples.join(" ")}, a name in "settings", or \\{ for a brace)`,
-        );
-      });
+    const reportUnknown = (field: string, placeholder: string, known: readonly string[]): void => {
+      const general = known.filter((name) => !names.some((one) => name.startsWith(`${one}.`)));
+      const ofOtherNode = known.filter((name) => name === `${names[0]}.host`);
+      const examples = [...general, ...ofOtherNode].map((name) => `{${name}}`);
+      problems.add(
+        `${field}: unknown placeholder ${placeholder} (expected ${examples.join(" ")}, a name in "settings", or \\{ for a brace)`,
+      );
+    };
+    const checkPlaceholders = (field: string, template: LaunchTemplate): void => {
+      fillLaunchTemplate(definition, template, spec, reportUnknown.bind(null, field));
+    };
     if (afterStart !== undefined) {
       checkPlaceholders("afterStart", toLaunchTemplate(afterStart, start));
     }
     if (afterStart !== undefined && "to" in afterStart) {
       requireNode("afterStart.to", afterStart.to ?? node.name);
     }
+
     if (typeof start === "function") continue;
     if (start?.command === undefined && container === undefined) {
       problems.add(

@@ -88,6 +88,7 @@ export class ClientProcesses {
       addDescendants(own, all);
       return all.filter(({ pid }) => own.has(pid));
     });
+
     let stopped: readonly ProcessId[] = [];
     let release = (): void => undefined;
     this.target = {
@@ -95,12 +96,14 @@ export class ClientProcesses {
       state,
       processes,
       pause: async () => {
-        this.resumed = new Promise((resolve) => (release = resolve));
+        this.resumed = new Promise((resolve) => {
+          release = resolve;
+        });
         await pause();
         stopped = await processes();
       },
       resume: async () => {
-        // Also the children of a program that was killed meanwhile.
+        // This also reaches the children of a program that was killed meanwhile.
         const alive = await Promise.all(stopped.map(isAlive));
         sendSignal(
           stopped.filter((_, i) => alive[i]),
@@ -113,7 +116,7 @@ export class ClientProcesses {
 }
 
 interface ProgramContext {
-  /** Default: only the client's own. */
+  /** The addresses of all nodes. Default: only the client's own. */
   readonly nodes?: readonly Address[];
   readonly processes?: ClientProcesses;
   readonly boundary?: SharedBoundary;
@@ -136,6 +139,7 @@ export function createProgramClient(
     }
     return parseResult(await running.ask(JSON.stringify(request)));
   };
+
   const { operations = ["read", "write"] } = program;
   const client: Required<Omit<DatabaseClient, "withLock">> = {
     connect: async () => {
@@ -168,10 +172,11 @@ export function createProgramClient(
       (await send({ f: "readLog", name, from })) as unknown as readonly LogEntry[],
     // The program is asked again and again, each time with the token of its last answer.
     async *watch(prefix, { after }) {
-      for (let token = after; ; ) {
+      let token = after;
+      for (;;) {
         const batch = (await send({ f: "watch", prefix, after: token })) as unknown as ChangeBatch;
         yield batch;
-        ({ token } = batch);
+        token = batch.token;
       }
     },
     close: () => {
@@ -179,12 +184,9 @@ export function createProgramClient(
       running?.kill();
     },
   };
-  return Object.fromEntries(
-    Object.entries(client).filter(
-      ([name]) =>
-        ["connect", "close"].includes(name) || operations.some((operation) => operation === name),
-    ),
-  );
+
+  const offered: readonly string[] = ["connect", "close", ...operations];
+  return Object.fromEntries(Object.entries(client).filter(([name]) => offered.includes(name)));
 }
 
 class RunningProgram {
@@ -194,7 +196,7 @@ class RunningProgram {
     readonly reject: (error: Error) => void;
   } | null = null;
   #errorOutput = "";
-  /** Why it ended; null while it runs. */
+  /** Why the program ended, or null while it runs. */
   #ended: Error | null = null;
 
   constructor(
@@ -207,15 +209,17 @@ class RunningProgram {
       fillTemplate(word, { host: at.host, port: String(at.port), nodes: all });
     const filled = { command: fill(command), args: args.map(fill), env, cwd };
     const { file, words, options } = wrapCommand(filled, boundary);
+
     this.#child = spawn(file, words, options);
     labelCommand(this.#child, [filled.command, ...filled.args]);
     processes?.running.add(this.#child);
     this.#child.on("exit", () => processes?.running.delete(this.#child));
     this.#child.on("error", (error) => this.#end(error.message));
-    // Not "exit": the error output may still be on its way.
+    // At the event "exit", the error output may still be on its way.
     this.#child.on("close", (code, signal) =>
       this.#end(`the client program ended (${signal ?? `exit code ${code}`})`),
     );
+
     this.#child.stdin?.on("error", () => undefined);
     this.#child.stderr?.on("data", (chunk: Buffer) => {
       this.#errorOutput = (this.#errorOutput + chunk.toString()).slice(-ERROR_OUTPUT_MAX);
@@ -261,6 +265,7 @@ function parseResult(line: string): Json {
     throw invalid;
   }
   if (!isObject(result)) throw invalid;
+
   const { type, value = null, error = "" } = result;
   if (type === "ok") return value;
   if (type !== "fail" && type !== "info") throw invalid;

@@ -21,7 +21,7 @@ interface KnownRefusals {
   readonly cas: readonly RegExp[];
   /** The nodes that did not show their refusal, for a key with a value or for one without. */
   readonly unlearned: readonly string[];
-  /** False: the store says that it found nothing also when it has deleted a key. */
+  /** False if the store says that it found nothing even when it has deleted a key. */
   readonly isDeleteTruthful: boolean;
 }
 
@@ -58,7 +58,9 @@ export async function confirmRefusals(
 
   const { cas, deleteRate } = test.workload.options;
   const hasCas = templates.requests.cas !== undefined && cas !== false;
-  const kinds = [...(hasCas ? ["cas"] : []), ...(deleteRate ? ["delete"] : [])];
+  const kinds: string[] = [];
+  if (hasCas) kinds.push("cas");
+  if (deleteRate) kinds.push("delete");
   const known = await learnRefusals(clients, kinds, signal);
 
   const field = [templates.name, "cas"];
@@ -82,9 +84,10 @@ export async function confirmRefusals(
   };
 }
 
-/** Null: all refusals of this kind of operation are checked. */
+/** Says which refusals of this kind of operation are not checked, or returns null if all are. */
 function describeUnchecked(kind: string, { cas, unlearned, isDeleteTruthful }: KnownRefusals) {
-  if (kind === "cas" ? cas.length === 0 : !isDeleteTruthful) {
+  const isKnown = kind === "cas" ? cas.length > 0 : isDeleteTruthful;
+  if (!isKnown) {
     return { what: `the refusals of ${kind}`, why: "no reply is known to mean only that" };
   }
   if (kind !== "cas" || unlearned.length === 0) return null;
@@ -96,7 +99,8 @@ function describeUnchecked(kind: string, { cas, unlearned, isDeleteTruthful }: K
 }
 
 /**
- * Sends requests whose right answer is known to each node, one at a time. `kinds`: those to try.
+ * Sends requests whose right answer is known to each node, one at a time. `kinds` names the
+ * operations to try.
  */
 export async function learnRefusals(
   clients: ClusterClients,
@@ -107,7 +111,8 @@ export async function learnRefusals(
   const unlearned = new Set(clients.homes);
   let isDeleteTruthful = false;
 
-  // A node that passes requests on may wrap the reply of the leader in words of its own.
+  // Each node is asked, because one that passes requests on may wrap the reply of the leader in
+  // words of its own.
   for (const [i, home] of clients.homes.entries()) {
     if (kinds.length === 0 || signal?.aborted === true) break;
 
@@ -126,6 +131,7 @@ export async function learnRefusals(
         if (form === null) unlearned.add(home);
         else forms.add(form);
       }
+
       if (kinds.includes("delete") && !isDeleteTruthful) {
         isDeleteTruthful = await succeeds(async (attempt) => {
           // The delete before may have taken effect although it failed.
@@ -137,6 +143,7 @@ export async function learnRefusals(
       client.close();
     }
   }
+
   return {
     cas: [...forms].map((form) => new RegExp(`^${form}$`)),
     unlearned: [...unlearned],
@@ -152,7 +159,7 @@ async function succeeds(send: (attempt: number) => Promise<Completion>): Promise
   return false;
 }
 
-/** Repeats a request that must be refused. Null: no refusal stands out among its replies. */
+/** Repeats a request that must be refused. Resolves with null if no refusal stands out. */
 async function findUsualForm(
   send: () => Promise<Completion>,
   known: ReadonlySet<string>,

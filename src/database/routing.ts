@@ -18,7 +18,7 @@ import { OPERATIONS } from "./templates/template.js";
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;
   readonly test: TestSpec;
-  /** The nodes that accepted writes in the preflight; null: there was none. */
+  /** The nodes that accepted writes in the preflight, or null if there was no preflight. */
   readonly writers: readonly string[] | null;
   readonly time: Time;
   /** Opens a client that follows no redirect. */
@@ -28,14 +28,19 @@ interface RoutingOptions {
   readonly warn: (text: string) => void;
 }
 
-/** Reads stay on a client's own node, unless the definition sends them to the leader. */
+/**
+ * Sends writes to the nodes that accept them. Reads stay on a client's own node, unless the
+ * definition sends them to the leader.
+ */
 export function routeClients(clients: ClusterClients, options: RoutingOptions): ClusterClients {
   const { definition, test, writers, time } = options;
   const { homes, open } = clients;
   const hasFollowers = writers !== null && writers.length > 0 && writers.length < homes.length;
-  const { clientNodes, writeNodes = hasFollowers || clientNodes === "leader" ? "leader" : null } =
-    definition;
+  const { clientNodes } = definition;
+  const usualWriteNodes = hasFollowers || clientNodes === "leader" ? "leader" : null;
+  const { writeNodes = usualWriteNodes } = definition;
   if (writeNodes === null) return clients;
+
   const operations = listOperations(definition);
   const probe = (f: "read" | "write", node: string, openClient = open): Promise<Completion> => {
     const key = `${PROBE_PREFIX}R${homes.indexOf(node)}`;
@@ -47,6 +52,7 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   };
   const succeeds = async (f: "read" | "write", node: string) =>
     (await probe(f, node)).type === "ok";
+
   const follow = (accepts: (node: string) => Promise<boolean>): Route =>
     routeByProbes(homes, { first: writers ?? [], time }, accepts);
   const routeWrite =
@@ -61,6 +67,7 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
     leads === null
       ? (home) => home
       : follow(async (node) => (await succeeds("read", node)) && leads(node));
+
   const isRead = ({ f, value }: Invocation, mapping: TxnMapping | null): boolean => {
     if (test.workload.operations !== undefined) return test.workload.operations[f] === "read";
     return mapping === null ? !effectsOf(f, value).writes : isReadOnlyTxn(mapping.steps(f, value));
@@ -125,7 +132,8 @@ export function forgetUnaddressedNodes(
 }
 
 /**
- * These errors of a write do not tell a leader from a follower. A leader that is cut off has them.
+ * These errors of a write do not distinguish a leader from a follower, because a leader that is cut
+ * off has them too.
  */
 const UNDECIDED: readonly string[] = [
   "timeout",
@@ -136,9 +144,9 @@ const UNDECIDED: readonly string[] = [
 const DISCONNECTED: readonly string[] = ["unreachable", "reset"] satisfies ErrorName[];
 
 /**
- * Whether a node that has just answered a read did so as a leader. Where followers refuse reads,
- * the answer itself says that, and a deposed leader that goes on answering must be caught. Once a
- * follower has answered one, only a write can tell.
+ * Returns a check of whether a node that has just answered a read did so as a leader. Where
+ * followers refuse reads, the answer itself says that, and a deposed leader that goes on answering
+ * must be caught. Once a follower has answered a read, only a write can decide.
  */
 function createLeaderCheck(
   nodes: readonly string[],
@@ -150,6 +158,7 @@ function createLeaderCheck(
   if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept)) {
     return async (node) => (await findLeader().catch(() => null)) === node;
   }
+
   const warnIfAllLead = async (): Promise<void> => {
     if ((await Promise.all(nodes.map(write))).every(({ type }) => type === "ok")) {
       warn(
@@ -158,15 +167,19 @@ function createLeaderCheck(
     }
   };
   if (allAccept) void warnIfAllLead();
+
   const leading = new Set<string>();
   const hasLed = new Set<string>();
   let followersAnswer = false;
   return async (node) => {
     if (hasLed.has(node) && !followersAnswer) return true;
+
     const { type, error = "" } = await write(node);
     const name = error.split(":")[0]!;
-    if (type === "ok" || name === "unsupported") for (const set of [leading, hasLed]) set.add(node);
-    else if (!UNDECIDED.includes(name)) {
+    if (type === "ok" || name === "unsupported") {
+      leading.add(node);
+      hasLed.add(node);
+    } else if (!UNDECIDED.includes(name)) {
       leading.delete(node);
       followersAnswer ||= !DISCONNECTED.includes(name);
     }
@@ -174,7 +187,9 @@ function createLeaderCheck(
   };
 }
 
-/** The node may have stepped down since the last probe. */
+/**
+ * Fails the reads of a node that no longer leads. It may have stepped down since the last probe.
+ */
 const keepReadsOfLeader = (
   client: Client,
   leads: (node: string) => Promise<boolean>,
@@ -209,7 +224,7 @@ const PROBE_INTERVAL_MS = 500;
  * the workload would be indefinite and weaken the check. Every node is asked, so that two leaders
  * both get clients.
  *
- * `first`: the nodes that accept it at the start
+ * `first` names the nodes that accept the probe at the start.
  */
 function routeByProbes(
   nodes: readonly string[],
@@ -240,13 +255,18 @@ function createRoutedClient(
   open: (node: string) => Client,
 ): Client {
   const clients = new Map<string, Client>();
-  const clientOf = (node: string): Client =>
-    clients.get(node) ?? clients.set(node, open(node)).get(node)!;
+  const clientOf = (node: string): Client => {
+    if (!clients.has(node)) clients.set(node, open(node));
+    return clients.get(node)!;
+  };
   /** The history has recorded this node for the next operation. */
   let announced: string | null = null;
   return {
     connect: async () => clientOf(home).connect?.(),
-    nodeFor: (op) => (announced = choose(op)),
+    nodeFor(op) {
+      announced = choose(op);
+      return announced;
+    },
     invoke(op, index): Promise<Completion> {
       const node = announced ?? choose(op);
       announced = null;

@@ -50,10 +50,12 @@ async function runStep(
     if (await remove(step[1])) return step;
     throw new DefiniteError("mismatch", `${step[1]} does not exist`);
   }
+
   if (step[0] === "append" && append !== undefined) {
     await append(step[1], step[2]);
     return step;
   }
+
   const result = runMicroOp(step, step[0] === "w" ? null : await read(step[1]));
   if (!result.ok) throw new DefiniteError("mismatch", result.why);
   if (result.write !== null) await write(step[1], result.write.value);

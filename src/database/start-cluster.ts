@@ -20,7 +20,7 @@ interface ExternalClusterOptions extends ClusterOptions {
   readonly cwd: string;
   /** Determines how files are damaged. */
   readonly seed: number;
-  /** Damage prefers the parts of files that contain it. */
+  /** The prefix of the test's keys. Damage prefers the parts of files that contain it. */
   readonly keyPrefix?: string;
   /** Called with what is wrong with the nodes or their files. */
   readonly warn?: (text: string) => void;
@@ -34,18 +34,21 @@ export async function startExternalCluster(
     ...given,
     nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")],
   };
+
   let cluster: Cluster | null = null;
   const addresses = () =>
     cluster?.nodes.map(({ name }) => ({
       name,
       ...(cluster?.directAddressOf(name) ?? UNKNOWN_ADDRESS),
     }));
+
   const { database, cwd, dir, seed, keyPrefix, needs, warn = () => undefined } = options;
   const clientFiles = await openFiles(
     { dir, project: cwd, keyPrefix, warn },
     database,
     options.hosts === undefined,
   );
+
   const hosts = listHosts(options);
   const program = createExternalProgram({
     files: options.hosts === undefined ? clientFiles : undefined,
@@ -65,6 +68,7 @@ export async function startExternalCluster(
     options.hosts === undefined
       ? program
       : createHostProgram(program, { hosts: options.hosts, cwd, files: database.files });
+
   const explainFiles = (message: string): string | null => {
     const output = [
       message,
@@ -73,6 +77,7 @@ export async function startExternalCluster(
     if (isDiskFull(dir, output)) return `the disk of ${dir} is full; free some space`;
     return clientFiles?.explainFailure(output.join("\n")) ?? null;
   };
+
   try {
     const started = await Cluster.start(
       options,
@@ -103,8 +108,8 @@ const NETWORK_HINT =
 const EXPLAINED_BYTES = 16_384;
 
 /**
- * The files of the programs that kvtest starts for a definition on this machine. Undefined: it
- * starts none.
+ * Opens the files of the programs that kvtest starts for a definition on this machine. Resolves
+ * with undefined if it starts none.
  */
 export async function openFiles(
   options: NodeFilesOptions,

@@ -7,24 +7,27 @@ import { isArray, isObject, type Json, parseJson } from "../../checker/base/json
 import type { DatabaseClient } from "./database-client.js";
 
 export const decodeText = (value: Json): Json =>
-  // The result of JSON.parse.
+  // The cast is safe, because `JSON.parse` gives only JSON values.
   typeof value === "string" ? ((parseJson(value) as Json | undefined) ?? value) : value;
 
 const ALL = new WeakMap<object, WrittenValues>();
 
 export class WrittenValues {
-  /** Of the longest value, as JSON. */
+  /** The length of the longest value, as JSON. */
   lengthMax = 0;
   /** The keys that are known to have had a value. */
   readonly existing = new Set<string>();
-  /** By key. */
+  /** The texts that were written to each key. */
   readonly #texts = new Map<string, Set<string>>();
   /** The keys that were given something else than a text. */
   readonly #others = new Set<string>();
 
-  /** Shared by the clients of a definition, because each reads what the others wrote. */
+  /**
+   * The values that all clients of a definition share, because each reads what the others wrote.
+   */
   static of(owner: object): WrittenValues {
-    return ALL.get(owner) ?? ALL.set(owner, new WrittenValues()).get(owner)!;
+    if (!ALL.has(owner)) ALL.set(owner, new WrittenValues());
+    return ALL.get(owner)!;
   }
 
   add(key: string, value: Json = null): void {
@@ -38,19 +41,19 @@ export class WrittenValues {
     return this.#texts.get(key)?.has(text) === true;
   }
 
-  /** A text that was written as JSON comes back in quotes. */
+  /** Turns what was found into what was written. A text written as JSON comes back in quotes. */
   restore(key: string, found: Json): Json {
     if (typeof found !== "string" || this.hasText(key, found)) return found;
     const decoded = decodeText(found);
-    return (typeof decoded === "string" ? this.hasText(key, decoded) : this.#others.has(key))
-      ? decoded
-      : found;
+    const wasWritten =
+      typeof decoded === "string" ? this.hasText(key, decoded) : this.#others.has(key);
+    return wasWritten ? decoded : found;
   }
 }
 
 /**
- * The same client, whose results are restored. One that is malformed stays as it is, for the caller
- * to report.
+ * Wraps a client so that its results are restored. A malformed result stays as it is, for the
+ * caller to report.
  */
 export function decodeValues<Client extends DatabaseClient>(
   values: WrittenValues,
@@ -64,6 +67,7 @@ export function decodeValues<Client extends DatabaseClient>(
       : state;
   const mapList = <Item>(list: readonly Item[], change: (item: Item, i: number) => Item) =>
     Array.isArray(list) ? list.map(change) : list;
+
   const methods: DatabaseClient = {
     read: async (key, options) => values.restore(key, await client.read!(key, options)),
     write(key, value, options) {
@@ -110,6 +114,7 @@ export function decodeValues<Client extends DatabaseClient>(
       }
     },
   };
+
   // A client may be an instance of a class, and have methods for a custom workload.
   return new Proxy({} as Client, {
     get(_, name) {

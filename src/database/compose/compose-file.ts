@@ -24,20 +24,25 @@ export type Service = z.output<ReturnType<typeof createServiceSchema>> & {
 };
 
 export interface ComposeFile {
-  /** Their paths are absolute, and `environment` includes `env_file`. */
+  /** The services, with absolute paths, and with `env_file` merged into `environment`. */
   readonly services: { readonly [name: string]: Service };
   /** The value of each ${VARIABLE}; empty if it has none, or different defaults. */
   readonly variables: Variables;
   readonly notes: readonly string[];
 }
 
+/** A longer chain of `extends` is taken for a cycle. */
+const EXTENDS_DEPTH_MAX = 10;
+
 /**
- * Also reads `.env` and the override file next to it. `settings` have precedence.
+ * Reads a Compose file, with `.env` and the override file next to it. `settings` have precedence
+ * over the environment.
  * @throws with a line for each problem
  */
 export function readComposeFile(file: string, settings: Variables): ComposeFile {
   const folder = dirname(resolve(file));
   const given = { ...readEnvFile(resolve(folder, ".env"), false), ...process.env, ...settings };
+
   const values = new Map<string, Set<string>>();
   const addValue = (name: string, value: string) => values.get(name)?.add(value);
   const notes = new Set<string>();
@@ -48,6 +53,7 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
   };
   const expand = (_: string, value: unknown): unknown =>
     typeof value === "string" ? expandVariables(value, lookUp, addValue) : value;
+
   const load = (path: string): RawServices => {
     // Every value is text, so that 1.0 and "no" stay as they are written.
     const data: unknown = parse(readInput(path), {
@@ -60,24 +66,29 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
       throw new Error(`${path}: expected "services"`);
     }
     if ("include" in data) notes.add("not honoured: include");
-    // It is plain data from YAML.
+    // The cast is safe, because this is plain data from YAML.
     return JSON.parse(JSON.stringify(data["services"]), expand) as RawServices;
   };
+
   const extend = (services: RawServices, name: string, depth = 0): unknown => {
     const base = extendsKey.parse(services[name]).extends;
     if (base === undefined) return services[name];
-    if (depth > 10) throw new Error(`services.${name}.extends: the services extend each other`);
+    if (depth > EXTENDS_DEPTH_MAX) {
+      throw new Error(`services.${name}.extends: the services extend each other`);
+    }
     const from = base.file === undefined ? services : load(resolve(folder, base.file));
     if (from[base.service] === undefined) {
       throw new Error(`services.${name}.extends: there is no service ${base.service}`);
     }
     return merge(extend(from, base.service, depth + 1), services[name]);
   };
+
   const override = file.replace(/\.(ya?ml)$/, ".override.$1");
   const own = load(file);
   // Merging two objects gives an object.
   const raw =
     override !== file && existsSync(override) ? (merge(own, load(override)) as RawServices) : own;
+
   const schema = createServiceSchema(folder, lookUp);
   const problems: string[] = [];
   const services = Object.keys(raw).flatMap((name) => {
@@ -91,6 +102,7 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
     return [[name, { ...data, otherKeys }] as const];
   });
   if (problems.length > 0) throw new Error(problems.join("\n"));
+
   const variables = Object.fromEntries(
     [...values].map(([name, all]) => [name, all.size === 1 ? [...all][0]! : ""]),
   );
@@ -108,11 +120,12 @@ const extendsKey = z.object({
     .optional(),
 });
 
+/** Merges the value of a key as Compose does: lists are joined, except those that are commands. */
 function merge(below: unknown, above: unknown, key = ""): unknown {
-  const [a, b] = key === "environment" ? [toPairs(below), toPairs(above)] : [below, above];
-  if (Array.isArray(a) && Array.isArray(b) && !["command", "entrypoint", "test"].includes(key)) {
-    return [...a, ...b];
-  }
+  const a = key === "environment" ? toPairs(below) : below;
+  const b = key === "environment" ? toPairs(above) : above;
+  const isCommand = ["command", "entrypoint", "test"].includes(key);
+  if (Array.isArray(a) && Array.isArray(b) && !isCommand) return [...a, ...b];
   if (!isObject(a) || !isObject(b)) return b;
   return {
     ...a,
@@ -137,7 +150,7 @@ function readEnvFile(file: string, isRequired: boolean): Variables {
   const values: Record<string, string> = {};
   for (const [name, text] of Object.entries(parseEnv(readInput(file)))) values[name] = String(text);
   const lookUp: LookUp = (name) => values[name] ?? process.env[name];
-  // Only in braces, because passwords contain dollar signs.
+  // Only values with a variable in braces are expanded, because passwords contain dollar signs.
   const expanded = Object.fromEntries(
     Object.entries(values).map(([name, text]) => [
       name,
@@ -148,7 +161,7 @@ function readEnvFile(file: string, isRequired: boolean): Variables {
   return expanded;
 }
 
-/** `lookUp`: for a variable that a service names without a value. */
+/** `lookUp` gives the value of a variable that a service names without one. */
 function createServiceSchema(folder: string, lookUp: LookUp) {
   const locate = (path: string): string => resolve(folder, path.replace(/^~(?=\/|$)/, homedir()));
   const text = z.string();
@@ -170,12 +183,14 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
     typeof value === "string" ? { [key]: value } : value;
   const toKeys = (value: unknown) =>
     Array.isArray(value) ? Object.fromEntries(value.map((name) => [name, null])) : value;
+
   const build = z.object({
     context: text.default(".").transform(locate),
     dockerfile: text.exactOptional(),
     target: text.exactOptional(),
     args: variables.exactOptional(),
   });
+
   const port = z.preprocess(
     (value) => {
       if (typeof value !== "string") return value;
@@ -185,6 +200,7 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
     },
     z.object({ target: count, published: count.optional(), protocol: text.default("tcp") }),
   );
+
   const volume = z
     .preprocess(
       (value) => {
@@ -211,11 +227,13 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
         isReadOnly: read_only === "true",
       };
     });
+
   const network = z.object({ aliases: texts.optional(), ipv4_address: text.optional() }).nullable();
   const envFile = z.preprocess(
     toObject("path"),
     z.object({ path: text, required: text.optional() }),
   );
+
   return z
     .object({
       image: text.optional(),

@@ -13,7 +13,7 @@ import {
   readTcpPorts,
   type Stage,
 } from "../../cluster/container/dockerfile.js";
-import type { NodeDefinition, NodeRole, Container } from "../../cluster/launch.js";
+import type { Container, LaunchTemplate, NodeDefinition, NodeRole } from "../../cluster/launch.js";
 import { escapeBraces } from "../../cluster/node-definition.js";
 import { expandVariables } from "../../cluster/container/variables.js";
 import { UsageError } from "../../core/usage-error.js";
@@ -24,20 +24,23 @@ type Variables = { readonly [name: string]: string };
 
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
 
-/** Null: the folder has none. */
+/** The Compose file in a folder, or null if it has none. */
 export const findComposeFile = (folder: string): string | null =>
   FILE_NAMES.map((name) => join(folder, name)).find(existsSync) ?? null;
 
 export interface ComposeService {
   readonly name: string;
   readonly role: NodeRole;
-  /** The port for clients; null: unknown. */
+  /** The port for clients, or null if it is unknown. */
   readonly port: number | null;
   /** The ports of localhost that Compose would lead to it. */
   readonly published: readonly number[];
 }
 
-/** Starts nothing. @throws UsageError */
+/**
+ * Lists the services of a Compose file, without starting anything.
+ * @throws UsageError if the file cannot be translated
+ */
 export function listServices(file: string): readonly ComposeService[] {
   try {
     return Object.entries(translateCompose(file).nodes).map(
@@ -66,21 +69,26 @@ export interface TranslatedCompose {
 }
 
 export interface ComposeOptions {
-  /** Have precedence over the environment and `.env`. */
+  /** Values of variables. They have precedence over the environment and `.env`. */
   readonly settings?: Variables;
   /** What the user says about services. Only their roles and readiness are read. */
   readonly corrections?: { readonly [name: string]: NodeDefinition };
   readonly programs?: Container["programs"];
 }
 
-/** @throws with a line for each problem */
+/**
+ * Translates each service into a node, or into several if it is scaled.
+ * @throws with a line for each problem
+ */
 export function translateCompose(file: string, options: ComposeOptions = {}): TranslatedCompose {
   const { settings = {}, corrections = {}, programs } = options;
   const compose = readComposeFile(file, settings);
   const services = Object.entries(compose.services);
+
   const notes = new Map<string, readonly string[]>();
   const note = (text: string, name: string) =>
     notes.set(text, [...new Set(notes.get(text)).add(name)]);
+
   const roles = guessRoles(compose, corrections);
   const started = services.filter(([name]) => roles.get(name) !== "none");
   const listInstances = (name: string): readonly string[] => {
@@ -88,7 +96,7 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     const count = scale ?? deploy?.replicas ?? 1;
     return count === 1 ? [name] : Array.from({ length: count }, (_, i) => `${name}-${i + 1}`);
   };
-  // Nodes get other addresses than the fixed ones.
+  // Nodes do not get the fixed addresses of their services, so those become placeholders.
   const addresses = new Map(
     started.flatMap(([name, { networks }]) => networks.addresses.map((ip) => [ip, name])),
   );
@@ -96,117 +104,80 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     escapeBraces(text).replace(/\d+(?:\.\d+){3}/g, (ip) =>
       addresses.has(ip) ? `{${addresses.get(ip)}.host}` : ip,
     );
+
   const imageVariables = new Set<string>();
   const beside = { context: dirname(resolve(file)) };
   const ownImage = findOwnImage(compose, roles, beside);
 
-  const nodes = services.flatMap(
-    ([name, service]): readonly (readonly [string, NodeDefinition])[] => {
-      const role = roles.get(name)!;
-      if (role !== "replica" && corrections[name]?.role === undefined) note(ROLE_NOTES[role], name);
-      if (role === "none") return [[name, { role }]];
-      // Compose builds an image once, and other services may use it by name.
-      const build =
-        service.build ??
-        services.find(([, other]) => other.image === service.image && other.build)?.[1].build;
-      if (build === undefined && service.image === undefined) {
-        throw new Error(`services.${name}: expected build or image`);
-      }
-      const stage = build === undefined ? null : readDockerfile(build);
-      const fallback = build === undefined && service.image === ownImage ? beside : undefined;
-      for (const variable of Object.keys(stage?.env ?? {})) imageVariables.add(variable);
-      const hostNames = [
+  const translateService = (name: string, service: Service): readonly NamedNode[] => {
+    const role = roles.get(name)!;
+    if (role !== "replica" && corrections[name]?.role === undefined) note(ROLE_NOTES[role], name);
+    if (role === "none") return [[name, { role }]];
+
+    // Compose builds an image once, and other services may use it by name.
+    const build =
+      service.build ??
+      services.find(([, other]) => other.image === service.image && other.build)?.[1].build;
+    if (build === undefined && service.image === undefined) {
+      throw new Error(`services.${name}: expected build or image`);
+    }
+    const stage = build === undefined ? null : readDockerfile(build);
+    const fallback = build === undefined && service.image === ownImage ? beside : undefined;
+    for (const variable of Object.keys(stage?.env ?? {})) imageVariables.add(variable);
+
+    const hostNames = [
+      name,
+      service.container_name,
+      service.hostname,
+      ...service.networks.aliases,
+    ].flatMap((one) => one ?? []);
+    requireValidNames([...listInstances(name), ...hostNames]);
+
+    const health = readHealthCheck(service, stage);
+    const port =
+      role === "task" ? undefined : (health?.port ?? guessPort(service, stage, hostNames, compose));
+    if (health === null && corrections[name]?.ready === undefined) {
+      note(
+        "not honoured: a health check without a URL (a node is ready when its port is open)",
         name,
-        service.container_name,
-        service.hostname,
-        ...service.networks.aliases,
-      ].flatMap((one) => one ?? []);
-      // They become paths in the run directory, and lines of /etc/hosts.
-      const invalid = [...listInstances(name), ...hostNames].find(
-        (one) => !NODE_NAME.test(one) || one === CLIENTS,
       );
-      if (invalid !== undefined) {
-        throw new Error(
-          `invalid name of a service or host: ${JSON.stringify(invalid)} (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "${CLIENTS}")`,
-        );
-      }
-      const health = readHealthCheck(service, stage);
-      const port =
-        role === "task"
-          ? undefined
-          : (health?.port ?? guessPort(service, stage, hostNames, compose));
-      if (health === null && corrections[name]?.ready === undefined) {
-        note(
-          "not honoured: a health check without a URL (a node is ready when its port is open)",
-          name,
-        );
-      }
-      for (const key of listIgnoredKeys(service, started)) note(`not honoured: ${key}`, name);
-      const volumes = service.volumes.flatMap((volume) => {
-        const { source, target, identity, isReadOnly } = volume;
-        if (/\/(?:node_modules|\.?venv|docker\.sock)$/.test(target)) return [];
-        if (!startsEmpty(volume, service, stage)) return [[target, source] as const];
-        const others = started.flatMap(([, other]) => (other === service ? [] : other.volumes));
-        if (
-          identity !== null &&
-          !isReadOnly &&
-          others.some((other) => other.identity === identity)
-        ) {
-          note(`not honoured: sharing ${target} (each node has its own)`, name);
-        }
-        if (source !== null && existsSync(source)) {
-          note(
-            `${target} starts empty, without the files of this machine (with :ro, the node gets a copy)`,
-            name,
-          );
-        }
-        return [[target, null] as const];
-      });
-      const needs = (isStrict: boolean): readonly string[] =>
-        Object.entries(service.depends_on)
-          .filter(([other, condition]) => {
-            if (!roles.has(other)) {
-              throw new Error(`services.${name}.depends_on: there is no service ${other}`);
-            }
-            return roles.get(other) !== "none" && isStrict === (condition !== "service_started");
-          })
-          .flatMap(([other]) => listInstances(other));
-      const entrypoint = toWords(service.entrypoint);
-      const words = toWords(service.command);
-      const environment = {
-        ...(service.hostname && { HOSTNAME: service.hostname }),
-        ...service.environment,
-      };
-      // An empty entrypoint leaves the command alone.
-      const all = [...(entrypoint ?? []), ...(words ?? [])];
-      const [program, rest] = entrypoint === undefined ? [undefined, all] : [all[0], all.slice(1)];
-      const node: NodeDefinition = {
-        role,
-        start: {
-          ...(program && { command: toTemplate(program) }),
-          ...((program ?? words) !== undefined && { args: rest.map(toTemplate) }),
-          env: Object.fromEntries(
-            Object.entries(environment).map(([key, value]) => [key, toTemplate(value)]),
-          ),
-          ...(service.working_dir !== undefined && { cwd: service.working_dir }),
-        },
-        ...(port !== undefined && { port }),
-        ...(health && { ready: { http: health.path } }),
-        ...(isRestarted(service) && role !== "task" && { restart: true }),
-        after: needs(true),
-        soonAfter: needs(false),
-        hostNames: [...new Set(hostNames)],
-        published: service.ports.flatMap(({ published }) => published || []),
-        container: {
-          ...(build === undefined ? { image: service.image! } : { build }),
-          ...(fallback && { fallback }),
-          volumes: Object.fromEntries(volumes),
-          ...(programs && { programs }),
-        },
-      };
-      return listInstances(name).map((instance) => [instance, node]);
-    },
-  );
+    }
+    for (const key of listIgnoredKeys(service, started)) note(`not honoured: ${key}`, name);
+    const volumes = translateVolumes(service, { stage, started, note: (text) => note(text, name) });
+
+    // A strict dependency waits for more than the start of the other service.
+    const listDependencies = (isStrict: boolean): readonly string[] =>
+      Object.entries(service.depends_on)
+        .filter(([other, condition]) => {
+          if (!roles.has(other)) {
+            throw new Error(`services.${name}.depends_on: there is no service ${other}`);
+          }
+          return roles.get(other) !== "none" && isStrict === (condition !== "service_started");
+        })
+        .flatMap(([other]) => listInstances(other));
+
+    // The schema of definitions refuses undefined fields, so they are left out.
+    const node: NodeDefinition = {
+      role,
+      start: translateStart(service, toTemplate),
+      ...(port !== undefined && { port }),
+      ...(health && { ready: { http: health.path } }),
+      ...(isRestarted(service) && role !== "task" && { restart: true }),
+      after: listDependencies(true),
+      soonAfter: listDependencies(false),
+      hostNames: [...new Set(hostNames)],
+      published: service.ports.flatMap(({ published }) => published || []),
+      container: {
+        ...(build === undefined ? { image: service.image! } : { build }),
+        ...(fallback && { fallback }),
+        volumes,
+        ...(programs && { programs }),
+      },
+    };
+    return listInstances(name).map((instance) => [instance, node]);
+  };
+
+  const nodes = services.flatMap(([name, service]) => translateService(name, service));
   const shown = relative(".", file);
   return {
     nodes: Object.fromEntries(inheritPorts(nodes)),
@@ -220,9 +191,72 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
   };
 }
 
+type NamedNode = readonly [string, NodeDefinition];
+type NamedService = readonly [string, Service];
+
+/** The names become paths in the run directory, and lines of /etc/hosts. */
+function requireValidNames(names: readonly string[]): void {
+  const invalid = names.find((one) => !NODE_NAME.test(one) || one === CLIENTS);
+  if (invalid === undefined) return;
+  throw new Error(
+    `invalid name of a service or host: ${JSON.stringify(invalid)} (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "${CLIENTS}")`,
+  );
+}
+
+function translateStart(service: Service, toTemplate: (text: string) => string): LaunchTemplate {
+  const entrypoint = toWords(service.entrypoint);
+  const words = toWords(service.command);
+  const environment = {
+    ...(service.hostname && { HOSTNAME: service.hostname }),
+    ...service.environment,
+  };
+
+  // With an empty entrypoint, the first word of the command is the program.
+  const all = [...(entrypoint ?? []), ...(words ?? [])];
+  const program = entrypoint === undefined ? undefined : all[0];
+  const args = entrypoint === undefined ? all : all.slice(1);
+  return {
+    ...(program && { command: toTemplate(program) }),
+    ...((program ?? words) !== undefined && { args: args.map(toTemplate) }),
+    env: Object.fromEntries(
+      Object.entries(environment).map(([key, value]) => [key, toTemplate(value)]),
+    ),
+    ...(service.working_dir !== undefined && { cwd: service.working_dir }),
+  };
+}
+
+interface VolumeContext {
+  readonly stage: Stage | null;
+  readonly started: readonly NamedService[];
+  /** Adds a note about the service for the user. */
+  readonly note: (text: string) => void;
+}
+
+function translateVolumes(
+  service: Service,
+  { stage, started, note }: VolumeContext,
+): Container["volumes"] {
+  const others = started.flatMap(([, other]) => (other === service ? [] : other.volumes));
+  const volumes = service.volumes.flatMap((volume) => {
+    const { source, target, identity, isReadOnly } = volume;
+    if (/\/(?:node_modules|\.?venv|docker\.sock)$/.test(target)) return [];
+    if (!startsEmpty(volume, service, stage)) return [[target, source] as const];
+
+    const isShared = identity !== null && others.some((other) => other.identity === identity);
+    if (isShared && !isReadOnly) note(`not honoured: sharing ${target} (each node has its own)`);
+    if (source !== null && existsSync(source)) {
+      note(
+        `${target} starts empty, without the files of this machine (with :ro, the node gets a copy)`,
+      );
+    }
+    return [[target, null] as const];
+  });
+  return Object.fromEntries(volumes);
+}
+
 /**
- * The image that the Dockerfile beside the Compose file stands for: the only one of the replicas
- * that can be meant. Null: none.
+ * Finds the image that the Dockerfile beside the Compose file stands for. Returns null unless
+ * exactly one image of the replicas can be meant.
  */
 function findOwnImage(
   { services }: ComposeFile,
@@ -237,11 +271,10 @@ function findOwnImage(
   const images = all.flatMap(([name, { image, build }]) =>
     roles.get(name) === "replica" && !build ? (image ?? []) : [],
   );
-  // An image that it builds on is not the one that it makes.
-  const bases =
-    readInput(file)
-      .match(/^\s*FROM\s.*/gim)
-      ?.flatMap((line) => line.split(/\s+/)) ?? [];
+
+  // An image that the Dockerfile builds on is not the one that it makes.
+  const fromLines = readInput(file).match(/^\s*FROM\s.*/gim) ?? [];
+  const bases = fromLines.flatMap((line) => line.split(/\s+/));
   const [only = null, ...more] = new Set(
     images.filter((image) => !bases.includes(image) && !isImageOfProgram(image)),
   );
@@ -267,7 +300,9 @@ const ROUTER = wordIn(
 );
 const TASK = wordIn("init|setup|bootstrap|migrat\\w+|seeder");
 
-/** From names, because Compose has no roles. The output says what was guessed. */
+/**
+ * Guesses roles from the names of services, because Compose has none. Notes say what was guessed.
+ */
 function guessRoles(
   { services }: ComposeFile,
   corrections: ComposeOptions["corrections"],
@@ -280,6 +315,7 @@ function guessRoles(
   // Numbered services are alike, whatever they are called.
   const stem = (name: string): string => name.replace(/\d+$/, "");
   const isAlone = (name: string): boolean => all.some(([other]) => stem(other) !== stem(name));
+
   const guess = (name: string, { profiles = [], ports }: Service): NodeRole => {
     const conditions = findConditions(name);
     if (profiles.length > 0) return "none";
@@ -292,6 +328,8 @@ function guessRoles(
   const roles = new Map(
     all.map(([name, service]) => [name, corrections?.[name]?.role ?? guess(name, service)]),
   );
+
+  // Next to replicas that are built from source, a service with another image is a helper.
   const built = all.filter(
     ([name, { build }]) => roles.get(name) === "replica" && build !== undefined,
   );
@@ -312,7 +350,10 @@ const isRestarted = ({ restart = "no", deploy }: Service): boolean =>
   !["no", "false"].includes(restart) ||
   (deploy?.restart_policy !== undefined && deploy.restart_policy.condition !== "none");
 
-/** The URL that a health check requests. Null: it has none. Undefined: there is no check. */
+/**
+ * The port and path that a health check requests. Returns null if the check has no URL, and
+ * undefined if there is no check.
+ */
 function readHealthCheck({ healthcheck, environment }: Service, stage: Stage | null) {
   const text = [healthcheck?.test ?? stage?.healthCheck ?? ""].flat().join(" ");
   if (text === "" || text === "NONE" || healthcheck?.disable === "true") return undefined;
@@ -324,7 +365,11 @@ function readHealthCheck({ healthcheck, environment }: Service, stage: Stage | n
   return url && { port: Number(url[1] ?? 80), path: url[2] ?? "/" };
 }
 
-/** The port for clients: the most telling of the places where a service has one. */
+/** The entrypoint and the command of a service, or else those of its Dockerfile. */
+const listCommandWords = (service: Service, stage: Stage | null): readonly string[] =>
+  [service.entrypoint ?? stage?.entrypoint ?? [], service.command ?? stage?.cmd ?? []].flat();
+
+/** Guesses the port for clients from the most specific of the places where a service names one. */
 function guessPort(
   service: Service,
   stage: Stage | null,
@@ -332,12 +377,7 @@ function guessPort(
   { services }: ComposeFile,
 ) {
   const env = Object.entries({ ...stage?.env, ...service.environment });
-  const command = [
-    service.entrypoint ?? stage?.entrypoint ?? [],
-    service.command ?? stage?.cmd ?? [],
-  ]
-    .flat()
-    .join(" ");
+  const command = listCommandWords(service, stage).join(" ");
   const find = (pattern: RegExp, text: string): readonly number[] =>
     [...text.matchAll(pattern)].map(([, port]) => Number(port));
   const findNamed = (name: string): readonly number[] => [
@@ -346,12 +386,14 @@ function guessPort(
       new RegExp(`^(?:${name})$`, "i").test(key) ? find(/^(?:[^,]*:)?(\d{2,5})$/g, value) : [],
     ),
   ];
+
   const forClients = findNamed(
     String.raw`[\w-]*(?:http|api|client|rest)(?:[-_]?(?:port|addr|address|urls))?`,
   );
   const general = findNamed(
     String.raw`(?:(?:app|node|server|service|flask_run)[-_])?port|listen(?:[-_]addr)?|addr(?:ess)?|bind|b`,
   );
+
   const texts = Object.values(services).flatMap((other) =>
     [Object.values(other.environment), other.command ?? []].flat(),
   );
@@ -362,6 +404,7 @@ function guessPort(
     new RegExp(String.raw`(?<![\w.-])(?:${hosts}):(\d{2,5})\b`, "g"),
     texts.join(" "),
   );
+
   const published = service.ports.map(({ target }) => target);
   const hints = [...forClients, ...general];
   if (published.length > 0) return hints.find((port) => published.includes(port)) ?? published[0];
@@ -369,7 +412,7 @@ function guessPort(
 }
 
 /** A node without any hint listens where another one with the same program does. */
-function inheritPorts(nodes: readonly (readonly [string, NodeDefinition])[]): typeof nodes {
+function inheritPorts(nodes: readonly NamedNode[]): readonly NamedNode[] {
   const identify = ({ container }: NodeDefinition): string =>
     JSON.stringify(container?.build ?? container?.image);
   return nodes.map(([name, node]) => {
@@ -384,8 +427,8 @@ const PROGRAM_FILE =
   /\.(?:py|[cm]?[jt]s|go|rs|rb|java|jar|sh|conf|cfg|ini|toml|ya?ml|sql|pem|crt)$|^(?:Dockerfile|config\.)/;
 
 /**
- * A folder that the service may write to does, whatever it is called, unless the program or its
- * configuration is there.
+ * Whether a volume starts empty. A folder that the service may write to does, whatever it is
+ * called, unless the program or its configuration is there.
  */
 function startsEmpty(
   { source, target, isReadOnly }: Service["volumes"][number],
@@ -394,11 +437,8 @@ function startsEmpty(
 ) {
   if (source === null || !existsSync(source)) return true;
   if (isReadOnly || !statSync(source).isDirectory()) return false;
-  const command = [
-    service.entrypoint ?? stage?.entrypoint ?? [],
-    service.command ?? stage?.cmd ?? [],
-  ].flat();
-  const named = command
+
+  const named = listCommandWords(service, stage)
     .flatMap((word) => word.split(/[\s=]/))
     .map((word) =>
       relative(target, resolve("/", service.working_dir ?? stage?.workdir ?? "/", word)),
@@ -410,26 +450,24 @@ function startsEmpty(
   );
 }
 
-/** They change nothing that a test can see. */
+/** Keys that change nothing that a test can see. */
 const IRRELEVANT =
   /^(?:x-.*|labels|logging|tty|stdin_open|init|platform|pull_policy|stop_\w+|develop|links|extends)$/;
 
-/** `all`: the services that are started. */
-function listIgnoredKeys(
-  service: Service,
-  all: readonly (readonly [string, Service])[],
-): readonly string[] {
-  const others = all.map(([, other]) => other).filter((other) => other !== service);
+/** Lists what a service asks for that kvtest does not honour. */
+function listIgnoredKeys(service: Service, started: readonly NamedService[]): readonly string[] {
+  const others = started.map(([, other]) => other).filter((other) => other !== service);
   const { network_mode: mode, networks, deploy = {} } = service;
   const isHostMode = mode === "host" && others.every((other) => other.network_mode === mode);
-  return [
-    ...service.otherKeys.filter((key) => !IRRELEVANT.test(key)),
-    ...Object.keys(deploy).flatMap((key) =>
-      ["replicas", "restart_policy"].includes(key) ? [] : [`deploy.${key}`],
-    ),
-    ...(mode === undefined || mode === "bridge" || isHostMode ? [] : ["network_mode"]),
-    ...(others.every((other) => other.networks.names.join() === networks.names.join())
-      ? []
-      : ["separate networks"]),
-  ];
+  const sharesNetworks = others.every(
+    (other) => other.networks.names.join() === networks.names.join(),
+  );
+
+  const ignored = service.otherKeys.filter((key) => !IRRELEVANT.test(key));
+  for (const key of Object.keys(deploy)) {
+    if (key !== "replicas" && key !== "restart_policy") ignored.push(`deploy.${key}`);
+  }
+  if (mode !== undefined && mode !== "bridge" && !isHostMode) ignored.push("network_mode");
+  if (!sharesNetworks) ignored.push("separate networks");
+  return ignored;
 }

@@ -17,7 +17,7 @@ export const defineKnownDatabase = <Shape extends Options>(
     readonly define: (settings: Values<Shape>) => DatabaseDefinition;
   },
 ): KnownDatabase<Shape> => {
-  // Their clients are known to fit, so whatever goes wrong is for the run to judge.
+  // The built-in clients need no preflight: they are known to fit, so the run judges any failure.
   const define = (settings: Values<Shape>): DatabaseDefinition => ({
     preflight: false,
     ...known.define(settings),
@@ -34,7 +34,7 @@ export const RUN_DEFAULTS = { rate: 200, workload: "unique-register" } as const;
  */
 export const MOSTLY_THREE = [3, 1, 3, 3, 3, 3];
 
-/** `script`: for sh, run in `dataDir`. */
+/** The command that runs a script with sh in `dataDir`. */
 export const runScript = (dataDir: string, script: string): LaunchCommand => ({
   command: "sh",
   args: ["-ec", script],
@@ -48,12 +48,15 @@ export const runScript = (dataDir: string, script: string): LaunchCommand => ({
 export class Password {
   #value: string | null = null;
 
-  /** For the start of a server. The first call draws it. */
+  /** The password for the start of a server. The first call draws it. */
   forServer(): string {
-    return (this.#value ??= randomBytes(16).toString("hex"));
+    this.#value ??= randomBytes(16).toString("hex");
+    return this.#value;
   }
 
-  /** Undefined: kvtest has not started the servers, so clients log in as the environment says. */
+  /**
+   * Undefined if kvtest has not started the servers. Clients then log in as the environment says.
+   */
   forClient(): string | undefined {
     return this.#value ?? undefined;
   }
@@ -65,8 +68,8 @@ export class Password {
 }
 
 interface KnownResult {
-  /** Of `kvtest run`, in addition to --db. */
+  /** The flags of `kvtest run`, in addition to --db. */
   readonly flags: string;
-  /** The violation; null: the run is valid. */
+  /** The violation that the run finds, or null if it is valid. */
   readonly found: string | null;
 }

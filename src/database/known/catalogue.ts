@@ -26,7 +26,7 @@ const KNOWN = {
 
 export type KnownDatabaseName = keyof typeof KNOWN;
 
-// Each validates what it is called with.
+// The cast erases the types of the settings. Each preset validates what it is called with.
 export const DATABASES = new Map(Object.entries(KNOWN)) as unknown as ReadonlyMap<
   string,
   KnownDatabase

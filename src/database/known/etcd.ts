@@ -24,7 +24,9 @@ const STATUS_TIMEOUT_MS = 500;
 const CHANGE_TIMEOUT_MS = 7_000;
 const MAINTENANCE_TIMEOUT_MS = 20_000;
 
-/** etcd as kvtest starts it. Call it with its settings. */
+/**
+ * The etcd cluster that kvtest starts. Call it with settings to get its definition.
+ */
 export const etcd = defineKnownDatabase("etcd", {
   settings: {
     reads: setting("serializable: a node answers reads from its own state, which may be old", [
@@ -113,15 +115,14 @@ export const etcd = defineKnownDatabase("etcd", {
           await askLeader(members, "cluster/member/remove", { ID: member.ID });
         }
       },
-      add: async ({ host }, members) =>
-        void (await askLeader(members, "cluster/member/add", { peerURLs: [peerUrlOf(host)] })),
+      add: async ({ host }, members) => {
+        await askLeader(members, "cluster/member/add", { peerURLs: [peerUrlOf(host)] });
+      },
     },
-    cleanUp: async ({ host, port }, prefix) =>
-      void (await postJson(
-        `http://${host}:${port}/v3/kv/deleterange`,
-        rangeOf(prefix),
-        AbortSignal.timeout(CHANGE_TIMEOUT_MS),
-      )),
+    cleanUp: async ({ host, port }, prefix) => {
+      const signal = AbortSignal.timeout(CHANGE_TIMEOUT_MS);
+      await postJson(`http://${host}:${port}/v3/kv/deleterange`, rangeOf(prefix), signal);
+    },
     maintain: compact,
     scans: true,
     promises: reads === "serializable" ? { registers: null, transactions: "serializable" } : {},
@@ -136,11 +137,13 @@ interface Member {
   readonly ID: string;
   readonly peerURLs: readonly string[];
 }
-const listMembers = async (nodes: readonly NamedAddress[]): Promise<readonly Member[]> =>
-  ((await askLeader(nodes, "cluster/member/list", {})) as { readonly members: readonly Member[] })
-    .members;
 
-/** Other nodes may not know the latest change of the members yet. */
+async function listMembers(nodes: readonly NamedAddress[]): Promise<readonly Member[]> {
+  const reply = await askLeader(nodes, "cluster/member/list", {});
+  return (reply as { readonly members: readonly Member[] }).members;
+}
+
+/** Sends a request to the leader, because other nodes may not know the latest members yet. */
 async function askLeader(
   nodes: readonly NamedAddress[],
   path: string,
@@ -162,16 +165,11 @@ async function findLeader(nodes: readonly NamedAddress[]): Promise<NamedAddress 
 }
 
 /** Deletes old versions of all keys, and returns their space to the file system. */
-async function compact({
-  host,
-  port,
-}: {
-  readonly host: string;
-  readonly port: number;
-}): Promise<string> {
+async function compact({ host, port }: NamedAddress): Promise<string> {
   const signal = AbortSignal.timeout(MAINTENANCE_TIMEOUT_MS);
   const ask = (path: string, body = {}) =>
     postJson(`http://${host}:${port}/v3/${path}`, body, signal);
+
   const before = (await ask("maintenance/status")) as Status;
   const { revision } = before.header;
   await ask("kv/compaction", { revision, physical: true });
@@ -181,17 +179,10 @@ async function compact({
 }
 
 /** The term in which the node leads; -1 if it does not lead or answer. */
-async function readLeadingTerm({
-  host,
-  port,
-}: {
-  readonly host: string;
-  readonly port: number;
-}): Promise<number> {
+async function readLeadingTerm({ host, port }: NamedAddress): Promise<number> {
   const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
-  const status = await postJson(`http://${host}:${port}/v3/maintenance/status`, {}, signal).catch(
-    () => null,
-  );
+  const url = `http://${host}:${port}/v3/maintenance/status`;
+  const status = await postJson(url, {}, signal).catch(() => null);
   const { leader, header, raftTerm } = (status ?? {}) as Partial<Status>;
   return leader !== undefined && leader === header?.member_id ? Number(raftTerm) : -1;
 }
@@ -220,9 +211,9 @@ interface TxnResponse {
 
 const encode = (text: string): string => Buffer.from(text).toString("base64");
 const decode = (text: string): string => Buffer.from(text, "base64").toString();
-// Written by this client.
+// The cast is safe, because this client wrote the value.
 const valueOf = ({ value }: Entry): Json => JSON.parse(decode(value)) as Json;
-/** The keys that begin with the prefix. Those of kvtest are ASCII. */
+/** The range of the keys that begin with the prefix. It relies on kvtest's keys being ASCII. */
 const rangeOf = (prefix: string) => ({
   key: encode(prefix || "\0"),
   range_end: encode(`${prefix}\x7f`),
@@ -237,15 +228,18 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
     ((await postJson(`${url}kv/range`, request, signal)) as RangeResponse).kvs ?? [];
   const txn = async (request: object, signal: AbortSignal): Promise<TxnResponse> =>
     (await postJson(`${url}kv/txn`, request, signal)) as TxnResponse;
+
   return {
     read: async (key, { signal }) => {
       const [entry] = await range({ key: encode(key), serializable }, signal);
       return entry === undefined ? null : valueOf(entry);
     },
-    write: async (key, value, { signal }) =>
-      void (await postJson(`${url}kv/put`, put(key, value), signal)),
-    delete: async (key, { signal }) =>
-      void (await postJson(`${url}kv/deleterange`, { key: encode(key) }, signal)),
+    write: async (key, value, { signal }) => {
+      await postJson(`${url}kv/put`, put(key, value), signal);
+    },
+    delete: async (key, { signal }) => {
+      await postJson(`${url}kv/deleterange`, { key: encode(key) }, signal);
+    },
     cas: async (key, from, to, { signal }) => {
       const isCurrent = {
         key: encode(key),
@@ -274,6 +268,7 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
           throw new DefiniteError("unreachable", `nothing was written: ${String(error)}`);
         },
       );
+
       const entries = new Map(
         responses
           .flatMap((one) => one.response_range?.kvs ?? [])
@@ -284,6 +279,7 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
         new Map([...entries].map(([key, entry]) => [key, valueOf(entry)])),
       );
       if (writes.size === 0) return results;
+
       const compare = [
         ...[...new Set([...keys, ...entries.keys()])].map((key) => ({
           key: encode(key),
@@ -291,7 +287,7 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
           result: "EQUAL",
           mod_revision: entries.get(key)?.mod_revision ?? "0",
         })),
-        // Finds inserts. A comparison of a range does not see the keys that were deleted.
+        // This finds inserts only: a comparison of a range does not see deleted keys.
         ...ranges.map((one) => ({
           ...one,
           target: "MOD",
@@ -316,8 +312,8 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
         (await range(all, signal)).map((entry) => [decode(entry.key), valueOf(entry)]),
       );
     },
-    // As TryLock of etcd's own client: a key with a lease. The token is the revision that created
-    // it.
+    // A lock is a key with a lease, as in TryLock of etcd's own client. The token is the revision
+    // that created the key.
     acquireLock: async (name, { owner, leaseMs, signal }) => {
       const granted = await postJson(
         `${url}lease/grant`,
@@ -350,21 +346,24 @@ interface WatchResponse {
   readonly events?: readonly { readonly kv: Entry }[];
 }
 
-/** The token is the revision of the last change. A response never has a part of a revision. */
+/**
+ * Streams the changes. The token is the revision of the last change, which is enough because a
+ * response never has only a part of a revision.
+ */
 async function* watch(
   url: string,
   prefix: string,
   { after, signal }: WatchOptions,
 ): AsyncIterable<ChangeBatch> {
   const request = { ...rangeOf(prefix), start_revision: after === null ? 0 : Number(after) + 1 };
-  for await (const line of splitMessages(
-    await post(`${url}watch`, { create_request: request }, signal),
-  )) {
+  const body = await post(`${url}watch`, { create_request: request }, signal);
+  for await (const line of splitMessages(body)) {
     const { result } = JSON.parse(line) as { readonly result?: WatchResponse };
     if (result?.compact_revision !== undefined) {
       throw new DefiniteError("compacted", `revisions before ${result.compact_revision} are gone`);
     }
     if (result === undefined || result.canceled === true) throw new Error(line);
+
     const entries = (result.events ?? []).map(({ kv }) => kv);
     const changes = entries.map((entry) => ({ key: decode(entry.key), value: valueOf(entry) }));
     if (result.created === true) yield { changes, token: after ?? result.header.revision };
@@ -373,8 +372,8 @@ async function* watch(
 }
 
 /**
- * Before version 3.4, no newline separates the JSON objects of a stream. Keys and values have no
- * braces, being in base64.
+ * Splits a stream into JSON objects by counting braces, because before version 3.4 no newline
+ * separates them. Keys and values are in base64, so they have no braces.
  */
 async function* splitMessages(body: IncomingMessage): AsyncIterable<string> {
   let pending = "";
@@ -383,7 +382,9 @@ async function* splitMessages(body: IncomingMessage): AsyncIterable<string> {
     for (const part of chunk.split(/(?<=[{}])/)) {
       pending += part;
       if (part.endsWith("{")) depth++;
-      if (!part.endsWith("}") || --depth > 0) continue;
+      if (!part.endsWith("}")) continue;
+      depth--;
+      if (depth > 0) continue;
       yield pending;
       pending = "";
     }
@@ -401,25 +402,22 @@ async function post(url: string, body: object, signal: AbortSignal): Promise<Inc
   // With `fetch`, the client needs more processor time than the cluster.
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     startRequest(url, { method: "POST", signal }, resolve)
-      .on("error", (error: NodeJS.ErrnoException) =>
-        reject(
-          error.code === "ECONNREFUSED"
-            ? new DefiniteError("unreachable", "connection refused")
-            : error,
-        ),
-      )
+      .on("error", (error: NodeJS.ErrnoException) => {
+        const isRefused = error.code === "ECONNREFUSED";
+        reject(isRefused ? new DefiniteError("unreachable", "connection refused") : error);
+      })
       .end(JSON.stringify(body));
   });
+
   const { statusCode, headers } = response;
   if (statusCode === 200) return response;
   const message = await readText(response);
-  // Before version 3.4 the gateway has another path. Errors of the gateway itself, such as for an
-  // unknown lease, are JSON.
-  if (
-    statusCode === 404 &&
-    headers["content-type"]?.startsWith("text/plain") === true &&
-    url.includes("/v3/")
-  ) {
+
+  // Before version 3.4 the gateway has another path. An unknown path gets a 404 in plain text,
+  // whereas errors of the gateway itself, such as for an unknown lease, are JSON.
+  const isUnknownPath =
+    statusCode === 404 && headers["content-type"]?.startsWith("text/plain") === true;
+  if (isUnknownPath && url.includes("/v3/")) {
     return post(url.replace("/v3/", "/v3alpha/"), body, signal);
   }
   throw new Error(`HTTP ${statusCode} ${message.slice(0, 200)}`);

@@ -17,7 +17,7 @@ import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
 /** The node that creates the cluster. All other starts join it. */
 const FOUNDER = "n1";
-/** Replication, incremental state transfer and full state transfer. */
+/** The ports for replication, incremental state transfer and full state transfer. */
 const GALERA_PORTS = [4567, 4568, 4444];
 const LIBRARIES = ["/usr/lib/galera/libgalera_smm.so", "/usr/lib64/galera-4/libgalera_smm.so"];
 
@@ -28,7 +28,7 @@ const LIBRARIES = ["/usr/lib/galera/libgalera_smm.so", "/usr/lib64/galera-4/libg
 const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
   "repeatable-read": "snapshot-isolation",
   "read-committed": "read-committed",
-  // Only on a single node.
+  // Transactions are serializable only within a single node.
   serializable: "snapshot-isolation",
 };
 
@@ -42,7 +42,7 @@ const SERVER_SETTINGS = {
   innodb_flush_log_at_trx_commit: FLUSH_LOG,
 } as const;
 
-/** galera as kvtest starts it. Call it with its settings. */
+/** The Galera cluster that kvtest starts. Call it with settings to get its definition. */
 export const galera = defineKnownDatabase("galera", {
   settings: {
     isolation: setting("isolation level of transactions (also --isolation)", [
@@ -113,6 +113,9 @@ function startScript(
   server: { readonly [name: string]: string },
   suspectTimeout: string,
 ): string {
+  // Galera refuses keepalives that are further apart than a third of the timeout. A fifth is its
+  // default.
+  const period = `PT${Number(suspectTimeout) / 5}S`;
   const options = {
     datadir: "$PWD/mysql",
     // Relative to the data directory, because paths of sockets are limited to 107 bytes.
@@ -129,21 +132,21 @@ function startScript(
     wsrep_node_name: name,
     wsrep_node_address: host,
     wsrep_sst_method: "rsync",
-    // Galera refuses keepalives that are further apart than a third of the timeout. A fifth is its
-    // default.
-    wsrep_provider_options: `gcache.size=32M;evs.suspect_timeout=PT${suspectTimeout}S;evs.keepalive_period=PT${Number(suspectTimeout) / 5}S;evs.join_retrans_period=PT${Number(suspectTimeout) / 5}S`,
+    wsrep_provider_options: `gcache.size=32M;evs.suspect_timeout=PT${suspectTimeout}S;evs.keepalive_period=${period};evs.join_retrans_period=${period}`,
     ...server,
   };
+
   const install = findProgram("mariadb-install-db") ?? "mariadb-install-db";
   const members = [host, ...peers.map((peer) => peer.host)].join(",");
+  // At its first start the founder names no members, which creates the cluster.
+  const prepare =
+    name === FOUNDER
+      ? `[ -e mysql/grastate.dat ] || { ${install} --no-defaults --datadir="$PWD/mysql" --auth-root-authentication-method=normal; members=; }`
+      : "mkdir -p mysql";
   return [
     `for library in ${LIBRARIES.join(" ")}; do [ -e $library ] && break; done`,
     `members=${members}`,
-    ...(name === FOUNDER
-      ? [
-          `[ -e mysql/grastate.dat ] || { ${install} --no-defaults --datadir="$PWD/mysql" --auth-root-authentication-method=normal; members=; }`,
-        ]
-      : ["mkdir -p mysql"]),
+    prepare,
     `exec mariadbd --no-defaults --wsrep_cluster_address="gcomm://$members" ${formatServerOptions(options)}`,
   ].join("\n");
 }

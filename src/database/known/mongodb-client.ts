@@ -40,14 +40,16 @@ export interface Concerns {
   readonly readsFromPrimary: boolean;
 }
 
-/** `_id` is the key, `v` the value. `n` counts the writes. */
 interface Entry {
+  /** The key. */
   readonly _id: string;
+  /** The value. */
   readonly v: Json;
+  /** Counts the writes. */
   readonly n: number;
 }
 
-/** The keys that begin with the prefix. Those of kvtest are ASCII. */
+/** The range of the keys that begin with the prefix. It relies on kvtest's keys being ASCII. */
 export const rangeOf = (prefix: string) => ({ $gte: prefix, $lt: `${prefix}\x7f` });
 
 /**
@@ -56,7 +58,7 @@ export const rangeOf = (prefix: string) => ({ $gte: prefix, $lt: `${prefix}\x7f`
  */
 export class MemberConnection {
   readonly client: MongoClient;
-  /** As the driver's monitor last saw it. */
+  /** The role of the member, as the driver's monitor last saw it. */
   type: ServerType = "Unknown";
 
   private constructor(client: MongoClient) {
@@ -84,6 +86,7 @@ export class MemberConnection {
       heartbeatFrequencyMS: 500,
       serverMonitoringMode: "poll",
     });
+
     const connection = new MemberConnection(client);
     try {
       // The driver would wait for a server that is down.
@@ -119,21 +122,25 @@ export function createMongoClients(concerns: Concerns): (at: Address) => Databas
     const shared = members.get(name) ?? { users: 0, opened: null };
     members.set(name, shared);
     shared.users++;
+
     let isClosed = false;
     const open = async (): Promise<MemberConnection> => {
       if (isClosed) throw new DefiniteError("unreachable", "the client was closed");
-      return (shared.opened ??= MemberConnection.open(at, writeConcern).catch((error: unknown) => {
+      shared.opened ??= MemberConnection.open(at, writeConcern).catch((error: unknown) => {
         shared.opened = null;
         throw error;
-      }));
+      });
+      return shared.opened;
     };
+
     return {
       ...createOperations(open, concerns),
       connect: async () => void (await open()),
       close: () => {
         if (isClosed) return;
         isClosed = true;
-        if (--shared.users > 0) return;
+        shared.users--;
+        if (shared.users > 0) return;
         members.delete(name);
         shared.opened?.then((member) => member.close()).catch(() => undefined);
       },
@@ -163,10 +170,11 @@ function createOperations(
     const entries = await data.find({ _id }, options).toArray().catch(rethrowClassified);
     return new Map(entries.map((entry) => [entry._id, entry.v]));
   };
-  const update = async (filter: Document, value: Json, upsert: boolean) =>
-    (await connectTo(true)).data
-      .updateOne(filter, setTo(value), { upsert })
-      .catch(rethrowClassified);
+  const update = async (filter: Document, value: Json, upsert: boolean) => {
+    const { data } = await connectTo(true);
+    return data.updateOne(filter, setTo(value), { upsert }).catch(rethrowClassified);
+  };
+
   return {
     read: async (key) => (await read([key])).get(key) ?? null,
     write: async (key, value) => void (await update({ _id: key }, value, true)),
@@ -187,6 +195,7 @@ function createOperations(
       if (!readsFromPrimary && isReadOnlyTxn(steps)) {
         return applySteps(steps, await read(steps.map(([, key]) => key))).results;
       }
+
       const member = await connectTo(true);
       // Ending a session aborts its open transaction.
       return member.client.withSession(async (session) => {
@@ -232,7 +241,7 @@ interface ChangeCursor {
   }[];
 }
 
-/** With commands, because the change stream of the driver resumes by itself. */
+/** Streams changes with plain commands, because the driver's change stream resumes by itself. */
 async function* streamChanges(
   { client }: MemberConnection,
   prefix: string,
@@ -247,6 +256,7 @@ async function* streamChanges(
     { $changeStream: after === null ? {} : { resumeAfter: { _data: after } } },
     { $match: { "documentKey._id": rangeOf(prefix) } },
   ];
+
   let cursor: ChangeCursor | null = null;
   try {
     cursor = await fetchBatch({ aggregate: COLLECTION, pipeline, cursor: { batchSize: 0 } });
@@ -300,19 +310,19 @@ function rethrowClassified(error: unknown): never {
 }
 
 /**
- * What an error of the driver means for a command that was sent at most once; null: the outcome is
- * unknown.
+ * What an error of the driver means for a command that was sent at most once. Returns null if the
+ * outcome is unknown.
  */
 export function classify(error: unknown): DefiniteErrorName | null {
   const { name, code } = error as { readonly name?: string; readonly code?: unknown };
   if (name === "MongoServerSelectionError") return "unreachable";
-  // Not a MongoWriteConcernError, whatever its code: the write has been applied on this member.
+  // A MongoWriteConcernError is never definite: the write has been applied on this member.
   return name === "MongoServerError" ? (ERRORS.get(code) ?? null) : null;
 }
 
 /**
- * Codes with which the server refuses a command. Not those that interrupt one, such as
- * InterruptedDueToReplStateChange.
+ * Codes with which the server refuses a command. Codes that interrupt a command, such as
+ * InterruptedDueToReplStateChange, are left out.
  */
 const ERRORS: ReadonlyMap<unknown, DefiniteErrorName> = new Map([
   // NotWritablePrimary, NotPrimaryNoSecondaryOk, NotPrimaryOrSecondary

@@ -30,7 +30,7 @@ const PROMISED_ISOLATION: { readonly [readConcern: string]: string } = {
   majority: "read-committed",
 };
 
-/** mongodb as kvtest starts it. Call it with its settings. */
+/** The MongoDB replica set that kvtest starts. Call it with settings to get its definition. */
 export const mongodb = defineKnownDatabase("mongodb", {
   settings: {
     w: setting("write concern: the members that must have a write", ["majority", "1", "2", "3"]),
@@ -80,7 +80,6 @@ export const mongodb = defineKnownDatabase("mongodb", {
     const isDurable = w === "majority";
     const concerns: Concerns = {
       writeConcern: { w: isDurable ? w : Number(w), ...(j === "true" && { journal: true }) },
-      // One of the values of the setting.
       readConcern,
       readsFromPrimary: readPreference === "primary" || readConcern === "linearizable",
     };
@@ -102,8 +101,8 @@ export const mongodb = defineKnownDatabase("mongodb", {
       maintain: compact,
       writeNodes: "leader",
       ...(concerns.readsFromPrimary && { clientNodes: "leader" }),
-      // Other writes can be rolled back after an election, which a busy machine causes without any
-      // fault.
+      // Without w=majority, writes can be rolled back after an election, which a busy machine
+      // causes without any fault.
       promises: {
         registers: isDurable && readConcern === "linearizable" ? "linearizable" : null,
         transactions:
@@ -143,6 +142,7 @@ function startMember({ host, port, dataDir }: NodeSpec, syncdelay: string): Laun
     // majority for its writes.
     oplogFetcherSteadyStateMaxFetcherRestarts: 0,
   };
+
   const args = [
     "--nounixsocket",
     "--quiet",
@@ -175,13 +175,13 @@ const runCommand = (at: Address, database: string, command: Document): Promise<D
 interface Role {
   readonly ismaster: boolean;
   readonly secondary?: boolean;
-  /** It belongs to no replica set yet. */
+  /** True while the member belongs to no replica set. */
   readonly isreplicaset?: boolean;
   /** Grows with the term. */
   readonly electionId?: { toHexString(): string };
 }
 
-/** Null: the member does not answer. */
+/** Resolves with null if the member does not answer. */
 const readRole = (at: Address): Promise<Role | null> =>
   withMember(
     at,
@@ -189,7 +189,7 @@ const readRole = (at: Address): Promise<Role | null> =>
       client.db("admin").command({ isMaster: 1 }, { timeoutMS: ROLE_TIMEOUT_MS }) as Promise<Role>,
   ).catch(() => null);
 
-/** Of two primaries, the later one. */
+/** Finds the primary. If two members claim to be it, the one with the later term wins. */
 async function findPrimary(nodes: readonly NamedAddress[]): Promise<NamedAddress | null> {
   const roles = await Promise.all(nodes.map(readRole));
   const terms = roles.map((role) =>
@@ -221,12 +221,13 @@ async function formReplicaSet(
     };
     await runCommand(nodes[0]!, "admin", { replSetInitiate: { _id: "kvtest", members, settings } });
   }
+
   const count = (field: keyof Role): number =>
     roles.filter((role) => role?.[field] === true).length;
   return count("ismaster") === 1 && count("secondary") === nodes.length - 1;
 }
 
-/** Before version 4.4, a transaction cannot create it. */
+/** Creates the collection in advance, because before version 4.4 a transaction cannot. */
 async function createCollection(nodes: readonly NamedAddress[]): Promise<void> {
   const primary = await findPrimary(nodes);
   if (primary === null) throw new Error("the replica set has no primary");
@@ -237,7 +238,7 @@ async function createCollection(nodes: readonly NamedAddress[]): Promise<void> {
   });
 }
 
-/** Drops the collection too, unless it has keys of another run. */
+/** Removes the keys of a run, and the collection unless it has keys of another run. */
 const removeEntries = (node: NamedAddress, prefix: string): Promise<void> =>
   withMember(node, async ({ data }) => {
     await data.deleteMany({ _id: rangeOf(prefix) });

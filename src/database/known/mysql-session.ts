@@ -7,12 +7,12 @@ import { DefiniteError, type DefiniteErrorName } from "../definition.js";
 import { setting } from "../../option.js";
 import type { SqlDialect, SqlSession } from "./sql-client.js";
 
-/** MariaDB has it after the installation. */
+/** MariaDB has this database after its installation. */
 export const DATABASE = "test";
 
 export const FLUSH_LOG = setting("0: commits are acknowledged before they are on disk", ["1", "0"]);
 
-/** For sh, which expands the variables in them. */
+/** Formats options for a script of sh, which expands the variables in them. */
 export const formatServerOptions = (options: {
   readonly [option: string]: string | number;
 }): string =>
@@ -27,7 +27,7 @@ export async function queryOnce(at: Address, statement: string) {
 }
 
 /**
- * @param isolation default: that of the server.
+ * @param isolation the isolation level of transactions; by default that of the server
  * @throws DefiniteError if the server cannot be reached
  */
 export async function openMysqlSession(
@@ -90,6 +90,7 @@ const ERRORS: ReadonlyMap<number, DefiniteErrorName> = new Map([
   [1213, "conflict"],
   // "Record has changed since last read", with innodb_snapshot_isolation.
   [1020, "conflict"],
+  // Duplicate key.
   [1062, "conflict"],
   // Lock wait timeout.
   [1205, "conflict"],

@@ -28,7 +28,7 @@ const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
   "read-uncommitted": "read-uncommitted",
 };
 
-/** mysql as kvtest starts it. Call it with its settings. */
+/** The MySQL servers that kvtest starts. Call it with settings to get its definition. */
 export const mysql = defineKnownDatabase("mysql", {
   settings: {
     isolation: setting("isolation level of transactions (also --isolation)", [
@@ -71,7 +71,7 @@ export const mysql = defineKnownDatabase("mysql", {
       programs: [{ command: "mysqld", package: "mysql-server", notLinkTo: "mariadbd" }],
       packages: ["mysql2"],
       version: ["mysqld", "--version"],
-      // It has no password.
+      // The server has no password, so it needs a private network.
       network: "namespaces",
       closed: {},
       start: (node) => runScript(node.dataDir, startScript(node, settings)),
@@ -103,8 +103,8 @@ export const mysql = defineKnownDatabase("mysql", {
 });
 
 /**
- * They make a server small and quick to start. Versions that do not know an option with `loose`
- * ignore it.
+ * Options that make a server small and quick to start. Versions that do not know an option with
+ * `loose` ignore it.
  */
 const SMALL_SERVER = {
   performance_schema: 0,
@@ -116,7 +116,10 @@ const SMALL_SERVER = {
   caching_sha2_password_auto_generate_rsa_keys: 0,
 };
 
-/** Creates the data directory at the first start. */
+/**
+ * The script that starts a server, and creates its data directory at the first start. It sets the
+ * shell variables `source`, `replica` and `replication` to the words that the version uses.
+ */
 function startScript(
   { name, index, host, port, peers }: NodeSpec,
   settings: { readonly [name: string]: string },
@@ -137,6 +140,7 @@ function startScript(
     "skip_${replica}_start": 1,
     "${replica}_net_timeout": 4,
   };
+
   const options = {
     ...SMALL_SERVER,
     datadir: "$PWD/mysql",
@@ -160,20 +164,22 @@ function startScript(
     ...(primary !== undefined && replica),
     ...(settings["replication"] === "semi-sync" && peers.length > 0 && semiSync),
   };
+
   const statements = [
     "set sql_log_bin = 0",
     `create database if not exists ${DATABASE}`,
     "create user if not exists root@'%'",
-    // Without the right to write on a replica.
+    // These rights do not include writing on a read-only replica.
     `grant create, drop, select, insert, update, delete, process, replication slave on *.* to root@'%'`,
-    ...(primary === undefined
-      ? []
-      : [
-          `change $replication to \${source}_host = '${primary.host}', \${source}_port = ${primary.port}, \${source}_user = 'root', \${source}_ssl = 0`,
-          "change $replication to ${source}_auto_position = 1, ${source}_connect_retry = 1, ${source}_retry_count = 86400",
-          "start $replica",
-        ]),
   ];
+  if (primary !== undefined) {
+    statements.push(
+      `change $replication to \${source}_host = '${primary.host}', \${source}_port = ${primary.port}, \${source}_user = 'root', \${source}_ssl = 0`,
+      "change $replication to ${source}_auto_position = 1, ${source}_connect_retry = 1, ${source}_retry_count = 86400",
+      "start $replica",
+    );
+  }
+
   const create = {
     ...SMALL_SERVER,
     datadir: "$PWD/new",
@@ -198,8 +204,6 @@ function startScript(
 /** Whether the primary sends its log to all other nodes. */
 async function isReplicating([primary, ...replicas]: readonly NamedAddress[]): Promise<boolean> {
   const threads = await queryOnce(primary!, "show processlist");
-  return (
-    threads.filter((thread) => String(thread["Command"]).startsWith("Binlog Dump")).length >=
-    replicas.length
-  );
+  const senders = threads.filter((thread) => String(thread["Command"]).startsWith("Binlog Dump"));
+  return senders.length >= replicas.length;
 }

@@ -22,7 +22,7 @@ const BUCKET = "kvtest";
 const STREAM = `KV_${BUCKET}`;
 const REQUEST_TIMEOUT_MS = 2_000;
 
-/** nats as kvtest starts it. Call it with its settings. */
+/** The NATS cluster that kvtest starts. Call it with settings to get its definition. */
 export const nats = defineKnownDatabase("nats", {
   settings: {
     reads: setting(
@@ -175,6 +175,7 @@ async function removeKeys(connection: NatsConnection, prefix: string): Promise<v
   else for (const filter of own) await streams.purge(STREAM, { filter });
 }
 
+/** Error codes of JetStream. */
 const WRONG_REVISION = 10_071;
 const NO_MESSAGE = 10_037;
 const MESSAGES_PER_READ = 8;
@@ -208,14 +209,14 @@ class BucketConnection {
   }
 
   /**
-   * Logs share the stream of the bucket, and so its leader. It keeps one message per subject, so
-   * each gets its own.
+   * Appends a message to a log. Logs share the stream of the bucket, and so its leader. The stream
+   * keeps one message per subject, so each message gets a subject of its own.
    */
   async append(log: string, message: Json): Promise<number> {
     const jetstream = this.#connection.jetstream({ timeout: REQUEST_TIMEOUT_MS });
-    return (
-      await jetstream.publish(`$KV.${BUCKET}.${log}.${randomUUID()}`, JSON.stringify(message))
-    ).seq;
+    const subject = `$KV.${BUCKET}.${log}.${randomUUID()}`;
+    const { seq } = await jetstream.publish(subject, JSON.stringify(message));
+    return seq;
   }
 
   /** The first message of the log from this sequence number on, as the leader has it. */
@@ -230,10 +231,11 @@ class BucketConnection {
       request,
       options,
     );
+
     const { message, error } = reply.json<MessageReply>();
     if (error?.err_code === NO_MESSAGE) return null;
     if (message === undefined) throw new Error(error?.description);
-    // Written by this client.
+    // The cast is safe, because this client wrote the message.
     return [message.seq, JSON.parse(Buffer.from(message.data, "base64").toString()) as Json];
   }
 
@@ -255,22 +257,24 @@ function createClient(at: Address, reads: string): DatabaseClient {
     // A leader that is cut off answers reads for up to 20 s, but cannot acknowledge a write.
     if (reads === "sync") await bucket.put(`${key}-sync`, "null");
     const entry = await bucket.get(key);
-    // Written by this client.
-    return entry === null
-      ? { value: null, revision: 0 }
-      : { value: entry.json<Json>(), revision: entry.revision };
+    if (entry === null) return { value: null, revision: 0 };
+    return { value: entry.json<Json>(), revision: entry.revision };
   };
+
   return {
     read: async (key) => (await read(key)).value,
-    write: async (key, value) =>
-      void (await (await connection.get()).bucket.put(key, JSON.stringify(value))),
+    write: async (key, value) => {
+      const { bucket } = await connection.get();
+      await bucket.put(key, JSON.stringify(value));
+    },
     cas: async (key, from, to) => {
       const { value, revision } = await read(key);
       if (value !== from) {
         throw new DefiniteError("mismatch", `the value is not ${JSON.stringify(from)}`);
       }
       try {
-        await (await connection.get()).bucket.update(key, JSON.stringify(to), revision);
+        const { bucket } = await connection.get();
+        await bucket.update(key, JSON.stringify(to), revision);
       } catch (error) {
         if ((error as NatsError).api_error?.err_code !== WRONG_REVISION) throw error;
         throw new DefiniteError("conflict", "another client changed the key");
@@ -280,7 +284,8 @@ function createClient(at: Address, reads: string): DatabaseClient {
     readLog: async (log, from) => {
       const session = await connection.get();
       const entries: LogEntry[] = [];
-      for (let next = from; entries.length < MESSAGES_PER_READ; ) {
+      let next = from;
+      while (entries.length < MESSAGES_PER_READ) {
         const entry = await session.readNext(log, next);
         if (entry === null) break;
         entries.push(entry);

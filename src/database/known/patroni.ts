@@ -22,7 +22,7 @@ const REQUEST_TIMEOUT_MS = 1_000;
 const LONG_PARTITION =
   '--workload list-append --faults "at 3s isolate leader for 27s" --time-limit 35';
 
-/** patroni as kvtest starts it. Call it with its settings. */
+/** The Patroni cluster that kvtest starts. Call it with settings to get its definition. */
 export const patroni = defineKnownDatabase("patroni", {
   settings: {
     isolation: ISOLATION,
@@ -53,16 +53,18 @@ export const patroni = defineKnownDatabase("patroni", {
     ready: (at) => isHealthy(at, "readiness"),
     readyWithinMs: 90_000,
     leader: findPrimary,
-    formed: async (nodes) =>
-      (await findPrimary(nodes)) !== null &&
-      (await Promise.all(nodes.map((node) => isHealthy(node, "readiness")))).every(Boolean),
+    formed: async (nodes) => {
+      if ((await findPrimary(nodes)) === null) return false;
+      const areReady = await Promise.all(nodes.map((node) => isHealthy(node, "readiness")));
+      return areReady.every(Boolean);
+    },
     cleanUp: async (node, prefix) => removeRows(await openPostgresSession(node), prefix),
     prepare: createTable,
     maintain: (node) => vacuum(node, openPostgresSession),
-    // Without synchronous_mode a failover may lose the latest commits.
     clientNodes: "leader",
     promises: {
       ...promisesOf({ isolation }),
+      // Without synchronous_mode a failover may lose the latest commits.
       underFaults: settings["synchronous_mode"] === "true",
     },
     client: ({ host, port }) =>
@@ -92,6 +94,7 @@ function startNode(node: NodeSpec, settings: { readonly [name: string]: string }
       .map((member) => `${member.name}=http://${member.host}:${ETCD_PEER_PORT}`)
       .join(","),
   };
+
   const user = { username: LOGIN };
   const config = {
     scope: "kvtest",
@@ -111,20 +114,21 @@ function startNode(node: NodeSpec, settings: { readonly [name: string]: string }
       listen: `${host}:${port}`,
       connect_address: `${host}:${port}`,
       data_dir: join(dataDir, "pg"),
-      // Otherwise it requires a home directory.
+      // Without this path, Patroni requires a home directory.
       pgpass: join(dataDir, "pgpass"),
       use_pg_rewind: true,
       authentication: { superuser: user, replication: user },
       pg_hba: ["host all all all trust", "host replication all all trust"],
-      // Patroni leaves out those that the server does not know.
+      // Patroni leaves out the parameters that the server does not know.
       parameters: { ...SERVER_OPTIONS, ...NEWER_OPTIONS },
     },
   };
   // JSON is YAML.
   replaceFile(join(dataDir, "patroni.yml"), JSON.stringify(config, null, 2));
+
   const options = Object.entries(etcd).map(([option, value]) => `--${option} ${value}`);
   const script = [
-    // The process that it names may be another one by now.
+    // The number in this file may belong to another process by now.
     "rm -f pg/postmaster.pid",
     `etcd ${options.join(" ")} >etcd.log 2>&1 &`,
     // There may be links to some of the programs of PostgreSQL in other directories.

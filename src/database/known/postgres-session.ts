@@ -8,7 +8,9 @@ import type { SqlDialect, SqlSession } from "./sql-client.js";
 
 /** The superuser and default database of an installation. */
 const USER = "postgres";
-/** As the programs of PostgreSQL choose it. The package `pg` reads PGPASSWORD and PGSSLMODE. */
+/**
+ * The user, chosen as PostgreSQL's programs do. The package `pg` reads PGPASSWORD and PGSSLMODE.
+ */
 export const LOGIN = process.env["PGUSER"] ?? USER;
 
 interface SessionOptions {
@@ -72,8 +74,8 @@ class PostgresSession implements SqlSession {
   }
 
   /**
-   * A refused session can be used once the server is promoted. A primary that is demoted closes its
-   * connections.
+   * Sets the isolation level before the first statement. A session that is refused here can be used
+   * once the server is promoted. One check is enough, because a demoted primary closes connections.
    */
   async #configure(): Promise<void> {
     const { isolation, onlyPrimary = false } = this.#options;
@@ -95,10 +97,12 @@ class PostgresSession implements SqlSession {
   close(): void {
     this.usable = false;
     this.#client.end().catch(() => undefined);
-    // Without waiting for the server, which may be cut off.
-    (
-      this.#client as unknown as { readonly connection: { readonly stream: Duplex } }
-    ).connection.stream.destroy();
+
+    // The socket is destroyed without waiting for the server, which may be cut off.
+    const internals = this.#client as unknown as {
+      readonly connection: { readonly stream: Duplex };
+    };
+    internals.connection.stream.destroy();
   }
 }
 

@@ -41,7 +41,7 @@ export const promisesOf = ({
   ...(reads === "any" ? { registers: null } : {}),
 });
 
-/** postgres as kvtest starts it. Call it with its settings. */
+/** The PostgreSQL servers that kvtest starts. Call it with settings to get its definition. */
 export const postgres = defineKnownDatabase("postgres", {
   settings: {
     isolation: ISOLATION,
@@ -146,8 +146,8 @@ export const SERVER_OPTIONS = {
 };
 
 /**
- * Since version 14. By default, the recovery after a kill syncs each file by itself, which can take
- * seconds.
+ * Options that exist since version 14. By default, the recovery after a kill syncs each file by
+ * itself, which can take seconds.
  */
 export const NEWER_OPTIONS =
   process.platform === "linux" ? { recovery_init_sync_method: "syncfs" } : {};
@@ -173,9 +173,11 @@ function startScript(
     name === PRIMARY || primary === undefined
       ? `echo "$PGPASSWORD" | ${program("initdb")} --pgdata=new --auth=scram-sha-256 --pwfile=/dev/stdin --username=${LOGIN} --no-sync; ${ACCEPT_ALL}`
       : `until ${program("pg_basebackup")} --pgdata=new --host=${primary.host} --port=${primary.port} --username=${LOGIN} --write-recovery-conf --checkpoint=fast; do rm -rf new; sleep 0.2; done`;
+
+  const flags = Object.entries(options).map(([option, value]) => `-c ${option}='${value}'`);
   return [
     `if ! [ -d pg ]; then rm -rf new; ${create}; mv new pg; fi`,
-    // The process that it names may be another one by now.
+    // The number in this file may belong to another process by now.
     "rm -f pg/postmaster.pid",
     // The server refuses options that it does not know.
     `known=$(${program("postgres")} --describe-config); newer=`,
@@ -183,9 +185,7 @@ function startScript(
       ([option, value]) =>
         `case "$known" in *${option}*) newer="$newer -c ${option}=${value}";; esac`,
     ),
-    `exec ${program("postgres")} -D "$PWD/pg" $newer ${Object.entries(options)
-      .map(([option, value]) => `-c ${option}='${value}'`)
-      .join(" ")}`,
+    `exec ${program("postgres")} -D "$PWD/pg" $newer ${flags.join(" ")}`,
   ].join("\n");
 }
 

@@ -8,6 +8,7 @@ import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import { OWN_PREFIX } from "../../core/client.js";
+import type { Address } from "../../core/endpoint.js";
 import { type DatabaseClient, DefiniteError, type NamedAddress } from "../definition.js";
 import { findProgram } from "../../cluster/installed-program.js";
 import { setting } from "../../option.js";
@@ -15,16 +16,19 @@ import { defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
 
 const API_PORT = 15_672;
-/** The port mapper, and the connections between nodes. */
+/** The ports of the port mapper and of the connections between nodes. */
 const ERLANG_PORTS = [4369, 25_672];
 const POLICY = `policies/%2f/${OWN_PREFIX}-mirrored`;
 const REQUEST_TIMEOUT_MS = 1_500;
 const CONNECT_TIMEOUT_MS = 1_000;
-/** Contains the version. `rabbitmqctl version` would leave a daemon behind. */
+/**
+ * Prints the name of the installation's directory, which contains the version. `rabbitmqctl
+ * version` would leave a daemon behind.
+ */
 const PRINT_DIRECTORY =
   'ls /usr/lib/rabbitmq/lib 2>/dev/null || realpath "$(command -v rabbitmq-server)"';
 
-/** rabbitmq as kvtest starts it. Call it with its settings. */
+/** The RabbitMQ cluster that kvtest starts. Call it with settings to get its definition. */
 export const rabbitmq = defineKnownDatabase("rabbitmq", {
   settings: {
     queue: setting("classic: mirrored on all nodes, without consensus (until version 3)", [
@@ -55,10 +59,10 @@ export const rabbitmq = defineKnownDatabase("rabbitmq", {
     start: (node) => startServer(node, partitions),
     ready: async ({ host }) => (await listRunningNodes(host)).length > 0,
     readyWithinMs: 120_000,
-    formed: async (nodes) =>
-      (await Promise.all(nodes.map(({ host }) => listRunningNodes(host)))).every(
-        ({ length }) => length === nodes.length,
-      ),
+    formed: async (nodes) => {
+      const views = await Promise.all(nodes.map(({ host }) => listRunningNodes(host)));
+      return views.every((running) => running.length === nodes.length);
+    },
     prepare: async ([node]) => {
       if (node === undefined || queue !== "classic") return;
       const definition = { "ha-mode": "all", "ha-sync-mode": "automatic" };
@@ -98,10 +102,12 @@ function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: strin
     "disk_free_limit.absolute = 50MB",
     "log.console = true",
   ];
+
   replaceFile(file("rabbitmq.conf"), `${config.join("\n")}\n`);
   replaceFile(file("plugins"), "[rabbitmq_management].\n");
   if (!existsSync(file(".erlang.cookie"))) replaceFile(file(".erlang.cookie"), "kvtest");
   chmodSync(file(".erlang.cookie"), 0o600);
+
   return {
     command: findServer(),
     cwd: dataDir,
@@ -123,9 +129,8 @@ function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: strin
 function findServer(): string {
   const found = findProgram("rabbitmq-server");
   const real = "/usr/lib/rabbitmq/bin/rabbitmq-server";
-  return found === null || (found === "/usr/sbin/rabbitmq-server" && existsSync(real))
-    ? real
-    : found;
+  const isDebianScript = found === "/usr/sbin/rabbitmq-server" && existsSync(real);
+  return found === null || isDebianScript ? real : found;
 }
 
 /** @throws unless the request succeeds */
@@ -139,34 +144,31 @@ async function callApi(
     headers: { authorization: `Basic ${btoa("guest:guest")}` },
     signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
     method,
-    ...(body === undefined ? {} : { body: JSON.stringify(body) }),
+    body: body === undefined ? undefined : JSON.stringify(body),
   });
   if (!response.ok) throw new Error(`${path}: HTTP ${response.status}`);
   return response;
 }
 
 async function listRunningNodes(host: string): Promise<readonly unknown[]> {
-  const nodes = (await (await callApi(host, "nodes")).json()) as readonly {
-    readonly running: boolean;
-  }[];
+  const response = await callApi(host, "nodes");
+  const nodes = (await response.json()) as readonly { readonly running: boolean }[];
   return nodes.filter(({ running }) => running);
 }
 
 interface Queue {
   readonly name: string;
   readonly leader?: string;
-  /** Instead of the leader of a classic queue. */
+  /** A classic queue has this field instead of `leader`. */
   readonly node?: string;
 }
 
 /** The queues of all runs, the latest first. */
 async function listOwnQueues(host: string): Promise<readonly Queue[]> {
   const query = `page=1&page_size=500&use_regex=true&name=%5E${OWN_PREFIX}&sort=name&sort_reverse=true`;
-  return (
-    (await (await callApi(host, `queues/%2f?${query}`)).json()) as {
-      readonly items: readonly Queue[];
-    }
-  ).items;
+  const response = await callApi(host, `queues/%2f?${query}`);
+  const { items } = (await response.json()) as { readonly items: readonly Queue[] };
+  return items;
 }
 
 /** The node that leads the queue of this run. */
@@ -193,13 +195,7 @@ class QueueConnection {
   }
 
   /** @throws DefiniteError("unreachable") */
-  static async open({
-    host,
-    port,
-  }: {
-    readonly host: string;
-    readonly port: number;
-  }): Promise<QueueConnection> {
+  static async open({ host, port }: Address): Promise<QueueConnection> {
     // An optional package, loaded only when RabbitMQ is tested.
     const { connect } = await import("amqplib");
     try {
@@ -222,10 +218,7 @@ class QueueConnection {
 }
 
 /** Enqueues by the step `append`, and dequeues by the step `pop`. */
-function createClient(
-  at: { readonly host: string; readonly port: number },
-  type: string,
-): DatabaseClient {
+function createClient(at: Address, type: string): DatabaseClient {
   const connection = new ReusedConnection(() => QueueConnection.open(at));
   let declared: ConfirmChannel | null = null;
   const openQueue = async (name: string): Promise<ConfirmChannel> => {
@@ -239,20 +232,22 @@ function createClient(
     declared = channel;
     return channel;
   };
+
   return {
     transact: async ([step, ...others]) => {
       if (step === undefined || others.length > 0 || (step[0] !== "append" && step[0] !== "pop")) {
         throw new DefiniteError("unsupported", "a queue has no transactions");
       }
+
       const [f, queue] = step;
       const channel = await openQueue(queue);
       if (f === "pop") {
         const message = await channel.get(queue, { noAck: true });
-        // Written by this client.
-        return [
-          [f, queue, message === false ? null : (JSON.parse(message.content.toString()) as Json)],
-        ];
+        // The cast is safe, because this client wrote the message.
+        const value = message === false ? null : (JSON.parse(message.content.toString()) as Json);
+        return [[f, queue, value]];
       }
+
       const content = Buffer.from(JSON.stringify(step[2]));
       await new Promise<void>((resolve, reject) => {
         channel.publish("", queue, content, { persistent: true }, (error: unknown) =>

@@ -26,11 +26,13 @@ async function createTemplate() {
 let loaded: ReturnType<typeof createTemplate> | undefined;
 
 /**
- * Connections are copies of one client: for new options, `createClient` blocks for 30 ms to build a
- * class with all commands.
+ * Loads the library and creates the client of which all connections are copies. For new options,
+ * `createClient` would block for 30 ms to build a class with all commands.
  */
-export const loadRedisClient = (): ReturnType<typeof createTemplate> =>
-  (loaded ??= createTemplate());
+export function loadRedisClient(): ReturnType<typeof createTemplate> {
+  loaded ??= createTemplate();
+  return loaded;
+}
 
 export class RedisConnection {
   /** Rejects with a RedisError, or with any other error if no reply came. */
@@ -46,7 +48,7 @@ export class RedisConnection {
   }
 
   /**
-   * `password`: by default as for redis-cli. `signal`: closes the connection.
+   * Connects and logs in, without waiting for an answer of the server.
    * @throws DefiniteError("unreachable")
    */
   static async connect(
@@ -59,6 +61,7 @@ export class RedisConnection {
     });
     // The commands are rejected with the same errors.
     client.on("error", () => undefined);
+
     const connection = new RedisConnection(client, (words) =>
       client.sendCommand<RedisReply>(words).catch((error: unknown) => {
         throw error instanceof ErrorReply ? new RedisError(error.message) : error;
@@ -67,7 +70,8 @@ export class RedisConnection {
     await client.connect().catch((error: unknown) => {
       throw new DefiniteError("unreachable", errorMessage(error));
     });
-    // A server without a password refuses it, and answers other commands all the same.
+
+    // A server without a password refuses AUTH, and answers other commands all the same.
     if (password !== undefined) connection.request(["AUTH", password]).catch(() => undefined);
     return connection;
   }
@@ -108,7 +112,9 @@ export class RedisConnection {
 }
 
 interface Login {
+  /** Default: REDISCLI_AUTH, as for redis-cli. */
   readonly password?: string;
+  /** Closes the connection when it is aborted. */
   readonly signal?: AbortSignal;
 }
 

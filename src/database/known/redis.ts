@@ -29,6 +29,7 @@ import { ReusedConnection } from "./reused-connection.js";
 const SENTINEL_PORT = 26_379;
 const REQUEST_TIMEOUT_MS = 1_000;
 const REWRITE_TIMEOUT_MS = 20_000;
+const REWRITE_POLL_INTERVAL_MS = 20;
 
 interface Settings {
   readonly failover?: string;
@@ -65,8 +66,8 @@ const defineServer =
         createClient(() => RedisConnection.open(at, { password: password.forClient() }), settings),
       url: ({ host, port }) => `redis://${password.formatLogin("")}${host}:${port}`,
       packages: ["@redis/client"],
-      // Sentinel needs some seconds for a failover, and so do the replicas to follow.
       shapes: { except: [] },
+      // Sentinel needs some seconds for a failover, and so do the replicas to follow.
       run: { ...RUN_DEFAULTS, ...(hasSentinel ? { timeLimit: "20" } : {}) },
       campaign: {
         failoverMs: 2000,
@@ -125,13 +126,14 @@ const results = [
   },
 ];
 
-/** redis as kvtest starts it. Call it with its settings. */
+/** The Redis servers that kvtest starts. Call it with settings to get its definition. */
 export const redis = defineKnownDatabase("redis", {
   settings,
   results,
   define: defineServer("redis"),
 });
-/** valkey as kvtest starts it. Call it with its settings. */
+
+/** The Valkey servers that kvtest starts. Call it with settings to get its definition. */
 export const valkey = defineKnownDatabase("valkey", {
   settings,
   results,
@@ -147,6 +149,7 @@ function startServer(node: ServerSpec, settings: Settings, program: string): Lau
   const { failover, appendfsync } = settings;
   const { name, host, port, dataDir, peers, password } = node;
   const primary = peers.find((peer) => peer.name === "n1") ?? { host, port };
+
   const server = join(dataDir, "server.conf");
   const lines = [
     `bind ${host}`,
@@ -164,9 +167,11 @@ function startServer(node: ServerSpec, settings: Settings, program: string): Lau
     ...(name === "n1" ? [] : [`replicaof ${primary.host} ${primary.port}`]),
   ];
   if (!existsSync(server)) replaceFile(server, `${lines.join("\n")}\n`, PRIVATE);
+
   if (failover !== "sentinel") {
     return { command: `${program}-server`, args: [server], cwd: dataDir };
   }
+
   const sentinel = join(dataDir, "sentinel.conf");
   if (!existsSync(sentinel)) {
     replaceFile(sentinel, formatSentinelConfig(node, primary, settings), PRIVATE);
@@ -176,7 +181,8 @@ function startServer(node: ServerSpec, settings: Settings, program: string): Lau
 }
 
 /**
- * Sentinels learn of each other and of the replicas within 10 s. Here they know from the beginning.
+ * Lists all Sentinels and replicas in the configuration. Otherwise Sentinels would need up to 10 s
+ * to learn of them.
  */
 function formatSentinelConfig(
   { name, host, port, peers, password }: ServerSpec,
@@ -235,15 +241,16 @@ async function rewriteLog(node: NamedAddress, ask: Ask): Promise<string | null> 
   const readSize = async (): Promise<number | null> => {
     const info = String(await ask(node, "INFO", "persistence"));
     const read = (name: string) => new RegExp(`${name}:(\\w+)`).exec(info)?.[1];
-    return read("aof_rewrite_in_progress") === "0" && read("aof_last_bgrewrite_status") === "ok"
-      ? Number(read("aof_current_size"))
-      : null;
+    const isDone =
+      read("aof_rewrite_in_progress") === "0" && read("aof_last_bgrewrite_status") === "ok";
+    return isDone ? Number(read("aof_current_size")) : null;
   };
+
   const before = await readSize();
   if (before === null || (await ask(node, "BGREWRITEAOF")) === null) {
     throw new Error("no answer to BGREWRITEAOF");
   }
-  const after = await poll(REWRITE_TIMEOUT_MS, readSize, REAL_TIME, 20);
+  const after = await poll(REWRITE_TIMEOUT_MS, readSize, REAL_TIME, REWRITE_POLL_INTERVAL_MS);
   if (after === null) throw new Error(`BGREWRITEAOF took longer than ${REWRITE_TIMEOUT_MS} ms`);
   return `append-only file rewritten, ${before} -> ${after} bytes`;
 }
@@ -256,12 +263,15 @@ async function findSentinelLeader(
   const replies = await Promise.all(
     nodes.map(({ host }) => ask({ host, port: SENTINEL_PORT }, "SENTINEL", "MASTER", "main")),
   );
-  const known = replies
+
+  // A reply is a list of names and values in turn.
+  const readField = (reply: readonly RedisReply[], name: string): string =>
+    String(reply[reply.indexOf(name) + 1]);
+  const readEpoch = (reply: readonly RedisReply[]) => Number(readField(reply, "config-epoch"));
+  const [latest] = replies
     .filter((reply) => Array.isArray(reply))
-    // A list of names and values in turn.
-    .map((reply) => (name: string) => String(reply[reply.indexOf(name) + 1]))
-    .toSorted((a, b) => Number(b("config-epoch")) - Number(a("config-epoch")));
-  const host = known[0]?.("ip");
+    .toSorted((a, b) => readEpoch(b) - readEpoch(a));
+  const host = latest && readField(latest, "ip");
   return nodes.find((node) => node.host === host)?.name ?? null;
 }
 
@@ -277,14 +287,15 @@ async function isReplicating(
   const replicas = roles.filter(
     (role) => Array.isArray(role) && role[0] === "slave" && role[3] === "connected",
   );
+
   if (primaries.length !== 1 || replicas.length !== nodes.length - 1) return false;
-  return (
-    !hasSentinel ||
-    (await findSentinelLeader(nodes, ask)) === nodes[roles.indexOf(primaries[0] ?? null)]?.name
-  );
+  if (!hasSentinel) return true;
+
+  const primary = nodes[roles.indexOf(primaries[0] ?? null)];
+  return (await findSentinelLeader(nodes, ask)) === primary?.name;
 }
 
-/** In portions, because KEYS would block a large server. */
+/** Lists the keys with a prefix in portions, because KEYS would block a large server. */
 async function* scanKeys(
   connection: RedisConnection,
   prefix: string,
@@ -292,7 +303,7 @@ async function* scanKeys(
   let cursor = "0";
   do {
     const reply = await connection.send("SCAN", cursor, "MATCH", `${prefix}*`, "COUNT", 1_000);
-    // As the documentation of SCAN describes it.
+    // The documentation of SCAN gives this shape.
     const [next, keys] = reply as readonly [string, readonly string[]];
     if (keys.length > 0) yield keys;
     cursor = next;
@@ -318,7 +329,7 @@ const RELEASE =
   "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
 const WAIT_TIMEOUT_MS = 500;
 
-// Written by this client.
+// The cast is safe, because this client wrote the value.
 const parseValue = (reply: RedisReply | undefined): Json =>
   typeof reply === "string" ? (JSON.parse(reply) as Json) : null;
 
@@ -352,6 +363,7 @@ function createClient(
       steps,
       new Map(keys.map((key, i) => [key, parseValue(replies[i])])),
     );
+
     await session.send("MULTI");
     for (const [key, value] of writes) await session.send("SET", key, JSON.stringify(value));
     if ((await session.send("EXEC")) === null) {
@@ -359,6 +371,7 @@ function createClient(
     }
     return results;
   };
+
   return {
     read: async (key) => parseValue(await send(...readCommand(key))),
     write: async (key, value) => {
@@ -386,7 +399,7 @@ function createClient(
         if (!isReadOnlyTxn(steps)) await awaitReplicas();
         return results;
       } catch (error) {
-        // Also forgets watched keys and queued commands.
+        // Closing the connection also discards its watched keys and queued commands.
         session.close();
         throw error;
       }

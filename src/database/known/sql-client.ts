@@ -30,8 +30,8 @@ export interface SqlDialect {
   /** The clause that makes an insert change an existing row: replace its value, or append to it. */
   readonly onConflict: { readonly replace: string; readonly append: string };
   /**
-   * What an error of the server means for the statement, or for the transaction at a commit; null:
-   * the outcome is unknown.
+   * What an error of the server means for the statement, or for the transaction at a commit.
+   * Returns null if the outcome is unknown.
    */
   readonly classify: (error: unknown) => DefiniteErrorName | null;
 }
@@ -62,8 +62,9 @@ const encode = (value: Json): string =>
 
 function decode(text: unknown): Json {
   if (typeof text !== "string") return null;
-  // Written by this client.
-  return JSON.parse(text === "" || text.startsWith(",") ? `[${text.slice(1)}]` : text) as Json;
+  const isList = text === "" || text.startsWith(",");
+  // The cast is safe, because this client wrote the value.
+  return JSON.parse(isList ? `[${text.slice(1)}]` : text) as Json;
 }
 
 const toValues = ({ rows }: SqlResult) =>
@@ -85,6 +86,7 @@ export function createSqlClient(
     const name = classify(error);
     return name === null ? new Error(message, { cause: error }) : new DefiniteError(name, message);
   };
+
   const access = (session: SqlSession) => {
     const query: SqlSession["query"] = async (statement, ...values) => {
       try {
@@ -107,7 +109,9 @@ export function createSqlClient(
       delete: async (key) => (await query(`delete from ${TABLE} where k = ?`, key)).changed > 0,
     } satisfies Required<TransactionAccess> & Pick<SqlSession, "query">;
   };
+
   const current = async () => access(await connection.get());
+
   return {
     // Logging in is costly. Within the timeout of an operation, clients that time out could keep
     // each other from ever finishing it.
@@ -116,7 +120,7 @@ export function createSqlClient(
     write: async (key, value) => (await current()).write(key, value),
     delete: async (key) => {
       const { changed } = await (await current()).query(`delete from ${TABLE} where k = ?`, key);
-      // Other nodes, which may have the row, then hear nothing of it.
+      // A delete that changes no row does not reach the other nodes, which may have the row.
       if (changed === 0) throw new DefiniteError("mismatch", "the key does not exist");
     },
     cas: async (key, from, to) => {
@@ -130,6 +134,7 @@ export function createSqlClient(
       const session = await connection.get();
       const { query, ...data } = access(session);
       await query("begin");
+
       let results: readonly Json[];
       try {
         results = await runSteps(steps, data);
@@ -141,6 +146,7 @@ export function createSqlClient(
           ? error
           : new DefiniteError("unreachable", `not committed: ${message}`);
       }
+
       try {
         await query("commit");
       } catch (error) {
@@ -159,5 +165,5 @@ export function createSqlClient(
   };
 }
 
-/** The first operation connects again, and reports why that fails. */
+/** Ignores a failed login. The first operation connects again, and reports why that fails. */
 const ignore = (): void => undefined;

@@ -11,10 +11,11 @@ export type Operate = (
 
 export interface Attempt {
   readonly node: string;
-  /** Undefined: the operation failed. */
+  /** Undefined if the operation failed. */
   readonly value: Json | undefined;
   readonly error: unknown;
-  /** Null: none came, or it cannot be parsed. Of a `client`: its result or its error. */
+  /** Null if no reply came or it cannot be parsed. For a `client` it holds the result or error. */
   readonly reply: ParsedReply | null;
+  /** The last requests and replies, formatted as evidence for the user. */
   readonly lines: readonly string[];
 }

@@ -21,16 +21,16 @@ import type { TriedShapes } from "./try-shapes.js";
 
 export type ReachableCluster = TestCluster & {
   endpointOf(node: string, client?: string): Endpoint;
-  /** The programs of clients run inside of it. Absent: they have the files of kvtest. */
+  /** The boundary of client programs. Without one they have the files of kvtest. */
   readonly boundary?: SharedBoundary;
   /**
-   * Says how the boundary or a full disk may have caused a failure with this message; null: nothing
-   * points to them.
+   * Says how the boundary or a full disk may have caused a failure with this message. Returns null
+   * if nothing points to them.
    */
   explainFiles?(message: string): string | null;
 };
 
-/** Where a client reaches each node. `client`: one that has links of its own. */
+/** Where a client reaches each node. Give `client` for one that has links of its own. */
 export const listEndpoints = (cluster: ReachableCluster, client?: string): readonly Endpoint[] =>
   cluster.nodes.map(({ name }) => cluster.endpointOf(name, client));
 
@@ -55,8 +55,8 @@ export function findEndpoint(
 const EXIT_LINES = 8;
 
 /**
- * A node that exits after the requests have worked is the database's failure, and explains what
- * follows.
+ * Runs the preflight while it watches for exits. If a node exits after the requests have worked,
+ * that is the database's failure and explains what follows, so no mistake is reported.
  */
 export async function inspectCluster(
   cluster: ReachableCluster,
@@ -78,11 +78,13 @@ export async function inspectCluster(
     exits,
     time: cluster.time,
   }).finally(stopWatching);
+
   const [exit] = exits;
   const { mistake } = result;
   if (mistake === null || (result.hasWorked && exit?.allowed === null)) {
     return { ...result, mistake: null, exits };
   }
+
   const output = exit
     ? [
         `${exit.node} exited (${exit.status}):`,
@@ -95,7 +97,10 @@ export async function inspectCluster(
   return { ...result, mistake: { ...mistake, evidence, ...(hint !== null && { hint }) }, exits };
 }
 
-/** `writers`: null without a preflight. @throws DefinitionError */
+/**
+ * Runs the preflight if the test has one. Without it, `writers` is null.
+ * @throws DefinitionError if the definition does not fit the database
+ */
 export async function checkDefinition(
   cluster: ReachableCluster,
   { definition, locate, cwd }: ChosenDatabase,
@@ -112,7 +117,7 @@ export async function checkDefinition(
   readonly writers: readonly string[] | null;
   readonly unreadable: readonly string[];
   readonly exits: readonly NodeExit[];
-  /** Null: the shapes were not tried. */
+  /** Null if the shapes were not tried. */
   readonly data: TriedShapes | null;
 }> {
   const skipped = { writers: null, unreadable: [], exits: [], data: null };
@@ -122,6 +127,7 @@ export async function checkDefinition(
   if (!preflight || skipsPreflight || (client !== undefined && !test.workload.isBuiltIn)) {
     return skipped;
   }
+
   const options = {
     cwd,
     keyPrefix,
@@ -137,15 +143,16 @@ export async function checkDefinition(
     },
   );
   if (result === null) return skipped;
+
   const { mistake, warnings, writers } = result;
   if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
   for (const warning of warnings) observer.warning(warning);
-  if (
+  const hasFollowers =
     writeNodes === undefined &&
     clientNodes !== "leader" &&
     writers.length > 0 &&
-    writers.length < clientNodes.length
-  ) {
+    writers.length < clientNodes.length;
+  if (hasFollowers) {
     observer.warning(
       `only ${writers.join(", ")} accepted writes, so they go to the nodes that do (writeNodes: leader)`,
     );

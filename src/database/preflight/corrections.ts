@@ -26,12 +26,12 @@ import { decodeText } from "../written-values.js";
 
 /** What is wrong with a definition. */
 export interface Mistake {
-  /** Such as ["http", "read", "value"]. */
+  /** The path to the field that is wrong, such as ["http", "read", "value"]. */
   readonly field: readonly string[];
   readonly problem: string;
   /** Requests and replies, or the output of a node. */
   readonly evidence?: readonly string[];
-  /** The value of the field that fits the replies. Absent: it is not known. */
+  /** The value of the field that fits the replies, if it is known. "" means to remove the field. */
   readonly correction?: Json;
   readonly advice?: string;
   /** What the machine has kept from the nodes, which may be the cause. */
@@ -46,7 +46,7 @@ const OPERANDS: { readonly [f in Operation]: readonly string[] } = {
   dump: [],
 };
 
-/** Stores answer so when they give up waiting, for example for a quorum. */
+/** The statuses with which stores answer when they give up waiting, for example for a quorum. */
 const SERVER_ERRORS: readonly ReplyPattern[] = [500, 502, 503, 504];
 
 /** The first mistake that shows without a request, or that would show only under faults. */
@@ -55,16 +55,13 @@ export function findTemplateMistake({ name, protocol, requests }: Templates): Mi
     const problem = "with absentOrFailed, the read of a deleted key cannot be told from a failure";
     return { field: [name, "delete"], problem, correction: "" };
   }
+
   for (const f of OPERATIONS) {
     const spec = requests[f];
-    const mistake =
-      spec &&
-      findRequestMistake(
-        f,
-        spec,
-        protocol.listParts(f, spec).map(([field, text]) => [field, text]),
-      );
-    if (mistake) return { ...mistake, field: [name, f, ...mistake.field] };
+    if (spec === undefined) continue;
+    const texts = protocol.listParts(f, spec).map(([field, text]) => [field, text] as const);
+    const mistake = findRequestMistake(f, spec, texts);
+    if (mistake !== null) return { ...mistake, field: [name, f, ...mistake.field] };
   }
   return null;
 }
@@ -78,6 +75,7 @@ function findRequestMistake(
   const body = texts.find(([field]) => field === "body")?.[1];
   const expected = OPERANDS[f].map((name) => `{${name}}`);
   const allowed = [...expected, ...ID_NAMES.map((name) => `{${name}}`)];
+
   for (const [field, text] of texts) {
     const unknown = text
       .match(PLACEHOLDER)
@@ -89,6 +87,7 @@ function findRequestMistake(
       };
     }
   }
+
   const sent = [...texts.map(([, text]) => text), f === "read" ? value : ""].join();
   const unsent = expected.find((one) => !sent.includes(one));
   if (unsent !== undefined) {
@@ -97,9 +96,11 @@ function findRequestMistake(
       problem: `the request does not contain ${unsent}`,
     };
   }
+
   if (body !== undefined && /^\s*\{\s*(?:["']|\w+\s*:)/.test(body) && !isJsonTemplate(body)) {
     return { field: ["body"], problem: `invalid JSON: ${body}` };
   }
+
   for (const field of ["notDone", "absent", "mismatch"] as const) {
     const status = spec[field]?.find((one) => SERVER_ERRORS.includes(one));
     if (typeof status !== "number") continue;
@@ -125,6 +126,7 @@ export function listWriteVariants(
   const methods = ([404, 405, 501].includes(status) ? ["PUT", "POST"] : []).filter(
     (one) => one !== method.toUpperCase(),
   );
+
   const requoted = body?.replace(/"\{value\}"|\{value\}/, (one) =>
     one === "{value}" ? '"{value}"' : "{value}",
   );
@@ -151,9 +153,12 @@ function listMembers(json: Json, key: string, pointer = ""): readonly (readonly 
   ];
 }
 
+/** A text reply must be shorter than this to become a pattern around the value. */
+const VALUE_TEXT_LENGTH_MAX = 200;
+
 /**
- * The setting of `value` that finds the value in this reply. "": the whole reply. Null: it has
- * none.
+ * Finds the setting of `value` that extracts the value from this reply: a JSON pointer, a text, or
+ * "" for the whole reply. Returns null if the reply does not have the value.
  */
 export function findValue(reply: ParsedReply, key: string, value: number): string | null {
   const { json, text, code } = reply;
@@ -164,10 +169,11 @@ export function findValue(reply: ParsedReply, key: string, value: number): strin
     ([pointer, one]) => !pointer.includes(OWN_PREFIX) && isValue(one),
   );
   if (found !== undefined) return found[0];
+
   const parts = textOf(reply).replaceAll(key, "{key}").split(String(value));
-  return parts.length === 2 && !isObject(json) && text.length < 200
-    ? (code === undefined ? parts : parts.map(hideNumbers)).join("{value}")
-    : null;
+  const isPlainText = parts.length === 2 && !isObject(json) && text.length < VALUE_TEXT_LENGTH_MAX;
+  if (!isPlainText) return null;
+  return (code === undefined ? parts : parts.map(hideNumbers)).join("{value}");
 }
 
 /** Whether this is the value in base64. */
@@ -179,9 +185,9 @@ const hideNumbers = (text: string): string => text.replaceAll(/\d+(?:\.\d+)*/g, 
 const DESCRIBED_LENGTH = 120;
 
 /**
- * All that is constant in a reply, for protocols in which an error can look like any other reply. A
- * reply that differs from it later has an unknown outcome, which is safe. `values`: those that the
- * request had. Null: nothing is constant.
+ * Describes all that is constant in a reply, for protocols in which an error can look like any
+ * other reply. A reply that differs from it later has an unknown outcome, which is safe. `values`
+ * are those that the request had. Returns null if nothing is constant.
  */
 export function describeReply(
   reply: ParsedReply,
@@ -195,17 +201,17 @@ export function describeReply(
         ? /(?:code|status|err|error)$/i.test(pointer)
         : typeof one === "boolean" || (typeof one === "string" && !/\d/.test(one)),
     );
-    // The filter has left no objects.
-    return marks.length === 0
-      ? null
-      : (Object.fromEntries(marks) as { readonly [pointer: string]: string });
+    if (marks.length === 0) return null;
+    // The cast is safe, because the filter has left no objects.
+    return Object.fromEntries(marks) as { readonly [pointer: string]: string };
   }
+
   const text = values.reduce(
     (rest, value) => rest.replaceAll(String(value), "{value}"),
     textOf(reply).replaceAll(key, "{key}"),
   );
   if (text.length > DESCRIBED_LENGTH) return null;
-  // These are a yes and a no, where other numbers are versions.
+  // 0 and 1 are a no and a yes, so they stay. Other numbers may be versions.
   return {
     ...(code !== "" && { status: code }),
     reply: /^[01]$/.test(text) ? text : hideNumbers(text),
@@ -216,7 +222,7 @@ const EXISTS = /found|exist|present|hit/i;
 
 /**
  * Whether the reply for a missing key says so, or is a success with an empty value. Any other could
- * also be that for a failure. `found`: the reply for a key that exists.
+ * also be the reply for a failure. `found` is the reply for a key that exists.
  */
 export function saysAbsent(
   reply: ParsedReply,
@@ -235,35 +241,35 @@ export function saysAbsent(
   );
 }
 
-/** As `describeAbsence`, for those protocols. `found`: the reply for a key that exists. */
+/**
+ * Like `describeAbsence`, for protocols in which an error can look like any other reply. `found` is
+ * the reply for a key that exists.
+ */
 export function describeAbsenceExactly(
   reply: ParsedReply,
   key: string,
   { place, found }: { readonly place?: string; readonly found: ParsedReply },
 ): ReplyPattern | null {
   const pattern = describeReply(reply, key);
+
   if (!isSuccess(reply.status)) {
-    return reply.status === 404 || NOT_FOUND.test(reply.text) || reply.text === ""
-      ? (pattern ?? describeAbsence(reply, key, place))
-      : null;
+    const saysMissing = reply.status === 404 || NOT_FOUND.test(reply.text) || reply.text === "";
+    return saysMissing ? (pattern ?? describeAbsence(reply, key, place)) : null;
   }
+
   if (!isObject(reply.json)) return /^\d+$/.test(textOf(reply)) ? null : pattern;
   const held = extractValue(place, reply, key) ?? null;
   const isMarked = pattern !== null && !matches([pattern], found, key);
+  const isContainer = held !== null && typeof held === "object";
   // Workloads write small numbers, so 0 cannot stand for a missing key.
-  if (
-    place === undefined ||
-    (held !== null && typeof held === "object") ||
-    (typeof held === "number" && held >= 0 && !isMarked)
-  ) {
-    return null;
-  }
+  const mayBeValue = typeof held === "number" && held >= 0 && !isMarked;
+  if (place === undefined || isContainer || mayBeValue) return null;
   return { ...pattern, [place]: held };
 }
 
 /**
- * What tells the reply for a missing key from other replies. `place`: `value` of the read. Null:
- * nothing that a server error would not have too.
+ * Describes what sets the reply for a missing key apart from other replies. `place` is the `value`
+ * of the read. Returns null if it has nothing that a server error would not have too.
  */
 export function describeAbsence(
   reply: ParsedReply,
@@ -272,17 +278,20 @@ export function describeAbsence(
 ): ReplyPattern | null {
   const { status, json, text } = reply;
   if (status === 404) return status;
+
   const withStatus: { readonly [field: string]: number | string } = isSuccess(status)
     ? {}
     : { status: reply.code ?? status };
+
   const phrase = NOT_FOUND.exec(text.replaceAll(key, ""))?.[0];
   if (phrase !== undefined) return isSuccess(status) ? phrase : { ...withStatus, text: phrase };
   if (status >= 500) return null;
+
   const members = listMembers(json ?? null, key).slice(1);
   const flag = members.find(([pointer, one]) => one === false && EXISTS.test(pointer));
   if (flag !== undefined) return { ...withStatus, [flag[0]]: false };
   if (isObject(json) && place?.startsWith("/") === true) {
-    // Such as -1. Workloads write small numbers, so 0 cannot stand for a missing key.
+    // A marker such as -1 can stand for a missing key, but 0 cannot: workloads write small numbers.
     const held = members.find(([pointer]) => pointer === place)?.[1] ?? null;
     if (typeof held === "number" && held >= 0) return null;
     if (held !== null) return typeof held === "object" ? null : { ...withStatus, [place]: held };
@@ -294,6 +303,7 @@ export function describeAbsence(
     );
     return { ...withStatus, ...(echo && { [echo[0]]: "{key}" }), [lacking ?? place]: null };
   }
+
   const line = text.trim().replaceAll(key, "{key}");
   if (line === "") return status;
   if (line.length > 80 || /^"?\d+"?$/.test(line)) return null;
@@ -307,9 +317,9 @@ export interface KeyedReply {
 }
 
 /**
- * A pattern that matches this reply and none of the `others`. Null: one of them has the same form,
- * which it has if it differs only in numbers, such as a version or the name n2. `values`: those
- * that the requests had.
+ * Finds a pattern that matches this reply and none of the `others`. Returns null if one of them has
+ * the same form, which means that it differs only in numbers, such as a version or the name n2.
+ * `values` are those that the requests had.
  */
 export function describeDifference(
   own: KeyedReply,
@@ -334,7 +344,7 @@ export function describeDifference(
   return null;
 }
 
-/** The pointer to a member that has the name or the address of a node. Null: there is none. */
+/** The pointer to a member that has the name or the address of a node, or null. */
 export function findAddress({ reply, key }: KeyedReply, isNode: (url: URL) => boolean) {
   const found = listMembers(reply.json ?? null, key).find(([pointer, one]) => {
     const url = pointer !== "" && typeof one === "string" ? toUrl(one) : "";
@@ -343,13 +353,13 @@ export function findAddress({ reply, key }: KeyedReply, isNode: (url: URL) => bo
   return found?.[0] ?? null;
 }
 
-/** The members that call a reply a success, such as { "/status": "ok" }; null: it has none. */
+/** The members that call a reply a success, such as { "/status": "ok" }, or null if it has none. */
 export function describeSuccess({ json }: ParsedReply): ReplyPattern | null {
-  const marks = Object.entries(isObject(json) ? json : {}).flatMap(([name, value]) =>
-    (value === true && /^(?:ok|success|status|result)$/i.test(name)) ||
-    (typeof value === "string" && /^(?:ok|success)$/i.test(value))
-      ? [[`/${name}`, value] as const]
-      : [],
-  );
+  const marks = Object.entries(isObject(json) ? json : {}).flatMap(([name, value]) => {
+    const isMark =
+      (value === true && /^(?:ok|success|status|result)$/i.test(name)) ||
+      (typeof value === "string" && /^(?:ok|success)$/i.test(value));
+    return isMark ? [[`/${name}`, value] as const] : [];
+  });
   return marks.length === 0 ? null : Object.fromEntries(marks);
 }

@@ -90,7 +90,7 @@ export interface PreflightOptions {
   readonly boundary?: SharedBoundary;
   readonly endpoints: readonly Endpoint[];
   readonly findEndpoint?: FindEndpoint;
-  /** All keys that the preflight writes begin with it. */
+  /** All keys that the preflight writes begin with this prefix. */
   readonly keyPrefix: string;
   readonly signal: AbortSignal;
   readonly time: Time;
@@ -105,16 +105,17 @@ export interface PreflightOptions {
 }
 
 export interface PreflightResult {
-  /** Null: the definition fits. */
+  /** Null if the definition fits. */
   readonly mistake: Mistake | null;
   /**
-   * A change that would let runs see more, although they are right without it. Null: there is none.
+   * A change that would let runs see more, although they are right without it, or null.
    */
   readonly improvement: Mistake | null;
   /** Whether a value was written and read back. */
   readonly hasWorked: boolean;
-  /** The nodes that accepted a write, and those that returned a value. */
+  /** The nodes that accepted a write. */
   readonly writers: readonly string[];
+  /** The nodes that returned a value. */
   readonly readers: readonly string[];
   /** Client nodes that answered no read. */
   readonly failing: readonly string[];
@@ -127,11 +128,11 @@ export interface PreflightResult {
   readonly acknowledgement: ParsedReply | null;
   /** Whether a node returned the old value after a write was acknowledged. */
   readonly isStale: boolean;
-  /** Of the successful operations. */
+  /** The duration of the slowest successful operation. */
   readonly slowestMs: number;
   /** What went wrong without being a mistake of the definition. */
   readonly warnings: readonly string[];
-  /** Null: the preflight did not get to the shapes. */
+  /** Null if the preflight did not get to the shapes. */
   readonly data: TriedShapes | null;
 }
 
@@ -145,19 +146,21 @@ export const runPreflight = (options: PreflightOptions): Promise<PreflightResult
 export const canTryRequests = (operations: readonly string[]): boolean =>
   operations.includes("read") && operations.includes("write");
 
-/** For an election, or for replication, unless the definition has `readyWithinMs`. */
+/** How long to wait for an election or for replication, unless `readyWithinMs` is set. */
 const WAIT_MS = 15_000;
-/** For the other nodes, after one has shown that the request is right. */
+/** How long to wait for the other nodes, after one has shown that the request is right. */
 const GRACE_MS = 2000;
+/** How long it may take until a value has reached a follower and its exit is seen. */
 const EXIT_MS = 150;
 /**
  * A key or value has blocked a store if it then accepts no write for so long, without any fault.
  */
 const WEDGED_MS = 30_000;
-/** For an acknowledgement, after a write has been stored without one. */
+/** How long to wait for an acknowledgement, after a write has been stored without one. */
 const QUORUM_WAIT_MS = 8000;
 const REQUEST_TIMEOUT_MS = 10_000;
-const RETRY_MS = 100;
+/** The pause between attempts grows by this factor, from the first to the longest. */
+const RETRY = { firstMs: 100, factor: 1.3, longestMs: 500 };
 /** These statuses do not change when the cluster has settled. */
 const FINAL_STATUSES = [401, 404, 405, 411, 415, 422, 501];
 /** Values that replies are unlikely to contain for another reason. */
@@ -178,17 +181,20 @@ interface Written {
   readonly value: number;
 }
 
-/** A read or write of this key. */
+/** An attempt, with the key and value that it was about. */
 type Keyed = Attempt & { readonly of: Written };
 
 const toKeyedReply = ({ reply, of }: Keyed): KeyedReply => ({ reply: reply!, key: of.key });
+const isAbsent = ({ value }: Attempt): boolean => value === null;
 const hasSucceeded = ({ value }: Attempt): boolean => value !== undefined;
+/** Whether the read returned the value that was written. */
 const shows = ({ value, of }: Keyed): boolean => value === of.value;
 const locateValue = ({ reply, of }: Keyed): string | null =>
   reply !== null && isSuccess(reply.status) ? findValue(reply, of.key, of.value) : null;
+/** Whether the reply has the value anywhere, even if the definition does not extract it. */
 const hasValue = (read: Keyed): boolean => shows(read) || locateValue(read) !== null;
 const isRemote = ({ node, of }: Keyed): boolean => node !== of.writer;
-/** The node has understood the request and refused it. */
+/** Whether the node has understood the request and refused it. */
 const isRefused = (attempt: Attempt): boolean =>
   !hasSucceeded(attempt) && (attempt.reply?.status ?? 500) < 500;
 const isConflict = ({ error }: Attempt): boolean =>
@@ -215,12 +221,13 @@ const listDistinct = (patterns: readonly Json[]): readonly Json[] => [
 
 interface RepeatLimits<Result> {
   readonly isDone: (result: Result) => boolean;
-  /** Default: one of them is done. */
+  /** Whether the results suffice to start the grace period. Default: one of them is done. */
   readonly isEnough?: (results: readonly Result[]) => boolean;
   readonly waitMs?: number;
   readonly graceMs?: number;
 }
 
+/** Ends the preflight with a mistake. */
 class Refusal extends Error {
   readonly mistake: Mistake;
 
@@ -232,7 +239,7 @@ class Refusal extends Error {
 
 class Preflight {
   readonly #options: PreflightOptions;
-  /** Null: the definition has a client. */
+  /** Null if the definition has a client. */
   readonly #templates: Templates | null;
   readonly #operations: readonly string[];
   readonly #time: Time;
@@ -279,17 +286,17 @@ class Preflight {
   async #tryRequests(): Promise<void> {
     const writes = await this.#writeUntilStored();
     if (writes.length === 0) return;
+
     // Until the replies are listed, a follower's refusal may look like a replica that is behind,
-    // which is waited for.
+    // which is waited for. So outside of HTTP, the replies are checked early.
     if (this.#templates !== null && writes[0]!.reply?.code !== undefined) {
-      await this.#checkReplies(
-        writes,
-        await this.#readBack(writes, {
-          isEnough: (all) => all.some(hasValue) || all.every(isFinal),
-          graceMs: 0,
-        }),
-      );
+      const early = await this.#readBack(writes, {
+        isEnough: (all) => all.some(hasValue) || all.every(isFinal),
+        graceMs: 0,
+      });
+      await this.#checkReplies(writes, early);
     }
+
     const reads = await this.#readBack(writes);
     const shown = reads.filter(shows);
     const missing = await this.#checkReplies(writes, reads);
@@ -315,6 +322,7 @@ class Preflight {
     if (written === null) return;
     await this.#tryDump(written);
     await this.#tryCas(written);
+
     const findReader = (writer: string): string => {
       const nodes = listNodes(shown.filter(({ of }) => of.writer === writer));
       return nodes.includes(writer) ? writer : nodes[0]!;
@@ -338,8 +346,8 @@ class Preflight {
   }
 
   /**
-   * A value may crash a node. One that a store refuses may stay in its log, and block all that
-   * follows.
+   * Says how the store has been harmed, or resolves with null if it still works. A value may crash
+   * a node, and one that a store refuses may stay in its log and block all that follows.
    */
   async #findHarm(writer: string): Promise<string | null> {
     const { exits = [], isOneByOne = false } = this.#options;
@@ -347,6 +355,7 @@ class Preflight {
     const write = (node: string) =>
       this.#write({ ...this.#keyOf(node), key: `${this.#keyOf(node).key}z` });
     const first = await write(writer);
+
     const retry = () =>
       this.#repeat(nodes, write, {
         isDone: hasSucceeded,
@@ -354,27 +363,28 @@ class Preflight {
         graceMs: 0,
       });
     const works = hasSucceeded(first) || exits.length > 0 || (await retry()).some(hasSucceeded);
+
     // A follower gets the value a moment later, and its exit takes another moment to be seen.
     if (isOneByOne) await sleep(EXIT_MS, this.#time);
     const exit = exits.find(({ allowed }) => allowed === null);
-    if (exit === undefined) {
-      return works
-        ? null
-        : `no write succeeded any more ("${shorten(errorMessage(first.error), 80)}")`;
+    if (exit !== undefined) {
+      const lastLines = exit.log.slice(-3).join(" | ");
+      const ending = exit.log.length === 0 ? "" : `; its log ends with: ${lastLines}`;
+      return `${exit.node} exited (${exit.status})${ending}`;
     }
-    return `${exit.node} exited (${exit.status})${exit.log.length === 0 ? "" : `; its log ends with: ${exit.log.slice(-3).join(" | ")}`}`;
+    if (works) return null;
+    return `no write succeeded any more ("${shorten(errorMessage(first.error), 80)}")`;
   }
 
-  /** Resolves with the reads of a missing key. */
+  /** Checks the rules for the replies to writes and reads. Resolves with reads of a missing key. */
   async #checkReplies(
     writes: readonly Keyed[],
     reads: readonly Keyed[],
   ): Promise<readonly Keyed[]> {
     const shown = reads.filter(shows);
-    this.#requireOk(
-      "write",
-      writes.filter(({ of }) => shown.some((read) => read.of === of)),
-    );
+    const stored = writes.filter(({ of }) => shown.some((read) => read.of === of));
+    this.#requireOk("write", stored);
+
     const missing = await this.#readMissingKey(shown[0]);
     this.#requireOk(
       "read",
@@ -398,8 +408,8 @@ class Preflight {
   }
 
   /**
-   * Outside of HTTP, "ask the leader" may have the status of a success. `done`: operations that are
-   * known to have worked.
+   * Requires that `ok` lists the replies to `done`, which are operations that are known to have
+   * worked. Outside of HTTP, "ask the leader" may have the status of a success.
    */
   #requireOk(
     f: Operation,
@@ -413,6 +423,7 @@ class Preflight {
         !matches(ok ?? [], reply, of.key),
     );
     const patterns = unlisted.map(({ reply, of }) => describeReply(reply!, of.key, this.#values));
+
     if (this.#templates === null || unlisted.length === 0) return;
     // A message without a flag leaves errors to the status.
     if (patterns.includes(null) && ok === undefined && isObject(unlisted[0]!.reply!.json)) return;
@@ -452,7 +463,7 @@ class Preflight {
     if (idle.length > 0) throw new Refusal(this.#explainHiddenRefusal(f, worked, idle));
   }
 
-  /** `idle`: requests that count as a success, and had no effect. */
+  /** Explains the requests in `idle`, which count as a success but had no effect. */
   #explainHiddenRefusal(f: Operation, worked: readonly Keyed[], idle: readonly Keyed[]): Mistake {
     const refused = idle[0]!;
     const reply = refused.reply!;
@@ -488,7 +499,7 @@ class Preflight {
 
   /**
    * Nodes that refuse a write with the status of a success may refuse other changes in that way.
-   * Runs send them some while the leader changes. `worked`: such a change at the leader.
+   * Runs send them some while the leader changes. `worked` is such a change at the leader.
    */
   async #tryAtFollowers(
     f: "cas" | "delete",
@@ -515,17 +526,15 @@ class Preflight {
 
   /** What a transaction reads of a key that was never written must not pass for a value. */
   async #tryTransaction(): Promise<void> {
-    if (
-      !this.#operations.includes("transact") ||
-      this.#options.definition.workloads !== undefined
-    ) {
-      return;
-    }
+    const hasOwnWorkloads = this.#options.definition.workloads !== undefined;
+    if (!this.#operations.includes("transact") || hasOwnWorkloads) return;
+
     const operate: Operate = (client, options) =>
       client.transact!([["r", `${this.#options.keyPrefix}u`, null]], options);
-    for (const { value, lines } of await Promise.all(
+    const attempts = await Promise.all(
       this.#clientNodes.map((node) => this.#attempt(node, operate)),
-    )) {
+    );
+    for (const { value, lines } of attempts) {
       const [step = null] = value !== undefined && isArray(value) ? value : [];
       const found = isArray(step) ? (step[2] ?? null) : null;
       if ([null, [], 0].some((empty) => sameJson(found, empty))) continue;
@@ -550,11 +559,12 @@ class Preflight {
   }
 
   /**
-   * Until the replies are listed, an error such as that there is no leader yet may look like a
-   * success.
+   * Repeats the writes until a value can be read. Until the replies are listed, an error such as
+   * "there is no leader yet" may look like a success.
    */
   async #writeUntilStored(): Promise<readonly Keyed[]> {
-    for (const untilMs = this.#time.nowMs() + this.#waitMs; ; ) {
+    const untilMs = this.#time.nowMs() + this.#waitMs;
+    for (;;) {
       const writes = await this.#writeEverywhere();
       if (this.#templates === null || this.#rules("write").ok !== undefined) return writes;
 
@@ -570,8 +580,8 @@ class Preflight {
   }
 
   /**
-   * Resolves with the writes that were acknowledged; with none if the store keeps writes without
-   * acknowledging them.
+   * Writes a key at each node. Resolves with the writes that were acknowledged, or with none if the
+   * store keeps writes without acknowledging them.
    */
   async #writeEverywhere(): Promise<readonly Keyed[]> {
     const { writeNodes, clientNodes } = this.#options.definition;
@@ -582,6 +592,8 @@ class Preflight {
     });
     const graceMs = (writeNodes ?? clientNodes) === "leader" ? 0 : GRACE_MS / 2;
     const startMs = this.#time.nowMs();
+    const elapsedMs = (): number => this.#time.nowMs() - startMs;
+
     for (;;) {
       const attempts = await this.#repeat(nodes, write, {
         isDone: hasSucceeded,
@@ -597,49 +609,52 @@ class Preflight {
         const correction = this.#nameRole(listNodes(accepted));
         throw new Refusal({ field: ["writeNodes"], problem, evidence: refused.lines, correction });
       }
+
+      // No write was acknowledged, but one may have been stored.
       const failed = attempts.find(({ reply }) => reply !== null) ?? attempts[0]!;
       const kept = await this.#findKeptWrite(attempts);
-      if (kept !== null && this.#time.nowMs() - startMs < Math.min(this.#waitMs, QUORUM_WAIT_MS)) {
-        continue;
-      }
       if (kept !== null) {
+        if (elapsedMs() < Math.min(this.#waitMs, QUORUM_WAIT_MS)) continue;
         Object.assign(this.#result, { hasWorked: true, readers: [kept.node] });
         this.#warn("a write was stored but not acknowledged", kept);
         await this.#readMissingKey();
         return [];
       }
+
+      // Another node or another form of the request may work.
       const mistake = await this.#findWorkingWrite(nodes, failed);
-      // The nodes may have elected a leader meanwhile.
-      if (mistake !== null && !(await Promise.all(nodes.map(write))).some(hasSucceeded)) {
-        throw new Refusal(mistake);
-      }
-      if (
-        mistake === null &&
-        (attempts.every(isFinal) || this.#time.nowMs() - startMs > this.#waitMs)
-      ) {
-        throw new Refusal({
-          field: this.#field("write"),
-          problem: `no node accepted a write${attempts.every(isFinal) ? "" : ` within ${this.#waitMs / 1000} s`}`,
-          // The reply of a follower does not show what is wrong at the leader.
-          evidence: [
-            ...new Map(attempts.map(({ reply, lines }) => [reply?.status, lines])).values(),
-          ].flat(),
-          advice: isFinal(failed)
-            ? "compare the request with one that works"
-            : "check the request, and in the logs whether the nodes find each other; readyWithinMs allows more time",
-        });
+      if (mistake !== null) {
+        // The nodes may have elected a leader meanwhile.
+        const again = await Promise.all(nodes.map(write));
+        if (!again.some(hasSucceeded)) throw new Refusal(mistake);
+      } else if (attempts.every(isFinal) || elapsedMs() > this.#waitMs) {
+        throw new Refusal(this.#explainNoWrite(attempts, failed));
       }
     }
   }
 
-  /** The only node that accepts writes may have been elected. */
+  #explainNoWrite(attempts: readonly Attempt[], failed: Attempt): Mistake {
+    const within = attempts.every(isFinal) ? "" : ` within ${this.#waitMs / 1000} s`;
+    // Each status is shown, because a follower's reply does not show what is wrong at the leader.
+    const linesByStatus = new Map(attempts.map(({ reply, lines }) => [reply?.status, lines]));
+    return {
+      field: this.#field("write"),
+      problem: `no node accepted a write${within}`,
+      evidence: [...linesByStatus.values()].flat(),
+      advice: isFinal(failed)
+        ? "compare the request with one that works"
+        : "check the request, and in the logs whether the nodes find each other; readyWithinMs allows more time",
+    };
+  }
+
+  /** The value for `writeNodes`. A single node that accepts writes may have been elected. */
   #nameRole(writers: readonly string[]): Json {
     return writers.length === 1 && this.#clientNodes.includes(writers[0]!) ? "leader" : writers;
   }
 
   /**
-   * A failed write whose value can be read. Then the request is right, for example with a quorum
-   * that cannot be reached.
+   * Finds a failed write whose value can be read. The request is then right, and the store may have
+   * a quorum that cannot be reached.
    */
   async #findKeptWrite(attempts: readonly Keyed[]): Promise<Keyed | null> {
     const reads = await Promise.all(
@@ -648,6 +663,7 @@ class Preflight {
     this.#refuseMisread(reads);
     const kept = attempts.find((_, i) => shows(reads[i]!));
     if (kept === undefined) return null;
+
     if (this.#templates !== null && kept.reply !== null && isOk({}, kept.reply, kept.of.key)) {
       const field = this.#rules("write").ok === undefined ? "notDone" : "ok";
       const problem = "the value was stored, but the reply does not count as a success";
@@ -658,6 +674,7 @@ class Preflight {
         correction: "",
       });
     }
+
     if (kept.error instanceof DefiniteError) {
       const problem =
         "the value was stored, although the reply is listed as a write that had no effect";
@@ -685,6 +702,7 @@ class Preflight {
         this.#write({ ...this.#keyOf(node), key: `${this.#keyOf(node).key}x` }, definition);
       return listNodes((await Promise.all(those.map(write))).filter(hasSucceeded));
     };
+
     const evidence = failed.lines;
     const others = await accept(this.#nodes.filter((node) => !nodes.includes(node)));
     if (others.length > 0) {
@@ -695,18 +713,14 @@ class Preflight {
         correction: this.#nameRole(others),
       };
     }
+
     const { definition } = this.#options;
     const { http } = definition;
     if (failed.reply === null || http === undefined) return null;
     for (const [field, correction] of listWriteVariants(http.write, failed.reply.status)) {
-      if (
-        (
-          await accept(nodes, {
-            ...definition,
-            http: { ...http, write: { ...http.write, [field]: correction } },
-          })
-        ).length > 0
-      ) {
+      const variant = { ...http, write: { ...http.write, [field]: correction } };
+      const accepting = await accept(nodes, { ...definition, http: variant });
+      if (accepting.length > 0) {
         return {
           field: ["http", "write", field],
           problem: "the store refuses the write",
@@ -723,35 +737,42 @@ class Preflight {
     return this.#repeat(pairs, ([node, written]) => this.#read(node, written), limits);
   }
 
-  /** Reads every written key on every node, until the values have arrived. At least one has. */
+  /** Reads every written key on every node until the values have arrived. Refuses if none does. */
   async #readBack(
     writes: readonly Keyed[],
     limits: Partial<RepeatLimits<Keyed>> = {},
   ): Promise<readonly Keyed[]> {
     const reads = await this.#readEverywhere(writes, {
       isDone: hasValue,
-      isEnough: (all) =>
-        all.every(isFinal) ||
-        (all.some(shows)
-          ? findSilentWriters(all).length === 0
-          : all.some((read) => locateValue(read) !== null)),
+      isEnough: (all) => {
+        if (all.every(isFinal)) return true;
+        if (all.some(shows)) return findSilentWriters(all).length === 0;
+        return all.some((read) => locateValue(read) !== null);
+      },
       graceMs: this.#options.definition.clientNodes === "leader" ? 0 : GRACE_MS,
       ...limits,
     });
+
     this.#result.readers = listNodes(reads.filter(shows));
     this.#result.hasWorked = reads.some(shows);
     this.#refuseMisread(reads);
     if (reads.some(shows)) return reads;
+
     const read = reads.find((one) => !isRemote(one)) ?? reads[0]!;
+    const compare =
+      this.#options.definition.http === undefined
+        ? "compare the read and the write"
+        : "compare the path of the read, and the names in the body of the write,";
+    const lookForAwait = this.#advise("", ", and look for a missing await");
     throw new Refusal({
       field: this.#field("read"),
       problem: `no read returned ${read.of.value}, which was written`,
       evidence: [...writes.find(({ of }) => of === read.of)!.lines, ...read.lines],
-      advice: `${this.#options.definition.http === undefined ? "compare the read and the write" : "compare the path of the read, and the names in the body of the write,"} with requests that work${this.#advise("", ", and look for a missing await")}; if they are right, the nodes may not find each other`,
+      advice: `${compare} with requests that work${lookForAwait}; if they are right, the nodes may not find each other`,
     });
   }
 
-  /** If a reply has the value, and the read does not return it. */
+  /** Refuses the definition if a reply has the value, and the read does not return it. */
   #refuseMisread(reads: readonly Keyed[]): void {
     const misread = reads.find((read) => !shows(read) && locateValue(read) !== null);
     if (misread !== undefined) {
@@ -764,6 +785,7 @@ class Preflight {
     const result =
       value === undefined ? "finds no value" : `gives ${shorten(JSON.stringify(value), 80)}`;
     const mistake = { problem: `${of.value} was written, but the read ${result}`, evidence: lines };
+
     if (this.#templates === null) {
       return {
         ...mistake,
@@ -771,14 +793,17 @@ class Preflight {
         advice: "return only the value, or its text",
       };
     }
+
     if (place !== (read.value ?? "")) {
       return { ...mistake, field: this.#field("read", "value"), correction: place };
     }
+
     const { base64 = [] } = read;
     const found = extractValue(read.value, reply!, of.key);
     if (isEncodedValue(found, of.value) && !base64.includes("value")) {
       return { ...mistake, field: this.#field("read", "base64"), correction: [...base64, "value"] };
     }
+
     const field = isOk(read, reply!, of.key) ? "absent" : "ok";
     if (read[field] !== undefined) {
       return { ...mistake, field: this.#field("read", field), correction: "" };
@@ -786,7 +811,10 @@ class Preflight {
     return { ...mistake, field: this.#field("read", "ok"), correction: [reply!.status] };
   }
 
-  /** Such as the backends of a router. Their 404 must not pass for an empty replica. */
+  /**
+   * Finds the nodes that cannot be read, such as the backends of a router. Their 404 must not pass
+   * for an empty replica.
+   */
   async #findUnreadable(written: Written, absent: readonly Keyed[]): Promise<void> {
     const describe = ({ reply, of }: Keyed): string =>
       `${reply?.status} ${reply?.text.replaceAll(of.key, "")}`;
@@ -794,6 +822,7 @@ class Preflight {
     const hasRouters = Object.values(this.#options.definition.nodes ?? {}).some(
       ({ role }) => role === "router",
     );
+
     const limits = { isDone: shows, waitMs: hasRouters ? GRACE_MS : 0, isEnough: () => false };
     const reads = await this.#repeat(others, (node) => this.#read(node, written), limits);
     const isForeign = (read: Keyed) =>
@@ -802,13 +831,14 @@ class Preflight {
       hasRouters && !reads.every(shows) ? others : listNodes(reads.filter(isForeign));
   }
 
+  /** Reads a key that was never written. `found` is a read of a key that exists. */
   async #readMissingKey(found?: Attempt): Promise<readonly Keyed[]> {
     const missing = { writer: "", key: `${this.#options.keyPrefix}u`, value: 0 };
-    const isAbsent = ({ value }: Attempt): boolean => value === null;
     const reads = await this.#repeat(this.#result.readers, (node) => this.#read(node, missing), {
       isDone: (read) => hasSucceeded(read) || isRefused(read),
       waitMs: GRACE_MS,
     });
+
     const rules = this.#rules("read");
     const { absent, absentOrFailed, value: place } = rules;
     // Outside of HTTP the defaults are too vague: a follower may answer `found: false` too, or
@@ -820,22 +850,10 @@ class Preflight {
       (reply.code !== "" || isObject(reply.json));
     const read = reads.find((one) => !isAbsent(one) || isVague(one));
     if (read === undefined) {
-      const error = reads.find(
-        ({ reply }) =>
-          reply?.code !== undefined &&
-          !isOk({}, reply, "") &&
-          reply.status !== 404 &&
-          !NOT_FOUND.test(reply.text),
-      );
-      if (absentOrFailed !== undefined) this.#warn(MAY_BE_FAILURE, reads[0]!);
-      else if (error !== undefined) {
-        this.#warn(
-          "if this reply for a missing key can also mean a failure, list it in absentOrFailed",
-          error,
-        );
-      }
+      this.#warnIfAbsenceIsAmbiguous(reads);
       return reads;
     }
+
     const known = read.reply && { place, found: found?.reply ?? read.reply };
     const pattern = known && this.#describeMissing(read, known);
     const field =
@@ -863,6 +881,7 @@ class Preflight {
       }
       return reads;
     }
+
     throw new Refusal({
       field: this.#field("read", field),
       problem: "the reply for a key that was never written does not count as absent",
@@ -878,6 +897,27 @@ class Preflight {
     });
   }
 
+  /** Warns if the reply that counts as absent could also mean a failure. */
+  #warnIfAbsenceIsAmbiguous(reads: readonly Keyed[]): void {
+    if (this.#rules("read").absentOrFailed !== undefined) {
+      this.#warn(MAY_BE_FAILURE, reads[0]!);
+      return;
+    }
+
+    const error = reads.find(
+      ({ reply }) =>
+        reply?.code !== undefined &&
+        !isOk({}, reply, "") &&
+        reply.status !== 404 &&
+        !NOT_FOUND.test(reply.text),
+    );
+    if (error === undefined) return;
+    this.#warn(
+      "if this reply for a missing key can also mean a failure, list it in absentOrFailed",
+      error,
+    );
+  }
+
   #describeMissing(
     { reply, of }: Keyed,
     known: { readonly place?: string; readonly found: ParsedReply },
@@ -887,13 +927,16 @@ class Preflight {
     return describeAbsenceExactly(reply, of.key, known);
   }
 
+  /** Checks that all client nodes answer reads. */
   #checkReaders(reads: readonly Keyed[]): void {
     const { readers, writers } = this.#result;
     if (this.#options.definition.clientNodes === "leader") return;
+
     const answering = listNodes(reads.filter(hasSucceeded));
     const failed = reads.filter(({ node }) => !answering.includes(node));
     this.#result.failing = listNodes(failed);
     const correction = readers.length === 1 && writers.includes(readers[0]!) ? "leader" : answering;
+
     const refused = failed.find(
       (read) =>
         !lacksValue(read.error) &&
@@ -903,14 +946,14 @@ class Preflight {
       const problem = `${listNodes(failed).join(", ")} refused reads`;
       throw new Refusal({ field: ["clientNodes"], problem, evidence: refused.lines, correction });
     }
-    if (failed.length > 0) {
-      this.#warn(
-        `${listNodes(failed).join(", ")} ${lacksValue(failed[0]!.error) ? "never returned the value" : "answered no read"} (clientNodes names the nodes that must)`,
-        failed[0]!,
-      );
-    }
+    const [first] = failed;
+    if (first === undefined) return;
+    const what = lacksValue(first.error) ? "never returned the value" : "answered no read";
+    const nodes = listNodes(failed).join(", ");
+    this.#warn(`${nodes} ${what} (clientNodes names the nodes that must)`, first);
   }
 
+  /** Checks that the writes at each node reach another node. */
   #checkReplication(reads: readonly Keyed[]): void {
     const silent = findSilentWriters(reads);
     const behind = reads.filter((read) => hasSucceeded(read) && !shows(read));
@@ -921,40 +964,45 @@ class Preflight {
       }
       return;
     }
+
     const evidence = read.lines;
     const { readers, unreadable } = this.#result;
     if (behind.every(({ node }) => unreadable.includes(node))) {
       const problem = `${listNodes(behind).join(", ")} do not seem to have the path of the read`;
       throw new Refusal({ field: ["clientNodes"], problem, evidence, correction: readers });
     }
+
     const problem = `no write to ${silent.join(", ")} reached another node within ${this.#waitMs / 1000} s`;
     const replicating = this.#result.writers.filter((node) => !silent.includes(node));
     const advice =
       "if replication is slower, raise readyWithinMs; if this is a defect of the store, preflight: false tests it";
-    throw new Refusal(
-      replicating.length > 0
-        ? { field: ["writeNodes"], problem, evidence, correction: replicating, advice }
-        : {
-            field: [],
-            problem,
-            evidence,
-            advice: `check the addresses that the nodes get of each other; ${advice}`,
-          },
-    );
+    if (replicating.length > 0) {
+      throw new Refusal({
+        field: ["writeNodes"],
+        problem,
+        evidence,
+        correction: replicating,
+        advice,
+      });
+    }
+    throw new Refusal({
+      field: [],
+      problem,
+      evidence,
+      advice: `check the addresses that the nodes get of each other; ${advice}`,
+    });
   }
 
-  /** Null: the new value did not show. */
+  /** Replaces the value of a key. Resolves with null if the new value does not show. */
   async #overwrite(first: Written, shown: readonly Keyed[]): Promise<Written | null> {
     const written = { ...first, value: NEW_VALUE };
     const write = await this.#retry(() => this.#write(written), hasSucceeded);
     const mayBeDone = write.reply !== null && isOk({}, write.reply, first.key);
-    if (
-      !hasSucceeded(write) &&
-      mayBeDone &&
-      shows(await this.#retry(() => this.#read(shown[0]!.node, written), shows))
-    ) {
-      this.#requireOk("write", [{ ...write, of: written }]);
+    if (!hasSucceeded(write) && mayBeDone) {
+      const read = await this.#retry(() => this.#read(shown[0]!.node, written), shows);
+      if (shows(read)) this.#requireOk("write", [{ ...write, of: written }]);
     }
+
     if (isRefused(write) && !isSuccess(write.reply!.status)) {
       const problem = "the store refuses to overwrite a key";
       const advice = "use the request that creates and replaces, often PUT";
@@ -964,6 +1012,7 @@ class Preflight {
       this.#warn("a key could not be overwritten", write);
       return null;
     }
+
     const nodes = listNodes(shown.filter(({ of }) => of.key === first.key));
     const readOn = async (node: string): Promise<Keyed> => {
       const read = await this.#read(node, written);
@@ -976,6 +1025,7 @@ class Preflight {
       graceMs: 0,
     });
     if (reads.some(shows)) return written;
+
     const other = reads.find(
       ({ reply }) => reply !== null && findValue(reply, first.key, NEW_VALUE) !== null,
     );
@@ -997,7 +1047,8 @@ class Preflight {
 
   /**
    * A store that takes every write for a repetition of the first acknowledges it and drops it.
-   * `first`: a read that has returned a value. The second write and its read go to the same nodes.
+   * `first` is a read that has returned a value. The second write and its read go to the same
+   * nodes.
    */
   async #refuseIfOnlyFirstIsKept(first: Keyed): Promise<void> {
     const second = { ...first.of, key: `${first.of.key}y` };
@@ -1023,12 +1074,14 @@ class Preflight {
   async #tryDump({ writer, key, value }: Written): Promise<void> {
     if (!this.#operations.includes("dump")) return;
     const placeOf = ({ reply }: Attempt) => reply && findValue(reply, key, value);
+
     const dumps = await this.#repeat(
       this.#nodes,
       (node) => this.#attempt(node, (client, options) => client.dump!({ ...options, prefix: key })),
       { isDone: (dump) => placeOf(dump) !== null || isFinal(dump), graceMs: 0 },
     );
     if (dumps.some((dump) => isObject(dump.value) && dump.value[key] === value)) return;
+
     const dump =
       dumps.find((one) => placeOf(one) !== null) ?? dumps.find(({ node }) => node === writer)!;
     if (!hasSucceeded(dump) && !isRefused(dump)) return this.#warn("a dump failed", dump);
@@ -1061,6 +1114,7 @@ class Preflight {
       throw new Refusal({ field: this.#field("cas"), problem, evidence: right.lines, advice });
     }
     if (!hasSucceeded(right)) return this.#warn("a compare-and-set failed", right);
+
     const replaced = { writer, key, value: CAS_VALUE };
     if (right.reply?.code === "" && this.#templates !== null) {
       const read = await this.#retry(() => this.#read(this.#readerFor(writer), replaced), shows);
@@ -1075,11 +1129,13 @@ class Preflight {
         });
       }
     }
+
     await this.#tryAtFollowers(
       "cas",
       { ...right, of: { writer, key, value } },
       (of) => (client, options) => client.cas!(of.key, of.value, CAS_VALUE, options),
     );
+
     const wrong = await this.#retry(
       cas(WRONG_VALUE, FIRST_VALUE),
       (one) => hasSucceeded(one) || isMismatch(one.error),
@@ -1124,18 +1180,19 @@ class Preflight {
     return this.#result.readers.includes(writer) ? writer : this.#result.readers[0]!;
   }
 
-  /** Resolves with the read of the deleted key. */
+  /** Deletes the key, and resolves with the read that follows. */
   async #tryDelete(written: Written, reader: string): Promise<readonly Keyed[]> {
     if (!this.#operations.includes("delete")) return [];
     const { writer, key } = written;
     const remove = () => this.#attempt(writer, (client, options) => client.delete!(key, options));
     const done = await this.#retry(remove, (one) => hasSucceeded(one) || isRefused(one));
     if (!hasSucceeded(done) && !isRefused(done)) this.#warn("a delete failed", done);
-    const isGone = ({ value }: Attempt): boolean => value === null;
-    const read = await this.#retry(() => this.#read(reader, written), isGone);
+
+    const read = await this.#retry(() => this.#read(reader, written), isAbsent);
     const evidence = [...done.lines, ...read.lines];
     const isOld = typeof read.value === "number" && read.value >= FIRST_VALUE;
-    if ((isRefused(done) || isFinal(done)) && !(isMismatch(done.error) && isGone(read))) {
+
+    if ((isRefused(done) || isFinal(done)) && !(isMismatch(done.error) && isAbsent(read))) {
       const advice = "compare the request with one that works";
       throw new Refusal({
         field: this.#field("delete"),
@@ -1144,7 +1201,7 @@ class Preflight {
         advice,
       });
     }
-    if (!isOld && !isGone(read) && (hasSucceeded(read) || isRefused(read))) {
+    if (!isOld && !isAbsent(read) && (hasSucceeded(read) || isRefused(read))) {
       const problem = "the reply for a deleted key does not count as absent";
       throw new Refusal({
         field: this.#field("read", "absent"),
@@ -1153,33 +1210,40 @@ class Preflight {
         advice: this.#advise("list what only it has", RETURN_NULL),
       });
     }
+
     if (done.reply?.code === "" && this.#templates !== null) {
-      await this.#checkDeleteReplies({ ...done, of: written }, isGone(read), remove);
+      await this.#checkDeleteReplies({ ...done, of: written }, isAbsent(read), remove);
     }
-    if (hasSucceeded(done) && isGone(read)) {
+    if (hasSucceeded(done) && isAbsent(read)) {
       await this.#tryAtFollowers(
         "delete",
         { ...done, of: written },
         (of) => (client, options) => client.delete!(of.key, options),
       );
     }
-    if (!isGone(read)) this.#warn("a delete has not shown yet", { ...read, lines: evidence });
-    else if (this.#operations.includes("dump")) {
-      const list: Operate = async (client, options) =>
-        (await client.dump!({ ...options, prefix: key }))[key] ?? null;
-      const dump = await this.#retry(() => this.#attempt(reader, list), isGone);
-      const problem = `the dump still has ${key}, which was deleted`;
-      const advice = "remove dump or delete";
-      if (hasSucceeded(dump) && !isGone(dump) && typeof dump.value !== "number") {
-        throw new Refusal({ field: this.#field("dump"), problem, evidence: dump.lines, advice });
-      }
-    }
+
+    if (!isAbsent(read)) this.#warn("a delete has not shown yet", { ...read, lines: evidence });
+    else if (this.#operations.includes("dump")) await this.#checkDumpAfterDelete(key, reader);
     return [read];
   }
 
+  async #checkDumpAfterDelete(key: string, reader: string): Promise<void> {
+    const list: Operate = async (client, options) =>
+      (await client.dump!({ ...options, prefix: key }))[key] ?? null;
+    const dump = await this.#retry(() => this.#attempt(reader, list), isAbsent);
+    if (hasSucceeded(dump) && !isAbsent(dump) && typeof dump.value !== "number") {
+      throw new Refusal({
+        field: this.#field("dump"),
+        problem: `the dump still has ${key}, which was deleted`,
+        evidence: dump.lines,
+        advice: "remove dump or delete",
+      });
+    }
+  }
+
   /**
-   * Outside of HTTP: `ok` must list the reply to a delete, and `absent` that to one which finds
-   * nothing.
+   * Outside of HTTP, `ok` must list the reply to a delete, and `absent` the reply to a delete that
+   * finds nothing.
    */
   async #checkDeleteReplies(
     done: Keyed,
@@ -1197,6 +1261,7 @@ class Preflight {
       });
     }
     if (hasWorked) this.#requireOk("delete", [done]);
+
     const { reply, error, lines } = await remove();
     if (error === null || isMismatch(error) || reply === null || absent !== undefined) return;
     const pattern =
@@ -1229,14 +1294,12 @@ class Preflight {
   }
 
   async #read(node: string, of: Written): Promise<Keyed> {
-    return {
-      ...(await this.#attempt(node, async (client, options) =>
-        requireJson(await client.read(of.key, options)),
-      )),
-      of,
-    };
+    const operate: Operate = async (client, options) =>
+      requireJson(await client.read(of.key, options));
+    return { ...(await this.#attempt(node, operate)), of };
   }
 
+  /** Performs one operation with a new client, and records what was sent and received. */
   async #attempt(
     node: string,
     operate: Operate,
@@ -1250,6 +1313,7 @@ class Preflight {
       signal: stop.signal,
       onExchange: (one: Exchange) => void exchanges.push(one),
     };
+
     let startMs = this.#time.nowMs();
     let close = (): void => undefined;
     let cancelTimeout = (): void => undefined;
@@ -1259,7 +1323,8 @@ class Preflight {
         stop.abort();
         setImmediate(reject, new Error("timeout"));
       };
-      // Not the signal itself, which would warn about its many listeners.
+      // The listener is on a derived signal, because the shared one would warn about its many
+      // listeners.
       AbortSignal.any([signal]).addEventListener("abort", giveUp, { signal: stop.signal });
       run(reject, async () => {
         const client = createDatabaseClient(definition, node, {
@@ -1272,26 +1337,25 @@ class Preflight {
         if (client.connect !== undefined) await awaitConnected(client.connect(), this.#time);
         startMs = this.#time.nowMs();
         cancelTimeout = this.#time.after(Math.min(REQUEST_TIMEOUT_MS, this.#waitMs), giveUp);
-        // Only operations that the client has are tried.
-        return operate(
-          (this.#templates === null
-            ? recordCalls(client, node, options.onExchange)
-            : client) as Parameters<Operate>[0],
-          options,
-        );
+        const recording =
+          this.#templates === null ? recordCalls(client, node, options.onExchange) : client;
+        // The cast is safe, because only operations that the client has are tried.
+        return operate(recording as Parameters<Operate>[0], options);
       }).then(resolve, reject);
     }).then(
       (value) => ({ value: value ?? null, error: null }),
       (error: unknown) => ({ value: undefined, error }),
     );
+
     cancelTimeout();
     try {
       close();
     } catch {
-      // The run reports it.
+      // The run reports a client that cannot be closed.
     }
     stop.abort();
     signal.throwIfAborted();
+
     const { error: thrown } = outcome;
     if (thrown === null) {
       this.#result.slowestMs = Math.max(this.#result.slowestMs, this.#time.nowMs() - startMs);
@@ -1300,7 +1364,8 @@ class Preflight {
       exchanges.length > 0
         ? exchanges.slice(-2).flatMap(formatExchange)
         : [`${node}: ${shorten(errorMessage(thrown))}`];
-    // Later, such as with a large value, it is only an operation that failed.
+    // Once the requests have worked, an error that has a correction is only a failed operation. A
+    // large value can cause one.
     if (
       thrown instanceof TemplateError &&
       this.#templates !== null &&
@@ -1314,6 +1379,7 @@ class Preflight {
         correction,
       });
     }
+
     const last = exchanges.at(-1)?.reply ?? null;
     try {
       return { node, ...outcome, reply: last && parseReply(last), lines };
@@ -1345,18 +1411,18 @@ class Preflight {
       waitMs = this.#waitMs,
       graceMs = GRACE_MS,
     } = limits;
+
     const deadlineMs = this.#time.nowMs() + waitMs;
     let enoughMs: number | null = null;
     let results: readonly Result[] = await Promise.all(items.map(attempt));
-    for (let pauseMs = RETRY_MS; ; pauseMs = Math.min(1.3 * pauseMs, 5 * RETRY_MS)) {
+    let pauseMs = RETRY.firstMs;
+    for (;;) {
       enoughMs = isEnough(results) ? (enoughMs ?? this.#time.nowMs()) : null;
-      if (
-        results.every(isDone) ||
-        this.#time.nowMs() >= (enoughMs === null ? deadlineMs : enoughMs + graceMs)
-      ) {
-        return results;
-      }
+      const endMs = enoughMs === null ? deadlineMs : enoughMs + graceMs;
+      if (results.every(isDone) || this.#time.nowMs() >= endMs) return results;
+
       await sleep(pauseMs, this.#time);
+      pauseMs = Math.min(RETRY.factor * pauseMs, RETRY.longestMs);
       results = await Promise.all(
         results.map(async (result, i) => (isDone(result) ? result : attempt(items[i]!))),
       );
@@ -1401,20 +1467,18 @@ function recordCalls(
       throw error;
     }
   };
-  return new Proxy(
-    {},
-    {
-      get:
-        (_, method: string) =>
-        (...args: readonly unknown[]) =>
-          call(method, args),
-    },
-  );
+
+  const get =
+    (_: object, method: string) =>
+    (...args: readonly unknown[]) =>
+      call(method, args);
+  return new Proxy({}, { get });
 }
 
 /**
- * The writers whose value no other node has, although some answer. One that gets no values from the
- * others either is cut off, which the run must judge, unless all are.
+ * Finds the writers whose value no other node has, although some answer. A writer that gets no
+ * values from the others either is left out, unless all are like that: it is cut off, which the
+ * run must judge.
  */
 function findSilentWriters(reads: readonly Keyed[]): readonly string[] {
   const remote = reads.filter((read) => isRemote(read) && hasSucceeded(read));

@@ -17,7 +17,7 @@ import type { Attempt, Operate } from "./attempt.js";
 
 /** A store whose requests work with plain keys and numbers. */
 export interface TriedStore {
-  /** Null: it has a client, whose definition says what it can carry. */
+  /** Null if the store has a client, whose definition says what it can carry. */
   readonly templates: Templates | null;
   readonly operations: readonly string[];
   readonly keyPrefix: string;
@@ -31,11 +31,11 @@ export interface TriedStore {
    * longer.
    */
   readonly isOneByOne: boolean;
-  /** What is wrong with the store now, such as that a node has exited. Null: it works as before. */
+  /** Says what is wrong with the store now, such as that a node has exited, or null if it works. */
   readonly findHarm: () => Promise<string | null>;
   /**
-   * The clients take turns among them, which saves time if each node is slow. There is at least
-   * one.
+   * The ways into the store, of which there is at least one. The clients take turns among them,
+   * which saves time if each node is slow.
    */
   readonly accesses: readonly Access[];
 }
@@ -48,14 +48,15 @@ interface Access {
 }
 
 /**
- * untested: the store or a request cannot carry the shape. changed: proven. missing: lost, unless
- * the reads were stale.
+ * - untested: the store or a request cannot carry the shape.
+ * - changed: the store has returned another value than it got.
+ * - missing: the store has lost the value, unless the reads were stale.
  */
 type Problem = { readonly kind: "untested" | "changed" | "missing"; readonly why: string };
 
 const untested = (why: string): Problem => ({ kind: "untested", why });
 
-/** Few, because small servers queue few connections. */
+/** The number of concurrent clients. It is small, because small servers queue few connections. */
 const CLIENTS = 4;
 /** No shape is begun after this time. */
 const WAIT_MS = 20_000;
@@ -64,8 +65,8 @@ export interface TriedShapes {
   readonly untested: readonly Remark[];
   readonly changed: readonly Remark[];
   /**
-   * What ended the attempts, and the shape that did it; that is null unless they were made one by
-   * one. Null: the store still works.
+   * What ended the attempts, or null if the store still works. The shape that did the harm is known
+   * only if the shapes were tried one by one.
    */
   readonly harm: { readonly shape: ShapeName | null; readonly why: string } | null;
 }
@@ -82,6 +83,7 @@ export async function tryShapes(
     const tryOnce = () => tryShape(shape, `${count++}s`, { ...store, ...access });
     return (await tryOnce()) && tryOnce();
   };
+
   const controls = new Map<string, Promise<Problem | null>>();
   const judge = async (shape: Shape, access: Access): Promise<Problem | null> => {
     if (store.time.nowMs() > deadlineMs) {
@@ -89,6 +91,7 @@ export async function tryShapes(
     }
     const obstacle = findObstacle(shape, store);
     if (obstacle !== null) return untested(obstacle);
+
     // A store that converts every text or boolean does not have this type, which is no defect.
     const type = typeof sampleOf(shape);
     const control: Shape =
@@ -99,15 +102,18 @@ export async function tryShapes(
       ? tryTwice(shape, access)
       : untested(`the store does not keep a plain ${type}: ${failed.why}`);
   };
+
   const problems = new Map<ShapeName, Problem | null>();
   const pending = names.values();
   let harm = null as TriedShapes["harm"];
   const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
     const found = await store.findHarm();
+    if (found === null) return;
     const why =
       shape === null ? found : `after ${describeSample(SHAPES[shape])} was sent, ${found}`;
-    if (found !== null) harm ??= { shape, why: why! };
+    harm ??= { shape, why };
   };
+
   const work = async (_: unknown, client: number): Promise<void> => {
     const access = store.accesses[client % store.accesses.length]!;
     for (const name of pending) {
@@ -122,6 +128,7 @@ export async function tryShapes(
   };
   await Promise.all(Array.from({ length: store.isOneByOne ? 1 : CLIENTS }, work));
   if (harm === null && names.length > 0) await lookForHarm(null);
+
   const list = (...kinds: readonly (Problem["kind"] | false)[]): readonly Remark[] =>
     names.flatMap((what) => {
       const problem = problems.get(what);
@@ -148,17 +155,18 @@ function findObstacle(shape: Shape, { templates, missing }: TriedStore): string 
   if (text === "" && places.some((place) => place !== "json")) {
     return "only a JSON body can carry it";
   }
+
   const looksMissing = missing.some(({ reply, of }) => {
     if (reply === null) return false;
-    // There `absent` describes the whole reply, which says no more than its empty value unless `ok`
-    // excludes it.
+    // Outside of HTTP, `absent` describes the whole reply, which says no more than its empty value
+    // unless `ok` excludes it.
     const rules = reply.code === undefined ? read : { ...read, absent: [] };
     return readValue(rules, reply, of.key, (one) => one === text) === text;
   });
   return looksMissing ? "the store returns the same for a key that does not exist" : null;
 }
 
-/** Sends every request with this shape. Null: all is well. */
+/** Sends every request with this shape. Resolves with null if all is well. */
 async function tryShape(
   shape: Shape,
   id: string,
@@ -175,6 +183,7 @@ async function tryShape(
           731_001 + i,
         ]);
   const [key, value] = entries[0]!;
+
   const refuse = (f: string, attempt: Attempt): Problem =>
     untested(`the ${f} failed: ${describeFailure(attempt)}`);
   for (const [name, held] of entries) {
@@ -197,6 +206,7 @@ async function tryShape(
     }
     if (!shows(read)) return explainRead(shape, held, read, templates);
   }
+
   // A template may spell the key or value differently here. A refusal would then look like a lie.
   if (operations.includes("cas")) {
     const cas = await store.write((client, options) => client.cas!(key, value, value, options));
@@ -210,6 +220,7 @@ async function tryShape(
       return untested("the dump does not show them as they were written");
     }
   }
+
   if (!operations.includes("delete") || pads === undefined) return null;
   const deleted = await store.write((client, options) => client.delete!(key, options));
   if (deleted.value === undefined) return refuse("delete", deleted);
@@ -226,7 +237,7 @@ const isSame = (found: Json, sent: Json): boolean =>
 
 const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), 80);
 
-/** For a read that was answered, but not with the value that was sent. */
+/** Explains a read that was answered, but not with the value that was sent. */
 function explainRead(
   shape: Shape,
   sent: Json,
@@ -238,17 +249,21 @@ function explainRead(
   const pad = shape.pads?.[0];
   const to = pad === undefined ? "" : ` to one of three similar keys with ${previewValue(pad)}`;
   const why = `${previewValue(sent)} was written${to}, but ${node} returned ${value === null ? "nothing" : found}`;
+
   const places = new Set(templates && listPlaces(templates, "key"));
-  const escaped = encodeURIComponent(formatText(sent));
-  const isUndecided =
-    pad === undefined
-      ? // Servers need not decode a URL, and many leave empty members out of a reply.
-        (escaped !== formatText(sent) && reply!.text.includes(escaped)) ||
-        ((value ?? null) === null &&
-          isSuccess(reply!.status) &&
-          (sent === "null" || (!sent && value !== null)))
-      : (pad.includes("/") && places.has("path")) ||
-        (!isWord(pad) && typeof value !== "number" && places.size > 1);
+  let isUndecided: boolean;
+  if (pad === undefined) {
+    // Servers need not decode a URL, and many leave empty members out of a reply.
+    const escaped = encodeURIComponent(formatText(sent));
+    const isStillEscaped = escaped !== formatText(sent) && reply!.text.includes(escaped);
+    const looksEmpty = sent === "null" || (!sent && value !== null);
+    isUndecided =
+      isStillEscaped || ((value ?? null) === null && isSuccess(reply!.status) && looksEmpty);
+  } else {
+    const splitsPath = pad.includes("/") && places.has("path");
+    const mayBeSpelledDifferently = !isWord(pad) && typeof value !== "number" && places.size > 1;
+    isUndecided = splitsPath || mayBeSpelledDifferently;
+  }
   return isUndecided
     ? untested(`${why}, which may be due to the request or the format of the reply`)
     : { kind: value === null ? "missing" : "changed", why };

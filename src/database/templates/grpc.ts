@@ -21,14 +21,14 @@ import {
 } from "./template.js";
 
 interface GrpcRequest extends ReplyRules {
-  /** Such as kv.Store/Get. */
+  /** The service and the method, such as kv.Store/Get. */
   readonly method: string;
   /**
    * The message as JSON, such as {"key":"{key}"}. Fields of the type bytes are plain text here and
    * in replies, not base64.
    */
   readonly body?: string;
-  /** Metadata. */
+  /** The metadata of the call. */
   readonly headers?: { readonly [name: string]: string };
 }
 
@@ -49,8 +49,8 @@ const CHANNEL = {
 };
 
 /**
- * The others are failures of the server. ABORTED is not 409, which would pass for the mismatch of a
- * compare-and-set.
+ * The HTTP statuses that stand for gRPC codes. Other codes are failures of the server. ABORTED is
+ * not 409, which would pass for the mismatch of a compare-and-set.
  */
 const STATUSES: { readonly [code: string]: number } = {
   INVALID_ARGUMENT: 400,
@@ -64,7 +64,7 @@ const STATUSES: { readonly [code: string]: number } = {
   UNIMPLEMENTED: 501,
 };
 
-/** By the name of the method, for the clients of a definition. */
+/** The methods that the clients of a definition have looked up, by name. */
 const METHODS = new WeakMap<GrpcTemplate, Map<string, Method>>();
 
 export const GRPC: Protocol<GrpcTemplate> = {
@@ -90,12 +90,13 @@ export const GRPC: Protocol<GrpcTemplate> = {
         const { Client: Channel, credentials, connectivityState } = await import("@grpc/grpc-js");
         signal.throwIfAborted();
         if (client?.getChannel().getConnectivityState(false) !== connectivityState.READY) {
-          // A new one does not back off.
+          // The channel is replaced, because a new one does not back off.
           client?.close();
           const options = { ...CHANNEL, "grpc.max_receive_message_length": bytesMax };
           client = new Channel(`${host}:${port}`, credentials.createInsecure(), options);
           await awaitReady(client);
         }
+
         const [service = "", name = ""] = request.method.split("/");
         if (!methods.has(request.method)) {
           const root = await (template.proto === undefined
@@ -114,11 +115,9 @@ export const GRPC: Protocol<GrpcTemplate> = {
 async function awaitReady(client: Client): Promise<void> {
   const { IDLE, CONNECTING, READY } = (await import("@grpc/grpc-js")).connectivityState;
   const channel = client.getChannel();
-  for (
-    let state = channel.getConnectivityState(true);
-    state !== READY;
-    state = channel.getConnectivityState(true)
-  ) {
+  for (;;) {
+    const state = channel.getConnectivityState(true);
+    if (state === READY) return;
     if (state !== IDLE && state !== CONNECTING) {
       throw new DefiniteError("unreachable", "no gRPC connection");
     }
@@ -141,6 +140,7 @@ async function call(
   const message = encode(input, toMessage(input, JSON.parse(request.body) as Json));
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(request.headers)) metadata.set(name, value);
+
   signal.throwIfAborted();
   const answer = await new Promise<Buffer | ServiceError>((done) => {
     const cancel = (): void => sent.cancel();
@@ -157,10 +157,12 @@ async function call(
     );
     signal.addEventListener("abort", cancel);
   });
+
   signal.throwIfAborted();
   if (answer instanceof Error) {
     return createErrorReply(status[answer.code], answer.details, STATUSES[status[answer.code]]);
   }
+
   const fields = output.toObject(output.decode(answer), {
     defaults: true,
     longs: Number,
@@ -181,7 +183,8 @@ const encode = (type: Type, fields: object): Buffer =>
   Buffer.from(type.encode(type.fromObject(fields)).finish());
 
 /**
- * The library would drop unknown fields and convert values silently, and the store would be blamed.
+ * Converts JSON to a message strictly. The library would drop unknown fields and convert values
+ * silently, and the store would be blamed.
  */
 function toMessage(type: Type, json: Json): object {
   const simplify = (name: string): string => name.replaceAll("_", "").toLowerCase();
@@ -194,6 +197,7 @@ function toMessage(type: Type, json: Json): object {
         `${type.name} has no field ${name} (expected ${Object.keys(type.fields).join(", ")})`,
       );
     }
+
     const convert = (one: Json): unknown => toField(field.resolve(), one);
     if (field.map && isObject(value)) {
       return [
@@ -216,6 +220,7 @@ function toField({ name, type, resolvedType }: Field, value: Json): unknown {
   const text = formatText(value);
   if (type === "string") return text;
   if (type === "bytes") return Buffer.from(text);
+
   const number = Number(text);
   let bits = 53;
   if (type === "float") bits = 24;
@@ -278,11 +283,13 @@ async function reflect(client: Client, service: string): Promise<Root> {
   const { default: descriptor } = await import("protobufjs/ext/descriptor/index.js");
   const { status } = await import("@grpc/grpc-js");
   const { root } = protobuf.parse(REFLECTION);
-  // As declared above.
+
+  // The casts follow the messages in REFLECTION.
   const decodeResponse = (bytes: Uint8Array) =>
     root.lookupType("Response").decode(bytes) as unknown as { files: { all: Uint8Array[] } | null };
   const decodeFile = (bytes: Uint8Array) =>
     root.lookupType("File").decode(bytes) as unknown as { name: string; imports: string[] };
+
   const ask = async (
     request: object,
     [version, ...older]: readonly string[] = ["v1", "v1alpha"],
@@ -306,6 +313,7 @@ async function reflect(client: Client, service: string): Promise<Root> {
     }
     throw new TemplateError([], `the store does not know ${Object.values(request).join()}`);
   };
+
   const files = new Map<string, Uint8Array>();
   const add = async (request: object): Promise<void> => {
     const found = (await ask(request)).map((bytes) => [decodeFile(bytes), bytes] as const);
@@ -315,6 +323,7 @@ async function reflect(client: Client, service: string): Promise<Root> {
     }
   };
   await add({ symbol: service });
+
   const set = descriptor.FileDescriptorSet.decode(
     encode(root.lookupType("Files"), { all: [...files.values()] }),
   );

@@ -44,7 +44,7 @@ export interface HttpTemplate extends Requests<HttpRequest> {
 }
 
 const FORM = "application/x-www-form-urlencoded";
-/** Not 303, which follows a request that was executed. */
+/** The statuses of redirects. 303 is left out, because it follows a request that was executed. */
 const REDIRECTS = [301, 302, 307, 308];
 
 export const HTTP: Protocol<HttpTemplate> = {
@@ -88,7 +88,7 @@ export const HTTP: Protocol<HttpTemplate> = {
   },
 };
 
-/** On a new connection. */
+/** Sends one request on a new connection. */
 export function fetchReply(
   spec: HttpRequest,
   { host, port }: Address,
@@ -130,6 +130,7 @@ function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"
       fill(value, String),
     ]),
   );
+
   const request = {
     method: spec.method?.toUpperCase() ?? "GET",
     path: fill(spec.path, encodeURIComponent),
@@ -137,6 +138,7 @@ function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"
   };
   const { body = "" } = spec;
   if (body === "") return { ...request, body };
+
   const isJson = isJsonTemplate(body);
   const plainType = /^[\w{}.-]+=/.test(body) ? FORM : "text/plain";
   const type = headers["content-type"] ?? (isJson ? "application/json" : plainType);

@@ -4,7 +4,6 @@ import type { Json } from "../../../checker/history/event.js";
 import type { HardwareAccess } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
 import { requestJson } from "./template-client.js";
-import type { HttpRequest } from "./http.js";
 
 /**
  * A GET whose response is the number, or contains it at the JSON pointer `value` (such as
@@ -27,12 +26,14 @@ export const compileProbes = ({
 /** @throws when the node does not answer in time, or the answer is no number */
 async function readProbe(probe: Probe, at: Address, timeoutMs: number): Promise<number> {
   const signal = AbortSignal.timeout(timeoutMs);
-  const [answer, source] =
+  const answer =
     typeof probe === "function"
-      ? [await Promise.race([probe(at), rejectOnAbort(signal)]), "the probe function"]
-      : [await requestJson(buildRequest(probe), at, { signal }), probe.http];
+      ? await Promise.race([probe(at), rejectOnAbort(signal)])
+      : await requestJson({ path: probe.http, value: probe.value }, at, { signal });
   const number = parseNumber(answer);
   if (Number.isFinite(number)) return number;
+
+  const source = typeof probe === "function" ? "the probe function" : probe.http;
   throw new Error(
     `${source} returned ${JSON.stringify(answer).slice(0, 80)} (expected a number or a date)`,
   );
@@ -41,18 +42,9 @@ async function readProbe(probe: Probe, at: Address, timeoutMs: number): Promise<
 const rejectOnAbort = (signal: AbortSignal): Promise<never> =>
   new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
 
-const buildRequest = ({
-  http,
-  value,
-}: Exclude<Probe, (...args: never) => unknown>): HttpRequest => ({
-  path: http,
-  ...(value === undefined ? {} : { value }),
-});
-
 function parseNumber(answer: Json): number {
   if (typeof answer === "number") return answer;
   if (typeof answer !== "string") return Number.NaN;
-  return answer.trim() !== "" && Number.isFinite(Number(answer))
-    ? Number(answer)
-    : Date.parse(answer);
+  const isNumeric = answer.trim() !== "" && Number.isFinite(Number(answer));
+  return isNumeric ? Number(answer) : Date.parse(answer);
 }

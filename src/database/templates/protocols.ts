@@ -7,7 +7,7 @@ import { SHELL, type ShellTemplate } from "./shell.js";
 import { TCP, type TcpTemplate } from "./tcp.js";
 import { OPERATIONS, type Place, type Protocol, type Requests } from "./template.js";
 
-/** A definition has one of them, or a `client`. */
+/** A definition has one of these fields, or a `client`. */
 export interface TemplateFields {
   readonly http?: HttpTemplate;
   readonly grpc?: GrpcTemplate;
@@ -28,7 +28,7 @@ const PROTOCOLS: { readonly [name in ProtocolName]-?: Protocol } = {
   shell: SHELL,
 };
 
-// The keys of the object above.
+// `Object.keys` does not keep the types of the keys.
 export const PROTOCOL_NAMES = Object.keys(PROTOCOLS) as readonly ProtocolName[];
 
 export interface Templates {
@@ -37,12 +37,11 @@ export interface Templates {
   readonly requests: Requests;
 }
 
-/** Null: the definition has a `client`. */
+/** Returns null if the definition has a `client`. */
 export function findTemplates(definition: TemplateFields): Templates | null {
   const name = PROTOCOL_NAMES.find((one) => definition[one] !== undefined);
-  return name === undefined
-    ? null
-    : { name, protocol: PROTOCOLS[name], requests: definition[name]! };
+  if (name === undefined) return null;
+  return { name, protocol: PROTOCOLS[name], requests: definition[name]! };
 }
 
 /** Where the requests have the key, or values. */

@@ -15,7 +15,7 @@ import {
 } from "./template.js";
 
 /**
- * `send`: a command as for redis-cli, such as "SET {key} {value}". The reply is read as JSON: a
+ * `send` is a command as for redis-cli, such as "SET {key} {value}". The reply is read as JSON: a
  * text, a number, null or a list.
  */
 export type RedisTemplate = Requests<ReplyRules & { readonly send: string }>;
@@ -28,15 +28,14 @@ export const REDIS: Protocol<RedisTemplate> = {
     return { method: "", path: "", headers: {}, body: JSON.stringify(words) };
   },
   open(at) {
-    // Without a greeting, because many such stores know only a few commands.
+    // The connection sends no PING, because many such stores know only a few commands.
     const connection = new ReusedConnection(() => RedisConnection.connect(at));
     return {
       async send({ body }): Promise<Reply & { readonly location?: string }> {
         try {
-          // Made by buildRequest.
-          const reply = await (await connection.get()).request(
-            JSON.parse(body) as readonly string[],
-          );
+          const opened = await connection.get();
+          // The cast is safe, because `buildRequest` has made the body.
+          const reply = await opened.request(JSON.parse(body) as readonly string[]);
           // Some stores send their errors as ordinary texts.
           const asText = createTextReply(typeof reply === "string" ? reply : "");
           return isSuccess(asText.status)

@@ -22,21 +22,25 @@ import {
 } from "./template.js";
 
 /**
- * `run`: a line for sh, such as "./client {host}:{port} put {key} {value}". Its output is the
+ * `run` is a line for sh, such as "./client {host}:{port} put {key} {value}". Its output is the
  * reply. {nodes} is host:port of all nodes with commas, {nodes...} the same with spaces, and
  * {n1.host} and {n1.port} are those of one node.
  */
 export type ShellTemplate = Requests<ReplyRules & { readonly run: string }>;
 
 /** What the user must know about a test with these commands. */
-export const listShellLimits = ({ read, write }: ShellTemplate): readonly string[] => [
-  "every operation starts a program, which is slow: a run has fewer operations and finds less, and latencies include that start",
-  ...([read, write].every(({ run }) => /\{(?:host|port)\}/.test(run))
-    ? []
-    : [
-        "the client program chooses its node, so the verdict is about the store together with its client, and says nothing about a single node",
-      ]),
-];
+export function listShellLimits({ read, write }: ShellTemplate): readonly string[] {
+  const limits = [
+    "every operation starts a program, which is slow: a run has fewer operations and finds less, and latencies include that start",
+  ];
+  const addressesNode = [read, write].every(({ run }) => /\{(?:host|port)\}/.test(run));
+  if (!addressesNode) {
+    limits.push(
+      "the client program chooses its node, so the verdict is about the store together with its client, and says nothing about a single node",
+    );
+  }
+  return limits;
+}
 
 const ADDRESS = /\{((?:[\w-]+\.)?(?:host|port)|nodes(?:\.\.\.)?)\}/g;
 
@@ -86,7 +90,7 @@ export const SHELL: Protocol<ShellTemplate> = {
   },
 };
 
-/** The placeholder may be inside of any quotes, or none. */
+/** Allows only words, because the placeholder may be inside of any quotes, or none. */
 function requireWord(text: string): string {
   if (!/^\w[\w.:-]*$/.test(text)) {
     throw new DefiniteError("bad-request", "a command can carry only words");
@@ -110,6 +114,7 @@ function runLine(
     stdio: ["ignore", "pipe", "pipe"],
   });
   labelCommand(child, null);
+
   const kill = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
@@ -118,6 +123,7 @@ function runLine(
     }
   };
   for (const signal of [limits.signal, closed]) signal.addEventListener("abort", kill);
+
   return new Promise<Reply>((resolve, reject) => {
     const output = { stdout: "", stderr: "" };
     for (const name of ["stdout", "stderr"] as const) {
@@ -128,15 +134,14 @@ function runLine(
     }
     child.on("error", reject).on("close", (code, signal) => {
       const all = stripVTControlCharacters(output.stdout + output.stderr).trim();
-      if (code === null) reject(new Error(`the command ended (${signal})`));
-      else if (NOT_STARTED.includes(code)) {
+      if (code === null) {
+        reject(new Error(`the command ended (${signal})`));
+      } else if (NOT_STARTED.includes(code)) {
         reject(new TemplateError([], `the command cannot be started: ${all}`));
+      } else if (code === 0) {
+        resolve(createTextReply(stripVTControlCharacters(output.stdout).trim() || all));
       } else {
-        resolve(
-          code === 0
-            ? createTextReply(stripVTControlCharacters(output.stdout).trim() || all)
-            : createErrorReply(`exit ${code}`, all),
-        );
+        resolve(createErrorReply(`exit ${code}`, all));
       }
     });
   }).finally(() => {

@@ -18,20 +18,20 @@ import {
 } from "./template.js";
 
 /**
- * `send`: a line, such as "SET {key} {value}" or a JSON document. A line feed is added unless it
+ * `send` is a line, such as "SET {key} {value}" or a JSON document. A line feed is added unless it
  * ends with one.
  */
 export interface TcpTemplate extends Requests<ReplyRules & { readonly send: string }> {
   /**
-   * packet: replies have no line break, so the first bytes that arrive count as all of it. Default:
-   * line.
+   * With "packet", replies have no line break, so the first bytes that arrive count as the whole
+   * reply. Default: "line".
    */
   readonly replies?: "line" | "packet";
 }
 
-/** What certainly arrives in one piece. */
+/** A message of this size certainly arrives in one piece. */
 const PACKET_BYTES = 1000;
-/** For the rest of a line. */
+/** How long to wait for the rest of a line. */
 const LINE_WAIT_MS = 2000;
 
 export const TCP: Protocol<TcpTemplate> = {
@@ -46,8 +46,8 @@ export const TCP: Protocol<TcpTemplate> = {
   open(at, { replies = "line" }) {
     let socket: Duplex | null = null;
     return {
-      // A connection for each request, as with nc. So a second line can never pass for the reply to
-      // the next request.
+      // Each request gets its own connection, as with nc. So a second line can never pass for the
+      // reply to the next request.
       async send({ body }, limits) {
         if (replies === "packet" && Buffer.byteLength(body) > PACKET_BYTES) {
           throw new DefiniteError(
@@ -77,17 +77,13 @@ function receive(socket: Duplex, replies: "line" | "packet", limits: Limits): Pr
   limits.signal.addEventListener("abort", abort);
   return new Promise<Reply>((resolve, reject) => {
     let text = "";
-    // A part of a line could be a part of a value.
-    const giveUp = (): void =>
-      reject(
-        text === ""
-          ? new Error("the connection was closed without a reply")
-          : new TemplateError(
-              ["replies"],
-              `the reply has no line break: ${shorten(text, 80)}`,
-              "packet",
-            ),
-      );
+    // An incomplete line is no reply, because it could hold only a part of a value.
+    const giveUp = (): void => {
+      if (text === "") return reject(new Error("the connection was closed without a reply"));
+      const problem = `the reply has no line break: ${shorten(text, 80)}`;
+      reject(new TemplateError(["replies"], problem, "packet"));
+    };
+
     socket.setEncoding("utf8").on("error", reject).on("close", giveUp);
     socket.on("data", (chunk: string) => {
       text += chunk;

@@ -29,7 +29,7 @@ import {
   type ReplyRules,
 } from "./template.js";
 
-/** The node that a redirect leads to; null: none of the cluster. */
+/** Finds the node that a redirect leads to. Returns null if it is not in the cluster. */
 export type FindEndpoint = (url: URL) => Endpoint | null;
 
 /**
@@ -44,20 +44,21 @@ export class AbsentOrFailed extends Error {}
  */
 export function lacksValue(error: unknown): boolean {
   const text = errorMessage(error);
-  return (
-    !FOLLOWER.test(text) &&
-    (error instanceof AbsentOrFailed || (NOT_FOUND.test(text) && !(error instanceof DefiniteError)))
-  );
+  if (FOLLOWER.test(text)) return false;
+  if (error instanceof AbsentOrFailed) return true;
+  return NOT_FOUND.test(text) && !(error instanceof DefiniteError);
 }
 
 const MISMATCH = [409, 412] as const;
 const REDIRECTS_MAX = 5;
 const REPLY_BYTES_MAX = 2 ** 20;
-/** For replies that may have all keys. */
+/** The limit for replies that may have all keys. */
 const LONG_REPLY_BYTES_MAX = 64 * 2 ** 20;
 const ERROR_LENGTH = 120;
 /** Refusals are compared with each other, so more of their text is kept. */
 const REFUSAL_LENGTH = 1000;
+/** A value up to this length is never shortened. */
+const KEPT_VALUE_LENGTH = 1000;
 
 interface Context extends ClientFiles {
   readonly findEndpoint: FindEndpoint;
@@ -72,15 +73,17 @@ export function createTemplateClient(
   const send = connections.send.bind(connections);
   const values = WrittenValues.of(templates.requests);
   const { read, write, delete: remove, cas, dump } = templates.requests;
+
   /**
    * A value that is much longer than all that were written is still a wrong value, but is kept
    * short in the history.
    */
   const limit = (found: Json): Json => {
     const text = JSON.stringify(found);
-    const isLong = text.length > Math.max(1000, 2 * values.lengthMax);
+    const isLong = text.length > Math.max(KEPT_VALUE_LENGTH, 2 * values.lengthMax);
     return isLong ? `${shorten(text, ERROR_LENGTH)} (${text.length} characters)` : found;
   };
+
   return decodeValues(values, {
     async read(key: string, options: OperationOptions) {
       const reply = await send("read", { key }, options);
@@ -90,6 +93,7 @@ export function createTemplateClient(
         }
         return null;
       }
+
       const given = readValue(read, reply, key, (text) => values.hasText(key, text));
       const found = given === undefined ? requireValue(read, reply, key) : given;
       if (found !== null) values.existing.add(key);
@@ -105,12 +109,9 @@ export function createTemplateClient(
         // The patterns of the read may describe a success without a value. Outside of HTTP the
         // defaults are too vague.
         const rules = reply.code === undefined ? remove : { absent: [], ...remove };
-        if (
-          isAbsent(rules, reply, key) ||
-          (!isSuccess(reply.status) && isAbsent(read, reply, key))
-        ) {
-          throw new DefiniteError("mismatch", describe(reply));
-        }
+        const foundNothing =
+          isAbsent(rules, reply, key) || (!isSuccess(reply.status) && isAbsent(read, reply, key));
+        if (foundNothing) throw new DefiniteError("mismatch", describe(reply));
         requireOk(remove, reply, key);
       },
     }),
@@ -167,8 +168,8 @@ export const isMismatch = (error: unknown): boolean =>
   error instanceof DefiniteError && error.error === "mismatch";
 
 /**
- * A text that was written may come back without quotes, and may look like a missing key. Undefined:
- * the reply has no value.
+ * Reads the value in a reply, or returns undefined if it has none. A text that was written may come
+ * back without quotes, and may look like a missing key.
  */
 export function readValue(
   spec: ReplyRules,
@@ -209,7 +210,7 @@ class Connections {
   readonly #home: Endpoint;
   readonly #context: Context;
   readonly #open = new Map<string, Connection>();
-  /** Those of the next request. Null: it begins a new session. */
+  /** The numbers of the next request, or null if it begins a new session. */
   #session: Session | null = null;
 
   constructor(templates: Templates, home: Endpoint, context: Context) {
@@ -245,10 +246,9 @@ class Connections {
     operands: Operands,
     options: OperationOptions,
   ): Promise<ParsedReply> {
-    const bytesMax =
-      operands.key === undefined || spec.value?.includes("/{key}") === true
-        ? LONG_REPLY_BYTES_MAX
-        : REPLY_BYTES_MAX;
+    const mayHaveAllKeys = operands.key === undefined || spec.value?.includes("/{key}") === true;
+    const bytesMax = mayHaveAllKeys ? LONG_REPLY_BYTES_MAX : REPLY_BYTES_MAX;
+
     let at = this.#home;
     let request = first;
     for (let redirects = 0; ; redirects++) {
@@ -256,6 +256,7 @@ class Connections {
       const reply = parseReply(raw);
       const location = given ?? findRedirect(spec, reply, operands.key ?? "");
       if (location === null) return reply;
+
       const base = `http://${at.host}:${at.port}`;
       const url = URL.canParse(location, base) ? new URL(location, base) : null;
       let next: Endpoint | null;
@@ -270,11 +271,13 @@ class Connections {
           : describe(reply);
         throw new DefiniteError("not-leader", why);
       }
+
       // Some stores name only the leader, or a path whose success would not be that of this
       // request.
       const path = isHttp && next.name === at.name ? url.pathname + url.search : request.path;
       options.onRedirect?.(next.name);
-      [at, request] = [next, { ...request, path }];
+      at = next;
+      request = { ...request, path };
     }
   }
 
@@ -290,6 +293,7 @@ class Connections {
     const startMs = performance.now();
     const record = (result: Pick<Exchange, "reply" | "error">): void =>
       onExchange?.({ node, request, tookMs: performance.now() - startMs, ...result });
+
     if (!this.#open.has(node)) this.#open.set(node, protocol.open(at, requests, this.#context));
     const connection = this.#open.get(node)!;
     // A node may never answer, and not every library takes a signal.

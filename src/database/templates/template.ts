@@ -79,7 +79,10 @@ export interface Requests<Request extends ReplyRules = ReplyRules> {
 export const OPERATIONS = ["read", "write", "delete", "cas", "dump"] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
-/** How a part of a request carries an operand. json: unchanged. text: nothing is escaped. */
+/**
+ * How a part of a request carries an operand. In "json" it arrives unchanged, and in "text" nothing
+ * is escaped.
+ */
 export type Place = "path" | "form" | "json" | "text";
 
 /** What differs between protocols. */
@@ -93,13 +96,13 @@ export interface Protocol<All extends Requests = Requests> {
   ): readonly (readonly [field: string, text: string, place: Place])[];
   /** @throws DefiniteError if it cannot carry an operand */
   buildRequest(f: Operation, spec: All["read"], operands: Operands): Exchange["request"];
-  /** Does not connect yet. */
+  /** Creates a connection, which does not connect before its first request. */
   open(at: Endpoint, requests: All, files: ClientFiles): Connection;
 }
 
-/** To one node. It sends a request at most once. */
+/** A connection to one node. It sends a request at most once. */
 export interface Connection {
-  /** Rejects with a DefiniteError if nothing was sent. `location`: the URL of a redirect. */
+  /** Rejects with a DefiniteError if nothing was sent. `location` is the URL of a redirect. */
   send(
     request: Exchange["request"],
     limits: Limits,
@@ -111,7 +114,7 @@ export interface Connection {
 export interface ClientFiles {
   /** The folder of the definition, in which programs start. */
   readonly cwd: string;
-  /** Programs run inside of it. Default: they have the files of kvtest. */
+  /** The boundary in which programs run. Default: they have the files of kvtest. */
   readonly boundary?: SharedBoundary;
   /** All nodes, for a program that wants their addresses. Default: only its own. */
   readonly nodes?: readonly Endpoint[];
@@ -126,7 +129,8 @@ export const describeExcess = ({ bytesMax }: Limits): string =>
   `the reply is larger than ${bytesMax / 2 ** 20} MiB`;
 
 /**
- * A mistake in the templates that a connection has noticed. `field`: below that of the protocol.
+ * A mistake in the templates that a connection has noticed. `field` is the path below the field of
+ * the protocol.
  */
 export class TemplateError extends Error {
   readonly field: readonly string[];
@@ -155,7 +159,7 @@ export const ID_NAMES = ["requestId", "clientId", "sequence"] as const;
 
 const toBase64 = (value: Json): string => Buffer.from(toText(value)).toString("base64");
 
-/** Null: the text is not in base64. */
+/** Returns null if the text is not in base64. */
 export function fromBase64(text: string): string | null {
   const bytes = Buffer.from(text, "base64");
   return bytes.toString("base64") === text ? bytes.toString() : null;
@@ -172,7 +176,7 @@ export function encodeOperands({ base64 = [] }: ReplyRules, operands: Operands):
 
 export const PLACEHOLDER = /\{(\w+)\}/g;
 
-/** {keyLength} and its like are the lengths of the operands in bytes. */
+/** Fills the placeholders of a text. {keyLength} and its like are lengths of operands in bytes. */
 export const fillText = (
   text: string,
   operands: Operands,
@@ -223,7 +227,7 @@ export interface ParsedReply extends Reply {
 }
 
 export function parseReply(reply: Reply): ParsedReply {
-  // The result of JSON.parse.
+  // The cast is safe, because `JSON.parse` gives only JSON values.
   const json = parseJson(reply.text) as Json | undefined;
   if (json !== undefined && isNestedTooDeeply(json)) {
     throw new Error(`the reply is nested more than ${NESTING_MAX} levels deep`);
@@ -233,7 +237,7 @@ export function parseReply(reply: Reply): ParsedReply {
 
 export const isSuccess = (status: number): boolean => status >= 200 && status < 300;
 
-/** RFC 6901, with {key} in any segment. Undefined: there is no such member. */
+/** Follows a JSON pointer (RFC 6901) with {key} in any segment. Undefined means no such member. */
 function followPointer(json: Json | undefined, pointer: string, key: string): Json | undefined {
   let found = json;
   for (const segment of pointer.split("/").slice(1)) {
@@ -268,8 +272,8 @@ export const textOf = ({ json, text, isJson }: ParsedReply): string =>
   isJson === true && typeof json === "string" ? json : text.trim();
 
 /**
- * `pattern`: the whole text, with {key}, {number}, and {value} or {leader} for any text, which is
- * returned. Null: no match.
+ * Matches a whole text against a pattern, which may have {key}, {number}, {value} and {leader}.
+ * Returns what {value} or {leader} stands for, or null if the text does not match.
  */
 function matchText(pattern: string, text: string, key: string): string | null {
   const escape = (part: string): string => part.replaceAll(/[^\w\s]/g, "\\$&");
@@ -290,7 +294,7 @@ function matchText(pattern: string, text: string, key: string): string | null {
 /** The name or address of a node in a reply, as a URL. */
 export const toUrl = (address: string): string => address.replace(/^(?:\w+:\/\/)?/, "http://");
 
-/** The URL of the node to which an error redirects. Null: it is no such error. */
+/** The URL of the node to which an error redirects, or null if the reply is no such error. */
 export function findRedirect(spec: ReplyRules, reply: ParsedReply, key: string): string | null {
   const { redirect } = spec;
   if (redirect === undefined) return null;
@@ -302,13 +306,16 @@ export function findRedirect(spec: ReplyRules, reply: ParsedReply, key: string):
   return typeof leader === "string" && leader !== "" ? toUrl(leader) : null;
 }
 
-/** Many stores say this with the status of a server error. "No leader" is no role. */
+/**
+ * Matches the texts with which a node says that it is a follower. Many stores send them with the
+ * status of a server error. "No leader" does not match, because it names no role.
+ */
 export const FOLLOWER =
   /(?:not|wrong)[ _-]?(?:the |an? |current )*(?:leader|primary|master)|non-?leader|only (?:the )?(?:leader|primary|master)|(?:is|am) a (?:follower|replica)|read[ _-]?only|leader is \S*\d|^\W*(?:err(?:or)?\W+)?(?:redirect|moved)/i;
 
 /**
- * For protocols whose errors do not tell a refusal from a failure. This only guides the preflight:
- * the outcome of a write is unknown in both cases.
+ * Guesses a status for protocols whose errors do not distinguish a refusal from a failure. This
+ * only guides the preflight: the outcome of a write is unknown in both cases.
  */
 export const createErrorReply = (code: string, text: string, status = 500): Reply => {
   if (FOLLOWER.test(text)) return { status: 421, code, text };
@@ -317,8 +324,8 @@ export const createErrorReply = (code: string, text: string, status = 500): Repl
 };
 
 /**
- * For a text that comes without a status. Successes may name the leader too, so only the beginning
- * counts.
+ * Makes a reply of a text that comes without a status. Successes may name the leader too, so only
+ * the beginning of the text can mark an error.
  */
 export function createTextReply(text: string): Reply {
   const isError =
@@ -341,8 +348,8 @@ export function isOk({ ok }: ReplyRules, reply: ParsedReply, key: string): boole
 const FAILURE = /^\W*(?:[a-z]+[_ -])?(?:err(?:or)?|fail(?:ed|ure)?|timeout|partial)(?![a-z])/i;
 
 /**
- * Taking such a reply for a success would accuse the store of losing a write that it never
- * acknowledged.
+ * Whether the body of a reply reports an error. Taking such a reply for a success would accuse the
+ * store of losing a write that it never acknowledged.
  */
 function reportsError({ json, text }: ParsedReply): boolean {
   if (json === undefined) return FAILURE.test(text);
@@ -373,8 +380,8 @@ const hasOtherError = (reply: ParsedReply): boolean =>
   reportsError(reply) && !NOT_FOUND.test(reply.text);
 
 /**
- * What the reply to a read or dump contains. missing: it is a success, but has nothing at the place
- * of the value.
+ * What the reply to a read or dump contains. "missing" means that it is a success, but has nothing
+ * at the place of the value.
  */
 export type Reading =
   { readonly kind: "value"; readonly value: Json } | { readonly kind: "error" | "missing" };
@@ -401,12 +408,12 @@ export function extractValue(
   const { json, text } = reply;
   if (text.trim() === "" || json === null) return null;
   if (place === undefined) return json;
-  if (place.startsWith("/")) {
-    // An object of keys and values lacks the keys that do not exist.
-    return place.endsWith("/{key}") &&
-      isObject(followPointer(json, place.slice(0, -"/{key}".length), key))
-      ? (followPointer(json, place, key) ?? null)
-      : followPointer(json, place, key);
-  }
-  return matchText(place, textOf(reply), key) ?? undefined;
+  if (!place.startsWith("/")) return matchText(place, textOf(reply), key) ?? undefined;
+
+  // An object of keys and values lacks the keys that do not exist.
+  const isInObjectOfKeys =
+    place.endsWith("/{key}") &&
+    isObject(followPointer(json, place.slice(0, -"/{key}".length), key));
+  const found = followPointer(json, place, key);
+  return isInObjectOfKeys ? (found ?? null) : found;
 }
